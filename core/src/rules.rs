@@ -91,18 +91,64 @@ rules! {
     catch_up_with_fence: CatchUpWithFence,
     /// A seat replies to queries of its own epoch alone.
     epochs_match: EpochsMatch,
+    /// Replies to the queries of an epoch count for nothing in the next one.
+    queries_end_with_epoch: QueriesEndWithEpoch,
+    /// A seat that has learned of the next roster has no vote until it has taken over.
+    sealed_seats_are_silent: SealedSeatsAreSilent,
+    /// A seat tells others what it knows only once its seal is durable.
+    seal_before_state: SealBeforeState,
     /// A seat votes in a new epoch only once it is durable that its store has learned of it.
     seal_before_take_over: SealBeforeTakeOver,
     /// A seat votes in a new epoch only once it knows what a quorum of the one before has accepted.
     take_over_from_quorum: TakeOverFromQuorum,
     /// What a seat takes over includes what was accepted and is not known to be chosen.
     take_over_undecided: TakeOverUndecided,
+    /// A seat has caught up with the stores that it takes over from.
+    take_over_learned: TakeOverLearned,
+    /// A seat takes over only from stores that have learned of the same roster.
+    take_over_from_sealed: TakeOverFromSealed,
+    /// One store that votes in an epoch stands for a sealed quorum of the epoch before.
+    take_over_from_voter: TakeOverFromVoter,
+    /// A read does not count an entry that was taken over as a vote.
+    taken_over_is_no_vote: TakenOverIsNoVote,
+    /// A heartbeat counts once a quorum of one roster has acknowledged it.
+    heartbeats_of_one_roster: HeartbeatsOfOneRoster,
+    /// A seat counts every silence from when it began to vote in its epoch.
+    grace_from_take_over: GraceFromTakeOver,
+    /// The decision about an empty seat holds for the epoch in which it was made.
+    fill_seats_by_epoch: FillSeatsByEpoch,
+    /// A seat accepts a roster only while a quorum of it is linked, and has copied what is known.
+    roster_needs_quorum: RosterNeedsQuorum,
+    /// A store is told the rosters that it has missed before it is refused.
+    rosters_before_refusals: RostersBeforeRefusals,
     /// What is copied for a backup is copied while a quorum decides nothing.
     pause_for_backup: PauseForBackup,
     /// A seat that is bound accepts nothing in its epoch any more but the next roster.
     bound_seats_are_silent: BoundSeatsAreSilent,
+    /// A seat that is bound stays so over a restart.
+    persist_bound: PersistBound,
     /// What is below the floor and not known to be in force counts for nothing.
     raise_to_floor: RaiseToFloor,
+    /// An entry in force stays below the floor, with its token.
+    keep_entries_in_force: KeepEntriesInForce,
+    /// The floor of an epoch is the highest that any roster up to it has named.
+    floor_never_falls: FloorNeverFalls,
+    /// A name is forgotten only if its key is vacant at the floor.
+    forget_at_floor: ForgetAtFloor,
+    /// The number of a change is never given out again, though its row is forgotten.
+    numbers_go_on: NumbersGoOn,
+    /// The bit of an ended lease is written by the batch that removes the row of its end.
+    persist_ends: PersistEnds,
+    /// A seat that catches up takes in which leases have ended.
+    catch_up_with_ends: CatchUpWithEnds,
+    /// A peer is addressed in the newest version that both sides speak.
+    speak_common_version: SpeakCommonVersion,
+    /// A release that knows no floor gets no seat in a cluster that has one.
+    floor_needs_version: FloorNeedsVersion,
+    /// A store's format rises with the first floor, so that older releases refuse it.
+    format_follows_floor: FormatFollowsFloor,
+    /// A store of a newer format is refused.
+    refuse_newer_stores: RefuseNewerStores,
     /// A read finishes what only a minority accepted.
     finish_minority: FinishMinority,
     /// Replies to older queries count for nothing.

@@ -3,6 +3,7 @@
 //!
 //! The tests themselves are in `tests/tests`.
 
+pub mod epochs;
 #[cfg(unix)]
 pub mod guide;
 #[cfg(unix)]

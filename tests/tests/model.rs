@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use paxoskv_core::Rules;
+use paxoskv_tests::epochs::{self, plans::PLANS};
 use paxoskv_tests::model::broken::BROKEN;
 use paxoskv_tests::model::worlds::WORLDS;
 use paxoskv_tests::model::{Explored, Search, Small, explore};
@@ -99,4 +100,31 @@ fn each_broken_rule_is_found() {
         }
     }
     assert!(missed.is_empty(), "not found: {missed:?}");
+}
+
+#[test]
+fn nothing_goes_wrong_from_epoch_to_epoch() {
+    for plan in PLANS.iter().filter(|plan| wanted(plan.name)) {
+        let started = Instant::now();
+        let found = epochs::explore(plan, Rules::default());
+        println!("{}", summary(plan.name, &found, started));
+        assert_eq!(found.wrong, None, "{}", plan.name);
+        assert!(found.completes, "{}: nothing completes", plan.name);
+    }
+}
+
+#[test]
+fn each_broken_rule_of_epochs_is_found() {
+    for plan in PLANS {
+        for rule in plan.needs.iter().filter(|rule| wanted(rule.name())) {
+            let started = Instant::now();
+            let found = epochs::explore(plan, Rules::without(*rule));
+            let summary = summary(rule.name(), &found, started);
+            let Some((what, steps)) = found.wrong else { panic!("{summary}: nothing") };
+            println!("{summary}: {} steps: {what}", steps.len());
+            if std::env::var_os("STEPS").is_some() {
+                println!("  {}", steps.join("\n  "));
+            }
+        }
+    }
 }

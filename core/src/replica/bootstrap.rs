@@ -151,13 +151,13 @@ pub(super) fn learned(
     registers: &mut Registers,
     (register, entry): (&Register, &Entry),
 ) -> bool {
-    if let Err(why) = membership.apply(register, entry) {
+    if let Err(why) = membership.apply(cx.rules, register, entry) {
         warn!(why, "ignored a decision about seats");
         return false;
     }
     // What comes after it may have been learned before it.
     for (register, entry) in registers.decisions_about_seats(membership.epoch().before()) {
-        membership.apply(&register, &entry).ok();
+        membership.apply(cx.rules, &register, &entry).ok();
     }
     // The roster must not be forgotten: what the store votes from here on stands on it.
     registers.mark_urgent(&register.id);

@@ -7,6 +7,7 @@ use super::store::{Meta, Store, epoch_record, stored_acceptor};
 use crate::codec::encode;
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::random::Random;
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::storage::{Loaded, Record};
 use crate::types::{
@@ -52,7 +53,7 @@ impl Contents {
     /// # Errors
     /// [`Error::Storage`] where they are damaged, or of a program that is newer than this one.
     pub fn read(records: Vec<Record>) -> Result<Self, Error> {
-        let meta = Meta::find(&records)?;
+        let meta = Meta::find(Rules::default(), &records)?;
         let Some(meta) = meta else { return Err(Error::Storage { why: "the store is empty".into() }) };
         let Some(seat) = meta.seat else {
             return Err(Error::Storage { why: "the store is of no seat".into() });
@@ -60,9 +61,13 @@ impl Contents {
         let rows = records.iter().filter_map(stored_acceptor).collect();
         let loaded = Loaded { records, ..Loaded::default() };
         let (store, registers) =
-            Store::load((&meta.cluster, None, seat), loaded, &mut Random::new([0; 32], 0))?;
+            Store::load(Rules::default(), (&meta.cluster, None, seat), loaded, &mut Random::new([0; 32], 0))?;
         let mut membership = Membership::new(Some(meta.cluster.clone()), None);
-        let floor = membership.recall(registers.decisions_about_seats(Epoch(0)), store.voted_in())?;
+        let floor = membership.recall(
+            Rules::default(),
+            registers.decisions_about_seats(Epoch(0)),
+            store.voted_in(),
+        )?;
         Ok(Self {
             floor,
             cluster_id: membership.cluster_id(),

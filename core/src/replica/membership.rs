@@ -119,7 +119,8 @@ impl Membership {
 
     /// Whether this store's word counts: it has learned that it holds its seat, and has taken over from the roster before.
     pub(super) fn may_vote(&self, rules: Rules, me: &Identity) -> bool {
-        !self.is_sealed() && me.seat.is_some_and(|seat| self.holds(rules, seat, me.store))
+        (!self.is_sealed() || !rules.sealed_seats_are_silent())
+            && me.seat.is_some_and(|seat| self.holds(rules, seat, me.store))
     }
 
     /// Whether this node takes part in founding a cluster.
@@ -206,12 +207,13 @@ impl Membership {
     /// [`Error::Storage`] where what it remembers makes no sense.
     pub(super) fn recall(
         &mut self,
+        rules: Rules,
         decided: Vec<(Register, Entry)>,
         voted_in: Epoch,
     ) -> Result<Generation, Error> {
         let mut floor = Generation(0);
         for (register, entry) in decided {
-            self.apply(&register, &entry).map_err(|why| Error::Storage { why })?;
+            self.apply(rules, &register, &entry).map_err(|why| Error::Storage { why })?;
             if self.roster.epoch <= voted_in {
                 floor = self.roster.floor;
             }
@@ -224,7 +226,7 @@ impl Membership {
     ///
     /// # Errors
     /// What is wrong with it: a decision of another cluster, or none at all.
-    pub(super) fn apply(&mut self, register: &Register, entry: &Entry) -> Result<(), String> {
+    pub(super) fn apply(&mut self, rules: Rules, register: &Register, entry: &Entry) -> Result<(), String> {
         let name = self.name.clone().unwrap_or_default();
         if Bootstrap::decides(&register.id) {
             let bootstrap = Bootstrap::read(&name, &entry.value)?;
@@ -240,13 +242,18 @@ impl Membership {
                 // first: an heir did not hold the seat before.
                 let held = next.removed.iter().chain(&next.seats);
                 held.for_each(|held| self.roster.fill(held.seat, held.store));
+                if !rules.floor_never_falls() {
+                    self.roster.floor = Generation(0);
+                }
                 let next = self.roster.then(&next);
                 self.previous = Some(std::mem::replace(&mut self.roster, next));
             }
         } else {
             let (epoch, seat, store) = Bootstrap::read_seat(&register.id, &entry.value)?;
             let rosters = [Some(&mut self.roster), self.previous.as_mut()].into_iter().flatten();
-            rosters.filter(|roster| roster.epoch == epoch).for_each(|roster| roster.fill(seat, store));
+            rosters
+                .filter(|roster| roster.epoch == epoch || !rules.fill_seats_by_epoch())
+                .for_each(|roster| roster.fill(seat, store));
         }
         Ok(())
     }
@@ -300,7 +307,7 @@ mod tests {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         assert!(!membership.may_vote(Rules::default(), &me));
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
-        membership.apply(&register, &entry).unwrap();
+        membership.apply(Rules::default(), &register, &entry).unwrap();
         assert!(membership.may_vote(Rules::default(), &me));
         let other = Identity { store: StoreId([7; 16]), ..me };
         assert!(!membership.may_vote(Rules::default(), &other), "another store in the same seat");
@@ -311,7 +318,7 @@ mod tests {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         // Nobody has told this store yet that seat 3 was filled.
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
-        membership.apply(&register, &entry).unwrap();
+        membership.apply(Rules::default(), &register, &entry).unwrap();
         let at = |seat, store| Seated { seat: Seat::new(seat).unwrap(), store: StoreId([store; 16]) };
         let next = NextRoster {
             cluster_size: 3,
@@ -320,7 +327,7 @@ mod tests {
             floor: Generation(0),
         };
         let register = Register { id: NextRoster::register(Epoch(0)), generation: Generation(0) };
-        membership.apply(&register, &Entry { value: next.to_value(), ..entry }).unwrap();
+        membership.apply(Rules::default(), &register, &Entry { value: next.to_value(), ..entry }).unwrap();
         let [left, heir] = [at(3, 3), at(3, 4)];
         assert_eq!(membership.roster().holder(heir.seat), Some(heir.store));
         assert!(membership.did_hold(left.seat, left.store) && !membership.did_hold(heir.seat, heir.store));
@@ -330,7 +337,7 @@ mod tests {
     fn a_bootstrap_is_told_once_it_is_durable() {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
-        membership.apply(&register, &entry).unwrap();
+        membership.apply(Rules::default(), &register, &entry).unwrap();
         membership.bootstrap_learned();
         assert!(membership.cluster_id().is_some() && membership.cluster_id_to_tell().is_none());
         assert!(!membership.persisted(), "no batch has it yet");
@@ -343,9 +350,9 @@ mod tests {
     fn a_bootstrap_of_a_minority_or_another_cluster_is_none() {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         let (register, entry) = decided(&[(1, 1)]);
-        assert!(membership.apply(&register, &entry).is_err());
+        assert!(membership.apply(Rules::default(), &register, &entry).is_err());
         let mut another = Membership::new(Some("another".into()), Some(3));
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
-        assert!(another.apply(&register, &entry).is_err());
+        assert!(another.apply(Rules::default(), &register, &entry).is_err());
     }
 }

@@ -172,11 +172,13 @@ impl Replica {
         settings.check().map_err(Error::invalid)?;
         let (store, mut registers) = match (seat, &cluster) {
             (None, _) => (Store::observer(&mut random), Registers::new(String::new(), 0)),
-            (Some(seat), Some(cluster)) => Store::load((cluster, cluster_size, seat), loaded, &mut random)?,
+            (Some(seat), Some(cluster)) => {
+                Store::load(rules, (cluster, cluster_size, seat), loaded, &mut random)?
+            }
             (Some(_), None) => return Err(Error::invalid("a node with a seat needs the cluster's name")),
         };
         let mut membership = Membership::new(cluster, cluster_size);
-        let floor = membership.recall(registers.decisions_about_seats(Epoch(0)), store.voted_in())?;
+        let floor = membership.recall(rules, registers.decisions_about_seats(Epoch(0)), store.voted_in())?;
         registers.resize(membership.seats());
         registers.raise(rules, floor);
         let round = match membership.cluster_id() {
@@ -223,7 +225,7 @@ impl Replica {
             stopped: None,
             cx,
         };
-        if replica.store.was_bound(replica.membership.epoch()) {
+        if replica.store.was_bound(replica.membership.epoch()) && rules.persist_bound() {
             replica.pause.recall_bound(&mut replica.registers);
         }
         replica.peers.review(&mut replica.cx, &replica.membership);

@@ -155,13 +155,13 @@ impl Outbox {
             Message::Promise { .. }
             | Message::Accepted { .. }
             | Message::Fenced { .. }
-            | Message::State { .. }
             | Message::Paused { .. }
             | Message::LearnedPage { .. }
             | Message::HeartbeatAck { .. }
             | Message::RelayedHeartbeatAck { .. }
             | Message::SuspicionReply { .. }
             | Message::ClockReply { .. } => self.rules.persist_before_answer(),
+            Message::State { .. } => self.rules.persist_before_answer() && self.rules.seal_before_state(),
             Message::ReadReply { .. } => self.rules.persist_before_answer() && self.rules.durable_reads(),
             Message::Hello { .. }
             | Message::Refuse { .. }

@@ -60,7 +60,9 @@ impl Replica {
                 {
                     return;
                 }
-                if self.peers.refuses_store(&self.cx, &self.membership, &hello) {
+                if self.peers.refuses_store(&self.cx, &self.membership, &hello)
+                    && self.cx.rules.rosters_before_refusals()
+                {
                     // It has to hear who sits there, or it would try again for ever.
                     bootstrap::teach(&mut self.cx, &self.membership, &self.registers, (link, &hello));
                 }
@@ -356,7 +358,9 @@ impl Replica {
                 self.peers.record_copied(link, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {
-                registers.handle_ended(cx, &ended);
+                if cx.rules.catch_up_with_ends() {
+                    registers.handle_ended(cx, &ended);
+                }
                 self.sessions.check_ends(cx, registers);
                 self.catch_up.handle_page(cx, (&mut self.store, registers), link, (after, upto, more), items);
             }

@@ -257,7 +257,7 @@ impl Sessions {
         let theirs = Duration::from_millis(suspend_after.max(10));
         self.suspend_after = self.suspend_after.min(theirs);
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else { return };
-        if epoch != heartbeat.epoch && cx.rules.epochs_match() {
+        if epoch != heartbeat.epoch && cx.rules.heartbeats_of_one_roster() {
             if epoch < heartbeat.epoch {
                 return;
             }
@@ -401,7 +401,7 @@ mod tests {
         let two_epochs = [of_three(0), of_three(1)];
         assert!(!opens(Rules::default(), two_epochs));
         #[cfg(feature = "broken-rules")]
-        assert!(opens(Rules::without(crate::rules::Rule::EpochsMatch), two_epochs));
+        assert!(opens(Rules::without(crate::rules::Rule::HeartbeatsOfOneRoster), two_epochs));
     }
 
     #[test]

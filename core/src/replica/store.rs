@@ -9,6 +9,7 @@ use super::context::{Context, Identity};
 use super::registers::{Registers, Row, last_change_key};
 use crate::codec::{Reader, decode, encode, wire_struct};
 use crate::random::Random;
+use crate::rules::Rules;
 use crate::sorted::Map;
 use crate::storage::{Batch, Loaded, Record};
 use crate::types::{Bootstrap, Epoch, Error, KeyId, NodeId, Opening, Seat, StoreId};
@@ -91,12 +92,13 @@ impl Store {
     /// # Errors
     /// [`Error::Storage`] where a record is damaged, or the store is another one's.
     pub(super) fn load(
+        rules: Rules,
         (cluster, cluster_size, seat): (&str, Option<u8>, Seat),
         loaded: Loaded,
         random: &mut Random,
     ) -> Result<(Self, Registers), Error> {
         let size = cluster_size.map_or(0, u32::from);
-        let mut meta = match Meta::find(&loaded.records)? {
+        let mut meta = match Meta::find(rules, &loaded.records)? {
             Some(meta) => meta,
             None => {
                 let (store, node) = (StoreId(random.name()), NodeId(random.name()));
@@ -237,7 +239,7 @@ impl Store {
             }
             let fences = registers.take_fences();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
-            let (rows, ended) = registers.take_dirty();
+            let (rows, ended) = registers.take_dirty(cx.rules);
             puts.extend(rows);
             removes = ended;
             for store in std::mem::take(&mut self.dirty_seen) {
@@ -254,11 +256,11 @@ impl Meta {
     ///
     /// # Errors
     /// [`Error::Storage`] where there are others without it, or it is damaged.
-    pub(super) fn find(records: &[Record]) -> Result<Option<Self>, Error> {
+    pub(super) fn find(rules: Rules, records: &[Record]) -> Result<Option<Self>, Error> {
         let key = meta_key();
         // It changes at each start, and what has changed mostly comes last.
         match records.iter().rev().find(|record| record.key == key) {
-            Some(record) => Self::read_known(&record.value).map(Some),
+            Some(record) => Self::read_known(rules, &record.value).map(Some),
             None if records.is_empty() => Ok(None),
             None => Err(Error::Storage { why: "the store has lost the record that says whose it is".into() }),
         }
@@ -275,10 +277,10 @@ impl Meta {
     }
 
     /// Reads the record, if it is of the format that this program knows; another format may have other fields.
-    fn read_known(bytes: &[u8]) -> Result<Self, Error> {
+    fn read_known(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
         let mut r = Reader::new(bytes);
         let format = r.array().and_then(|_| r.uint()).map_err(damaged)?;
-        if !(1..=u64::from(FORGETFUL)).contains(&format) {
+        if !(1..=u64::from(FORGETFUL)).contains(&format) && rules.refuse_newer_stores() {
             let why = format!(
                 "the store has format {format}, of a newer release, and this one knows formats 1 to {FORGETFUL}: use the program that wrote it"
             );
@@ -382,7 +384,12 @@ mod tests {
         let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
         meta.format = FORGETFUL + 1;
         let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
-        let opened = Store::load(("demo", None, Seat::new(1).unwrap()), loaded, &mut Random::new([0; 32], 0));
+        let opened = Store::load(
+            Rules::default(),
+            ("demo", None, Seat::new(1).unwrap()),
+            loaded,
+            &mut Random::new([0; 32], 0),
+        );
         assert!(opened.err().unwrap().to_string().contains("use the program that wrote it"));
     }
 
@@ -396,7 +403,8 @@ mod tests {
             let acceptor = Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() };
             let record = Record { key: encode(&id), value: encode(&Row::new(acceptor, 1)) };
             let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record(), record] };
-            Store::load(("demo", None, seat), loaded, &mut Random::new([0; 32], 0)).map(drop)
+            Store::load(Rules::default(), ("demo", None, seat), loaded, &mut Random::new([0; 32], 0))
+                .map(drop)
         };
         assert_eq!(load(Value::from_wire(&StoreId([1; 16]))), Ok(()));
         let why = load(Value::from_wire(&1_u64)).unwrap_err().to_string();

@@ -147,10 +147,14 @@ impl Takeover {
         let holds = |roster: &Roster, claim: &Claim| roster.holder(claim.seat) == Some(claim.store);
         let is_known = |known: &&Known| {
             let Head { epoch, more, learned, .. } = known.head;
-            epoch == latest.epoch && !more && catch_up.has_caught_up(known.claim.store, learned)
+            !more
+                && (epoch == latest.epoch || !cx.rules.take_over_from_sealed())
+                && (catch_up.has_caught_up(known.claim.store, learned) || !cx.rules.take_over_learned())
         };
         let known: Vec<&Known> = self.known.iter().filter(is_known).gather();
-        if known.iter().any(|known| known.head.votes && holds(latest, &known.claim)) {
+        if known.iter().any(|known| known.head.votes && holds(latest, &known.claim))
+            && cx.rules.take_over_from_voter()
+        {
             return true;
         }
         let stores = known.into_iter().map(|known| &known.claim).chain([&own]);
@@ -163,9 +167,11 @@ impl Replica {
     /// There is a later roster: this seat never again replies to anything of the epoch before.
     pub(super) fn seal(&mut self) {
         let cx = &mut self.cx;
-        self.registers.begin_anew();
-        self.detector.begin_anew();
-        self.round_zero.begin_anew();
+        if cx.rules.queries_end_with_epoch() {
+            self.registers.begin_anew();
+            self.detector.begin_anew();
+            self.round_zero.begin_anew();
+        }
         self.backups.begin_anew();
         self.compaction.begin_anew();
         // What was proposed in the epoch before is of no use.
@@ -203,10 +209,12 @@ impl Replica {
         self.store.vote_in(membership.epoch());
         let floor = membership.roster().floor;
         self.registers.raise(cx.rules, floor);
-        if floor > Generation(0) {
+        if floor > Generation(0) && cx.rules.format_follows_floor() {
             self.store.is_forgetful();
         }
-        self.detector.restart_grace(cx);
+        if cx.rules.grace_from_take_over() {
+            self.detector.restart_grace(cx);
+        }
         self.peers.review(cx, membership);
         self.registers.make_all_ready();
         tell_self(cx, membership.epoch(), true);
@@ -271,7 +279,7 @@ mod tests {
         let learn = |membership: &mut Membership, id, value| {
             let register = Register { id, generation: Generation(0) };
             let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
-            membership.apply(&register, &entry).unwrap();
+            membership.apply(Rules::default(), &register, &entry).unwrap();
         };
         let seats = |n| (1..=n).map(|n| Seated { seat: seat(n), store: StoreId([n; 16]) }).collect();
         let bootstrap = Bootstrap { cluster: "test".into(), cluster_size: 3, seats: seats(3) };

@@ -106,7 +106,10 @@ impl Peers {
     fn check_claim(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         let Some(claim) = &hello.claim else { return Ok(()) };
         let Claim { seat, store, .. } = *claim;
-        if membership.roster().floor > Generation(0) && hello.newest < KNOWS_FLOORS {
+        if membership.roster().floor > Generation(0)
+            && hello.newest < KNOWS_FLOORS
+            && cx.rules.floor_needs_version()
+        {
             let reason =
                 format!("the node for {seat} is of a release that knows no forgotten names: update it");
             return Err(reason.into());
@@ -162,7 +165,7 @@ impl Peers {
         newest: u32,
         Refusal { reason, is_removed }: Refusal,
     ) {
-        let message = match is_removed && newest >= SAYS_REMOVED {
+        let message = match is_removed && (newest >= SAYS_REMOVED || !cx.rules.speak_common_version()) {
             true => Message::Removed { reason: reason.clone() },
             false => Message::Refuse { reason: reason.clone() },
         };

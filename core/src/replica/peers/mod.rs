@@ -360,7 +360,8 @@ impl Peers {
         };
         next.seats.iter().all(|of| sits(of) || comes(of))
             && next.removed.iter().all(sits)
-            && next.seats.iter().filter(is_there).count() >= quorum(next.size())
+            && (next.seats.iter().filter(is_there).count() >= quorum(next.size())
+                || !cx.rules.roster_needs_quorum())
     }
 
     /// What peers of this cluster say about where they sit.

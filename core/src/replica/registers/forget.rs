@@ -90,7 +90,7 @@ impl Registers {
                 continue;
             };
             let counts = match record.held.newest_learned() {
-                Some(entry) => !self.is_over(entry),
+                Some(entry) => !self.is_over(entry) && rules.keep_entries_in_force(),
                 None => record.held.is_unlearned() && !rules.raise_to_floor(),
             };
             if counts || !record.id.is_forgettable() {
@@ -115,6 +115,7 @@ impl Registers {
         votes: bool,
     ) -> Option<Vacant> {
         let least = if votes { self.floor } else { latest };
+        let least = if cx.rules.forget_at_floor() { least } else { Generation(u64::MAX) };
         self.sweep.floor = least;
         if self.sweep.place == 0 && cx.now >= self.sweep.mark.1.saturating_add(cx.settings.keep_names_for) {
             self.sweep.upto = self.sweep.mark.0;

@@ -391,10 +391,10 @@ impl Registers {
     }
 
     /// All that is not in a batch yet, for one that begins: rows to put, and the keys of those to remove.
-    pub(in crate::replica) fn take_dirty(&mut self) -> (Vec<Record>, Vec<Vec<u8>>) {
+    pub(in crate::replica) fn take_dirty(&mut self, rules: Rules) -> (Vec<Record>, Vec<Vec<u8>>) {
         let (mut removes, forgot_changes) = self.forget();
         let mut records = Vec::with_capacity(self.dirty.len() + 1);
-        if forgot_changes {
+        if forgot_changes && rules.numbers_go_on() {
             records.push(Record { key: last_change_key(), value: encode(&self.changes.last()) });
         }
         for slot in std::mem::take(&mut self.dirty) {
@@ -404,6 +404,9 @@ impl Registers {
             if record.is_end_learned() {
                 removes.push(encode(&record.id));
                 self.close(slot);
+                continue;
+            }
+            if !rules.persist_ends() && is_page(&record.id) {
                 continue;
             }
             // As a `Row`, without making one.
