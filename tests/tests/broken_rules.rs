@@ -5,7 +5,9 @@
 use paxoskv_core::Rule;
 use paxoskv_tests::model::broken::BROKEN;
 use paxoskv_tests::sim;
-use paxoskv_tests::sim::plan::{BACKUPS, LATE_ANSWERS, LEASES, LOCKS, LOST_DISKS, RESTARTS, TAKE_OVERS};
+use paxoskv_tests::sim::plan::{
+    BACKUPS, FORGETTING, LATE_ANSWERS, LEASES, LOCKS, LOST_DISKS, RESIZES, RESTARTS, TAKE_OVERS,
+};
 
 /// How many schedules a broken rule may survive.
 const SEEDS: u64 = 20_000;
@@ -25,7 +27,18 @@ const OF_LEASES: &[&str] = &[
 const OF_RESTARTS: &[&str] = &["fence_before_round_zero"];
 
 /// Rules about changes of the roster.
-const OF_ROSTERS: &[&str] = &["take_over_from_quorum", "take_over_undecided"];
+const OF_ROSTERS: &[&str] = &[
+    "queries_end_with_epoch",
+    "sealed_seats_are_silent",
+    "take_over_from_quorum",
+    "take_over_undecided",
+    "take_over_learned",
+    "taken_over_is_no_vote",
+];
+
+/// Rules about forgetting.
+const OF_FORGETTING: &[&str] =
+    &["keep_entries_in_force", "floor_never_falls", "forget_at_floor", "persist_ends", "catch_up_with_ends"];
 
 /// Rules about backups.
 const OF_BACKUPS: &[&str] = &["pause_for_backup"];
@@ -33,9 +46,8 @@ const OF_BACKUPS: &[&str] = &["pause_for_backup"];
 /// Rules that the model check finds missing at once, and this only after long, if at all.
 const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 
-/// And those that tests of the core show, which do one step after the other: `core/tests/replicas` (`node`, `suspicion`,
-/// `replacing`, `forgetting`), `core/src/replica/registers/tests.rs`, `core/src/replica/round_zero.rs` and
-/// `core/src/replica/takeover.rs`. The simulation finds them only by luck.
+/// And those that tests of the core show, which do one step after the other: in `core/tests/replicas`, and beside the
+/// machines in `core/src/replica`. The simulation finds them only by luck.
 const BY_STEPS: &[&str] = &[
     "heartbeats_from_sending",
     "suspicion_is_fresh",
@@ -46,6 +58,20 @@ const BY_STEPS: &[&str] = &[
     "seal_before_take_over",
     "bound_seats_are_silent",
     "raise_to_floor",
+    "seal_before_state",
+    "take_over_from_sealed",
+    "take_over_from_voter",
+    "heartbeats_of_one_roster",
+    "grace_from_take_over",
+    "fill_seats_by_epoch",
+    "roster_needs_quorum",
+    "rosters_before_refusals",
+    "persist_bound",
+    "numbers_go_on",
+    "speak_common_version",
+    "floor_needs_version",
+    "format_follows_floor",
+    "refuse_newer_stores",
 ];
 
 /// Rules that a schedule seldom needs. The search for one begins a little before the first that does, so as not to take minutes.
@@ -59,7 +85,8 @@ fn first_find(rule: &str) -> Option<(u64, String)> {
         rule if OF_LEASES.contains(&rule) => &[LEASES, LOCKS],
         rule if OF_RESTARTS.contains(&rule) => &[RESTARTS],
         rule if OF_BACKUPS.contains(&rule) => &[BACKUPS],
-        rule if OF_ROSTERS.contains(&rule) => &[LOST_DISKS],
+        rule if OF_ROSTERS.contains(&rule) => &[LOST_DISKS, RESIZES],
+        rule if OF_FORGETTING.contains(&rule) => &[FORGETTING],
         _ => &[0, LATE_ANSWERS, TAKE_OVERS],
     };
     let first = SELDOM.iter().find(|(seldom, _)| *seldom == rule).map_or(0, |(_, first)| *first);
@@ -99,9 +126,18 @@ found!(
     home_once,
     home_only,
     fence_before_round_zero,
+    queries_end_with_epoch,
+    sealed_seats_are_silent,
     take_over_from_quorum,
     take_over_undecided,
+    take_over_learned,
+    taken_over_is_no_vote,
     pause_for_backup,
+    keep_entries_in_force,
+    floor_never_falls,
+    forget_at_floor,
+    persist_ends,
+    catch_up_with_ends,
     finish_minority,
     match_queries,
     count_by_ballot,

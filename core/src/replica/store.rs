@@ -383,14 +383,13 @@ mod tests {
     fn a_store_of_a_newer_program_is_left_alone() {
         let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
         meta.format = FORGETFUL + 1;
-        let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
-        let opened = Store::load(
-            Rules::default(),
-            ("demo", None, Seat::new(1).unwrap()),
-            loaded,
-            &mut Random::new([0; 32], 0),
-        );
-        assert!(opened.err().unwrap().to_string().contains("use the program that wrote it"));
+        let load = |rules| {
+            let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
+            Store::load(rules, ("demo", None, Seat::new(1).unwrap()), loaded, &mut Random::new([0; 32], 0))
+        };
+        assert!(load(Rules::default()).err().unwrap().to_string().contains("use the program that wrote it"));
+        #[cfg(feature = "broken-rules")]
+        assert!(load(Rules::without(crate::rules::Rule::RefuseNewerStores)).is_ok());
     }
 
     #[test]

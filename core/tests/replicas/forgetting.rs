@@ -6,7 +6,7 @@ use futures::StreamExt;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Message, write_frame};
-use paxoskv_core::{Cluster, Epoch, Generation, NextRoster, Opening, Rule, Rules, Settings};
+use paxoskv_core::{Cluster, Epoch, Generation, Opening, Rule, Rules, Settings};
 
 use crate::stepped::{self, Loaded, Setup, key_at, put};
 use crate::virtual_time::World;
@@ -163,11 +163,16 @@ fn a_seat_that_is_bound_accepts_nothing_until_the_epoch_is_over() {
     assert!(is_put_at_once(&mut world));
 
     // It stays bound over a restart.
-    let mut world = bound(make);
-    for seat in [1, 3] {
-        world.start(seat);
-    }
-    world.link_all(&[1, 2, 3]);
+    let restarted = |mut world: stepped::World| {
+        [1, 3].into_iter().for_each(|seat| world.start(seat));
+        world.link_all(&[1, 2, 3]);
+        world
+    };
+    let without = bound(|setup, loaded| {
+        Replica::with_rules(setup, loaded, Rules::without(Rule::PersistBound)).unwrap()
+    });
+    assert!(is_put_at_once(&mut restarted(without)));
+    let mut world = restarted(bound(make));
     assert!(!is_put_at_once(&mut world));
     world.pass(4);
     assert_eq!(world.status(3).epoch, Epoch(1));
@@ -177,19 +182,4 @@ fn a_seat_that_is_bound_accepts_nothing_until_the_epoch_is_over() {
         Replica::with_rules(setup, loaded, Rules::without(Rule::BoundSeatsAreSilent)).unwrap()
     });
     assert!(is_put_at_once(&mut without));
-}
-
-#[test]
-fn a_node_that_knows_no_floor_gets_no_seat_where_there_is_one() {
-    let mut world = stepped::World::new();
-    let next = NextRoster { floor: Generation(5), ..NextRoster::resized(&world.status(1), 3) };
-    assert!(world.change_roster(1, &next));
-    for (newest, closed) in [(6, true), (7, false)] {
-        let Message::Hello { mut hello } = stepped::hello(4) else { unreachable!() };
-        hello.newest = newest;
-        world.link(1, 4);
-        world.frame(4, 1, write_frame(&[Message::Hello { hello }]));
-        assert_eq!(!world.are_linked(1, 4), closed, "version {newest}");
-    }
-    assert!(format!("{:?}", world.closed).contains("update it"), "{:?}", world.closed);
 }

@@ -19,5 +19,6 @@ mod learning;
 mod node;
 mod replacing;
 mod resizing;
+mod rules;
 mod slow_links;
 mod suspicion;

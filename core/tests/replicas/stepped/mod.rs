@@ -29,7 +29,7 @@ pub struct World {
     /// How many seats there are, if not three.
     pub size: Option<u8>,
     /// How nodes are made, if not as all are.
-    make: Option<fn(Setup, Loaded) -> Replica>,
+    pub make: Option<fn(Setup, Loaded) -> Replica>,
     nodes: BTreeMap<u8, Replica>,
     /// Nodes that join a cluster which is there, and may wait for their seats.
     spares: BTreeSet<u8>,
@@ -60,6 +60,8 @@ pub struct World {
     pub packed: usize,
     /// How many messages nodes have sent one another, and their bytes.
     pub sent: (usize, usize),
+    /// The messages with their senders, while a test wants them.
+    pub log: Option<Vec<(u8, Message)>>,
     replies: Vec<Option<Outcome>>,
     /// How many sessions were opened.
     pub opened: usize,
@@ -85,7 +87,8 @@ impl World {
         Self { make: Some(make), ..Self::default() }.begin()
     }
 
-    fn begin(mut self) -> Self {
+    /// Starts three seats, which are linked and bootstrap a cluster.
+    pub fn begin(mut self) -> Self {
         (1..=3).for_each(|seat| self.start(seat));
         self.link_all(&[1, 2, 3]);
         self.pass(3);
@@ -190,7 +193,9 @@ impl World {
                 match output {
                     Output::Persist(batch) => {
                         let records = batch.puts.into_iter().map(|record| (record.key, record.value));
-                        self.disks.entry(at).or_default().extend(records);
+                        let disk = self.disks.entry(at).or_default();
+                        disk.extend(records);
+                        batch.removes.iter().for_each(|key| drop(disk.remove(key)));
                         if self.slow_disk == Some(at) {
                             self.writing.push(at);
                         } else {
@@ -223,6 +228,9 @@ impl World {
         let to = if from == one { other } else { one };
         let mut messages = read_frame(frame).unwrap();
         self.sent = (self.sent.0 + messages.len(), self.sent.1 + frame.len());
+        if let Some(log) = &mut self.log {
+            log.extend(messages.iter().map(|message| (from, message.clone())));
+        }
         if messages.len() > 1 {
             self.packed = self.packed.max(frame.len());
         }
@@ -308,6 +316,11 @@ impl World {
         let records = disk.map(|(key, value)| Record { key: key.clone(), value: value.clone() });
         let mut rows = records.filter_map(|record| stored_acceptor(&record));
         rows.find(|(id, _)| id.bucket() == bucket).map(|(_, acceptor)| acceptor.state)
+    }
+
+    /// The format of a node's store: the first item of the record `"meta"`.
+    pub fn format(&self, name: u8) -> u8 {
+        self.disks[&name][b"\x64meta".as_slice()][1]
     }
 
     /// Has a node open a session.
