@@ -149,7 +149,8 @@ impl Pause {
         };
         for asked in self.asked.iter_mut().filter(|asked| !asked.has_reply).filter(is_done) {
             // A bound seat can do nothing without a next roster, and one that was given up may be impossible by now.
-            if COMPACTS && asked.binds && registers.has_accepted(&NextRoster::register(epoch)) {
+            let is_begun = |next| registers.has_accepted(&next) || registers.has_attempt(&next);
+            if COMPACTS && asked.binds && is_begun(NextRoster::register(epoch)) {
                 continue;
             }
             if COMPACTS && asked.step == BIND {

@@ -5,7 +5,7 @@ use futures::TryStreamExt;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{BucketKind, CallId, Generation, KeyId, Opening, Rule, Rules, SavedKey};
+use paxoskv_core::{BucketKind, CallId, Generation, KeyId, NextRoster, Opening, Rule, Rules, SavedKey};
 
 const BACKUP: Op = Op::Backup { number: None, after: None };
 
@@ -67,6 +67,21 @@ fn a_backup_takes_a_quorum_and_waits_for_one() {
     world.link_all(&[1, 2]);
     world.pass(5);
     assert_eq!(saved(&world, backup), Some(vec![]));
+}
+
+#[test]
+fn a_roster_that_cannot_be_decided_holds_up_no_backup() {
+    let mut world = World::new();
+    assert_eq!(world.put_number(1, "before", 1), Some((1, true)));
+    // Seat 2 alone accepts that seat 1 goes on alone. Then seat 1 is lost.
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Accept { .. }));
+    let next = NextRoster::resized(&world.status(2), 1);
+    assert!(!world.change_roster(2, &next));
+    world.kill(1);
+    world.arrives = None;
+    let backup = world.call(2, BACKUP, None);
+    world.pass(5);
+    assert_eq!(saved(&world, backup), Some(vec![key("before")]));
 }
 
 #[test]

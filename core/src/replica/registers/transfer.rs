@@ -1,10 +1,11 @@
 //! Hands a store's knowledge on: to others when the roster changes (`takeover`), and to backups.
 
 use super::super::context::{Context, Event};
+use super::super::names::Slot;
 use super::Registers;
 use super::attempt::Stage;
 use crate::sorted::Gather;
-use crate::types::{Register, SavedKey};
+use crate::types::{Bootstrap, Register, SavedKey};
 use crate::wire::Undecided;
 
 impl Registers {
@@ -28,16 +29,27 @@ impl Registers {
         }
     }
 
-    /// Whether anything is accepted here that may come to be chosen, or may have been.
+    /// Whether anything but a roster is accepted here that may come to be chosen, or may have been.
     pub(in crate::replica) fn has_undecided(&self) -> bool {
         let slots = self.unlearned.iter().map(|(_, slot, _)| *slot).chain(self.attempting.iter().copied());
-        slots.into_iter().any(|slot| self.record(slot).is_some_and(|record| record.held.is_unlearned()))
+        slots
+            .filter(|slot| !self.is_roster(*slot))
+            .any(|slot| self.record(slot).is_some_and(|record| record.held.is_unlearned()))
     }
 
-    /// Whether a ballot of this seat is under way.
+    /// Whether a ballot of this seat is under way, for anything but a roster.
     pub(in crate::replica) fn is_proposing(&self) -> bool {
-        let attempts = self.attempting.iter().filter_map(|slot| self.attempt(*slot));
+        let attempts = self
+            .attempting
+            .iter()
+            .filter(|slot| !self.is_roster(**slot))
+            .filter_map(|slot| self.attempt(*slot));
         attempts.into_iter().any(|attempt| matches!(attempt.stage, Stage::Proposing { .. }))
+    }
+
+    /// No pause waits for a roster: it may stay undecided for ever, and then a backup is the way out.
+    fn is_roster(&self, slot: Slot) -> bool {
+        self.id(slot).and_then(Bootstrap::ends_epoch).is_some()
     }
 
     /// All keys, in the order of listings, as far as this store knows.
