@@ -301,7 +301,7 @@ impl NativeBuilder {
         if let Some(seat) = seat {
             builder = builder.seat(self.stands_in.unwrap_or(seat.get()));
         }
-        if self.spare {
+        if self.spare || kept.is_successor() {
             builder = builder.spare();
         }
         #[cfg(feature = "libp2p")]

@@ -31,7 +31,7 @@ use tracing::{info, warn};
 use crate::links::{Known, Libp2pTransport, Links};
 use crate::start_error::StartError;
 #[cfg(feature = "disk")]
-use crate::storage::LogStorage;
+use crate::storage::{Aside, LogStorage};
 use crate::timer::TokioTimer;
 
 /// A node that was started by [`native`](crate::native): a handle to it. The node itself lives on the runtime.
@@ -179,7 +179,7 @@ impl NativeNode {
 #[cfg(feature = "disk")]
 async fn set_aside(folder: PathBuf) {
     let place = folder.display().to_string();
-    match tokio::task::spawn_blocking(move || LogStorage::set_aside(&folder)).await {
+    match tokio::task::spawn_blocking(move || LogStorage::set_aside(&folder, Aside::TakenOut)).await {
         Ok(Ok(())) => info!("its store is in {place}/taken-out now"),
         Ok(Err(error)) => warn!("{error}"),
         Err(_) => {}
@@ -236,6 +236,16 @@ pub(crate) enum Kept {
 }
 
 impl Kept {
+    /// Whether an earlier store in this folder was taken out of its seat. Its cluster goes on, so this node must bootstrap no other.
+    pub(crate) fn is_successor(&self) -> bool {
+        #[cfg(feature = "disk")]
+        if let Some(old) = self.path().map(|path| Aside::TakenOut.folder(path)).filter(|old| old.exists()) {
+            info!("this node begins no new cluster as long as {} is there", old.display());
+            return true;
+        }
+        false
+    }
+
     /// Opens the store in a folder. That reads the disk, so it is not done on the runtime's own threads.
     #[cfg(feature = "disk")]
     pub(crate) async fn folder(path: PathBuf) -> Result<Self, StorageError> {

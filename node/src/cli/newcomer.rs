@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
 use paxoskv::memory::MemoryStorage;
-use paxoskv::storage::LogStorage;
-use paxoskv::{Error, NativeNode, Seat, SeatState, Secret, Status, data_folder};
+use paxoskv::storage::{Aside, LogStorage};
+use paxoskv::{Error, NativeNode, Seat, SeatState, Secret, Status, Storage, data_folder};
+use paxoskv_core::replica::stored_acceptor;
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
 
@@ -19,7 +20,7 @@ use super::launch::{folder, introduction, start_lowest, wait};
 use super::leave::GOODBYE;
 use super::{oneshot, signals, spare};
 
-/// For how long another node has to be in the same seat. A founding that is under way ends before, and settles it.
+/// For how long another node has to be in the same seat. A bootstrap that is under way mostly ends before, and settles it.
 const CERTAIN: Duration = Duration::from_secs(2);
 
 /// Starts a node in a seat that this machine has had, or else in an empty one, or as a spare. And whether it is new there.
@@ -61,13 +62,14 @@ pub(super) async fn serve(
     mut args: NodeArgs,
     secret: &Option<Secret>,
 ) -> Result<Exit, Failure> {
-    let mut outrun = Vec::new();
+    let (mut outrun, mut may_leave) = (Vec::new(), true);
     loop {
         let done = if args.spare {
             spare::serve(node.clone(), &args, secret).await.map(Some)
         } else {
             info!("{}", introduction(&node, &args));
-            let stopped = wait(&node, &mut signals::listen()?, is_outrun(&node)).await;
+            let leaves = async { if may_leave { is_outrun(&node).await } else { pending().await } };
+            let stopped = wait(&node, &mut signals::listen()?, leaves).await;
             stopped.map(|outrun| outrun.is_none().then_some(Exit::Done))
         };
         // One that was taken out of its seat ends for good.
@@ -77,15 +79,34 @@ pub(super) async fn serve(
             Ok(Some(exit)) => return Ok(exit),
             Err(failure) if !is_refused || outrun.len() == usize::from(Seat::MAX) => return Err(failure),
             Err(failure) => info!("this node takes another seat: {}", failure.message),
-            Ok(None) => info!("this node takes another seat: seat {seat} has one"),
+            Ok(None) => {
+                node.stopped().await?;
+                if has_voted(&args, seat).await? {
+                    info!("this node stays in seat {seat} until the bootstrap is decided");
+                    (node, may_leave) = (spare::start_anew(&args, secret, seat, None).await?, false);
+                    continue;
+                }
+                info!("this node takes another seat: seat {seat} has one");
+            }
         }
         outrun.push(seat);
         if let Some(folder) = place(&args, seat) {
-            LogStorage::set_aside(&folder).map_err(|error| Failure::error(error.to_string()))?;
+            LogStorage::set_aside(&folder, Aside::Unused)
+                .map_err(|error| Failure::error(error.to_string()))?;
         }
         args.storage = MemoryStorage::default();
         node = start_new(&mut args, secret, &outrun).await?;
     }
+}
+
+/// Whether the store of a node that has stopped has promised anything. The bootstrap may name it then, and have no quorum without it.
+async fn has_voted(args: &NodeArgs, seat: u8) -> Result<bool, Failure> {
+    let records = match place(args, seat) {
+        Some(folder) => LogStorage::read(&folder),
+        None => args.storage.clone().open().await.map(|loaded| loaded.records),
+    };
+    let records = records.map_err(|error| Failure::error(error.to_string()))?;
+    Ok(records.iter().any(|record| stored_acceptor(record).is_some()))
 }
 
 /// Resolves when another node has been in this one's seat for a while, and there is no cluster yet.

@@ -72,14 +72,24 @@ pub(super) async fn serve(
             }
             Err(failure) => return Err(failure),
         };
-        let deadline = Instant::now() + PATIENCE;
-        // Its store knows which seat it has. It may take a moment until its ports are free.
-        node = loop {
-            match start_as(args, secret, own.get(), spare.stands_in).await {
-                Err(_) if Instant::now() < deadline => sleep(PAUSE).await,
-                started => break started?,
-            }
-        };
+        // Its store knows which seat it has.
+        node = start_anew(args, secret, own.get(), spare.stands_in).await?;
+    }
+}
+
+/// Starts a node that has just stopped. It may take a moment until its ports are free.
+pub(super) async fn start_anew(
+    args: &NodeArgs,
+    secret: &Option<Secret>,
+    seat: u8,
+    stands_in: Option<Seat>,
+) -> Result<NativeNode, Failure> {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        match start_as(args, secret, seat, stands_in).await {
+            Err(_) if Instant::now() < deadline => sleep(PAUSE).await,
+            started => return started,
+        }
     }
 }
 

@@ -205,7 +205,7 @@ fn private() -> OpenOptions {
     options
 }
 
-fn sync_folder(path: &Path) -> io::Result<()> {
+pub(super) fn sync_folder(path: &Path) -> io::Result<()> {
     // A relative path of one part has the empty path as its parent.
     let path = if path.as_os_str().is_empty() { Path::new(".") } else { path };
     if cfg!(windows) {

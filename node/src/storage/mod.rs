@@ -15,8 +15,10 @@
 //! | `task` | work beside the batches |
 //! | `worker` | the thread that does all this |
 //! | `disk` | a folder, its lock, and what else is needed of a disk |
+//! | `aside` | moving a store out of the way |
 //! | `convert` | stores of earlier versions, which were redb files |
 
+mod aside;
 #[cfg(feature = "redb")]
 mod convert;
 mod disk;
@@ -36,6 +38,7 @@ use std::path::Path;
 use futures::channel::oneshot;
 use worker::{Job, Worker};
 
+pub use aside::Aside;
 pub use paxoskv_core::storage::*;
 
 use paxoskv_core::Opening;
@@ -92,7 +95,7 @@ impl LogStorage {
     ///
     /// [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if there is none, or if it is damaged.
     pub fn read(dir: &Path) -> Result<Vec<Record>, StorageError> {
-        if !Self::exists(dir) {
+        if !Self::exists(dir) || aside::under_way(dir).is_some() {
             return Err(StorageError::Failed(format!("there is no store in {}", dir.display())));
         }
         let folder = disk::Folder::open_to_read(dir)?;
@@ -101,29 +104,16 @@ impl LogStorage {
         read::read_records(&folder, &names::Files::of(&names)).map(|(records, _)| records)
     }
 
-    /// Moves the files of a store that was taken out of its seat to the folder `taken-out` beside them, in place of earlier ones. The next
-    /// node that is started with the folder makes a new store.
+    /// Moves the files of a store to a folder beside them, in place of earlier ones there. The next node that is started with `dir`
+    /// makes a new store. If a crash interrupts the move, that node finishes it.
     ///
     /// # Errors
     ///
     /// [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if a file cannot be moved.
-    pub fn set_aside(dir: &Path) -> Result<(), StorageError> {
+    pub fn set_aside(dir: &Path, why: Aside) -> Result<(), StorageError> {
         let _locked = disk::Folder::open_to_read(dir)?;
-        let aside = dir.join("taken-out");
-        let move_all = || {
-            if aside.exists() {
-                std::fs::remove_dir_all(&aside)?;
-            }
-            std::fs::create_dir(&aside)?;
-            for entry in std::fs::read_dir(dir)? {
-                let name = entry?.file_name();
-                if names::Name::parse(&name.to_string_lossy()).is_some() {
-                    std::fs::rename(dir.join(&name), aside.join(&name))?;
-                }
-            }
-            Ok(())
-        };
-        move_all().map_err(|error| read::failed("set aside", &dir.display().to_string(), &error))
+        why.begin(dir)?;
+        aside::finish(dir)
     }
 
     async fn run<T>(

@@ -34,6 +34,7 @@ impl Worker {
     /// Locks a folder, and starts the thread that works in it.
     pub(super) fn start(path: &Path) -> Result<Self, StorageError> {
         let folder = Folder::open(path)?;
+        super::aside::finish(path)?;
         convert(&folder, path)?;
         let store = Store::new(Arc::new(folder), Plan::default());
         let (jobs, inbox) = mpsc::channel();

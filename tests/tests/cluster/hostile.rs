@@ -87,7 +87,7 @@ fn tcp(cluster: &Cluster) -> TcpStream {
 }
 
 /// A link to a node, up to the first frame.
-fn link(cluster: &Cluster) -> WebSocket<TcpStream> {
+pub(crate) fn link(cluster: &Cluster) -> WebSocket<TcpStream> {
     let url = format!("ws://{}/ws", cluster.address(1));
     let (mut socket, _) = client(url, tcp(cluster)).expect("an upgrade");
     socket.send(binary(Preface::new(false, false, rand()).encode().to_vec())).expect("sent");

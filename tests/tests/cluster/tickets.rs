@@ -1,5 +1,9 @@
 //! A ticket is all that a node needs to come in, and to come back.
 
+use paxoskv_core::wire::{Claim, Message, read_frame, write_frame};
+use paxoskv_core::{NodeId, Opening, Seat, StoreId};
+use paxoskv_links::ticket::Ticket;
+use paxoskv_tests::messages::greeting;
 use paxoskv_tests::processes::{Cluster, Process, free_port, run, write_secret};
 
 /// Seats 1 and 2 of a cluster with a secret, and the secret's file.
@@ -138,4 +142,42 @@ fn nodes_that_come_at_the_same_moment_get_a_seat_each() {
         let all: Vec<Process> = others.chain([first]).collect();
         all.iter().for_each(|node| node.seats(true, size));
     }
+}
+
+/// The bootstrap may have been chosen with its store, and would have no quorum without it.
+#[test]
+fn a_node_that_has_voted_on_the_bootstrap_keeps_its_store_though_another_one_is_in_its_seat() {
+    let cluster = Cluster::default();
+    let (name, data) = (cluster.name(), cluster.folder().display().to_string());
+    let start = |arguments: &[&str], at| {
+        let options = ["--listen", &cluster.address(at), "--peer-timeout", "60s"];
+        let node = Process::start(&[&["node"], arguments, &options].concat(), b"");
+        node.logs("listening on");
+        node
+    };
+    let first = ["2", "--cluster", name, "--cluster-size", "5", "--memory", "--join", &cluster.address(1)];
+    let _first = start(&first, 2);
+    let ticket =
+        Ticket { cluster: name.into(), cluster_size: 5, addresses: vec![cluster.address(2)], secret: None };
+    let node = start(&["--ticket", &ticket.to_string(), "--data", &data], 1);
+    // A peer that says Hello, and nothing more. Its store is the lower one.
+    let claim = |seat: u8| {
+        let claim = Claim {
+            seat: Seat::new(seat).unwrap(),
+            store: StoreId(u128::from(seat).to_be_bytes()),
+            opening: Opening(1),
+        };
+        let mut messages = read_frame(&greeting(name, NodeId([seat; 16]), Some(claim))).unwrap();
+        let [Message::Hello { hello }] = &mut messages[..] else { unreachable!() };
+        hello.cluster_size = Some(5);
+        let mut link = crate::hostile::link(&cluster);
+        link.send(write_frame(&messages).into()).unwrap();
+        link
+    };
+    let mut third = claim(3);
+    let is_prepare = |message: &Message| matches!(message, Message::Prepare { .. });
+    while !read_frame(&third.read().unwrap().into_data()).unwrap_or_default().iter().any(is_prepare) {}
+    let _rival = claim(1);
+    node.logs("this node stays in seat 1");
+    assert!(!cluster.folder().join("1/unused").exists());
 }

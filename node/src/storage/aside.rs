@@ -1,0 +1,108 @@
+//! Moves a store out of the way of a new one.
+//!
+//! The files move one by one. A store that lacks its newest files would open, and vote as if it had never written them. So the
+//! folder that they move to has an unfinished name until all are there, and an opening that finds this name finishes the move.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use paxoskv_core::storage::StorageError;
+
+use super::disk::{sync_folder, unfinished};
+use super::names::Name;
+use super::read::failed;
+
+/// The reason why a store is [set aside](super::LogStorage::set_aside).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Aside {
+    /// It was taken out of its seat, and goes to the folder `taken-out`. A node that finds this folder bootstraps no cluster,
+    /// since there is one.
+    TakenOut,
+    /// It never had a seat, and goes to the folder `unused`.
+    Unused,
+}
+
+impl Aside {
+    fn name(self) -> &'static str {
+        match self {
+            Self::TakenOut => "taken-out",
+            Self::Unused => "unused",
+        }
+    }
+
+    /// The folder that the store in `dir` goes to.
+    pub fn folder(self, dir: &Path) -> PathBuf {
+        dir.join(self.name())
+    }
+
+    fn unfinished(self, dir: &Path) -> PathBuf {
+        dir.join(unfinished(self.name()))
+    }
+
+    /// The store in `dir` is never opened again once this returns.
+    pub(super) fn begin(self, dir: &Path) -> Result<(), StorageError> {
+        fs::create_dir_all(self.unfinished(dir)).and_then(|()| sync_folder(dir)).map_err(not_moved(dir))
+    }
+
+    fn move_files(self, dir: &Path) -> io::Result<()> {
+        let (unfinished, folder) = (self.unfinished(dir), self.folder(dir));
+        for entry in fs::read_dir(dir)? {
+            let name = entry?.file_name();
+            if Name::parse(&name.to_string_lossy()).is_some() {
+                fs::rename(dir.join(&name), unfinished.join(&name))?;
+            }
+        }
+        if folder.exists() {
+            fs::remove_dir_all(&folder)?;
+        }
+        sync_folder(&unfinished)?;
+        sync_folder(dir)?;
+        fs::rename(unfinished, folder)?;
+        sync_folder(dir)
+    }
+}
+
+/// The move that was begun in a folder, and not finished.
+pub(super) fn under_way(dir: &Path) -> Option<Aside> {
+    [Aside::TakenOut, Aside::Unused].into_iter().find(|why| why.unfinished(dir).exists())
+}
+
+/// Finishes that move, if there is one. The caller holds the folder's lock.
+pub(super) fn finish(dir: &Path) -> Result<(), StorageError> {
+    under_way(dir).map_or(Ok(()), |why| why.move_files(dir).map_err(not_moved(dir)))
+}
+
+fn not_moved(dir: &Path) -> impl Fn(io::Error) -> StorageError {
+    move |error| failed("set aside", &dir.display().to_string(), &error)
+}
+
+#[cfg(test)]
+mod tests {
+    use paxoskv_core::Storage;
+    use paxoskv_core::storage::{Batch, Record};
+
+    use super::super::LogStorage;
+    use super::*;
+
+    #[tokio::test]
+    async fn a_store_that_was_moved_by_half_does_not_open() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = folder.path();
+        for vote in 1..=2 {
+            let mut storage = LogStorage::open(dir).unwrap();
+            let opening = storage.open().await.unwrap().opening;
+            let puts = vec![Record { key: vec![1], value: vec![vote] }];
+            storage.apply(Batch { opening, puts, removes: Vec::new() }).await.unwrap();
+        }
+        // The process crashes when it has moved the files of the second opening.
+        Aside::TakenOut.begin(dir).unwrap();
+        for name in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name()) {
+            if name.to_string_lossy().starts_with("store-000002") {
+                fs::rename(dir.join(&name), Aside::TakenOut.unfinished(dir).join(&name)).unwrap();
+            }
+        }
+        assert!(LogStorage::read(dir).is_err());
+        assert_eq!(LogStorage::open(dir).unwrap().open().await.unwrap().records, []);
+        assert_eq!(LogStorage::read(&Aside::TakenOut.folder(dir)).unwrap()[0].value, [2]);
+    }
+}
