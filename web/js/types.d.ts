@@ -371,7 +371,7 @@ export interface Cluster {
   /**
    * Gives the cluster more seats or fewer, from 1 to 31. Tabs that may take any seat take the new ones, and native nodes that were
    * started with `--spare` wait for them. A tab whose seat is gone goes on without one.
-   * `InvalidArgument` where the seats that would be up are no quorum of the new size.
+   * `InvalidArgument` where the seats that would be up are no quorum of the new size, or where native nodes are to grow without a spare.
    */
   resize(seats: number, options?: TimedOptions): Promise<void>;
   /** The state of the cluster, as this tab's seat knows it, or for an observer as another seat knows it. */

@@ -353,9 +353,13 @@ impl Cluster {
     /// ```
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] where the seats that would be up are no quorum of the new size.
+    /// When awaited: [`Error::InvalidArgument`] where the seats that would be up are no quorum of the new size. A cluster of three seats or
+    /// more grows only where one more than a quorum would be up, unless it does so [without spares](ChangeSeats::without_spares).
     pub fn resize(&self, seats: u8) -> ChangeSeats {
-        ChangeSeats { caller: self.caller(), change: roster::Change::Resize(seats) }
+        ChangeSeats {
+            caller: self.caller(),
+            change: roster::Change::Resize { size: seats, needs_spares: true },
+        }
     }
 
     /// The state of the cluster: as this seat sees it, or for an observer as a seat sees it.

@@ -29,11 +29,20 @@ pub(super) enum Change {
         heir: Option<(u8, Option<StoreId>)>,
     },
     /// The cluster is to have so many seats.
-    Resize(u8),
+    Resize { size: u8, needs_spares: bool },
 }
 
 impl ChangeSeats {
     timeout_method!(caller);
+
+    /// Lets the cluster grow although no nodes wait for the new seats. Until these are filled, the loss of one store may be the loss
+    /// of the quorum.
+    pub fn without_spares(mut self) -> Self {
+        if let Change::Resize { needs_spares, .. } = &mut self.change {
+            *needs_spares = false;
+        }
+        self
+    }
 
     async fn run(mut self) -> Result<(), Error> {
         let call: Call = self.caller.begin();
@@ -89,9 +98,12 @@ impl Change {
                     None => NextRoster::without(status, store),
                 }))
             }
-            Self::Resize(size) if status.cluster_size == u32::from(*size) => Ok(None),
-            Self::Resize(size) => {
+            Self::Resize { size, .. } if status.cluster_size == u32::from(*size) => Ok(None),
+            Self::Resize { size, needs_spares } => {
                 check_size(status, *size)?;
+                if *needs_spares {
+                    check_spares(status, *size)?;
+                }
                 Ok(Some(NextRoster::resized(status, *size)))
             }
         }
@@ -147,6 +159,18 @@ fn check_size(status: &Status, size: u8) -> Result<(), Error> {
     }
     let who = if status.cluster_size == 1 { " that know all keys" } else { " of those that there are now" };
     Err(Error::invalid(format!("for a cluster of {size} seats, {quorum}{who} have to be up, and {up} are")))
+}
+
+/// A cluster that outlives the loss of one store must do so while it grows, too.
+fn check_spares(status: &Status, size: u8) -> Result<(), Error> {
+    let is_new = |seat: u8| u32::from(seat) > status.cluster_size && seat <= size;
+    let spares = status.seats.iter().filter(|of| of.state == SeatState::Waiting && is_new(of.seat.get()));
+    if status.cluster_size < 3 || !is_new(size) || status.up() + spares.count() > quorum(size) {
+        return Ok(());
+    }
+    Err(Error::invalid(format!(
+        "one failure would stop a cluster of {size} seats: start nodes for the new seats first, with `paxoskv node {size} --spare`"
+    )))
 }
 
 impl IntoFuture for ChangeSeats {

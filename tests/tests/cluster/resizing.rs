@@ -19,6 +19,7 @@ fn three_seats_become_five_and_three_again() {
     let mut lock = cluster.lock(&[1, 2, 3], "held");
     lock.prints(0);
     assert!(cluster.run(1, &["resize", "7"]).failed(1).contains("4 of those that there are now"));
+    assert!(cluster.run(1, &["resize", "5"]).failed(1).contains("`paxoskv node 5 --spare`"));
 
     for seat in 4..=5 {
         cluster.start_spare(seat);
@@ -87,4 +88,24 @@ fn a_cluster_begins_with_one_seat() {
     cluster.kill(1);
     assert_eq!(cluster.run(3, &["get", "before"]).done().line(), "1");
     assert_eq!(cluster.run(2, &["put", "after", "2"]).done().line(), "2");
+}
+
+#[test]
+fn the_first_node_begins_no_second_cluster_once_it_was_taken_out() {
+    let mut cluster = Cluster::default();
+    let alone = cluster.arguments(1).with("--cluster-size", 1);
+    cluster.start_by(&alone);
+    cluster.run(1, &["put", "key", "1"]).done();
+    for seat in 2..=3 {
+        cluster.start_spare(seat);
+    }
+    waiting(&cluster, 2);
+    cluster.run(1, &["resize", "3"]).done();
+    cluster.complete();
+    cluster.run(2, &["replace", "1"]).done();
+    cluster.node(1).end().ended_by_error();
+    // A service manager starts it by the same command.
+    cluster.start_by(&alone);
+    assert_eq!(cluster.run(1, &["put", "key", "2"]).done().line(), "1");
+    cluster.complete();
 }

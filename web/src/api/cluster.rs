@@ -395,8 +395,11 @@ impl Cluster {
         self.call(options, |core, options| {
             let (seats, timeout) = (seat_number(&seats)?, options.timeout()?);
             let (core, begun) = (core.clone(), Begun::now());
+            let takes_seats = self.0.takes_seats();
             let change = move || {
                 let change = core.resize(seats).timeout(begun.left_of(timeout));
+                // Tabs take the new seats once these are there.
+                let change = if takes_seats { change.without_spares() } else { change };
                 call(change.into_future(), |()| Ok(JsValue::UNDEFINED))
             };
             Ok(Box::pin(resize(self.0.clone(), seats, timeout / 2, change)))
