@@ -68,6 +68,9 @@ enum Task {
         /// The number of the first schedule.
         #[arg(long, default_value_t = 0)]
         from: u64,
+        /// Stop before the schedule of this number.
+        #[arg(long)]
+        to: Option<u64>,
         /// Take this safety rule out: the simulation has to find that it is missing.
         #[arg(long)]
         broken: Option<String>,
@@ -111,13 +114,14 @@ fn main() -> ExitCode {
             None => Ok(()),
         }),
         Task::Bench { args } => bench::bench(&args),
-        Task::Sim { seed, trace, minutes, jobs, from, broken } => {
+        Task::Sim { seed, trace, minutes, jobs, from, to, broken } => {
             let mut args: Vec<String> =
                 ["run", "--release", "--locked", "-q", "-p", "paxoskv-tests", "--bin", "sim", "--"]
                     .map(String::from)
                     .to_vec();
             args.extend([format!("--minutes={minutes}"), format!("--jobs={jobs}"), format!("--from={from}")]);
             args.extend(seed.map(|seed| format!("--seed={seed}")));
+            args.extend(to.map(|to| format!("--to={to}")));
             args.extend(trace.then(|| "--trace".to_owned()));
             args.extend(broken.map(|rule| format!("--broken={rule}")));
             cargo(&args)

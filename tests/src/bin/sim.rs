@@ -19,6 +19,9 @@ struct Args {
     /// Run schedules of all kinds, from the number `--from` on, for so long.
     #[arg(long, default_value_t = 1.0)]
     minutes: f64,
+    /// Stop before the schedule of this number.
+    #[arg(long, default_value_t = u64::MAX, hide_default_value = true)]
+    to: u64,
     /// Run so many at once.
     #[arg(long, default_value_t = 2)]
     jobs: u64,
@@ -74,6 +77,9 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
             scope.spawn(|| {
                 while Instant::now() < end && !failed.load(Ordering::Relaxed) {
                     let n = next.fetch_add(1, Ordering::Relaxed);
+                    if n >= args.to {
+                        return;
+                    }
                     match sim::run(args.kind.map_or_else(|| plan::nth(n), |kind| (1 << kind) + n), rules) {
                         Ok(report) => {
                             operations.fetch_add(report.operations as u64, Ordering::Relaxed);
@@ -88,7 +94,11 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
             });
         }
     });
-    println!("{} schedules, {} operations", next.into_inner() - args.from, operations.into_inner());
+    println!(
+        "{} schedules, {} operations",
+        next.into_inner().min(args.to).saturating_sub(args.from),
+        operations.into_inner()
+    );
     for path in paths.into_inner().unwrap_or_else(PoisonError::into_inner).missing() {
         println!("no schedule came to this: {path}");
     }

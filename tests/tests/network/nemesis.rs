@@ -2,6 +2,7 @@
 //! again. All the while clients use it, processes are killed or stand still, and machines are cut off. What the clients saw has to be linearizable.
 //!
 //! `PAXOSKV_TEST_MINUTES` has the cluster live for so long instead of one round, and `PAXOSKV_TEST_SEED` chooses other faults.
+//! With `PAXOSKV_TEST_LEASES` so many leases come and go in the first round, and the memory of the seats has to stay flat.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -20,6 +21,12 @@ const CLIENTS: u8 = SEATS + 1;
 
 /// How long a step may take, with everything that goes wrong meanwhile.
 const PATIENCE: Duration = Duration::from_secs(180);
+
+/// So many faults come while one load of leases runs.
+const FAULTS: usize = 15;
+
+/// How long the allocator may take to give memory back that is free.
+const GIVEN_BACK: Duration = Duration::from_secs(5);
 
 /// What is wrong with a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +75,9 @@ fn a_cluster_lives_through_everything() {
         nemesis.stage("every seat loses its disk", Nemesis::lose_disks);
         nemesis.stage("five seats become seven", |nemesis| nemesis.grow(7));
         nemesis.stage("seven seats become three", |nemesis| nemesis.shrink(3));
+        if let Some(leases) = number("PAXOSKV_TEST_LEASES").filter(|_| nemesis.rounds == 0) {
+            nemesis.stays_flat(leases);
+        }
         nemesis.stage("three seats become one", |nemesis| nemesis.shrink(1));
         nemesis.rounds += 1;
         println!("{} rounds, {} operations, {:?}", nemesis.rounds, nemesis.judged, begun.elapsed());
@@ -243,7 +253,7 @@ impl Nemesis {
             nemesis.run(&resize.each_ref().map(String::as_str), &nemesis.everywhere()).is_some()
         });
         self.size = size;
-        self.until("all vote", |nemesis| (1..=size).all(|seat| nemesis.votes(seat, size.into())));
+        self.until("all vote", Self::all_vote);
     }
 
     /// Every seat gets another program, one after the other.
@@ -277,6 +287,46 @@ impl Nemesis {
             self.start(seat);
             self.until("the new store votes", |nemesis| nemesis.votes(seat, nemesis.size.into()));
         }
+    }
+
+    /// So many leases come and go. After the first tenth of them the seats may grow by half at most.
+    fn stays_flat(&mut self, leases: u64) {
+        let mut ended = 0;
+        let [early, late] = [leases / 10, leases].map(|wanted| {
+            while ended < wanted {
+                self.stage("leases come and go", |nemesis| ended += nemesis.end_leases());
+                println!("{ended} leases have ended; the seats have {:?} KiB", self.memory());
+            }
+            std::thread::sleep(GIVEN_BACK);
+            self.memory().iter().sum::<u64>()
+        });
+        println!("the seats had {early} KiB, and have {late} KiB");
+        assert!(late * 2 < early * 3, "the seats have grown");
+    }
+
+    fn memory(&self) -> Vec<u64> {
+        self.nodes.values().map(|node| node.memory("VmRSS")).collect()
+    }
+
+    /// More clients put and erase keys, each entry with a lease of its own. Returns how many were erased.
+    fn end_leases(&mut self) -> u64 {
+        let (history, secret, all) = (self.path("leases"), self.path("secret"), self.everywhere());
+        let load = "bench --seconds 3600 --timeout 30s --clients 2048 --keys 100000 --prefix leased- --gets 0 --erases 50";
+        let load = load.split(' ').chain(["--history", &history, "--secret-file", &secret, "--at", &all]);
+        let load = self.network.start(CLIENTS, &load.collect::<Vec<_>>());
+        until("more clients", || (std::fs::metadata(&history).ok()?.len() > 0).then_some(()));
+        for _ in 0..FAULTS {
+            self.until("all vote", Self::all_vote);
+        }
+        load.signal(Signal::SIGINT);
+        load.end().done();
+        let erased = std::fs::read_to_string(&history).unwrap().matches(r#""erased":true"#).count();
+        std::fs::remove_file(&history).unwrap();
+        erased as u64
+    }
+
+    fn all_vote(&self) -> bool {
+        (1..=self.size).all(|seat| self.votes(seat, self.size.into()))
     }
 
     /// The last seats go, and end their nodes.
