@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use crate::run::{cargo, command, root, run, target};
+use crate::run::{cargo, command, output, root, run, target};
 use crate::setup::{self, WASM};
 use crate::tools::{NODE, NPM, WASM_BINDGEN};
 
@@ -82,8 +82,12 @@ pub fn build() -> Result<(), String> {
     for Build { folder, wanted, largest, .. } in BUILDS {
         let file = Path::new(folder).join("paxoskv_bg.wasm");
         let Size { raw, gzipped } = size(&package.join(&file))?;
+        let brotli =
+            brotli(&package.join(&file)).map(|size| format!(" ({size} with Brotli)")).unwrap_or_default();
         let file = file.display();
-        println!("web/pkg/{file}: {raw} bytes, {gzipped} gzipped; {wanted} are wanted, {largest} allowed");
+        println!(
+            "web/pkg/{file}: {raw} bytes, {gzipped} gzipped{brotli}; {wanted} are wanted, {largest} allowed"
+        );
         if gzipped > largest {
             too_large
                 .push(format!("web/pkg/{file} is too large: {gzipped} bytes gzipped, at most {largest}"));
@@ -218,4 +222,10 @@ fn size(file: &Path) -> Result<Size, String> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(&bytes).map_err(failed)?;
     Ok(Size { raw: bytes.len(), gzipped: encoder.finish().map_err(failed)?.len() })
+}
+
+/// The size of a file with Brotli at its best, in bytes, where Node is there to tell.
+fn brotli(file: &Path) -> Option<usize> {
+    let script = "zlib.brotliCompressSync(fs.readFileSync(process.argv[1])).length";
+    output(command(NODE.find()?).args(["--print", script]).arg(file))?.trim().parse().ok()
 }
