@@ -157,10 +157,6 @@ fn a_watch_prints_all_states_in_their_order() {
     one.prints(1);
     all.prints(0);
     cluster.run(1, &["erase", "leader"]).done();
-    // Its name is yet to be forgotten.
-    until("a vacant key in the status", || {
-        cluster.run(1, &["status"]).done().text().contains("vacant keys: 1").then_some(())
-    });
     one.prints(2);
     all.prints(1);
     later.prints(0);
@@ -187,4 +183,15 @@ fn a_watch_prints_all_states_in_their_order() {
     let short = cluster.run(1, &["watch", "leader", "--timeout", "2s", "--json"]).done();
     assert_eq!(short.line(), r#"{"generation":1,"value":"bert"}"#);
     cluster.run(1, &["watch"]).failed(2);
+}
+
+/// Nobody watches the key here: a seat does not count a name that is in use.
+#[test]
+fn the_status_counts_names_that_are_yet_to_be_forgotten() {
+    let cluster = Cluster::up(&[]);
+    cluster.run(1, &["put", "leader", "anna", "--erasable"]).done();
+    cluster.run(1, &["erase", "leader"]).done();
+    until("a vacant key in the status", || {
+        cluster.run(1, &["status"]).done().text().contains("vacant keys: 1").then_some(())
+    });
 }
