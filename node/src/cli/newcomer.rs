@@ -96,6 +96,7 @@ pub(super) async fn serve(
         }
         args.storage = MemoryStorage::default();
         node = start_new(&mut args, secret, &outrun).await?;
+        args.spare |= spare::is_successor(&node);
     }
 }
 
@@ -176,5 +177,8 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         let spares = (size.saturating_add(1)..=Seat::MAX).filter(|n| state(*n).is_none());
         return Ok((spares.collect(), true));
     }
-    Ok((free, status.seats.iter().any(|seat| seat.store.is_some())))
+    // A node that waits to bootstrap a cluster says the size that it was told. One that only joins does not know it yet.
+    let is_to_begin = status.cluster_size == u32::from(args.cluster_size)
+        && status.seats.iter().all(|seat| seat.store.is_none());
+    Ok((free, !is_to_begin))
 }

@@ -44,6 +44,7 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
         }
         Some(SeatArg::Lowest) | None => newcomer::start(&mut args, &secret).await?,
     };
+    args.spare |= spare::is_successor(&node);
     if args.shell {
         serve(&node, &args).await
     } else if is_newcomer {

@@ -5,6 +5,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures::StreamExt;
+use paxoskv::storage::Aside;
 use paxoskv::{NativeNode, Seat, SeatState, SeatStatus, Secret, Status};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::info;
@@ -41,6 +42,11 @@ struct Spare {
     /// The last seat that it stood in for. Where several are lost they take turns, since this node may not reach one that others do.
     last: Option<Seat>,
     auto_replace: Option<Duration>,
+}
+
+/// Whether an earlier store in the node's folder was taken out of its seat. That makes the node a spare, whatever it was told.
+pub(super) fn is_successor(node: &NativeNode) -> bool {
+    node.folder().is_some_and(|folder| Aside::TakenOut.folder(folder).exists())
 }
 
 /// Runs a spare until it stops.

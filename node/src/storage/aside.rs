@@ -101,7 +101,7 @@ mod tests {
                 fs::rename(dir.join(&name), Aside::TakenOut.unfinished(dir).join(&name)).unwrap();
             }
         }
-        assert!(LogStorage::read(dir).is_err());
+        assert!(!LogStorage::exists(dir) && LogStorage::read(dir).is_err());
         assert_eq!(LogStorage::open(dir).unwrap().open().await.unwrap().records, []);
         assert_eq!(LogStorage::read(&Aside::TakenOut.folder(dir)).unwrap()[0].value, [2]);
     }

@@ -87,6 +87,7 @@ impl LogStorage {
             Err(error) => return error.kind() != std::io::ErrorKind::NotFound,
         };
         names.any(|name| names::Name::parse(&name).is_some() || name == OLD)
+            && aside::under_way(dir).is_none()
     }
 
     /// All records of the store in a folder, which no process may have open, and which is left as it is.
@@ -95,7 +96,7 @@ impl LogStorage {
     ///
     /// [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if there is none, or if it is damaged.
     pub fn read(dir: &Path) -> Result<Vec<Record>, StorageError> {
-        if !Self::exists(dir) || aside::under_way(dir).is_some() {
+        if !Self::exists(dir) {
             return Err(StorageError::Failed(format!("there is no store in {}", dir.display())));
         }
         let folder = disk::Folder::open_to_read(dir)?;

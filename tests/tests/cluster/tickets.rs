@@ -144,6 +144,15 @@ fn nodes_that_come_at_the_same_moment_get_a_seat_each() {
     }
 }
 
+#[test]
+fn nodes_that_come_begin_no_second_cluster_with_one_whose_store_was_taken_out() {
+    let cluster = Cluster::default();
+    std::fs::create_dir_all(cluster.data(1).join("taken-out")).unwrap();
+    let (_first, ticket) = bootstrap(&cluster, &[]);
+    let second = newcomer(&cluster, &ticket, "second");
+    assert!(second.logs("listening on").contains("a spare for seat 2"));
+}
+
 /// The bootstrap may have been chosen with its store, and would have no quorum without it.
 #[test]
 fn a_node_that_has_voted_on_the_bootstrap_keeps_its_store_though_another_one_is_in_its_seat() {
