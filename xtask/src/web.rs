@@ -102,7 +102,9 @@ fn compile(wanted: &Build) -> Result<PathBuf, String> {
     let build = ["rustc", "--locked", "-p", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
     let paths = format!("target.{WASM}.rustflags={:?}", shorter_paths());
     let how = ["--target", WASM, "--profile", "web", "--config", &paths];
-    cargo(&[build.as_slice(), &how, wanted.features].concat())?;
+    // A value is moved by one `memory.copy` instead of word by word, which takes 5 % off the download.
+    let moves = ["--", "-Cllvm-args=-max-store-memcpy=1"];
+    cargo(&[build.as_slice(), &how, wanted.features, &moves].concat())?;
     let built = target().join(WASM).join("web/paxoskv_web.wasm");
     let made = target().join("web/made").join(wanted.folder);
     bind(&built, &made)?;
