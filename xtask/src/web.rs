@@ -25,9 +25,9 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws` and `paxoskv/libp2p`.
 const BUILDS: [Build; 3] = [
-    Build { folder: "", features: &["--no-default-features"], wanted: 150_000, largest: 286_000 },
-    Build { folder: "ws", features: &[], wanted: 190_000, largest: 319_500 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], wanted: 650_000, largest: 687_300 },
+    Build { folder: "", features: &["--no-default-features"], wanted: 150_000, largest: 272_000 },
+    Build { folder: "ws", features: &[], wanted: 190_000, largest: 305_000 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], wanted: 650_000, largest: 662_000 },
 ];
 
 /// The files of the bindings: as the tool names them, and as the package does.
