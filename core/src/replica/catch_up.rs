@@ -327,7 +327,7 @@ mod tests {
             let Some((_, Message::LearnedPage { after, upto, more, items, ended })) = page else { panic!() };
             // The page waits for this.
             if self.seat.is_urgent() {
-                let (puts, removes) = self.seat.take_dirty(self.cx.rules);
+                let (puts, removes) = self.seat.take_dirty(cx.rules);
                 self.disk.extend(puts.into_iter().map(|record| (record.key, record.value)));
                 removes.iter().for_each(|key| drop(self.disk.remove(key)));
             }
