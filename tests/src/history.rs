@@ -2,27 +2,29 @@
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, HashMap};
+use std::fs::File;
+use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 use serde_json::Value as Json;
 
 use crate::linear::{self, Answer, Kind, Operation};
 
-/// Reads the lines of a history.
-pub fn read(path: &Path) -> Vec<Json> {
-    let text = std::fs::read_to_string(path).unwrap();
-    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+/// Reads the lines of a history one by one: a long one has gigabytes.
+pub fn read(path: &Path) -> impl Iterator<Item = Json> + use<> {
+    let lines = BufReader::new(File::open(path).unwrap()).lines();
+    lines.map(|line| serde_json::from_str(&line.unwrap()).unwrap())
 }
 
 /// Checks that each key's history is linearizable; how many operations there were.
 pub fn judge(path: &Path) -> usize {
-    let lines = read(path);
+    let keys = by_key(read(path));
     // The search goes as deep as a history is long.
     let judging = std::thread::Builder::new().stack_size(1 << 30).spawn(move || {
-        for (key, operations) in by_key(&lines) {
-            linear::check(&operations).unwrap_or_else(|what| panic!("{key}: {what}"));
+        for (key, operations) in &keys {
+            linear::check(operations).unwrap_or_else(|what| panic!("{key}: {what}"));
         }
-        lines.len()
+        keys.values().map(Vec::len).sum()
     });
     judging.unwrap().join().unwrap_or_else(|_| {
         let kept = std::env::temp_dir().join(format!("paxoskv-history-{}", std::process::id()));
@@ -32,11 +34,13 @@ pub fn judge(path: &Path) -> usize {
 }
 
 /// Each key's operations, in the order of their calls.
-pub fn by_key(lines: &[Json]) -> BTreeMap<String, Vec<Operation>> {
+fn by_key(lines: impl Iterator<Item = Json>) -> BTreeMap<String, Vec<Operation>> {
     let mut entries = HashMap::new();
     let mut keys: BTreeMap<String, Vec<Operation>> = BTreeMap::new();
     for line in lines {
-        keys.entry(line["key"].as_str().unwrap().to_owned()).or_default().push(operation(line, &mut entries));
+        keys.entry(line["key"].as_str().unwrap().to_owned())
+            .or_default()
+            .push(operation(&line, &mut entries));
     }
     for operations in keys.values_mut() {
         operations.sort_by_key(|operation| operation.call);

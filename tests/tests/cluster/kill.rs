@@ -48,9 +48,7 @@ fn nothing_is_lost_and_histories_are_linearizable() {
                 load.end().done();
             }
             judged += judge(&few);
-            for line in
-                history::read(&fresh).iter().filter(|line| line["op"] == "put" && line["error"].is_null())
-            {
+            for line in history::read(&fresh).filter(|line| line["op"] == "put" && line["error"].is_null()) {
                 assert_eq!(line["ok"]["value"], line["value"], "nobody else puts there");
                 acknowledged.insert(text(&line["key"]), line["ok"].clone());
             }

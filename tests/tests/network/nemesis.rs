@@ -5,6 +5,7 @@
 //! With `PAXOSKV_TEST_LEASES` so many leases come and go in the first round, and the memory of the seats has to stay flat.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -22,11 +23,11 @@ const CLIENTS: u8 = SEATS + 1;
 /// How long a step may take, with everything that goes wrong meanwhile.
 const PATIENCE: Duration = Duration::from_secs(180);
 
-/// So many faults come while one load of leases runs.
-const FAULTS: usize = 15;
+/// The load of most stages: few clients that contend for few keys.
+const CONTENDED: &str = "--clients 6 --keys 5 --gets 40 --erases 10";
 
-/// How long the allocator may take to give memory back that is free.
-const GIVEN_BACK: Duration = Duration::from_secs(5);
+/// The load that ends many leases. Each entry that can be erased has a lease of its own.
+const LEASES: &str = "--clients 2048 --keys 100000 --gets 2 --erases 49";
 
 /// What is wrong with a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,25 +170,18 @@ impl Nemesis {
 
     /// Does something while clients use the cluster, and judges what they saw.
     fn stage(&mut self, what: &str, act: impl FnOnce(&mut Self)) {
+        self.stage_under(CONTENDED, what, act);
+    }
+
+    fn stage_under(&mut self, load: &str, what: &str, act: impl FnOnce(&mut Self)) {
         println!("{what}");
         let (history, secret) = (self.path("history"), self.path("secret"));
         std::fs::remove_file(&history).ok();
         // It begins once it has reached these, and finds the others by itself.
         let all = self.everywhere();
-        let load = ["bench", "--seconds", "3600", "--timeout", "30s", "--keys", "5", "--gets", "40"];
-        let rest = [
-            "--erases",
-            "10",
-            "--clients",
-            "6",
-            "--history",
-            &history,
-            "--secret-file",
-            &secret,
-            "--at",
-            &all,
-        ];
-        let load = self.network.start(CLIENTS, &[&load[..], &rest].concat());
+        let mut arguments = vec!["bench", "--seconds", "86400", "--timeout", "30s", "--history", &history];
+        arguments.extend(load.split(' ').chain(["--secret-file", &secret, "--at", &all]));
+        let load = self.network.start(CLIENTS, &arguments);
         until("clients", || (std::fs::metadata(&history).ok()?.len() > 0).then_some(()));
         act(self);
         load.signal(Signal::SIGINT);
@@ -289,40 +283,26 @@ impl Nemesis {
         }
     }
 
-    /// So many leases come and go. After the first tenth of them the seats may grow by half at most.
+    /// So many leases come and go. From the second tenth of them to the last, the seats may grow by half at most.
     fn stays_flat(&mut self, leases: u64) {
-        let mut ended = 0;
-        let [early, late] = [leases / 10, leases].map(|wanted| {
-            while ended < wanted {
-                self.stage("leases come and go", |nemesis| ended += nemesis.end_leases());
-                println!("{ended} leases have ended; the seats have {:?} KiB", self.memory());
+        let mut memory = Vec::new();
+        self.stage_under(LEASES, "leases come and go", |nemesis| {
+            let (mut history, mut ended) = (File::open(nemesis.path("history")).unwrap(), 0);
+            for tenth in 1..=10 {
+                let mut samples = Vec::new();
+                while samples.is_empty() || ended < leases * tenth / 10 {
+                    nemesis.until("all vote", Self::all_vote);
+                    let new_lines = std::io::read_to_string(&mut history).unwrap();
+                    ended += new_lines.matches(r#""erased":true"#).count() as u64;
+                    samples.push(nemesis.nodes.values().map(|node| node.memory("VmRSS")).sum::<u64>());
+                }
+                // A seat that was just started is small, and one that catches up is large.
+                samples.sort_unstable();
+                memory.push(samples[samples.len() / 2]);
+                println!("{ended} leases have ended; the seats' median memory by tenths: {memory:?} KiB");
             }
-            std::thread::sleep(GIVEN_BACK);
-            self.memory().iter().sum::<u64>()
         });
-        println!("the seats had {early} KiB, and have {late} KiB");
-        assert!(late * 2 < early * 3, "the seats have grown");
-    }
-
-    fn memory(&self) -> Vec<u64> {
-        self.nodes.values().map(|node| node.memory("VmRSS")).collect()
-    }
-
-    /// More clients put and erase keys, each entry with a lease of its own. Returns how many were erased.
-    fn end_leases(&mut self) -> u64 {
-        let (history, secret, all) = (self.path("leases"), self.path("secret"), self.everywhere());
-        let load = "bench --seconds 3600 --timeout 30s --clients 2048 --keys 100000 --prefix leased- --gets 0 --erases 50";
-        let load = load.split(' ').chain(["--history", &history, "--secret-file", &secret, "--at", &all]);
-        let load = self.network.start(CLIENTS, &load.collect::<Vec<_>>());
-        until("more clients", || (std::fs::metadata(&history).ok()?.len() > 0).then_some(()));
-        for _ in 0..FAULTS {
-            self.until("all vote", Self::all_vote);
-        }
-        load.signal(Signal::SIGINT);
-        load.end().done();
-        let erased = std::fs::read_to_string(&history).unwrap().matches(r#""erased":true"#).count();
-        std::fs::remove_file(&history).unwrap();
-        erased as u64
+        assert!(memory[9] * 2 < memory[1] * 3, "the seats have grown: {memory:?} KiB");
     }
 
     fn all_vote(&self) -> bool {
