@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(180);
 const CONTENDED: &str = "--clients 6 --keys 5 --gets 40 --erases 10";
 
 /// The load that ends many leases. Each entry that can be erased has a lease of its own.
-const LEASES: &str = "--clients 2048 --keys 100000 --gets 2 --erases 49";
+const LEASES: &str = "--clients 2048 --connections 3 --keys 100000 --gets 2 --erases 49";
 
 /// What is wrong with a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

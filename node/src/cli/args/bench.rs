@@ -14,6 +14,10 @@ pub(crate) struct BenchArgs {
     #[arg(long, env = "PAXOSKV_CLIENTS", value_name = "N", default_value_t = 16,
           value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(crate) clients: u32,
+    /// How many connections to each seat the clients share, at most
+    #[arg(long, env = "PAXOSKV_CONNECTIONS", value_name = "N", default_value_t = 64,
+          value_parser = clap::value_parser!(u32).range(1..=64))]
+    pub(crate) connections: u32,
     /// For how long
     #[arg(long, env = "PAXOSKV_SECONDS", value_name = "S", default_value_t = 10.0, value_parser = seconds)]
     pub(crate) seconds: f64,

@@ -1,7 +1,7 @@
 //! One client: a call, its answer, the next call.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use paxoskv::{Cluster, Error, Generation, NativeNode, json};
@@ -31,12 +31,13 @@ pub(super) struct Client {
     pub(super) stopped: watch::Receiver<bool>,
     /// Calls of all clients.
     pub(super) done: Arc<AtomicU64>,
+    /// One for all clients: its histograms take half a megabyte.
+    pub(super) report: Arc<Mutex<Report>>,
     pub(super) history: Option<Writer>,
 }
 
 impl Client {
-    pub(super) async fn run(mut self) -> Report {
-        let mut report = Report::default();
+    pub(super) async fn run(mut self) {
         let mut calls = Calls::new(self.plan.clone(), self.number);
         while Instant::now() < self.end && !*self.stopped.borrow() {
             let call = calls.next();
@@ -49,7 +50,7 @@ impl Client {
             let returned = Instant::now();
             self.done.fetch_add(1, Ordering::Relaxed);
             let failed = result.as_ref().err().cloned();
-            report.record(kind(&call), returned - called, failed.as_deref());
+            self.record(&call, returned - called, failed.as_deref());
             if let Some(history) = &self.history {
                 history.write(self.line(call, called, returned, result));
             }
@@ -57,7 +58,10 @@ impl Client {
                 tokio::time::sleep(PAUSE).await;
             }
         }
-        report
+    }
+
+    fn record(&self, call: &Call, took: Duration, error: Option<&str>) {
+        self.report.lock().unwrap_or_else(PoisonError::into_inner).record(kind(call), took, error);
     }
 
     fn line(&self, call: Call, called: Instant, returned: Instant, result: Result<Answer, String>) -> Line {

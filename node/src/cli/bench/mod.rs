@@ -13,8 +13,8 @@ mod plan;
 mod report;
 
 use std::io::IsTerminal;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
@@ -32,9 +32,6 @@ use history::History;
 use plan::Plan;
 use report::Report;
 
-/// Clients share connections beyond so many.
-const CONNECTIONS: usize = 64;
-
 /// How long a node on this machine may take to accept a connection.
 const PROBE: Duration = Duration::from_millis(300);
 
@@ -50,6 +47,7 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     let mut signals = signals::listen()?;
 
     let done = Arc::new(AtomicU64::new(0));
+    let report = Arc::new(Mutex::new(Report::default()));
     let start = Instant::now();
     let end = start + Duration::from_secs_f64(args.seconds);
     let (stop, stopped) = tokio::sync::watch::channel(false);
@@ -64,6 +62,7 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
             last: end + LAST_CALLS,
             stopped: stopped.clone(),
             done: done.clone(),
+            report: report.clone(),
             history: history.as_ref().map(History::writer),
         };
         tokio::spawn(client.run())
@@ -71,8 +70,8 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     let clients: Vec<_> = clients.collect();
     let bar = tokio::spawn(progress(args.seconds, done));
     let mut all = std::pin::pin!(join_all(clients));
-    let reports = tokio::select! {
-        reports = &mut all => reports,
+    let ends = tokio::select! {
+        ends = &mut all => ends,
         // Ctrl-C ends it early, with the figures so far.
         _ = signals.next() => {
             stop.send_replace(true);
@@ -84,14 +83,14 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     // The task drops the bar when it is aborted, which clears the line.
     bar.await.ok();
 
-    let mut report = Report::default();
-    for one in reports {
-        report.add(&one.map_err(|e| Failure::error(format!("a client failed: {e}")))?);
+    for end in ends {
+        end.map_err(|e| Failure::error(format!("a client failed: {e}")))?;
     }
     if let Some(history) = history {
         history.finish()?;
     }
     timeout(Duration::from_secs(1), join_all(nodes.iter().map(|node| node.leave()))).await.ok();
+    let report = report.lock().unwrap_or_else(PoisonError::into_inner);
     output::line(&report.render(took, args.clients, args.call.json))?;
     report.failure().map_or(Ok(()), Err)
 }
@@ -116,7 +115,7 @@ async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, F
         }
     }
     let secret = secret::read(args.reach.secret_file.as_deref()).await?;
-    let count = usize::try_from(args.clients).unwrap_or(CONNECTIONS).min(CONNECTIONS);
+    let count = args.clients.min(args.connections) as usize;
     let nodes = addresses.iter().cycle().take(count).map(async |address| {
         let at = std::slice::from_ref(address);
         let node = oneshot::observer_with(&args.reach, secret.clone(), at).await?;

@@ -37,7 +37,7 @@ impl Times {
     }
 }
 
-/// Counts and times of one client, or of all.
+/// Counts and times of all clients.
 #[derive(Default)]
 pub(super) struct Report {
     times: [Times; KINDS.len()],
@@ -57,17 +57,6 @@ impl Report {
                     // Grows as needed; the hours that it cannot hold do not occur.
                     histogram.record(micros).ok();
                 }
-            }
-        }
-    }
-
-    pub(super) fn add(&mut self, other: &Self) {
-        for (mine, its) in self.times.iter_mut().zip(&other.times) {
-            mine.failed += its.failed;
-            mine.error = mine.error.take().or_else(|| its.error.clone());
-            if let (Some(took), Some(mine)) = (&its.took, histogram(&mut mine.took)) {
-                // All histograms are made alike and grow as needed, so they can be added.
-                mine.add(took).ok();
             }
         }
     }
@@ -126,13 +115,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_of_clients_add_up() {
-        let (mut one, mut two, mut all) = (Report::default(), Report::default(), Report::default());
-        one.record(Kind::Put, Duration::from_millis(1), None);
-        two.record(Kind::Put, Duration::from_millis(3), None);
-        two.record(Kind::Get, Duration::from_millis(3), Some("timed out"));
-        all.add(&one);
-        all.add(&two);
+    fn calls_are_counted_by_their_kind() {
+        let mut all = Report::default();
+        all.record(Kind::Put, Duration::from_millis(1), None);
+        all.record(Kind::Put, Duration::from_millis(3), None);
+        all.record(Kind::Get, Duration::from_millis(3), Some("timed out"));
         let json: Json = serde_json::from_str(&all.render(Duration::from_secs(2), 2, true)).unwrap();
         assert_eq!(json["puts"]["count"], 2);
         assert_eq!(json["puts"]["per_second"], 1.0);
