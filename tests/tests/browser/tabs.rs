@@ -286,8 +286,15 @@ fn tabs_may_keep_their_votes_in_memory(kind: Kind) {
     // What a closed tab remembered is lost, and its seat gets another store.
     let [one, two, three, fourth] = tabs;
     let seat = two.seat().unwrap();
+    let lost = two.run("return (await cluster.status()).seats[cluster.seat - 1].store");
     two.close();
     fourth.sits(seat);
+    // A node that has not heard of the roster yet takes its seat for its own. Only when its store votes may the next one be lost.
+    fourth.run_with(
+        "await until(cluster.statuses(), ({ seats }) =>
+             seats.some(({ state, store }) => state === 'self' && store && store !== given))",
+        lost,
+    );
     fourth.up(3);
     let seat = one.seat().unwrap();
     one.close();
