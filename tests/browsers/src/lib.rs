@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod driver;
+mod profile;
 mod site;
 mod tab;
 
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value as Json, json};
+use tempfile::TempDir;
 use thirtyfour::common::command::FormatRequestData;
 use thirtyfour::{
     Capabilities, RequestData, SessionId, TimeoutConfiguration, WebDriver, WebDriverBuilder, WindowHandle,
@@ -95,13 +97,23 @@ struct Inner {
     /// A tab that stays to the end, since a browser without tabs ends.
     keeper: WindowHandle,
     driver: Driver,
+    /// It is removed after the browser has ended.
+    _profile: Option<TempDir>,
 }
 
 impl Browser {
     /// Starts a browser.
     #[track_caller]
     pub fn start(kind: Kind) -> Self {
-        Self::with(kind, &[])
+        if kind != Kind::Firefox {
+            return Self::with(kind, &[]);
+        }
+        let profile = profile::fresh(|folder| {
+            let _first = Self::in_profile(kind, folder.path());
+            std::thread::sleep(profile::CACHED);
+        });
+        let folder = profile.path().display().to_string();
+        Self::launch(kind, &["-profile", &folder], Some(profile))
     }
 
     /// Starts a browser that keeps its data in a folder.
@@ -118,6 +130,11 @@ impl Browser {
     /// Starts a browser with further arguments.
     #[track_caller]
     pub fn with(kind: Kind, arguments: &[&str]) -> Self {
+        Self::launch(kind, arguments, None)
+    }
+
+    #[track_caller]
+    fn launch(kind: Kind, arguments: &[&str], profile: Option<TempDir>) -> Self {
         let need = |tool: tools::Tool| tool.need().unwrap_or_else(|missing| panic!("{missing}"));
         let (program, driver) = match kind {
             Kind::Chromium => (tools::CHROMIUM, tools::CHROMEDRIVER),
@@ -137,7 +154,7 @@ impl Browser {
             (session, keeper)
         });
         let (session, current) = (RefCell::new(Some(session)), RefCell::new(Some(keeper.clone())));
-        Self(Rc::new(Inner { kind, runtime, session, current, keeper, driver }))
+        Self(Rc::new(Inner { kind, runtime, session, current, keeper, driver, _profile: profile }))
     }
 
     /// Its kind.
@@ -285,6 +302,8 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
     let map = match kind {
         Kind::Chromium => {
             let mut all = vec!["--headless=new", "--disable-dev-shm-usage", "--disable-gpu"];
+            // The address bar would load pages of its own.
+            all.push("--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup");
             if nix::unistd::geteuid().is_root() {
                 // Chromium refuses its sandbox to root.
                 all.push("--no-sandbox");
@@ -298,6 +317,9 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
                 // A process for each tab, so that they crash one by one.
                 "dom.ipc.processCount.webIsolated": 40,
                 "dom.ipc.processPrelaunch.enabled": false,
+                // Nobody looks at it, and it draws without a graphics card.
+                "layout.frame_rate": 10,
+                "browser.newtab.preload": false,
             });
             json!({ "moz:firefoxOptions": { "binary": program, "args": all, "prefs": preferences } })
         }
