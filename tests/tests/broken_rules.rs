@@ -9,6 +9,9 @@ use paxoskv_tests::sim::plan::{
     BACKUPS, FORGETTING, LATE_ANSWERS, LEASES, LOCKS, LOST_DISKS, RESIZES, RESTARTS, TAKE_OVERS,
 };
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// How many schedules a broken rule may survive.
 const SEEDS: u64 = 20_000;
 

@@ -9,6 +9,9 @@ use paxoskv_tests::model::worlds::WORLDS;
 use paxoskv_tests::model::{Explored, Search, Small, explore};
 use paxoskv_tests::sim::broken;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// How many steps of each world are taken, and for how long at most. Many lead to states that were seen before.
 const STATES: usize = 80_000;
 const TIME: Duration = Duration::from_secs(60);

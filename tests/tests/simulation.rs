@@ -9,6 +9,9 @@ use paxoskv_core::Rules;
 use paxoskv_tests::sim::paths::Taken;
 use paxoskv_tests::sim::{self, plan};
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// How many schedules are run here; `cargo xtask sim` runs as many as there is time for.
 const SEEDS: u64 = 6_000;
 

@@ -159,7 +159,7 @@ pub fn run_all(commands: Vec<Command>, at_a_time: usize) -> Result<(), String> {
 }
 
 /// Runs a command, and shows its output when it has ended.
-fn run_captured(command: &mut Command) -> Result<(), String> {
+pub(crate) fn run_captured(command: &mut Command) -> Result<(), String> {
     let (name, begun) = (shown(command), Instant::now());
     let output =
         command.stdin(Stdio::null()).output().map_err(|error| format!("`{name}` did not start: {error}"))?;

@@ -43,8 +43,18 @@ pub fn check() -> Result<(), String> {
     for wasm in [everything, sockets, libp2p] {
         cargo(&[&["clippy", "--locked", "--target", WASM], wasm, &["--", "-D", "warnings"]].concat())?;
     }
+    // With the examples, dependencies have the features that they had for the lints, and are not checked anew.
     run(cargo_command()
-        .args(["doc", "--locked", "--workspace", "--no-deps"])
+        .args([
+            "doc",
+            "--locked",
+            "--workspace",
+            "--no-deps",
+            "--lib",
+            "--examples",
+            "--bin",
+            "paxoskv-bench",
+        ])
         .args(others)
         .env("RUSTDOCFLAGS", "-D warnings"))?;
     fuzz::check()?;

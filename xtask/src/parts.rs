@@ -46,6 +46,9 @@ const NETWORK: &str = "network";
 /// Those that start browsers.
 const BROWSER: &str = "browser";
 
+/// The subject of these that waits for minutes. It runs beside the others.
+const HANGING: &str = "hanging";
+
 /// Examples that serve others until they are ended. All other examples are run, and have to succeed.
 const SERVING: &[&str] = &["echo"];
 
@@ -64,44 +67,69 @@ const CLUSTERS_AT_A_TIME: usize = 2;
 ///
 /// What failed.
 pub fn test(part: Option<Part>) -> Result<(), String> {
-    let wanted = |this: Part| part.is_none_or(|part| part == this);
-    let before = if wanted(Part::Cluster) { Some(before::program()?) } else { None };
+    match part {
+        None => all(),
+        Some(Part::Native) => native(&binaries::build_all()?),
+        Some(Part::Cluster) => cluster(&build_tests(&[CLUSTER])?),
+        Some(Part::Network) => network(&build_tests(&[NETWORK])?),
+        Some(Part::Wasm) => wasm(&binaries::build_example("echo")?),
+        Some(Part::Browser) => browser(&build_tests(&[BROWSER])?),
+    }
+}
+
+fn all() -> Result<(), String> {
+    let this = std::env::current_exe().map_err(|e| format!("this program does not find itself: {e}"))?;
     // Everything is built before anything runs, so that a mistake is known early.
-    let binaries = match part {
-        None | Some(Part::Native) => binaries::build_all()?,
-        Some(Part::Cluster) => build_tests(&[CLUSTER])?,
-        Some(Part::Network) => build_tests(&[NETWORK])?,
-        Some(Part::Wasm) => binaries::build_example("echo")?,
-        Some(Part::Browser) => build_tests(&[BROWSER])?,
-    };
-    if wanted(Part::Native) {
-        setup::tools(&[tools::VALGRIND])?;
-        native(&binaries)?;
-        fuzz::fuzz(&fuzz::Plan { seconds: fuzz::SECONDS, seed: fuzz::SEED, ..Default::default() })?;
-    }
-    if wanted(Part::Cluster) {
-        setup::tools(&[tools::CURL, tools::PYTHON, tools::PROMETHEUS, tools::SCHEMATHESIS])?;
-        let subjects = subjects(CLUSTER)?;
-        let before = before.as_deref();
-        processes(&binaries, CLUSTER, &subjects, "ws", before)?;
-        processes(&binaries, CLUSTER, OVER_EACH, "libp2p", before)?;
-        processes(&binaries, CLUSTER, OVER_EACH, "mix", before)?;
-    }
-    if wanted(Part::Network) {
-        setup::tools(&[tools::IP, tools::NFT])?;
-        processes(&binaries, NETWORK, &[""], "libp2p", None)?;
-    }
-    if wanted(Part::Wasm) {
-        wasm(&binaries)?;
-    }
-    if wanted(Part::Browser) {
-        setup::tools(&[BROWSERS, &[tools::CURL, tools::PYTHON]].concat())?;
-        web::build()?;
-        web::examples_of_package()?;
-        before::package()?;
-        processes(&binaries, BROWSER, &subjects(BROWSER)?, "ws", None)?;
-    }
-    Ok(())
+    let binaries = binaries::build_all()?;
+    // Two processes cannot install Debian's packages at once.
+    let is_debians = |tool: &tools::Tool| matches!(tool.source, tools::Source::Debian(_));
+    setup::tools(&tools::ALL.iter().copied().filter(is_debians).collect::<Vec<_>>())?;
+    // Clusters mostly wait, and the package is built in the time that they leave.
+    let mut package = command("nice");
+    package.args(["-n", "19"]).arg(this).arg("web");
+    side_by_side(
+        || [native, cluster, network].iter().try_for_each(|part| part(&binaries)),
+        || binaries::run_captured(&mut package),
+    )?;
+    wasm(&binaries)?;
+    browser(&binaries)
+}
+
+/// Does two things at once, and both to their ends.
+fn side_by_side(
+    one: impl FnOnce() -> Result<(), String>,
+    other: impl FnOnce() -> Result<(), String> + Send,
+) -> Result<(), String> {
+    std::thread::scope(|scope| {
+        let other = scope.spawn(other);
+        one().and(other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })
+}
+
+fn cluster(binaries: &[Binary]) -> Result<(), String> {
+    setup::tools(&[tools::CURL, tools::PYTHON, tools::PROMETHEUS, tools::SCHEMATHESIS])?;
+    let before = before::program()?;
+    processes(binaries, CLUSTER, &subjects(CLUSTER)?, "ws", Some(&before))?;
+    processes(binaries, CLUSTER, OVER_EACH, "libp2p", Some(&before))?;
+    processes(binaries, CLUSTER, OVER_EACH, "mix", Some(&before))
+}
+
+fn network(binaries: &[Binary]) -> Result<(), String> {
+    setup::tools(&[tools::IP, tools::NFT])?;
+    processes(binaries, NETWORK, &[""], "libp2p", Some(&before::program()?))
+}
+
+fn browser(binaries: &[Binary]) -> Result<(), String> {
+    setup::tools(&[BROWSERS, &[tools::CURL, tools::PYTHON]].concat())?;
+    web::build()?;
+    web::examples_of_package()?;
+    before::package()?;
+    let mut others = subjects(BROWSER)?;
+    others.retain(|subject| subject != HANGING);
+    side_by_side(
+        || processes(binaries, BROWSER, &others, "ws", None),
+        || processes(binaries, BROWSER, &[HANGING], "ws", None),
+    )
 }
 
 /// Builds tests of `tests/tests`, and the program, which comes with the tests of its own package.
@@ -111,6 +139,7 @@ fn build_tests(tests: &[&str]) -> Result<Vec<Binary>, String> {
 }
 
 fn native(binaries: &[Binary]) -> Result<(), String> {
+    setup::tools(&[tools::VALGRIND])?;
     let is_native = |binary: &&Binary| match binary.kind {
         Kind::Unit => true,
         Kind::Test => binary.package() != "tests" || IN_PROCESS.contains(&binary.name.as_str()),
@@ -118,7 +147,8 @@ fn native(binaries: &[Binary]) -> Result<(), String> {
         Kind::Program => false,
     };
     binaries::run_all(binaries.iter().filter(is_native).map(Binary::command).collect(), 1)?;
-    cargo(&["test", "--locked", "--workspace", "--doc"])
+    cargo(&["test", "--locked", "--workspace", "--doc"])?;
+    fuzz::fuzz(&fuzz::Plan { seconds: fuzz::SECONDS, seed: fuzz::SEED, ..Default::default() })
 }
 
 /// The subjects of tests that have a folder: its files but the first, `main.rs`.

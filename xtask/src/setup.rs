@@ -118,6 +118,7 @@ fn install(name: &str, version: &str) -> Result<(), String> {
         .arg(&root)
         .args([name, "--version", version])
         .env("CARGO_TARGET_DIR", root.join("build"))
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .env("CARGO_INCREMENTAL", "0"))
 }
 

@@ -60,7 +60,7 @@ pub const WASM_TEST_RUNNER: Tool =
     Tool { program: "wasm-bindgen-test-runner", source: Source::Crate("wasm-bindgen-cli", LOCKED_BINDGEN) };
 /// Makes npm packages, and runs a crate's tests in browsers.
 pub const WASM_PACK: Tool =
-    Tool { program: "wasm-pack", source: Source::Crate("wasm-pack", Version::Exactly("0.15.1")) };
+    Tool { program: "wasm-pack", source: Source::Crate("wasm-pack", Version::Exactly("0.14.0")) };
 
 /// Checks crates with all combinations of their features.
 pub const CARGO_HACK: Tool =
