@@ -210,12 +210,16 @@ fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
     assert_eq!(tabs[0].run("return localStorage.order"), "12345");
 }
 
+/// Deletes all databases, and waits until they are gone: a put that comes earlier succeeds, and no tab notices anything.
+const DELETE_DATA: &str = "await Promise.all((await indexedDB.databases()).map(({ name }) =>
+    new Promise((onsuccess, onerror) => Object.assign(indexedDB.deleteDatabase(name), { onsuccess, onerror }))))";
+
 fn a_tab_whose_data_are_deleted_has_left(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
     assert_eq!(tab.put("before", json!(1))["won"], true);
-    tab.run("for (const { name } of await indexedDB.databases()) indexedDB.deleteDatabase(name)");
+    tab.run(DELETE_DATA);
     // It notices that when it has something to remember.
     let next = "cluster.put('next', 1).catch(() => {}); return (await cluster.closed).code";
     assert_eq!(tab.run(next), "Storage");
@@ -228,7 +232,7 @@ fn tabs_whose_data_are_deleted_begin_anew(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let tabs = cluster::<4>(&browser, &site);
     assert_eq!(tabs[0].put("before", json!(1))["won"], true);
-    tabs[3].run("for (const { name } of await indexedDB.databases()) indexedDB.deleteDatabase(name)");
+    tabs[3].run(DELETE_DATA);
     tabs[3].run("cluster.put('next', 1).catch(() => {})");
     for tab in &tabs[..3] {
         assert_eq!(tab.run("return (await cluster.closed).code"), "Storage");
