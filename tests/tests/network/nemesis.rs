@@ -292,8 +292,10 @@ impl Nemesis {
                 let mut samples = Vec::new();
                 while samples.is_empty() || ended < leases * tenth / 10 {
                     nemesis.until("all vote", Self::all_vote);
-                    let new_lines = std::io::read_to_string(&mut history).unwrap();
-                    ended += new_lines.matches(r#""erased":true"#).count() as u64;
+                    ended += until("more leases that have ended", || {
+                        let new_lines = std::io::read_to_string(&mut history).unwrap();
+                        Some(new_lines.matches(r#""erased":true"#).count() as u64).filter(|more| *more > 0)
+                    });
                     samples.push(nemesis.nodes.values().map(|node| node.memory("VmRSS")).sum::<u64>());
                 }
                 // A seat that was just started is small, and one that catches up is large.
