@@ -78,7 +78,8 @@ const BY_STEPS: &[&str] = &[
 ];
 
 /// Rules that a schedule seldom needs. The search for one begins a little before the first that does, so as not to take minutes.
-const SELDOM: &[(&str, u64)] = &[("assert_with_answers", 5_700), ("finish_ends", 14_900)];
+const SELDOM: &[(&str, u64)] =
+    &[("assert_with_answers", 6_850), ("fence_before_round_zero", 2_000), ("finish_ends", 16_700)];
 
 /// The first schedule that notices.
 fn first_find(rule: &str) -> Option<(u64, String)> {
