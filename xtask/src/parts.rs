@@ -73,7 +73,7 @@ pub fn test(part: Option<Part>) -> Result<(), String> {
         Some(Part::Cluster) => cluster(&build_tests(&[CLUSTER])?),
         Some(Part::Network) => network(&build_tests(&[NETWORK])?),
         Some(Part::Wasm) => wasm(&binaries::build_example("echo")?),
-        Some(Part::Browser) => browser(&build_tests(&[BROWSER])?),
+        Some(Part::Browser) => web::build().and_then(|()| browser(&build_tests(&[BROWSER])?)),
     }
 }
 
@@ -81,9 +81,6 @@ fn all() -> Result<(), String> {
     let this = std::env::current_exe().map_err(|e| format!("this program does not find itself: {e}"))?;
     // Everything is built before anything runs, so that a mistake is known early.
     let binaries = binaries::build_all()?;
-    // Two processes cannot install Debian's packages at once.
-    let is_debians = |tool: &tools::Tool| matches!(tool.source, tools::Source::Debian(_));
-    setup::tools(&tools::ALL.iter().copied().filter(is_debians).collect::<Vec<_>>())?;
     // Clusters mostly wait, and the package is built in the time that they leave.
     let mut package = command("nice");
     package.args(["-n", "19"]).arg(this).arg("web");
@@ -119,9 +116,9 @@ fn network(binaries: &[Binary]) -> Result<(), String> {
     processes(binaries, NETWORK, &[""], "libp2p", Some(&before::program()?))
 }
 
+/// Tests the package, which has been built.
 fn browser(binaries: &[Binary]) -> Result<(), String> {
     setup::tools(&[BROWSERS, &[tools::CURL, tools::PYTHON]].concat())?;
-    web::build()?;
     web::examples_of_package()?;
     before::package()?;
     let mut others = subjects(BROWSER)?;
