@@ -313,11 +313,18 @@ impl Nemesis {
 
     /// The last seats go, and end their nodes.
     fn shrink(&mut self, size: u8) {
-        let before = self.size;
+        let leaving: Vec<_> = (size + 1..=self.size).map(|seat| (seat, self.nodes[&seat].id())).collect();
         self.resize(size);
-        for seat in size + 1..=before {
-            let node = self.nodes.remove(&seat).unwrap();
-            assert!(node.end().ended_by_error().contains("was taken out of seat"));
+        for (seat, process) in leaving {
+            let taken_out = PathBuf::from(self.path(format!("{seat}/taken-out")));
+            until("a store that is set aside", || taken_out.exists().then_some(()));
+            if self.nodes[&seat].id() == process {
+                let ended = self.nodes.remove(&seat).unwrap().end();
+                assert!(ended.ended_by_error().contains("was taken out of seat"));
+            } else {
+                // It was killed and started again. If its store had been set aside by then, it is a spare now.
+                self.kill(seat);
+            }
             // Their stores are of no use any more.
             std::fs::remove_dir_all(self.path(seat.to_string())).unwrap();
         }
