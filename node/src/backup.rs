@@ -9,7 +9,6 @@ use std::path::Path;
 
 use crc32fast::Hasher;
 use paxoskv_core::replica::new_store;
-use paxoskv_core::storage::{Batch, Record, Storage};
 use paxoskv_core::wire::{Message, Outcome, read_frame, write_frame};
 use paxoskv_core::{SavedKey, Status};
 
@@ -188,46 +187,20 @@ fn damaged(why: &str) -> io::Error {
 /// Makes a store in this folder, in seat 1 of a new cluster of that name, whose only seat that is. Other seats can be added once
 /// a node runs there (`paxoskv resize`).
 ///
+/// The folder may be there already, as a mounted volume is, and may have other files. If this is interrupted, it can be done again.
+///
 /// # Errors
-/// [`StorageError::Failed`] where there is a store in the folder, or it cannot be written.
+/// [`StorageError::Failed`] where there is a store in the folder, or it cannot be written;
+/// [`StorageError::InUse`] where another process is making one.
 pub async fn restore(
     folder: &Path,
     cluster: &str,
     keys: impl IntoIterator<Item = SavedKey>,
 ) -> Result<(), StorageError> {
-    if LogStorage::exists(folder) {
-        let why = format!("there is a store in {} already: choose another data folder", folder.display());
-        return Err(StorageError::Failed(why));
-    }
-    let failed =
-        |error: io::Error| StorageError::Failed(format!("cannot make {}: {error}", folder.display()));
-    // It gets its name once it is whole.
-    let mut part = folder.as_os_str().to_owned();
-    part.push(".restoring");
-    let part = Path::new(&part);
-    if part.exists() {
-        std::fs::remove_dir_all(part).map_err(failed)?;
-    }
     let mut entropy = [0; 32];
     getrandom::fill(&mut entropy)
         .map_err(|error| StorageError::Failed(format!("the system gives no random numbers: {error}")))?;
-    let mut storage = LogStorage::open(part)?;
-    let opening = storage.open().await?.opening;
-    let mut records = new_store(cluster, entropy, keys).peekable();
-    while records.peek().is_some() {
-        let (mut puts, mut bytes): (Vec<Record>, _) = (Vec::new(), 0);
-        while let Some(record) = records.next_if(|_| bytes <= 1 << 20) {
-            bytes += record.key.len() + record.value.len();
-            puts.push(record);
-        }
-        storage.apply(Batch { opening, puts, removes: Vec::new() }).await?;
-    }
-    drop(storage);
-    if folder.exists() {
-        // It may be there, and empty.
-        std::fs::remove_dir(folder).map_err(failed)?;
-    }
-    std::fs::rename(part, folder).map_err(failed)
+    LogStorage::create(folder, new_store(cluster, entropy, keys)).await
 }
 
 #[cfg(test)]

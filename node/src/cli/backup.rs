@@ -1,23 +1,50 @@
 //! Backups: written, looked at, and made new clusters of.
 
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
 use futures::StreamExt;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::backup::{BackupReader, BackupWriter, restore};
 use paxoskv::storage::LogStorage;
-use paxoskv::{Backup, Cluster, Contents, Error, SavedKey, Seat, data_folder};
+use paxoskv::{Cluster, Contents, Error, SavedKey, Seat, data_folder};
 use serde_json::json;
 
 use super::args::{BackupArgs, InspectArgs, RestoreArgs};
 use super::deadline::{Deadline, TIMEOUT};
 use super::failure::{Exit, Failure};
+use super::whole_file::WholeFile;
 use super::{logs, output};
 
 /// Writes a backup of the cluster.
 pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadline) -> Result<(), Failure> {
+    let name = &args.file;
+    let unwritten = |error| failed(name, &error);
+    if name == Path::new("-") {
+        return write(cluster, io::stdout(), name, deadline).await.map(drop);
+    }
+    // A pipe or a device is written to. A file must not take its place.
+    if name.exists() && !name.is_file() {
+        let path = name.clone();
+        let pipe = blocking(|| File::options().write(true).open(path)).await.map_err(unwritten)?;
+        return write(cluster, pipe, name, deadline).await.map(drop);
+    }
+    let whole = WholeFile::create(name).map_err(unwritten)?;
+    let count = write(cluster, whole.file(), name, deadline).await?;
+    let bytes = blocking(|| whole.keep()).await.map_err(unwritten)?;
+    output::line(&match args.call.json {
+        true => json!({ "keys": count, "bytes": bytes }).to_string(),
+        false => format!("{}, {bytes} bytes", keys_of(count)),
+    })
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
+    tokio::task::spawn_blocking(work).await?
+}
+
+/// Writes all keys; how many have a value.
+async fn write(cluster: &Cluster, to: impl Write, name: &Path, deadline: Deadline) -> Result<u64, Failure> {
     // However long the copying takes, a cluster without a quorum is to be told soon.
     let patience = deadline.left().unwrap_or(TIMEOUT);
     let status = cluster.status().timeout(patience).await?;
@@ -26,66 +53,16 @@ pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadlin
         keys = keys.timeout(left);
     }
     let first = tokio::time::timeout(patience, keys.next()).await;
-    let first = first.map_err(|_| Failure::from(status.timed_out()))?.transpose()?;
-    if args.file == Path::new("-") {
-        let out = BackupWriter::new(io::stdout().lock(), status).map_err(|e| failed(&args.file, &e))?;
-        return write(out, &args.file, first, keys).await.map(drop);
-    }
-    let part = PathBuf::from(format!("{}.part", args.file.display()));
-    let file = private(&part).map_err(|e| failed(&part, &e))?;
-    let out = BackupWriter::new(BufWriter::new(file), status).map_err(|e| failed(&part, &e))?;
-    let written = match write(out, &part, first, keys).await {
-        Ok((count, out)) => {
-            let (part, whole) = (part.clone(), args.file.clone());
-            let keeping = tokio::task::spawn_blocking(move || {
-                let file = out.into_inner()?;
-                file.sync_all()?;
-                std::fs::rename(part, whole)?;
-                Ok(file.metadata()?.len())
-            });
-            let kept: io::Result<u64> = keeping.await.unwrap_or_else(|e| Err(io::Error::other(e)));
-            kept.map(|bytes| (count, bytes)).map_err(|e| failed(&args.file, &e))
-        }
-        Err(failure) => Err(failure),
-    };
-    if written.is_err() {
-        std::fs::remove_file(&part).ok();
-    }
-    let (count, bytes) = written?;
-    output::line(&match args.call.json {
-        true => json!({ "keys": count, "bytes": bytes }).to_string(),
-        false => format!("{}, {bytes} bytes", keys_of(count)),
-    })
-}
-
-/// Makes a file that only its owner can read, as the stores are.
-pub(super) fn private(file: &Path) -> io::Result<File> {
-    let mut options = File::options();
-    options.write(true).create(true).truncate(true);
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::OpenOptionsExt;
-        options.mode(0o600);
-    }
-    options.open(file)
-}
-
-/// Writes all keys; how many have a value.
-async fn write<W: Write>(
-    mut out: BackupWriter<W>,
-    place: &Path,
-    first: Option<SavedKey>,
-    mut keys: Backup,
-) -> Result<(u64, W), Failure> {
+    let mut next = first.map_err(|_| Failure::from(status.timed_out()))?.transpose()?;
+    let mut out = BackupWriter::new(BufWriter::new(to), status).map_err(|e| failed(name, &e))?;
     let (mut count, progress) = (0, counting());
-    let mut next = first;
     while let Some(key) = next {
         count += u64::from(is_valued(&key));
         progress.inc(1);
-        out.add(key).map_err(|e| failed(place, &e))?;
+        out.add(key).map_err(|e| failed(name, &e))?;
         next = keys.next().await.transpose()?;
     }
-    out.finish().map(|out| (count, out)).map_err(|e| failed(place, &e))
+    out.finish().map(|_| count).map_err(|e| failed(name, &e))
 }
 
 /// A line on standard error that counts keys, if that is a terminal. It goes when this is dropped.
@@ -109,9 +86,12 @@ fn failed(place: &Path, error: &io::Error) -> Failure {
     Failure::error(format!("the backup {}: {error}", place.display()))
 }
 
-fn open(file: &Path) -> Result<BackupReader<BufReader<File>>, Failure> {
-    let opened = File::open(file).and_then(|file| BackupReader::new(BufReader::new(file)));
-    opened.map_err(|e| failed(file, &e))
+fn open(file: &Path) -> Result<BackupReader<impl BufRead + use<>>, Failure> {
+    let from: Box<dyn Read> = match file == Path::new("-") {
+        true => Box::new(io::stdin()),
+        false => Box::new(File::open(file).map_err(|e| failed(file, &e))?),
+    };
+    BackupReader::new(BufReader::new(from)).map_err(|e| failed(file, &e))
 }
 
 /// What all stores in these folders hold together.

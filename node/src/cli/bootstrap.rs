@@ -13,7 +13,8 @@ use tracing::{info, warn};
 
 use super::args::{BootstrapArgs, NodeArgs, SeatArg, TransportArg};
 use super::failure::{Exit, Failure};
-use super::{backup, launch, node, secret, ticket};
+use super::whole_file::WholeFile;
+use super::{launch, node, secret, ticket};
 
 /// How often the node looks whether others have come.
 const LOOK: Duration = Duration::from_millis(500);
@@ -93,11 +94,9 @@ fn write_private(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
     if let Some(folder) = file.parent() {
         std::fs::create_dir_all(folder)?;
     }
-    let part = file.with_extension("part");
-    let mut written = backup::private(&part)?;
-    written.write_all(bytes)?;
-    written.sync_all()?;
-    std::fs::rename(part, file)
+    let whole = WholeFile::create(file)?;
+    whole.file().write_all(bytes)?;
+    whole.keep().map(drop)
 }
 
 /// The ticket for a cluster that is to have so many seats.

@@ -42,6 +42,7 @@ mod ticket;
 mod unreachable;
 mod usage;
 mod value;
+mod whole_file;
 
 use std::time::Duration;
 

@@ -39,9 +39,15 @@ impl Aside {
         dir.join(unfinished(self.name()))
     }
 
-    /// The store in `dir` is never opened again once this returns.
+    /// The store in `dir` is never opened again once this returns, unless the move is called off.
     pub(super) fn begin(self, dir: &Path) -> Result<(), StorageError> {
         fs::create_dir_all(self.unfinished(dir)).and_then(|()| sync_folder(dir)).map_err(not_moved(dir))
+    }
+
+    /// Keeps the store after all. The caller has held the folder's lock since the move began, so no file has moved.
+    pub(super) fn call_off(self, dir: &Path) -> Result<(), StorageError> {
+        let kept = fs::remove_dir(self.unfinished(dir)).and_then(|()| sync_folder(dir));
+        kept.map_err(|error| failed("finish", &dir.display().to_string(), &error))
     }
 
     fn move_files(self, dir: &Path) -> io::Result<()> {
@@ -78,11 +84,26 @@ fn not_moved(dir: &Path) -> impl Fn(io::Error) -> StorageError {
 
 #[cfg(test)]
 mod tests {
+    use futures::executor::block_on;
     use paxoskv_core::Storage;
     use paxoskv_core::storage::{Batch, Record};
 
     use super::super::LogStorage;
     use super::*;
+
+    #[test]
+    fn a_store_that_was_made_by_half_is_none() {
+        let folder = tempfile::tempdir().unwrap();
+        let dir = folder.path();
+        // Each is a batch of its own.
+        let records = || (0..3).map(|n| Record { key: vec![n], value: vec![n; 1 << 20] });
+        let interrupted = records().inspect(|record| assert!(record.key != [2], "the process crashes"));
+        std::panic::catch_unwind(|| block_on(LogStorage::create(dir, interrupted))).unwrap_err();
+        assert!(!LogStorage::exists(dir));
+        block_on(LogStorage::create(dir, records())).unwrap();
+        assert_eq!(LogStorage::read(&Aside::Unused.folder(dir)).unwrap().len(), 1);
+        assert_eq!(block_on(LogStorage::open(dir).unwrap().open()).unwrap().records.len(), 3);
+    }
 
     #[tokio::test]
     async fn a_store_that_was_moved_by_half_does_not_open() {

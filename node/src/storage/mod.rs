@@ -80,6 +80,34 @@ impl LogStorage {
         Ok(Self { worker: Worker::start(dir)?, opening: None })
     }
 
+    /// Makes a store of these records in a folder that has none: of all of them, or no store at all.
+    pub(crate) async fn create(
+        dir: &Path,
+        records: impl Iterator<Item = Record>,
+    ) -> Result<(), StorageError> {
+        let has_none = || {
+            let why = format!("there is a store in {} already: choose another data folder", dir.display());
+            if dir.is_dir() && Self::exists(dir) { Err(StorageError::Failed(why)) } else { Ok(()) }
+        };
+        // Opening would convert a store of an earlier version, and a node may make one until the folder is locked.
+        has_none()?;
+        let mut storage = Self::open(dir)?;
+        has_none()?;
+        // Until it is whole, whoever opens the folder next sets it aside.
+        Aside::Unused.begin(dir)?;
+        let opening = storage.open().await?.opening;
+        let mut records = records.peekable();
+        while records.peek().is_some() {
+            let (mut puts, mut bytes) = (Vec::new(), 0);
+            while let Some(record) = records.next_if(|_| bytes <= 1 << 20) {
+                bytes += record.key.len() + record.value.len();
+                puts.push(record);
+            }
+            storage.apply(Batch { opening, puts, removes: Vec::new() }).await?;
+        }
+        Aside::Unused.call_off(dir)
+    }
+
     /// Whether there is a store in this folder, or a folder that cannot be looked into.
     pub fn exists(dir: &Path) -> bool {
         let mut names = match std::fs::read_dir(dir) {

@@ -1,9 +1,11 @@
 //! Backups of a cluster that is in use, and new clusters that are made of them, or of what is left of an old one.
 
+use std::os::unix::fs::symlink;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use paxoskv_tests::processes::{Cluster, run, until};
+use paxoskv_tests::processes::{Cluster, Process, run, until};
 
 /// Which of the keys `order-0`, `order-1` and so on are in a backup.
 fn in_order(file: &str) -> Vec<usize> {
@@ -87,21 +89,60 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
     cluster.unharmed();
 }
 
+/// The folder of a container is a volume, which can be neither removed nor renamed.
+#[test]
+fn a_backup_is_restored_into_a_folder_that_is_there() {
+    let mut cluster = Cluster::up(&[]);
+    let folder = cluster.folder().to_owned();
+    let path = |name: &str| folder.join(name).display().to_string();
+    cluster.run(1, &["put", "kept", "1"]).done();
+    cluster.run(1, &["backup", &path("backup")]).done();
+    (1..=3).for_each(|seat| cluster.kill(seat));
+    for made in ["volume/lost+found", "linked", "used/taken-out"] {
+        std::fs::create_dir_all(path(made)).unwrap();
+    }
+    symlink(path("linked"), path("link")).unwrap();
+    for data in ["volume", "link", "used", "with-a-slash/"].map(path) {
+        run(&["restore", &path("backup"), "--data", &data]).done();
+        cluster.start_by(&cluster.arguments(1).with("--data", &data));
+        assert_eq!(cluster.run(1, &["put", "kept", "2"]).done().line(), "1", "{data}");
+        assert_eq!(cluster.json(1, &["put", "new", "2"])["won"], true, "{data}");
+        cluster.kill(1);
+    }
+}
+
+#[test]
+fn a_backup_goes_through_pipes_and_links() {
+    let cluster = Cluster::up(&[]);
+    let path = |name: &str| cluster.folder().join(name).display().to_string();
+    cluster.run(1, &["put", "kept", "1"]).done();
+
+    assert!(Command::new("mkfifo").arg(path("pipe")).status().unwrap().success());
+    let reader = Process::start(&["inspect", &path("pipe"), "--list"], b"");
+    cluster.run(1, &["backup", &path("pipe")]).done();
+    assert!(!cluster.folder().join("pipe").is_file(), "a file has taken the place of the pipe");
+    assert_eq!(reader.end().done().line(), "kept");
+
+    std::fs::write(path("linked"), "an earlier backup").unwrap();
+    symlink(path("linked"), path("link")).unwrap();
+    cluster.run(1, &["backup", &path("link")]).done();
+    let backup = std::fs::read(path("linked")).unwrap();
+    assert_eq!(Process::start(&["inspect", "-", "--list"], &backup).end().done().line(), "kept");
+    Process::start(&["restore", "-", "--data", &path("new")], &backup).end().done();
+    assert_eq!(run(&["inspect", &path("new"), "--list"]).done().line(), "kept");
+}
+
 #[test]
 fn what_is_left_of_a_cluster_without_a_quorum_becomes_a_new_one() {
     let mut cluster = Cluster::up(&[]);
+    // Without seat 2 a put is on the disk of seat 3 before it is answered.
+    cluster.kill(2);
     cluster.run(1, &["put", "kept", "1"]).done();
-    cluster.run(1, &["get", "kept"]).done();
     let (old, data) =
         (cluster.data(3).display().to_string(), cluster.folder().join("new").display().to_string());
     let in_use = run(&["inspect", &old]).failed(1).to_owned();
     assert!(in_use.contains("in use by another process"), "{in_use}");
-    // Seat 3 learns of it in the background, if it has not voted on it.
-    until("seat 3 knows the key", || {
-        (cluster.run(3, &["get", "kept", "--local"]).status == Some(0)).then_some(())
-    });
-    std::thread::sleep(Duration::from_millis(200));
-    (1..=3).for_each(|seat| cluster.kill(seat));
+    [1, 3].into_iter().for_each(|seat| cluster.kill(seat));
     let about = run(&["inspect", &old, "--json"]).done().json();
     assert_eq!((&about["kind"], &about["seat"], &about["keys"]), (&"store".into(), &3.into(), &1.into()));
 
