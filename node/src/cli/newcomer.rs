@@ -149,6 +149,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         cluster: Some(args.cluster.clone()),
         cluster_size: None,
         secret_file: None,
+        ticket: None,
         session_grace: None,
     };
     let observer = oneshot::observer_with(&reach, secret.clone(), &args.join).await?;

@@ -2,9 +2,9 @@
 
 use std::future::pending;
 
+use paxoskv::NativeNode;
 use paxoskv::ticket::Ticket;
-use paxoskv::{NativeNode, Secret};
-use tracing::{info, warn};
+use tracing::info;
 
 use super::args::{NodeArgs, SeatArg, TransportArg};
 use super::failure::{Exit, Failure, IN_USE};
@@ -15,10 +15,9 @@ use super::{newcomer, secret, shell, signals, spare};
 pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
     let secret = match args.ticket.take() {
         Some(given) => {
-            if let Some(file) = given.open {
-                warn!("the ticket in {} can be read by other users: chmod 600 prevents that", file.display());
-            }
-            use_ticket(&mut args, given.ticket)
+            let secret = given.secret();
+            use_ticket(&mut args, given.ticket);
+            secret
         }
         None => secret::read(args.secret_file.as_deref()).await?,
     };
@@ -65,8 +64,8 @@ pub(crate) async fn serve(node: &NativeNode, args: &NodeArgs) -> Result<Exit, Fa
     wait(node, &mut signals::listen()?, pending::<()>()).await.map(|_| Exit::Done)
 }
 
-/// Copies a ticket's settings into the arguments; gives its secret.
-fn use_ticket(args: &mut NodeArgs, ticket: Ticket) -> Option<Secret> {
+/// Copies a ticket's settings into the arguments.
+fn use_ticket(args: &mut NodeArgs, ticket: Ticket) {
     if args.transport.is_empty() {
         let multiaddrs = ticket.addresses.iter().filter(|address| address.starts_with('/')).count();
         if multiaddrs < ticket.addresses.len() {
@@ -85,5 +84,4 @@ fn use_ticket(args: &mut NodeArgs, ticket: Ticket) -> Option<Secret> {
     args.cluster = ticket.cluster;
     args.cluster_size = ticket.cluster_size;
     // An empty secret is none.
-    ticket.secret.and_then(|secret| Secret::new(&secret).ok())
 }

@@ -92,13 +92,29 @@ pub(crate) fn addresses(reach: &Reach) -> Vec<String> {
     if !reach.at.is_empty() {
         return reach.at.clone();
     }
+    if let Some(given) = &reach.ticket {
+        let mut addresses = given.ticket.addresses.clone();
+        // Where there is another way, a program without libp2p does without it.
+        if !cfg!(feature = "libp2p") && addresses.iter().any(|at| !at.starts_with('/')) {
+            addresses.retain(|at| !at.starts_with('/'));
+        }
+        return addresses;
+    }
     let ports = 1..=u16::from(reach.cluster_size.unwrap_or(PORTS));
     ports.map(|n| format!("127.0.0.1:{}", FIRST_PORT + n)).collect()
 }
 
+/// The secret of the ticket or the file that is named.
+pub(crate) async fn secret_of(reach: &Reach) -> Result<Option<Secret>, Failure> {
+    match &reach.ticket {
+        Some(given) => Ok(given.secret()),
+        None => secret::read(reach.secret_file.as_deref()).await,
+    }
+}
+
 /// A node without a seat that joins at these addresses.
 pub(crate) async fn observer(reach: &Reach, addresses: &[String]) -> Result<NativeNode, Failure> {
-    observer_with(reach, secret::read(reach.secret_file.as_deref()).await?, addresses).await
+    observer_with(reach, secret_of(reach).await?, addresses).await
 }
 
 /// Likewise, with this secret.
@@ -107,7 +123,7 @@ pub(crate) async fn observer_with(
     secret: Option<Secret>,
     addresses: &[String],
 ) -> Result<NativeNode, Failure> {
-    let mut builder = match &reach.cluster {
+    let mut builder = match reach.name() {
         Some(name) => native(name),
         None => native("").any_cluster(),
     };

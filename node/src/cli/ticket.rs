@@ -11,7 +11,7 @@ use paxoskv::{NativeNode, Secret};
 use super::args::{PassArgs, Reach, TicketArgs};
 use super::deadline::TIMEOUT;
 use super::failure::{Exit, Failure};
-use super::{logs, oneshot, output, secret};
+use super::{logs, oneshot, output};
 
 /// How many addresses a ticket carries; more of them make the QR code larger than they help.
 const MAX_ADDRESSES: usize = 8;
@@ -23,14 +23,14 @@ const GOODBYE: Duration = Duration::from_millis(500);
 pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
     let TicketArgs { reach, timeout, pass, .. } = args;
     if let Some(pass) = pass_of(pass)? {
-        let secret = secret::read(reach.secret_file.as_deref()).await?.ok_or_else(|| {
+        let secret = oneshot::secret_of(&reach).await?.ok_or_else(|| {
             Failure::new(Exit::Usage, "a pass is signed with the cluster's secret: say where that is with --secret-file; without a secret nobody needs a pass")
         })?;
         output::line(&pass.sign(&secret))?;
         return Ok(Exit::Done);
     }
     let addresses = oneshot::addresses(&reach);
-    let secret = secret::read(reach.secret_file.as_deref()).await?;
+    let secret = oneshot::secret_of(&reach).await?;
     let node = oneshot::observer_with(&reach, secret.clone(), &addresses).await?;
     let made = tokio::select! {
         made = make(&node, &reach, secret.as_ref(), timeout.unwrap_or(TIMEOUT)) => made,

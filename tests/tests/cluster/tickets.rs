@@ -47,6 +47,22 @@ fn a_node_comes_in_by_a_ticket_and_back_into_its_seat() {
 }
 
 #[test]
+fn commands_need_nothing_but_a_ticket() {
+    let (cluster, _nodes, secret) = two_of_three();
+    let file = cluster.folder().join("ticket");
+    write_secret(&file, cluster.run(1, &["ticket", "--secret-file", &secret]).done().line());
+    let ticket = format!("--ticket=@{}", file.display());
+    assert_eq!(run(&["put", "k", "v", &ticket]).done().line(), "v");
+    assert_eq!(run(&["lock", "door", &ticket, "--", "echo", "held"]).done().line(), "held");
+    run(&["bench", "--seconds", "1", "--clients", "4", "--connections", "2", &ticket]).done();
+    assert!(run(&["ticket", &ticket]).done().line().starts_with("PAXOSKV:"));
+    // Addresses that are typed take the place of the ticket's, whose nodes may be gone.
+    assert_eq!(cluster.run(2, &["get", "k", &ticket]).done().line(), "v");
+    run(&["get", "k", &ticket, "--at", "127.0.0.1:1", "--timeout", "1s"]).failed(4);
+    run(&["get", "k", &ticket, "--secret-file", &secret]).failed(2);
+}
+
+#[test]
 fn a_ticket_wins_over_a_file_that_says_where_another_cluster_is() {
     let (cluster, nodes, secret) = two_of_three();
     let ticket = cluster.run(1, &["ticket", "--secret-file", &secret]).done();

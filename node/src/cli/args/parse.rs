@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use paxoskv::Secret;
 use paxoskv::ticket::Ticket;
+use tracing::warn;
 
 use crate::cli::secret;
 
@@ -26,6 +28,16 @@ pub(crate) struct GivenTicket {
     pub(crate) ticket: Ticket,
     /// The file that it comes from, if other users can read that.
     pub(crate) open: Option<PathBuf>,
+}
+
+impl GivenTicket {
+    /// The secret in the ticket. Warns if other users can read it.
+    pub(crate) fn secret(&self) -> Option<Secret> {
+        if let Some(file) = &self.open {
+            warn!("the ticket in {} can be read by other users: chmod 600 prevents that", file.display());
+        }
+        Secret::new(self.ticket.secret.as_deref()?).ok()
+    }
 }
 
 /// A ticket, or `@` and the name of a file with one.

@@ -26,7 +26,7 @@ use tokio::time::{Instant, timeout};
 use super::args::BenchArgs;
 use super::deadline::TIMEOUT;
 use super::failure::{Exit, Failure};
-use super::{oneshot, output, secret, signals};
+use super::{oneshot, output, signals};
 use client::Client;
 use history::History;
 use plan::Plan;
@@ -98,7 +98,8 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
 /// Observers, spread over the addresses. Each joins at one of them, and learns of the others there.
 async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, Failure> {
     let mut addresses = oneshot::addresses(&args.reach);
-    if args.reach.at.is_empty() {
+    let by_ticket = args.reach.at.is_empty() && args.reach.ticket.is_some();
+    if args.reach.at.is_empty() && !by_ticket {
         let answers =
             join_all(addresses.iter().map(|address| timeout(PROBE, TcpStream::connect(address)))).await;
         let mut there = answers.iter().map(|answer| matches!(answer, Ok(Ok(_))));
@@ -114,10 +115,11 @@ async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, F
             ));
         }
     }
-    let secret = secret::read(args.reach.secret_file.as_deref()).await?;
+    let secret = oneshot::secret_of(&args.reach).await?;
     let count = args.clients.min(args.connections) as usize;
     let nodes = addresses.iter().cycle().take(count).map(async |address| {
-        let at = std::slice::from_ref(address);
+        // Some addresses of a ticket may be out of reach.
+        let at = if by_ticket { &addresses } else { std::slice::from_ref(address) };
         let node = oneshot::observer_with(&args.reach, secret.clone(), at).await?;
         let linked = tokio::select! {
             status = node.cluster().status().timeout(limit) => status.map(drop).map_err(Failure::from),

@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 
 use super::args::CheckArgs;
 use super::failure::{Exit, Failure};
-use super::{output, secret, ticket};
+use super::{oneshot, output, secret, ticket};
 
 /// What came of one check: what was found, or what is wrong and what to do.
 type Found = Result<String, String>;
@@ -25,12 +25,19 @@ pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
             let (secret, weakness) = secret::inspect(file).await?;
             (Some(secret), weakness)
         }
-        None => (None, None),
+        None => (oneshot::secret_of(&args.reach).await?, None),
     };
     let mut findings = vec![("disk".to_owned(), disk::check(folder(&args)))];
     findings.extend(nodes::check(&args.reach, &secret).await);
     findings.push(("port".to_owned(), check_port(&args.listen).await));
-    findings.push(("secret".to_owned(), check_secret(file, weakness, &args.listen)));
+    let of_secret = match args.reach.ticket.as_ref().filter(|_| secret.is_some()).map(|given| &given.open) {
+        Some(Some(file)) => {
+            Err(format!("{} can be read by other users: chmod 600 prevents that", file.display()))
+        }
+        Some(None) => Ok("the ticket has one".to_owned()),
+        None => check_secret(file, weakness, &args.listen),
+    };
+    findings.push(("secret".to_owned(), of_secret));
     for (what, found) in &findings {
         let (is_fine, text) = (found.is_ok(), found.as_ref().unwrap_or_else(|why| why));
         output::line(&match args.json {
@@ -43,7 +50,7 @@ pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
 
 /// The folder that has, or would get, the data.
 fn folder(args: &CheckArgs) -> Option<PathBuf> {
-    let cluster = args.reach.cluster.as_deref().unwrap_or("default");
+    let cluster = args.reach.name().unwrap_or("default");
     args.data.clone().or_else(|| data_folder(cluster, Seat::new(1)?))
 }
 
