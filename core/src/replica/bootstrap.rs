@@ -179,6 +179,12 @@ pub(super) fn learned(
 /// So many decisions are told at once: more than two epochs can have, so the roster after the peer's own is among them.
 const AT_ONCE: usize = 100;
 
+/// Whether a peer has more rosters to [teach] this node than it tells at once. This node does not catch up with it yet: that would bring
+/// the rosters one by one, it would say Hello at each, and the peer would answer each Hello with a hundred more.
+pub(super) fn is_far_behind(membership: &Membership, peer: &Hello) -> bool {
+    peer.epoch.0.saturating_sub(membership.epoch().0) > AT_ONCE as u64
+}
+
 /// Tells a peer what it may have missed of who sits where, so that it can take part.
 pub(super) fn teach(
     cx: &mut Context,
@@ -189,9 +195,8 @@ pub(super) fn teach(
     // It knows the roster of the epoch that it names, though perhaps not all who got empty seats since the one before.
     let is_member = hello.cluster_id.is_some() && hello.cluster_id == membership.cluster_id();
     let since = if is_member { hello.epoch.before() } else { Epoch(0) };
-    let mut decisions = registers.decisions_about_seats(since);
     // So they get through on a slow link. With the roster that they make the peer says Hello anew, and gets the rest.
-    decisions.truncate(AT_ONCE);
+    let mut decisions = registers.first_decisions_about_seats(since, AT_ONCE);
     // After the bootstrap the last one comes first: a peer that has missed many rosters goes on to the latest in one step, once it has
     // the one that follows its own.
     let is_first = decisions.first().is_some_and(|(register, _)| Bootstrap::decides(&register.id));

@@ -112,6 +112,10 @@ impl Replica {
                 if let Some(claim) = peer.claim
                     && (self.membership.is_member(&cx.me) || self.membership.waits(cx.rules, &cx.me))
                     && self.peers.seated(cx, &self.membership, link).is_some()
+                    && !self
+                        .peers
+                        .hello(link)
+                        .is_some_and(|peer| bootstrap::is_far_behind(&self.membership, peer))
                 {
                     self.catch_up.consider(cx, &self.store, link, claim, learned);
                 }

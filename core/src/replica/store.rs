@@ -147,7 +147,9 @@ impl Store {
         registers.loaded();
         store.seat = store.meta.find_seat(seat, registers.seat_given_to(store.meta.store))?;
         // Later the rosters say how many seats there are.
-        if let Some(size) = cluster_size.filter(|_| registers.decisions_about_seats(Epoch(0)).is_empty()) {
+        if let Some(size) =
+            cluster_size.filter(|_| registers.first_decisions_about_seats(Epoch(0), 1).is_empty())
+        {
             store.meta.check_size(size, seat)?;
         }
         Ok((store, registers))

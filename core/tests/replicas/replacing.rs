@@ -171,6 +171,29 @@ fn a_new_store_goes_on_to_the_latest_of_many_rosters_in_one_step() {
     assert!(world.sent.0 < 500, "{:?}", world.sent);
 }
 
+/// Each compaction makes a roster: these are two weeks of a busy cluster.
+#[test]
+fn a_new_store_is_told_each_of_thousands_of_rosters_a_few_times_at_most() {
+    const ROSTERS: usize = 2_000;
+    let mut world = World::new();
+    for _ in 0..ROSTERS {
+        let next = NextRoster::resized(&world.status(1), 3);
+        assert!(world.change_roster(1, &next));
+    }
+    let lost = world.holder(1, 3);
+    world.kill(3);
+    world.forget(3);
+    assert!(replace(&mut world, 1, lost));
+    world.start(3);
+    // So pings come while it learns them.
+    (world.slow, world.sent) = (Some((3, 10_000)), (0, 0));
+    world.link_all(&[1, 2, 3]);
+    world.pass(5);
+    assert!(world.sent.0 < 10 * ROSTERS, "{:?}", world.sent);
+    world.kill(2);
+    assert_eq!(world.put_number(3, "after", 1), Some((1, true)));
+}
+
 #[test]
 fn members_meet_with_as_few_words_after_many_rosters() {
     let mut world = World::new();

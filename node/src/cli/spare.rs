@@ -104,6 +104,7 @@ impl Spare {
     async fn next_move(&self, node: &NativeNode) -> Move {
         let mut statuses = node.cluster().statuses();
         let mut due: Option<(Move, Instant)> = None;
+        let mut epoch = None;
         loop {
             let is_due = async {
                 match due {
@@ -119,6 +120,10 @@ impl Spare {
                 next = is_due => return next,
             };
             let Some(status) = status else { return pending().await };
+            if epoch.replace(status.epoch) != Some(status.epoch) {
+                // A new node passes through old rosters, whose stores may be long gone.
+                due.take_if(|(next, _)| matches!(next, Move::StandIn(_)));
+            }
             // The time counts from when that was so first.
             due = self.plan(&status).map(|(next, after)| match due {
                 Some((before, at)) if before == next => (next, at),

@@ -277,20 +277,33 @@ impl Registers {
     }
 
     /// All decisions about seats from an epoch on, as far as this store has learned them, in the order in which they apply.
-    pub(in crate::replica) fn decisions_about_seats(&self, mut epoch: Epoch) -> Vec<(Register, Entry)> {
+    pub(in crate::replica) fn decisions_about_seats(&self, epoch: Epoch) -> Vec<(Register, Entry)> {
+        self.first_decisions_about_seats(epoch, usize::MAX)
+    }
+
+    /// So many of them at most. The rest costs nothing: a busy cluster gets 50,000 rosters a year by its compactions.
+    pub(in crate::replica) fn first_decisions_about_seats(
+        &self,
+        mut epoch: Epoch,
+        most: usize,
+    ) -> Vec<(Register, Entry)> {
         let decision = |id: KeyId| {
             let entry = self.learned_in(&id, Generation(0))?.clone();
             Some((Register { id, generation: Generation(0) }, entry))
         };
         let first = (epoch == Epoch(0)).then(|| decision(Bootstrap::register())).flatten();
         let mut all: Vec<(Register, Entry)> = first.into_iter().gather();
-        loop {
-            let seats = Seat::all(Seat::MAX).map(|seat| Bootstrap::seat_register(epoch, seat));
+        let mut size = Seat::MAX;
+        while all.len() < most {
+            let seats = Seat::all(size).map(|seat| Bootstrap::seat_register(epoch, seat));
             all.extend(seats.filter_map(decision));
-            let Some(next) = decision(NextRoster::register(epoch)) else { return all };
+            let Some(next) = decision(NextRoster::register(epoch)) else { break };
+            size = NextRoster::read(&next.1.value).map_or(Seat::MAX, |next| next.size());
             all.push(next);
             epoch = epoch.next();
         }
+        all.truncate(most);
+        all
     }
 
     /// The seat that a store was given last, as far as this store has learned.
