@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A file that is being written, as `NAME.part`. Dropping it removes the part, and leaves an earlier file of the name as it was.
+/// A file that is being written, as `NAME.RANDOM.part`. Dropping it removes the part, and leaves an earlier file of the name as it was.
 pub(super) struct WholeFile {
     file: File,
     part: PathBuf,
@@ -16,9 +16,9 @@ impl WholeFile {
     pub(super) fn create(name: &Path) -> io::Result<Self> {
         let name = fs::canonicalize(name).or_else(|_| std::path::absolute(name))?;
         let mut part = name.clone().into_os_string();
-        part.push(".part");
+        part.push(format!(".{:08x}.part", fastrand::u32(..)));
         let mut options = File::options();
-        options.write(true).create(true).truncate(true);
+        options.write(true).create_new(true);
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         Ok(Self { file: options.open(&part)?, part: part.into(), name })
@@ -51,6 +51,18 @@ mod tests {
     use std::io::Write;
 
     use super::*;
+
+    #[test]
+    fn two_writers_of_one_name_do_not_mix() {
+        let folder = tempfile::tempdir().unwrap();
+        let name = folder.path().join("monday");
+        let first = WholeFile::create(&name).unwrap();
+        first.file().write_all(b"first").unwrap();
+        let second = WholeFile::create(&name).unwrap();
+        second.file().write_all(b"sec").unwrap();
+        first.keep().unwrap();
+        assert_eq!(fs::read(&name).unwrap(), b"first");
+    }
 
     #[test]
     fn a_file_that_is_not_finished_leaves_the_earlier_one() {
