@@ -109,16 +109,7 @@ impl Replica {
             }
             Message::Ping { number, learned } => {
                 cx.outbox.send(&[link], &Message::Pong { number });
-                if let Some(claim) = peer.claim
-                    && (self.membership.is_member(&cx.me) || self.membership.waits(cx.rules, &cx.me))
-                    && self.peers.seated(cx, &self.membership, link).is_some()
-                    && !self
-                        .peers
-                        .hello(link)
-                        .is_some_and(|peer| bootstrap::is_far_behind(&self.membership, peer))
-                {
-                    self.catch_up.consider(cx, &self.store, link, claim, learned);
-                }
+                self.consider_catch_up(link, learned);
             }
             Message::Addresses { claim, revision, addresses } => {
                 let version = (claim, revision);
@@ -167,6 +158,19 @@ impl Replica {
                     self.handle_seat(Sender { seat, link: Some(link) }, message);
                 }
             }
+        }
+    }
+
+    /// A peer has said how much it has learned.
+    fn consider_catch_up(&mut self, link: LinkId, learned: u64) {
+        let (cx, membership) = (&mut self.cx, &self.membership);
+        if let Some(peer) = self.peers.hello(link)
+            && let Some(claim) = peer.claim
+            && (membership.is_member(&cx.me) || membership.waits(cx.rules, &cx.me))
+            && self.peers.seated(cx, membership, link).is_some()
+            && !bootstrap::is_far_behind(membership, peer)
+        {
+            self.catch_up.consider(cx, &self.store, link, claim, learned);
         }
     }
 

@@ -64,7 +64,6 @@ struct Link {
 #[derive(Clone, Copy)]
 pub(super) struct GreetedAs {
     pub(super) incarnation: Incarnation,
-    pub(super) claim: Option<Claim>,
     /// Whether it knows its cluster's identity.
     pub(super) is_in_cluster: bool,
     /// The newest version that it speaks.
@@ -103,8 +102,8 @@ impl Peers {
     pub(super) fn greeted_as(&self, link: LinkId) -> Option<GreetedAs> {
         let hello = self.hello(link)?;
         let is_in_cluster = hello.cluster_id.is_some();
-        let (incarnation, claim, newest) = (hello.incarnation(), hello.claim, hello.newest);
-        Some(GreetedAs { incarnation, claim, is_in_cluster, newest })
+        let (incarnation, newest) = (hello.incarnation(), hello.newest);
+        Some(GreetedAs { incarnation, is_in_cluster, newest })
     }
 
     pub(super) fn observers(&self) -> u32 {
