@@ -13,7 +13,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use paxoskv_tests::three::Three;
+use paxoskv_core::Cluster;
 use virtual_time::World;
 
 /// Tells the test [`work`] what to do.
@@ -22,17 +22,22 @@ const WORK: &str = "PAXOSKV_TEST_WORK";
 /// What is done, and how many instructions one of it may take in all three seats together. Where a change needs more with
 /// good reason, its commit raises the limit; where it needs far fewer, it lowers it.
 const LIMITS: [(&str, u64); 3] =
-    [("put", 92_000), ("put with a lease", 152_000), ("get of a leased key", 28_500)];
+    [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 28_500)];
 
 /// So many at a time.
 const AT_A_TIME: u64 = 64;
 
-/// Has a lock handed over so many times while so many wait for it. One more comes each time.
-fn hand_over(waiting: usize, times: u64) {
-    // On the machine's clock sessions would be lost: under valgrind all takes long.
+/// Three seats on a clock of their own. On the machine's clock, timers would add the more to a count the busier the machine is.
+fn three() -> (World, [Cluster; 3]) {
     let mut world = World::new();
     let seats = [1, 2, 3].map(|seat| world.seat(seat));
     world.pass(Duration::from_secs(10));
+    (world, seats)
+}
+
+/// Has a lock handed over so many times while so many wait for it. One more comes each time.
+fn hand_over(waiting: usize, times: u64) {
+    let (mut world, seats) = three();
     let held = Rc::new(RefCell::new(None));
     let mut locks = seats.iter().cycle().map(|seat| seat.lock("door").into_future());
     let mut arrive = |world: &mut World| {
@@ -59,26 +64,22 @@ fn work() {
     if let Some(waiting) = what.strip_suffix(" waiting for a lock") {
         return hand_over(waiting.parse().unwrap(), times);
     }
-    let mut three = Three::new();
-    let session = three.pool.run_until(three.seats[0].open_session().into_future()).unwrap();
-    let lease = |seat: &paxoskv_core::Cluster, key: u64| {
-        seat.put(&("leased", key), [7_u8; 64].as_slice()).bound_to(&session).into_future()
-    };
-    three.pool.run_until(lease(&three.seats[0], u64::MAX)).unwrap();
+    let (mut world, seats) = three();
+    let session = world.run(seats[0].open_session().into_future()).unwrap();
+    let value = [7_u8; 64].as_slice();
+    let lease = |seat: &Cluster, key: u64| seat.put(&("leased", key), value).bound_to(&session).into_future();
+    world.run(lease(&seats[0], u64::MAX)).unwrap();
     for turn in 0..times {
-        let keys = turn * AT_A_TIME..(turn + 1) * AT_A_TIME;
-        match what {
-            "put" => three.put(AT_A_TIME),
-            "put with a lease" => {
-                let seats = three.seats.iter().cycle();
-                let puts = keys.zip(seats).map(|(key, seat)| lease(seat, key));
-                three.pool.run_until(join_all(puts)).into_iter().for_each(|put| assert!(put.unwrap().won()));
-            }
-            _ => {
-                let seats = three.seats.iter().cycle();
-                let gets = keys.zip(seats).map(|(_, seat)| seat.get(&("leased", u64::MAX)).into_future());
-                black_box(three.pool.run_until(join_all(gets)));
-            }
+        let keys = (turn * AT_A_TIME..(turn + 1) * AT_A_TIME).zip(seats.iter().cycle());
+        if what.starts_with("put") {
+            let puts = keys.map(|(key, seat)| match what {
+                "put" => seat.put(&key, value).into_future(),
+                _ => lease(seat, key),
+            });
+            world.run(join_all(puts)).into_iter().for_each(|put| assert!(put.unwrap().won()));
+        } else {
+            let gets = keys.map(|(_, seat)| seat.get(&("leased", u64::MAX)).into_future());
+            black_box(world.run(join_all(gets)));
         }
     }
 }
@@ -104,12 +105,8 @@ fn count(what: &str, times: u64) -> u64 {
 fn what_is_done_most_takes_no_more_instructions_than_it_did() {
     let per_one = |what: &str| count(what, 24).saturating_sub(count(what, 8)) / (16 * AT_A_TIME);
     for (what, limit) in LIMITS {
-        // What is done from time to time falls into some runs and not into others, and only ever adds.
-        let mut counted = Vec::new();
-        while counted.iter().all(|counted| *counted > limit) {
-            assert!(counted.len() < 5, "{what}: {counted:?} instructions, and {limit} at most");
-            counted.push(per_one(what));
-        }
+        let counted = per_one(what);
+        assert!(counted <= limit, "{what}: {counted} instructions, and {limit} at most");
     }
 }
 
