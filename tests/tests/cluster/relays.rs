@@ -7,7 +7,7 @@ use std::os::unix::fs::FileExt;
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::join;
 use paxoskv_core::transport::{Event, LinkId};
@@ -104,6 +104,8 @@ async fn a_relay_cannot_read_what_it_carries() {
     std::fs::write(&file, secret).unwrap();
     let at = cluster.multiaddr(1);
     let relay = cluster.arguments(1).with("--transport", "libp2p").with("--libp2p-listen", &at);
+    // The members send no pings, and reading the relay's memory takes seconds on a busy machine.
+    let relay = relay.with("--peer-timeout", "60s");
     let relay =
         relay.with("--join", cluster.multiaddr(2)).with("--secret-file", file.display().to_string()).start();
     relay.logs("listening");
@@ -133,7 +135,9 @@ async fn a_relay_cannot_read_what_it_carries() {
     let put = Message::Request { number: 1, op, patience: None };
     let ping = Message::Ping { number: 7, learned: 0 };
     a.transport.send(to_relay, write_frame(&[put, ping]));
+    let asked = Instant::now();
     loop {
+        assert!(asked.elapsed() < PATIENCE, "the relay's answer was to come");
         let Event::Frame { bytes, .. } = a.event().await else { continue };
         if read_frame(&bytes).unwrap_or_default().contains(&Message::Pong { number: 7 }) {
             break;
