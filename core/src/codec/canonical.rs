@@ -46,7 +46,8 @@ pub(crate) fn well_formed(bytes: &[u8]) -> Result<(), Malformed> {
     r.end()
 }
 
-fn skip(r: &mut Reader<'_>) -> Result<(), Malformed> {
+/// Goes past one well-formed data item.
+pub(crate) fn skip(r: &mut Reader<'_>) -> Result<(), Malformed> {
     match r.head()? {
         Head::Break => return Err(r.malformed("a data item")),
         Head::Bytes(len) => drop(r.bytes_of(len)?),

@@ -40,7 +40,7 @@ mod hex;
 mod reader;
 mod writer;
 
-pub(crate) use canonical::{canonical, is_canonical, well_formed};
+pub(crate) use canonical::{canonical, is_canonical, skip, well_formed};
 pub(crate) use encoding::{Wire, decode, encode, wire_enum, wire_struct};
 pub use head::Head;
 pub use hex::Hex;

@@ -26,6 +26,7 @@ impl Replica {
             match messages.next() {
                 None => return,
                 Some(Ok(message)) => self.handle_message(link, message),
+                Some(Err(_)) if self.is_newer(link) && messages.skip_unknown() => {}
                 Some(Err(malformed)) => {
                     let known = u64::from(OLDEST_PROTOCOL)..=u64::from(PROTOCOL);
                     let version = protocol_of(bytes).filter(|version| !known.contains(version));
@@ -45,6 +46,12 @@ impl Replica {
                 return;
             }
         }
+    }
+
+    /// Whether the peer speaks a version that this release does not know. It should keep to the common one. A message of it that cannot
+    /// be read here counts as lost, which any message may be, and the link stays.
+    fn is_newer(&self, link: LinkId) -> bool {
+        self.peers.greeted_as(link).is_some_and(|peer| peer.newest > PROTOCOL)
     }
 
     fn close(&mut self, link: LinkId, reason: CloseReason) {
@@ -176,8 +183,10 @@ impl Replica {
 
     /// A part of a long message, which is handled once it is whole.
     fn handle_part(&mut self, link: LinkId, place: (u64, u64, u64), bytes: &[u8]) {
+        let is_newer = self.is_newer(link);
         let message = self.peers.record_part(&self.cx, link, place, bytes).and_then(|whole| {
-            let message = whole.map(|bytes| decode(&bytes)).transpose();
+            let message =
+                whole.map(|bytes| decode(&bytes)).filter(|read| read.is_ok() || !is_newer).transpose();
             message.map_err(|malformed| format!("sent {malformed}"))
         });
         match message {

@@ -1,19 +1,29 @@
 //! Frames: one array of messages each.
 
 use super::Message;
-use crate::codec::{Malformed, Reader, Wire, Writer, encode};
+use crate::codec::{Malformed, Reader, Wire, Writer, encode, skip};
 
 /// The messages of a frame, read one by one: a frame of many short messages takes no more memory than one of them.
 pub(crate) struct Messages<'a> {
     reader: Reader<'a>,
     /// How many messages are still to come; unknown before the first was asked for.
     left: Option<usize>,
+    /// Where the last message begins, if the frame has one so far.
+    last: Option<Reader<'a>>,
     done: bool,
 }
 
 impl<'a> Messages<'a> {
     pub(crate) fn new(frame: &'a [u8]) -> Self {
-        Self { reader: Reader::new(frame), left: None, done: false }
+        Self { reader: Reader::new(frame), left: None, last: None, done: false }
+    }
+
+    /// Goes on behind a message that could not be read. Returns whether that was CBOR, so that it has an end.
+    pub(crate) fn skip_unknown(&mut self) -> bool {
+        let Some(last) = self.last.take() else { return false };
+        self.reader = last;
+        self.done = skip(&mut self.reader).is_err();
+        !self.done
     }
 
     fn read(&mut self) -> Result<Option<Message>, Malformed> {
@@ -22,6 +32,7 @@ impl<'a> Messages<'a> {
             None => self.reader.array()?,
         };
         self.left = Some(left.saturating_sub(1));
+        self.last = (left > 0).then(|| self.reader.clone());
         if left == 0 {
             self.done = true;
             return self.reader.end().map(|()| None);

@@ -199,18 +199,43 @@ fn a_page_makes_way_for_a_newer_release_and_a_server_does_not() {
     assert_eq!(outdated_by(PROTOCOL - 1, true), []);
 }
 
-/// Releases to come can speak with this one, as long as they speak its version, too.
-#[test]
-fn a_peer_that_also_speaks_a_newer_version_is_welcome() {
+/// A seat with a link to a peer that speaks up to this version.
+fn linked_to_version(newest: u32) -> Replica {
     let mut node = fresh(1);
     outputs(&mut node, Input::Tick);
     outputs(&mut node, Input::Persisted);
     let up = Input::LinkUp { link: LinkId(1), dialed: false, attested: false, addresses: Vec::new() };
     outputs(&mut node, up);
     let Message::Hello { hello } = hello_from(2) else { unreachable!() };
-    let bytes = write_frame(&[Message::Hello { hello: Hello { newest: PROTOCOL + 1, ..hello } }]);
+    let bytes = write_frame(&[Message::Hello { hello: Hello { newest, ..hello } }]);
     let answers = outputs(&mut node, Input::Frame { link: LinkId(1), bytes });
     assert!(!answers.iter().any(|output| matches!(output, Output::Close { .. })), "{answers:?}");
+    outputs(&mut node, Input::Persisted);
+    node
+}
+
+/// Releases to come can speak with this one, as long as they speak its version, too.
+#[test]
+fn a_message_of_a_newer_release_is_left_out_and_the_link_stays() {
+    // [200, "new", [1]], a ping with one field more, and a long message in one part.
+    let unknown = vec![0x83, 0x18, 200, 0x63, b'n', b'e', b'w', 0x81, 0x01];
+    let longer = vec![0x84, 0x03, 0x01, 0x00, 0x00];
+    let part = Message::Part { of: 1, length: unknown.len() as u64, at: 0, bytes: unknown.clone().into() };
+    let ping = write_frame(&[Message::Ping { number: 7, learned: 0 }]).split_off(1);
+    let answers = |newest, message: &[u8]| {
+        let bytes = [&[0x82], message, &ping].concat();
+        let all = outputs(&mut linked_to_version(newest), Input::Frame { link: LinkId(1), bytes });
+        let pongs = all.iter().any(|output| match output {
+            Output::Send { frame, .. } => read_frame(frame).unwrap().contains(&Message::Pong { number: 7 }),
+            _ => false,
+        });
+        (pongs, all.iter().any(|output| matches!(output, Output::Close { .. })))
+    };
+    for message in [unknown, longer, write_frame(&[part]).split_off(1)] {
+        assert_eq!(answers(PROTOCOL + 1, &message), (true, false), "{message:?}");
+        assert_eq!(answers(PROTOCOL, &message), (false, true), "{message:?}");
+    }
+    assert_eq!(answers(PROTOCOL + 1, &[0xff]), (false, true), "what is no CBOR has no end");
 }
 
 /// The store's name is random, and may never be on disk: were it sent, a seat could be given to it for ever.
