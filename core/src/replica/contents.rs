@@ -174,13 +174,14 @@ fn age(acceptor: &Acceptor) -> impl Ord + use<> {
     (acceptor.generation, state)
 }
 
-/// So many tokens may have been given for a key since it was saved, and are not given again.
-const SKIPPED: u64 = 1 << 20;
+/// So many tokens may have been given for a key since it was saved, and are not given again: a thousand a second for 34 years. After
+/// 8,000 restores in a row a token is still exact as a number of JavaScript.
+const SKIPPED: u64 = 1 << 40;
 
 /// The records of a store in seat 1, the only one of a new cluster that has these keys. The last record says whose store it is;
 /// without that the store cannot be opened. `entropy` is from a real random source.
 ///
-/// The next token of each key is more than a million above all that were saved.
+/// The next token of each key is 2^40 or more above all that were saved.
 pub fn new_store(
     cluster: &str,
     entropy: [u8; 32],
