@@ -69,7 +69,7 @@ fn arguments(args: BootstrapArgs) -> NodeArgs {
         peer_timeout: Duration::from_secs(3),
         session_grace: Duration::from_secs(1),
         keep_names_for: Settings::default().keep_names_for,
-        auto_replace: None,
+        auto_replace: args.auto_replace,
     }
 }
 
@@ -145,6 +145,19 @@ mod tests {
     use paxoskv::Epoch;
 
     use super::*;
+
+    #[test]
+    fn the_first_node_replaces_lost_stores_as_it_is_told() {
+        #[derive(clap::Parser)]
+        struct Line {
+            #[command(flatten)]
+            args: BootstrapArgs,
+        }
+        let time =
+            |line: &str| arguments(<Line as clap::Parser>::parse_from(line.split(' ')).args).auto_replace;
+        assert_eq!(time("bootstrap"), None);
+        assert_eq!(time("bootstrap --auto-replace 10m"), Some(Duration::from_secs(600)));
+    }
 
     #[test]
     fn a_cluster_grows_once_one_of_its_seats_may_fail() {

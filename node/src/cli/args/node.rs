@@ -131,6 +131,10 @@ pub(crate) struct BootstrapArgs {
     /// A file with the cluster's secret [default: a new one is made]
     #[arg(long, env = "PAXOSKV_SECRET_FILE", value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
+    /// As for `paxoskv node`; the same for all nodes [default: the seat waits for `paxoskv replace`; with --memory, 10s]
+    #[arg(long, env = "PAXOSKV_AUTO_REPLACE", value_name = "TIME", value_parser = time,
+          default_value_if("memory", "true", "10s"))]
+    pub(crate) auto_replace: Option<Duration>,
 }
 
 /// A seat, or the lowest that is free.
