@@ -5,11 +5,12 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use futures::Stream;
+use futures::channel::oneshot;
 
 use super::Cluster;
 use super::call::{BoxFuture, Caller, timeout_method, unexpected};
-use crate::driver::Waiting;
-use crate::types::{Error, KeyId, Status};
+use crate::driver::{Command, Waiting};
+use crate::types::{Error, KeyId, Status, StoreId};
 use crate::wire::{Op, Outcome};
 
 /// A status to be awaited: see [`Cluster::status`](crate::Cluster::status).
@@ -47,6 +48,14 @@ impl Cluster {
             // The seat is of an earlier release.
             _ => Ok(0),
         }
+    }
+
+    /// Where the node of a store, as a [status](Self::status) names it, has said last that it can be reached: addresses in the notations
+    /// of its transports. There are none where this node has not heard of any, or has left.
+    pub async fn addresses(&self, store: StoreId) -> Vec<String> {
+        let (reply, addresses) = oneshot::channel();
+        self.shared.send(Command::Addresses { store, reply }).ok();
+        addresses.await.unwrap_or_default()
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 
-use crate::types::{CallId, Error, SessionId};
+use crate::types::{CallId, Error, SessionId, StoreId};
 use crate::wire::{Op, Outcome};
 
 /// When a call's time is over, by the clock of the node's timer. It is computed once, when the call begins, and holds
@@ -38,5 +38,6 @@ pub(crate) enum Command {
     Cancel { call: CallId },
     OpenSession { call: CallId, due: Deadline, reply: oneshot::Sender<Result<SessionId, Error>> },
     CloseSession { n: u64 },
+    Addresses { store: StoreId, reply: oneshot::Sender<Vec<String>> },
     Leave { done: oneshot::Sender<()> },
 }

@@ -168,6 +168,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
                 self.unused.push(n);
                 self.handle(Input::CloseSession { n });
             }
+            Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
             Command::Leave { done } => {
                 self.leaving.push(done);
                 self.is_leaving = true;

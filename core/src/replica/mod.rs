@@ -87,7 +87,7 @@ use crate::settings::Settings;
 use crate::storage::Loaded;
 use crate::timer::Moment;
 use crate::transport::CloseReason;
-use crate::types::{Counters, Epoch, Error, Round, Seat};
+use crate::types::{Counters, Epoch, Error, Round, Seat, StoreId};
 use crate::wire::{Message, Outcome};
 
 use backup::Backups;
@@ -348,6 +348,11 @@ impl Replica {
     /// lately.
     pub fn answered_until(&self) -> Option<Duration> {
         self.sessions.answered_until()
+    }
+
+    /// Where the node of a store has said that it can be reached.
+    pub fn addresses(&self, store: StoreId) -> Vec<String> {
+        self.peers.addresses_of(store)
     }
 
     /// The first input has come.

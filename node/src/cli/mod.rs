@@ -6,6 +6,7 @@
 //! | `operation` | put, get, watch and so on: done for one-shots and the shell |
 //! | `value` | what a put reads |
 //! | `bootstrap` | the first node of a new cluster |
+//! | `spare`, `hanging` | a node that waits for a seat, and whether the node in that seat is gone |
 //! | `held` | who holds what |
 //! | `check` | what may be wrong on this machine |
 //! | `backup` | backups, and new clusters made of them |
@@ -23,6 +24,7 @@ mod deadline;
 mod demo;
 mod environment;
 mod failure;
+mod hanging;
 mod held;
 mod launch;
 mod leave;

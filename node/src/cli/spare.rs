@@ -8,16 +8,20 @@ use futures::StreamExt;
 use paxoskv::storage::Aside;
 use paxoskv::{NativeNode, Seat, SeatState, SeatStatus, Secret, Status};
 use tokio::time::{Instant, sleep, sleep_until};
-use tracing::info;
+use tracing::{info, warn};
 
 use super::args::NodeArgs;
 use super::failure::{Exit, Failure};
+use super::hanging::hangs;
 use super::launch::{introduction, start_as, wait};
 use super::signals;
 
 /// How long a spare tries to start anew, and how long it waits in between.
 const PATIENCE: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// How often a spare looks whether a node still hangs.
+const LOOK: Duration = Duration::from_secs(2);
 
 /// A spare begins to stand in after a tenth of the time of `--auto-replace`. The seats then wait for the whole time.
 const EARLY: u32 = 10;
@@ -104,12 +108,15 @@ impl Spare {
     async fn next_move(&self, node: &NativeNode) -> Move {
         let mut statuses = node.cluster().statuses();
         let mut due: Option<(Move, Instant)> = None;
-        let mut epoch = None;
+        let (mut epoch, mut is_told) = (None, None);
         loop {
             let is_due = async {
                 match due {
                     Some((next, at)) => {
                         sleep_until(at).await;
+                        if let Move::StandIn(seat) = next {
+                            while_it_hangs(node, seat, &mut is_told).await;
+                        }
                         next
                     }
                     None => pending().await,
@@ -154,6 +161,22 @@ impl Spare {
         let next = lost.clone().find(|(seat, _)| Some(*seat) > self.last).or_else(|| lost.clone().next());
         let others_are_up = status.up() >= status.needed();
         next.filter(|_| others_are_up).map(|(seat, after)| (Move::StandIn(seat), after))
+    }
+}
+
+/// Waits for as long as the node in a lost seat merely hangs. `is_told` is the seat of which that was logged last.
+async fn while_it_hangs(node: &NativeNode, seat: Seat, is_told: &mut Option<Seat>) {
+    let Some(status) = node.cluster().statuses().next().await else { return };
+    let holds = |of: &&SeatStatus| of.seat == seat && of.state == SeatState::Lost;
+    let Some(store) = status.seats.iter().find(holds).and_then(|of| of.store) else { return };
+    while hangs(&node.cluster().addresses(store).await).await {
+        if is_told.replace(seat) != Some(seat) {
+            warn!(
+                "the node in {seat} hangs, and keeps its seat: end its process, or say `paxoskv replace {}`",
+                seat.get()
+            );
+        }
+        sleep(LOOK).await;
     }
 }
 

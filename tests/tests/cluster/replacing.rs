@@ -1,5 +1,7 @@
 //! A seat whose disk is lost gets a new store, and a seat moves to another folder.
 
+use std::time::Duration;
+
 use nix::sys::signal::Signal;
 use paxoskv_tests::processes::{Arguments, Cluster, until};
 
@@ -83,6 +85,24 @@ fn a_spare_gets_the_seat_of_a_node_that_stays_away() {
     cluster.kill(4);
     cluster.start_by(&spare);
     assert_eq!(cluster.run(2, &["get", "after"]).done().line(), "2");
+}
+
+#[test]
+fn a_node_that_hangs_keeps_its_seat_until_it_is_gone() {
+    let mut cluster = Cluster::default();
+    let replaces = |arguments: Arguments| arguments.and(&["--auto-replace", "1s"]);
+    for seat in 1..=3 {
+        cluster.start_by(&replaces(cluster.arguments(seat)));
+    }
+    cluster.complete();
+    cluster.start_by(&replaces(cluster.arguments(4).without("--cluster-size").and(&["--spare"])));
+    until("a copy", || cluster.run(1, &["seats"]).done().text().contains("waiting").then_some(()));
+    cluster.node(3).signal(Signal::SIGSTOP);
+    cluster.node(4).logs("the node in seat 3 hangs");
+    cluster.node(4).stays(Duration::from_secs(4));
+    assert_eq!(cluster.json(1, &["status"])["epoch"], 0);
+    cluster.kill(3);
+    until("the seat", || (cluster.json(4, &["status"])["seats"][2]["state"] == "self").then_some(()));
 }
 
 #[test]

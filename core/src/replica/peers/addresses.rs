@@ -115,6 +115,11 @@ impl Peers {
         self.addresses.0.insert(latest.claim.store, latest);
     }
 
+    /// Where a store was said to be last.
+    pub(in crate::replica) fn addresses_of(&self, store: StoreId) -> Vec<String> {
+        self.addresses.0.get(&store).map(|latest| latest.addresses.clone()).unwrap_or_default()
+    }
+
     /// Tells one peer all that is known.
     pub(super) fn tell_addresses(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
         for latest in self.addresses.0.values().filter(|latest| may_hold(membership, &latest.claim)) {
