@@ -20,6 +20,9 @@ use crate::systems::paxoskv::{Cluster, Link};
 /// How many names the keys have.
 const NAMES: u64 = 100_000;
 
+/// How long names are kept here, so that those who wait see many compactions.
+const KEPT: &str = "--keep-names-for=20s";
+
 /// How many callers open sessions at once, and how many keys are bound to each.
 const CALLERS: u64 = 10;
 const KEYS: u64 = 100;
@@ -56,7 +59,7 @@ struct Work<'a> {
 /// # Errors
 /// A token that did not grow, or a seat that has grown.
 pub(crate) async fn soak(site: &Site, wanted: u64) -> Result<()> {
-    let cluster = Cluster::new(site, Place::Disk, "soak", Link::Ws, 3)?;
+    let cluster = Cluster::new(site, Place::Disk, "soak", Link::Ws, 3)?.with(&[KEPT]);
     let mut servers = cluster.start_all()?;
     let node = cluster.observer().await?;
     let names: Vec<u64> = (0..NAMES).collect();
@@ -102,6 +105,10 @@ pub(crate) async fn soak(site: &Site, wanted: u64) -> Result<()> {
     };
     tokio::try_join!(callers, seat, report, work.lock(), work.drop_buckets(), work.leave(), work.wait())?;
     node.until_up(3).await?;
+    // Nothing else changes the roster here.
+    let compactions = node.cluster().status().await?.epoch.0;
+    println!("names were forgotten {compactions} times");
+    ensure!(compactions > 1 || wanted < 20 * NAMES, "nobody has waited across several compactions");
 
     println!("each name has a living key again, after {wanted} that have ended:");
     let session = node.cluster().open_session().await?;
