@@ -10,6 +10,9 @@ use paxoskv_core::Rules;
 use paxoskv_tests::sim::paths::Taken;
 use paxoskv_tests::sim::{self, plan};
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Simulates whole clusters with faults, and checks what callers see.
 #[derive(Parser)]
 struct Args {

@@ -3,11 +3,11 @@
 
 use std::ops::BitOrAssign;
 
-use paxoskv_core::Error;
-use paxoskv_core::wire::{Message, Outcome, PROTOCOL};
+use paxoskv_core::wire::{Message, Outcome, PROTOCOL, Undecided};
+use paxoskv_core::{Error, Generation, Lease};
 
 /// The rare paths, in words.
-pub const PATHS: [&str; 17] = [
+pub const PATHS: [&str; 20] = [
     "a seat is sealed while a put is under way",
     "a store votes under a new roster",
     "a store that was taken out hears that nobody needs it",
@@ -23,18 +23,35 @@ pub const PATHS: [&str; 17] = [
     "a request is for a generation that is over",
     "a backup pauses the seats",
     "a seat is bound, so that names can be forgotten",
-    "names are forgotten while a client waits for a lock",
+    "names are forgotten while a lock passes on",
     "a node is of the release before",
+    "a store has taken over while another one joins",
+    "the end of a lease is handed over undecided",
+    "a message is about a generation below the floor",
 ];
+
+/// What goes on while a message is sent.
+pub(super) struct Meanwhile {
+    /// Nobody holds the lock, and a client waits for it.
+    pub(super) lock_passes_on: bool,
+    /// Another node has a store that has never voted.
+    pub(super) store_joins: bool,
+    /// The floor in the sender's store.
+    pub(super) floor: Generation,
+}
 
 /// The paths that a run has taken.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Taken(u32);
 
 impl Taken {
-    /// A node has sent this, while a client waited for a lock or none did.
-    pub(super) fn record(&mut self, message: &Message, is_lock_awaited: bool) {
+    /// A node has sent this.
+    pub(super) fn record(&mut self, message: &Message, meanwhile: impl Fn() -> Meanwhile) {
+        let is_end = |undecided: &Undecided| Lease::of_end(&undecided.register.id).is_some();
         let path = match message {
+            Message::State { votes: false, undecided, .. } if undecided.iter().any(is_end) => 18,
+            Message::State { votes: true, .. } if meanwhile().store_joins => 17,
+            Message::Stale { generation, .. } if *generation == meanwhile().floor => 19,
             Message::State { votes: false, undecided, .. } if !undecided.is_empty() => 0,
             Message::State { votes: true, .. } => 1,
             Message::Removed { .. } => 2,
@@ -48,7 +65,7 @@ impl Taken {
             Message::RelayedHeartbeatAck { .. } => 10,
             Message::Response { outcome: Outcome::Failed { error: Error::LeaseEnded }, .. } => 11,
             Message::Response { outcome: Outcome::Moved { .. }, .. } => 12,
-            Message::Paused { step: 5, .. } if is_lock_awaited => 15,
+            Message::Paused { step: 5, .. } if meanwhile().lock_passes_on => 15,
             Message::Paused { step: 5, .. } => 14,
             Message::Paused { .. } => 13,
             Message::Hello { hello } if hello.newest < PROTOCOL => 16,

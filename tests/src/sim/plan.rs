@@ -71,9 +71,13 @@ pub const BACKUPS: u64 = 1 << 47;
 /// And from here on, runs in which names of vacant keys are forgotten.
 pub const FORGETTING: u64 = 1 << 48;
 
+/// And from here on, runs in which all of that may happen together.
+pub const EVERYTHING: u64 = 1 << 49;
+
 /// The seed of the `n`th run where all kinds take turns. More than half are of the kinds above.
 pub const fn nth(n: u64) -> u64 {
     match n % 10 {
+        1 => EVERYTHING + n,
         8 => LATE_ANSWERS + n,
         9 => TAKE_OVERS + n,
         6 | 7 => LEASES + n,
@@ -184,6 +188,25 @@ impl Plan {
             keep_names: if self.forget > 0 { 0 } else { 10_000 },
             keep_names_for: ms(self.forget.max(10)),
             ..Settings::default()
+        }
+    }
+
+    /// A run with compactions, to which each other kind of fault and change is added by chance.
+    fn everything(seed: u64) -> Self {
+        let mut dice = Dice::new(seed.rotate_left(32));
+        let mut often = |per_mille, weight| if dice.chance(per_mille) { weight } else { 0 };
+        Self {
+            seed,
+            take_over: often(400, 2),
+            swap_disk: often(300, 2),
+            jump: often(300, 1),
+            restart_one: often(200, 2),
+            lose_disk: often(600, 3),
+            resize: often(600, 3),
+            backup: often(300, 1),
+            upgrades: often(400, 1) > 0,
+            auto_replace: often(300, 1) > 0,
+            ..Self::new(FORGETTING + dice.below(1 << 40))
         }
     }
 
@@ -309,6 +332,7 @@ impl Plan {
         };
         let lost_disks = Self { auto_replace: seed / 3 % 3 == 1, ..lost_disks };
         match seed {
+            EVERYTHING.. => Self::everything(seed),
             FORGETTING.. => Self {
                 // Each time seats begin anew to suspect others, so with sessions it must not be too often.
                 forget: match (seed / 20 % 5, seed % 3) {

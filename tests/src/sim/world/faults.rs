@@ -178,7 +178,8 @@ impl World {
         // of the bootstrap, an empty disk would bootstrap another cluster, as it should.
         let bootstrapped = self.disks[..self.seats()].iter().all(|disk| disk.cluster_id.is_some());
         let known = bootstrapped && self.disks[own].has_voted() && self.disks.len() <= 12;
-        if swapped || shared || self.hosts[host].retired || !known {
+        // A seat that is a quorum by itself would, too.
+        if swapped || shared || self.hosts[host].retired || !known || self.plan.seats == 1 {
             return Ok(());
         }
         self.crash(host)?;

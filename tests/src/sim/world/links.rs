@@ -2,9 +2,11 @@
 
 use paxoskv_core::replica::Input;
 use paxoskv_core::transport::LinkId;
-use paxoskv_core::wire::read_frame;
+use paxoskv_core::wire::{Message, read_frame};
 
+use super::clients::LOCK;
 use super::{Event, World};
+use crate::sim::paths::Meanwhile;
 
 pub(super) struct Link {
     ends: [(usize, u64); 2],
@@ -115,6 +117,17 @@ impl World {
             let side = usize::from(link.ends[1].0 == host);
             self.take_down(id, side);
         }
+    }
+
+    /// Notes the rare path that a message shows, which the node with this disk sends.
+    pub(super) fn record_path(&mut self, disk: usize, message: &Message) {
+        let is_new = |other: usize| other != disk && !self.disks[other].has_voted();
+        let meanwhile = || Meanwhile {
+            lock_passes_on: self.clients.want(LOCK) && !self.owners.is_lock_held(),
+            store_joins: self.hosts.iter().any(|host| host.node.is_some() && host.disk.is_some_and(is_new)),
+            floor: self.disks[disk].floor(),
+        };
+        self.paths.record(message, meanwhile);
     }
 
     /// Prints what comes to a host.

@@ -370,7 +370,7 @@ impl World {
                         read_frame(&frame).map_err(|e| format!("a node sent what is no frame: {e}"))?;
                     let to = self.other_end(host, link).and_then(|to| self.hosts[to].disk);
                     for message in messages {
-                        self.paths.record(&message, self.clients.want(LOCK));
+                        self.record_path(disk, &message);
                         self.oracle.record_sent((disk, &self.disks[disk]), to, &message)?;
                     }
                 }

@@ -58,6 +58,10 @@ impl Owners {
         }
     }
 
+    pub(super) fn is_lock_held(&self) -> bool {
+        !self.holders.is_empty()
+    }
+
     fn believes(&self, owned: &Owned) -> bool {
         let state = self.states.get(&(owned.host, owned.start, owned.id.n)).copied().unwrap_or_default();
         owned.grant.is_some_and(|grant| grant.loss(state).is_none())
