@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use paxoskv_tests::history::judge;
-use paxoskv_tests::processes::{Cluster, Signal, program, program_before, until};
+use paxoskv_tests::processes::{Cluster, Signal, program, program_before, run, until};
 
 use crate::kill::{length, load};
 
@@ -45,6 +45,19 @@ fn seats_are_upgraded_one_by_one_and_one_goes_back() {
     assert_eq!(held.ask("still here"), "still here");
     held.close().done();
     cluster.unharmed();
+}
+
+/// A restored store has a floor, as has each store of a cluster that has forgotten names.
+#[test]
+fn the_program_before_refuses_a_store_of_the_new_format() {
+    let mut cluster = Cluster::up(&[]);
+    let file = cluster.folder().join("backup").display().to_string();
+    cluster.run(1, &["backup", &file]).done();
+    (1..=3).for_each(|seat| cluster.kill(seat));
+    std::fs::remove_dir_all(cluster.data(1)).unwrap();
+    run(&["restore", &file, "--data", &cluster.data(1).display().to_string()]).done();
+    let ended = cluster.start_program(1, &program_before()).end();
+    assert!(ended.ended_by_error().contains("use the program that wrote it"), "{ended:?}");
 }
 
 #[test]
