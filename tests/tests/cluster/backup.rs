@@ -69,7 +69,7 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
     cluster.start_by(&cluster.arguments(1).with("--data", &data));
     assert_eq!(cluster.run(1, &["get", "kept"]).done().line(), r#"{"a":[1,2.5]}"#);
     let token = cluster.json(1, &["put", "erased", "2", "--erasable"])["generation"].as_u64().unwrap();
-    assert!(token > 1_000_000, "none that was given since is given again");
+    assert!(token >= 1 << 40, "none that was given since is given again");
 
     let old = cluster.arguments(2).start();
     old.logs("two clusters of one name");
