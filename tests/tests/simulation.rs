@@ -33,6 +33,7 @@ const FOUND: &[u64] = &[
     plan::RESIZES + 2_002_893,
     plan::RESIZES + 4_000_533,
     plan::RESIZES + 430_006_593,
+    plan::EVERYTHING + 112_751,
 ];
 
 #[test]

@@ -191,6 +191,12 @@ impl Plan {
         }
     }
 
+    /// How long everything has to complete after the last fault: a minute. A request for a lock that is lost on its way is sent again
+    /// after half a minute. Each jump of its node's clock doubles that, up to 16 minutes.
+    pub fn peace(&self) -> u64 {
+        if self.jump > 0 && self.lockers { 17 * 60_000_000 } else { 60_000_000 }
+    }
+
     /// A run with compactions, to which each other kind of fault and change is added by chance.
     fn everything(seed: u64) -> Self {
         let mut dice = Dice::new(seed.rotate_left(32));

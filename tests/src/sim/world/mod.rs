@@ -193,14 +193,13 @@ impl World {
         let faulty_until = self.plan.faulty;
         self.run_until(faulty_until)?;
         self.heal();
-        // Everything has a minute of peace to complete.
-        let deadline = self.now + 60_000_000;
+        let deadline = self.now + self.plan.peace();
         while self.now < deadline && !self.all_done() {
             let at = self.now + 500_000;
             self.run_until(at)?;
         }
         if let Some(stuck) = self.stuck() {
-            return Err(format!("not done a minute after the last fault: {stuck}"));
+            return Err(format!("not done long after the last fault: {stuck}"));
         }
         // And as long as it takes to notice which nodes have left. A node without a seat asks again up to 8 s after the last fault.
         let asked_again = if self.plan.sessions > 0 { faulty_until + 10_000_000 } else { 0 };
