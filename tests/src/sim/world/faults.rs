@@ -178,8 +178,9 @@ impl World {
         // of the bootstrap, an empty disk would bootstrap another cluster, as it should.
         let bootstrapped = self.disks[..self.seats()].iter().all(|disk| disk.cluster_id.is_some());
         let known = bootstrapped && self.disks[own].has_voted() && self.disks.len() <= 12;
-        // A seat that is a quorum by itself would, too.
-        if swapped || shared || self.hosts[host].retired || !known || self.plan.seats == 1 {
+        // The empty disk must get no seat, since it is gone for good afterwards. Nor must it be a quorum by itself.
+        let may_get_seat = self.plan.auto_replace || self.change.is_some() || self.hosts[host].removed;
+        if swapped || shared || self.hosts[host].retired || !known || may_get_seat || self.plan.seats == 1 {
             return Ok(());
         }
         self.crash(host)?;
