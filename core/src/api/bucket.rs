@@ -3,6 +3,7 @@
 use std::future::IntoFuture;
 
 use super::call::{BoxFuture, Call, Caller, timeout_method, unexpected};
+use crate::codec::Quoted;
 use crate::types::{Bucket, Entry, Error, Key, KeyId, Lease, RequestId, Value};
 use crate::wire::{Op, Outcome};
 
@@ -56,7 +57,10 @@ impl DropBucket {
         let Some(found) = state.found else { return Ok(false) };
         if found.entry().is_permanent() {
             let name = bucket.name();
-            return Err(Error::invalid(format!("bucket {name:?} is a plain one, which cannot be dropped")));
+            return Err(Error::invalid(format!(
+                "bucket {} is a plain one, which cannot be dropped",
+                Quoted(name)
+            )));
         }
         call.end(Lease::own_latch(found.entry().request)).await.map(|()| true)
     }

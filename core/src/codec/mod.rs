@@ -1,7 +1,7 @@
 //! CBOR for what goes over the wire, to disk, and between people, browsers and the cluster.
 //!
 //! What nodes say and store is described in full by the order of fields in the types (`docs/wire-format.md`): a struct is
-//! an array of its fields. What users put is any CBOR at all; [`Reader`] and [`Writer`] are what JSON, JavaScript and
+//! an array of its fields. What users put is any CBOR at all; [`Reader`] and [`Writer`] are what JSON and
 //! tickets are converted with.
 //!
 //! Reading trusts nothing: a length is checked against what is left of the input before anything is allocated, nesting
@@ -37,6 +37,7 @@ mod canonical;
 mod encoding;
 mod head;
 mod hex;
+mod quoted;
 mod reader;
 mod writer;
 
@@ -44,5 +45,6 @@ pub(crate) use canonical::{canonical, is_canonical, skip, well_formed};
 pub(crate) use encoding::{Wire, decode, encode, wire_enum, wire_struct};
 pub use head::Head;
 pub use hex::Hex;
+pub(crate) use quoted::Quoted;
 pub use reader::{MAX_DEPTH, Malformed, Reader};
 pub use writer::Writer;

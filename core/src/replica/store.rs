@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::context::{Context, Identity};
 use super::registers::{Registers, Row, last_change_key};
-use crate::codec::{Reader, decode, encode, wire_struct};
+use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::rules::Rules;
 use crate::sorted::Map;
@@ -295,7 +295,7 @@ impl Meta {
         if self.cluster == cluster {
             return Ok(());
         }
-        Err(another(&format!("belongs to cluster {:?}, not {cluster:?}", self.cluster)))
+        Err(another(&format!("belongs to cluster {}, not {}", Quoted(&self.cluster), Quoted(cluster))))
     }
 
     /// Where the store sits, if its node is started for that seat. A roster may have given it another one. A store that was to join

@@ -113,6 +113,12 @@ impl Error {
         Self::InvalidArgument { why: why.into() }
     }
 
+    /// The error of a key or a value that serde cannot write. Bytes in memory take all that is written to them, so the type is at fault.
+    pub(super) fn unwritable<E>(what: &str, error: ciborium::ser::Error<E>) -> Self {
+        let why = if let ciborium::ser::Error::Value(why) = &error { why.as_str() } else { "no room" };
+        Self::invalid(format!("this {what} cannot be written as CBOR: {why}"))
+    }
+
     /// The error of a call whose time is over while so many seats are up: [`Error::NoQuorum`] only where they are
     /// fewer than a quorum. The caller, which knows what it asked for, sets the [effect](Self::with_effect).
     pub(crate) fn timed_out(connected: u64, quorum: u64, cluster_size: u64) -> Self {

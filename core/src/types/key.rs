@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 
 use super::{Error, Generation};
 use crate::codec::{
-    Head, Hex, Malformed, Reader, Wire, Writer, canonical, encode, is_canonical, wire_struct,
+    Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, encode, is_canonical, wire_struct,
 };
 
 /// A key, in RFC 8949 §4.2.1 core deterministic encoding.
@@ -34,8 +34,7 @@ impl Key {
     /// [`Error::InvalidArgument`] where the type cannot be CBOR, or has a map with one key twice.
     pub fn new<T: Serialize + ?Sized>(key: &T) -> Result<Self, Error> {
         let mut bytes = Vec::with_capacity(64);
-        ciborium::into_writer(key, &mut bytes)
-            .map_err(|e| Error::invalid(format!("this key cannot be written as CBOR: {e}")))?;
+        ciborium::into_writer(key, &mut bytes).map_err(|error| Error::unwritable("key", error))?;
         if is_canonical(&bytes) { Ok(Self(bytes.into())) } else { Self::from_cbor(&bytes) }
     }
 
@@ -113,8 +112,10 @@ impl Bucket {
     /// [`Error::InvalidArgument`] where the name begins with `$`, [`Error::TooLarge`] where it is over 255 bytes.
     pub fn new(name: &str) -> Result<Self, Error> {
         if name.starts_with('$') {
-            let why =
-                format!("bucket {name:?} is the cluster's own: choose a name that does not begin with $");
+            let why = format!(
+                "bucket {} is the cluster's own: choose a name that does not begin with $",
+                Quoted(name)
+            );
             return Err(Error::invalid(why));
         }
         if name.len() > Self::MAX {

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::{Bucket, Error, Incarnation, Key, KeyId, NodeId, RequestId};
-use crate::codec::{Hex, decode, encode, wire_enum, wire_struct};
+use crate::codec::{Hex, Quoted, decode, encode, wire_enum, wire_struct};
 use crate::sorted::{Gather, Set};
 
 /// A lease ends exactly when its end register has a chosen value; with it ends every entry that names it.
@@ -123,7 +123,10 @@ impl FromStr for SessionId {
             Some(Self { incarnation: Incarnation { node, boot: boot.parse().ok()? }, n: n.parse().ok()? })
         };
         read().ok_or_else(|| {
-            Error::invalid(format!("{text:?} is no session: expected 32 hexadecimal digits, a boot and a number, with points between"))
+            Error::invalid(format!(
+                "{} is no session: expected 32 hexadecimal digits, a boot and a number, with points between",
+                Quoted(text)
+            ))
         })
     }
 }

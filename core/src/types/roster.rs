@@ -2,7 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
-use crate::codec::{Malformed, Reader, Wire, Writer, decode, encode, wire_struct};
+use crate::codec::{Hex, Malformed, Reader, Wire, Writer, decode, encode, wire_struct};
 use crate::sorted::Gather;
 
 use super::{
@@ -175,7 +175,7 @@ impl Bootstrap {
             BOOTSTRAP if *id == Self::register() => Self::read(cluster, value).map(drop),
             SEAT => Self::read_seat(id, value).map(drop),
             ROSTER if Self::ends_epoch(id).is_some() => NextRoster::read(value).map(drop),
-            BOOTSTRAP | ROSTER => Err(format!("there is no register {id:?} for seats")),
+            BOOTSTRAP | ROSTER => Err(format!("there is no register {} in {}", Hex(id.key()), id.bucket())),
             _ => Ok(()),
         }
     }

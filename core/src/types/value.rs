@@ -27,8 +27,7 @@ impl Value {
     /// [`Error::InvalidArgument`] where the type cannot be written as CBOR.
     pub fn new<T: Serialize + ?Sized>(value: &T) -> Result<Self, Error> {
         let mut bytes = Vec::with_capacity(128);
-        ciborium::into_writer(value, &mut bytes)
-            .map_err(|e| Error::invalid(format!("this value cannot be written as CBOR: {e}")))?;
+        ciborium::into_writer(value, &mut bytes).map_err(|error| Error::unwritable("value", error))?;
         Ok(Self(bytes.into()))
     }
 

@@ -12,6 +12,7 @@ use super::peers::Electorate;
 use super::registers::{Goal, Registers};
 use super::timers::Timer;
 use super::watches::Watches;
+use crate::codec::Quoted;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Key, KeyId, Lease};
@@ -305,7 +306,7 @@ fn check_end(lease: &Lease) -> Result<(), Error> {
 
 fn check_id(cx: &Context, id: &KeyId) -> Result<(), Error> {
     if id.is_system() && !id.is_library() && Bootstrap::ends_epoch(id).is_none() {
-        return Err(Error::invalid(format!("bucket {:?} is the cluster's own", id.bucket())));
+        return Err(Error::invalid(format!("bucket {} is the cluster's own", Quoted(id.bucket()))));
     }
     check_size(cx, id)
 }
