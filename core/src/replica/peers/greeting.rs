@@ -7,6 +7,7 @@ use tracing::{debug, info, warn};
 use super::super::context::{Context, Event};
 use super::super::membership::Membership;
 use super::{Link, Peers};
+use crate::codec::Quoted;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Generation, StoreId};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
@@ -60,7 +61,7 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
     if let (Some(ours), Some(theirs)) = (membership.name(), &hello.cluster)
         && ours != theirs
     {
-        return Err(format!("cluster names differ: {theirs:?} and {ours:?}"));
+        return Err(format!("cluster names differ: {} and {}", Quoted(theirs), Quoted(ours)));
     }
     if let (Some(ours), Some(theirs)) = (membership.size(), hello.cluster_size)
         && u32::from(ours) != theirs
@@ -181,11 +182,14 @@ impl Peers {
         link: LinkId,
         theirs: u64,
     ) -> bool {
-        if !cx.settings.yields_to_newer {
+        let is_newer = theirs > u64::from(PROTOCOL);
+        // An older tab ends by itself. An older server does not, so this node is refused.
+        if !cx.settings.yields_to_newer
+            || !is_newer && !self.links.get(&link).is_some_and(|link| link.attested)
+        {
             return false;
         }
-        // An older peer ends by itself.
-        if theirs > u64::from(PROTOCOL) {
+        if is_newer {
             cx.emit(Event::Refused(Error::Outdated { theirs }));
         }
         self.refuse(cx, membership, link, versions_differ(theirs));
