@@ -208,3 +208,15 @@ impl IntoFuture for Monitor {
         Box::pin(async move { self.caller.begin().ended(&self.session.lease()).await })
     }
 }
+
+impl Cluster {
+    /// Ends a session of any node, and resolves when that is decided. Its owner learns of it afterwards, like the holder of a lock that
+    /// is [stolen](crate::recipes::Lock::steal). So this is for sessions that their owners have given up.
+    ///
+    /// # Errors
+    /// [`Error::Closed`] and [`Error::Overloaded`].
+    pub fn end_session(&self, session: SessionId) -> impl Future<Output = Result<(), Error>> + Send + use<> {
+        let call = self.caller().begin();
+        async move { call.end(session.lease()).await }
+    }
+}

@@ -49,16 +49,14 @@ impl Holding {
 
     /// Resolves when it is lost: with [`Loss::Suspended`] before anybody else can be granted it, or with
     /// [`Loss::Ended`]. A loss is final, also where the session comes back.
-    pub async fn lost(&self) -> Loss {
+    pub fn lost(&self) -> impl Future<Output = Loss> + use<> {
         let grant = self.grant;
-        self.session.until(move |state| grant.loss(state)).await
+        self.session.until(move |state| grant.loss(state))
     }
 
     /// The messages to its session, until it is released or lost.
     pub fn messages(&self) -> Messages {
-        let grant = self.grant;
-        let lost = self.session.until(move |state| grant.loss(state));
-        Box::pin(self.session.messages().take_until(lost))
+        Box::pin(self.session.messages().take_until(self.lost()))
     }
 
     /// Gives it up; resolves when that is decided. To drop it has the same effect, some time later.

@@ -3,7 +3,7 @@
 use std::future::IntoFuture;
 
 use super::holding::{Try, holding};
-use super::shared::{Shareable, holder};
+use super::shared::{Shareable, holder, sharer};
 use super::taking::{BUCKET, Otherwise, take};
 use crate::api::call::{BoxFuture, Caller, timeout_method};
 use crate::api::{Chosen, Cluster, IntoValue, Keys, Put};
@@ -60,6 +60,11 @@ impl Cluster {
     /// [shared](Lock::shared) is there once for each holder. A caller that waits for them to leave is there as well.
     pub fn locks(&self) -> Keys {
         self.keys("").library(BUCKET).meaning(holder)
+    }
+
+    /// Those of the [holders](Self::locks) that have their locks [shared](Lock::shared).
+    pub fn shared_locks(&self) -> Keys {
+        self.keys("").library(BUCKET).meaning(sharer)
     }
 }
 

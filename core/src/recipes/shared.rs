@@ -159,3 +159,8 @@ pub(super) fn holder(listed: Listed) -> Option<Listed> {
     let found = listed.found.with_answer(holder).with_token(Generation(token));
     (!is_entering).then_some(Listed { key: Key::new(key.text().ok()?).ok()?, found })
 }
+
+/// The same for a key that is a place.
+pub(super) fn sharer(listed: Listed) -> Option<Listed> {
+    Reader::new(listed.key.cbor()).array_of(2).ok().and_then(|()| holder(listed))
+}
