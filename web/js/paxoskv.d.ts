@@ -1,2 +1,3 @@
-export * from "./glue.js";
-export { default } from "./glue.js";
+export * from "./types/cluster.js";
+export * from "./types/join.js";
+export { default, initSync } from "./types/init.js";

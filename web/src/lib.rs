@@ -1,31 +1,51 @@
-//! PaxosKV for browser tabs: the npm package `paxoskv`, with a transport between tabs of one origin and storage in
-//! IndexedDB.
+//! The WebAssembly of the npm package `paxoskv`: a node, as JavaScript starts it and calls it.
 //!
-//! The API for JavaScript is described in its TypeScript types (`js/types.d.ts`). Everything but the conversion of values
-//! needs a browser, so natively this crate is nearly empty.
+//! Everything that decides is here, and is the same code as in a server. Everything that talks to the browser is JavaScript, in
+//! `js/lib`, where it takes a sixth of the download: the API, links between tabs, IndexedDB, the clock. These bindings trust their
+//! arguments, which that code has checked.
 //!
 //! | module | what |
 //! |---|---|
-//! | `api` | `join` and all that comes of it: the cluster's handle, sessions, locks, elections, values, errors |
-//! | `numbers` | JavaScript's numbers in CBOR |
-//! | `tabs` | links between the tabs of one origin, and seats |
-//! | `indexed_db` | a seat's store |
-//! | `timer` | the clock |
+//! | `start` | how a node is put together |
+//! | `node` | the calls of a node |
+//! | `owned` | sessions, what is held by them, and messages to them |
+//! | `call` | futures and streams, as JavaScript awaits and cancels them |
+//! | `answer` | results and errors, as CBOR |
+//! | `ports` | the core's transport, storage and timer, made of objects of JavaScript |
+//! | `native` | links to native nodes, in the builds that have them |
+//! | `entries` | the format of a store's log |
 
 #[cfg(target_family = "wasm")]
-mod api;
+mod answer;
 #[cfg(target_family = "wasm")]
-mod browser;
-#[cfg(target_family = "wasm")]
-mod indexed_db;
+mod call;
 #[cfg(any(test, target_family = "wasm"))]
-mod numbers;
+mod entries;
+#[cfg(all(target_family = "wasm", feature = "ws"))]
+mod native;
 #[cfg(target_family = "wasm")]
-mod page;
+mod node;
 #[cfg(target_family = "wasm")]
-mod tabs;
+mod owned;
 #[cfg(target_family = "wasm")]
-mod timer;
+mod ports;
+#[cfg(target_family = "wasm")]
+mod start;
 
+#[cfg(all(target_family = "wasm", feature = "ws"))]
+pub use native::has_web_sockets;
+#[cfg(all(target_family = "wasm", feature = "libp2p"))]
+pub use native::read_ticket;
 #[cfg(target_family = "wasm")]
-pub use api::join;
+pub use {
+    call::{Call, Items},
+    node::Node,
+    owned::{Holding, Received, Session},
+    ports::checksum,
+    start::{incarnation, start},
+};
+
+/// Smaller than the standard library's.
+#[cfg(target_family = "wasm")]
+#[global_allocator]
+static ALLOCATOR: talc::wasm::WasmDynamicTalc = talc::wasm::new_wasm_dynamic_allocator();

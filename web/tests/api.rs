@@ -1,4 +1,4 @@
-//! The JavaScript API, from JavaScript: the scripts in `api/`, in a window.
+//! The package's JavaScript, in a window: the scripts in `scripts/`.
 #![cfg(target_family = "wasm")]
 
 mod scripts;
@@ -9,15 +9,35 @@ wasm_bindgen_test_configure!(run_in_browser);
 
 #[wasm_bindgen_test]
 async fn a_cluster_of_one() {
-    scripts::run(include_str!("api/alone.js")).await;
+    scripts::run("alone").await;
 }
 
 #[wasm_bindgen_test]
 async fn a_cluster_of_tabs() {
-    scripts::run(include_str!("api/tabs.js")).await;
+    scripts::run("tabs").await;
 }
 
 #[wasm_bindgen_test]
 async fn a_page_that_is_left() {
-    scripts::run(include_str!("api/left.js")).await;
+    scripts::run("left").await;
+}
+
+#[wasm_bindgen_test]
+async fn values() {
+    scripts::run("values").await;
+}
+
+#[wasm_bindgen_test]
+async fn links() {
+    scripts::run("links").await;
+}
+
+#[wasm_bindgen_test]
+async fn stores() {
+    scripts::run("stores").await;
+}
+
+#[wasm_bindgen_test]
+async fn the_clock() {
+    scripts::run("clock").await;
 }

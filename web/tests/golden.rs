@@ -1,6 +1,6 @@
 //! One key is one key from both sides: the values that JavaScript writes, written by Rust.
 //!
-//! `src/api/value/tests.rs` reads the same file in a browser.
+//! `scripts/values.js` reads the same file in a browser.
 #![cfg(not(target_family = "wasm"))]
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 

@@ -44,10 +44,11 @@ pub fn package() -> Result<(), String> {
     build(&[&crate_alone[..], &["--no-default-features", "--target", WASM]].concat())?;
     let made = folder().join("made");
     web::bind(&folder().join(WASM).join("demo/paxoskv_web.wasm"), &made)?;
-    web::lay_out_build(&made, &folder().join("source/web/js"), &package)
+    web::copy_all(&folder().join("source/web/js"), &package)?;
+    web::lay_out_glue(&made, &package)
 }
 
-fn folder() -> PathBuf {
+pub(crate) fn folder() -> PathBuf {
     target().join("before").join(STATE)
 }
 

@@ -17,49 +17,26 @@ struct Build {
     folder: &'static str,
     /// Arguments for Cargo: the features.
     features: &'static [&'static str],
-    /// How many bytes are wanted, gzipped. More is too much to ask of a page's visitors.
-    wanted: usize,
-    /// The build is still larger than that. This limit keeps it from growing.
+    /// How many bytes it may have, gzipped. More is too much to ask of a page's visitors.
     largest: usize,
 }
 
 /// The entries `paxoskv`, `paxoskv/ws` and `paxoskv/libp2p`.
 const BUILDS: [Build; 3] = [
-    Build { folder: "", features: &["--no-default-features"], wanted: 150_000, largest: 272_000 },
-    Build { folder: "ws", features: &[], wanted: 190_000, largest: 305_000 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], wanted: 650_000, largest: 662_000 },
+    Build { folder: "", features: &["--no-default-features"], largest: 185_000 },
+    Build { folder: "ws", features: &[], largest: 225_000 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 600_000 },
 ];
 
 /// The files of the bindings: as the tool names them, and as the package does.
 const GLUE: &[(&str, &str)] =
     &[("paxoskv.js", "glue.js"), ("paxoskv.d.ts", "glue.d.ts"), ("paxoskv_bg.wasm", "paxoskv_bg.wasm")];
 
-/// Files that are written by hand.
-const WRITTEN: &[&str] = &[
-    "package.json",
-    "README.md",
-    "lite.js",
-    "lite.d.ts",
-    "lite_lock.js",
-    "lite_tab.js",
-    "react.js",
-    "react.d.ts",
-];
-
 /// Files of the project's root.
 const LICENCES: &[&str] = &["LICENSE-MIT", "LICENSE-APACHE"];
 
-/// Files that are written by hand, and copied beside each build.
-const WRITTEN_EACH: &[&str] = &[
-    "paxoskv.js",
-    "paxoskv.d.ts",
-    "errors.js",
-    "options.js",
-    "origin.js",
-    "http.js",
-    "http.d.ts",
-    "free_seat.js",
-];
+/// The files that are written by hand of which each build has a copy.
+const ENTRY: &[&str] = &["paxoskv.js", "paxoskv.d.ts"];
 
 /// The folder to serve: the page is at `/www/` then.
 pub fn folder() -> PathBuf {
@@ -79,15 +56,13 @@ pub fn build() -> Result<(), String> {
         BUILDS.iter().map(|build| Ok((build.folder, compile(build)?))).collect::<Result<Vec<_>, String>>()?;
     lay_out(&made, &folder().join("js"), &package)?;
     let mut too_large = Vec::new();
-    for Build { folder, wanted, largest, .. } in BUILDS {
+    for Build { folder, largest, .. } in BUILDS {
         let file = Path::new(folder).join("paxoskv_bg.wasm");
         let Size { raw, gzipped } = size(&package.join(&file))?;
         let brotli =
             brotli(&package.join(&file)).map(|size| format!(" ({size} with Brotli)")).unwrap_or_default();
         let file = file.display();
-        println!(
-            "web/pkg/{file}: {raw} bytes, {gzipped} gzipped{brotli}; {wanted} are wanted, {largest} allowed"
-        );
+        println!("web/pkg/{file}: {raw} bytes, {gzipped} gzipped{brotli}; {largest} are allowed");
         if gzipped > largest {
             too_large
                 .push(format!("web/pkg/{file} is too large: {gzipped} bytes gzipped, at most {largest}"));
@@ -102,8 +77,8 @@ fn compile(wanted: &Build) -> Result<PathBuf, String> {
     let build = ["rustc", "--locked", "-p", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
     let paths = format!("target.{WASM}.rustflags={:?}", shorter_paths());
     let how = ["--target", WASM, "--profile", "web", "--config", &paths];
-    // A value is moved by one `memory.copy` instead of word by word, which takes 5 % off the download.
-    let moves = ["--", "-Cllvm-args=-max-store-memcpy=1"];
+    // Values are moved and cleared by one instruction instead of word by word, and loops keep their counters. That takes 6 % off the download.
+    let moves = ["--", "-Cllvm-args=-max-store-memcpy=1 -max-store-memset=1 -disable-lsr"];
     cargo(&[build.as_slice(), &how, wanted.features, &moves].concat())?;
     let built = target().join(WASM).join("web/paxoskv_web.wasm");
     let made = target().join("web/made").join(wanted.folder);
@@ -121,17 +96,30 @@ pub(crate) fn bind(built: &Path, made: &Path) -> Result<(), String> {
         .arg(built))
 }
 
-/// Puts the bindings and the modules that are written by hand into the folder of a build.
-pub(crate) fn lay_out_build(made: &Path, written: &Path, folder: &Path) -> Result<(), String> {
+/// Puts bindings into a folder.
+pub(crate) fn lay_out_glue(made: &Path, folder: &Path) -> Result<(), String> {
     fs::create_dir_all(folder).map_err(failed(folder))?;
-    for (from, to) in GLUE {
-        copy(made.join(from), folder.join(to))?;
+    GLUE.iter().try_for_each(|(from, to)| copy(made.join(from), folder.join(to)))
+}
+
+/// Copies a folder with all that is in it.
+pub(crate) fn copy_all(from: &Path, to: &Path) -> Result<(), String> {
+    fs::create_dir_all(to).map_err(failed(to))?;
+    for file in fs::read_dir(from).map_err(failed(from))? {
+        let file = file.map_err(failed(from))?;
+        let (from, to) = (file.path(), to.join(file.file_name()));
+        if from.is_dir() { copy_all(&from, &to)? } else { copy(from, to)? }
     }
-    for file in fs::read_dir(written).map_err(failed(written))? {
-        let file = file.map_err(failed(written))?;
-        if WRITTEN_EACH.iter().any(|name| *name == file.file_name()) {
-            copy(file.path(), folder.join(file.file_name()))?;
-        }
+    Ok(())
+}
+
+/// Puts the entry of a build into a folder of the package. All builds share the modules in the package's root.
+pub(crate) fn lay_out_entry(package: &Path, folder: &str) -> Result<(), String> {
+    for name in ENTRY.iter().filter(|_| !folder.is_empty()) {
+        let (from, to) = (package.join(name), package.join(folder).join(name));
+        let text = fs::read_to_string(&from).map_err(failed(&from))?;
+        let text = text.replace("\"./lib/", "\"../lib/").replace("\"./types/", "\"../types/");
+        fs::write(&to, text).map_err(failed(&to))?;
     }
     Ok(())
 }
@@ -188,11 +176,10 @@ fn lay_out(builds: &[(&str, PathBuf)], written: &Path, package: &Path) -> Result
             fs::remove_dir_all(folder).map_err(failed(folder))?;
         }
     }
+    copy_all(written, &fresh)?;
     for (folder, made) in builds {
-        lay_out_build(made, written, &fresh.join(folder))?;
-    }
-    for name in WRITTEN {
-        copy(written.join(name), fresh.join(name))?;
+        lay_out_glue(made, &fresh.join(folder))?;
+        lay_out_entry(&fresh, folder)?;
     }
     for name in LICENCES {
         copy(root().join(name), fresh.join(name))?;

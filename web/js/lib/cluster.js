@@ -1,0 +1,250 @@
+// The cluster's handle. `types/cluster.d.ts` says what each method does.
+//
+// Each method reads its arguments at once, so that a caller may change them afterwards. Garbage collection ends nothing: the tab owns its nodes,
+// its sessions and its locks, which end when a method ends them.
+
+import { Iteration } from "./calls.js";
+import { clock } from "./clock.js";
+import { encode } from "./encode.js";
+import { ignore } from "./errors.js";
+import { hold } from "./held.js";
+import { lock, query } from "./locks.js";
+import { count, read, seatNumber, sessionId, text } from "./options.js";
+import { isUp } from "./seats.js";
+import { messages, openSession } from "./session.js";
+import { unlessAborted } from "./waiting.js";
+
+/** @typedef {import("../types/cluster.js").Cluster} Promised */
+
+const TIMED = "timeout signal";
+const KEY = `bucket ${TIMED}`;
+const FOR_EVER = { timeout: Infinity, signal: undefined };
+
+/** How long new seats may take to copy all keys, in milliseconds, and how often that is looked at. After that the cluster says what it lacks. */
+const COPYING = 10_000;
+const LOOK = 50;
+
+const keyOf = (key) => encode(key, "key");
+
+/** @implements {Promised} */
+export class Cluster {
+  /** @type {import("./tab.js").Tab} */
+  #tab;
+
+  constructor(tab) {
+    this.#tab = tab;
+  }
+
+  get name() {
+    return this.#tab.plan.name;
+  }
+
+  get seat() {
+    return this.#tab.seat;
+  }
+
+  get closed() {
+    return this.#tab.closed;
+  }
+
+  async put(key, value, options) {
+    const [bytes, item, tab] = [keyOf(key), encode(value), this.#tab];
+    const { bucket, timeout, signal, ...leases } = read("put", options, `session until expiresIn erasable boundTo boundToBucket ${KEY}`);
+    const end = performance.now() + timeout;
+    // It may be a promise, as `cluster.session` is, which waits for a quorum.
+    if (leases.session?.then) {
+      leases.session = await clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(leases.session, signal, late));
+    }
+    if ("session" in leases) leases.session = sessionId(leases.session);
+    return tab.call((core) => core.put(bucket, bytes, item, leases, end - performance.now()), signal);
+  }
+
+  async get(key, options) {
+    const { bucket, local = false, wait = false, timeout, signal } = read("get", options, `local wait ${KEY}`);
+    return this.#tab.call((core) => core.get(bucket, keyOf(key), local, wait, timeout), signal);
+  }
+
+  async erase(key, options) {
+    const { bucket, timeout, signal } = read("erase", options, KEY);
+    return this.#tab.call((core) => core.erase(bucket, keyOf(key), timeout), signal);
+  }
+
+  async owner(key, options) {
+    const { bucket, timeout, signal } = read("owner", options, KEY);
+    return this.#tab.call((core) => core.owner(bucket, keyOf(key), timeout), signal);
+  }
+
+  keys(prefix, options) {
+    const { bucket, timeout, signal } = read("keys", options, KEY);
+    return this.#tab.iterate((core) => core.keys(bucket, text(prefix ?? "", "prefix"), timeout), signal);
+  }
+
+  watch(key, options) {
+    const { bucket, from, signal } = read("watch", options, "bucket from signal");
+    return this.#tab.iterate((core) => core.watch(bucket, keyOf(key), from), signal);
+  }
+
+  watchPrefix(prefix, options) {
+    const { bucket, signal } = read("watchPrefix", options, "bucket signal");
+    return this.#tab.iterate((core) => core.watchPrefix(bucket, text(prefix ?? "", "prefix")), signal);
+  }
+
+  async createBucket(name, options) {
+    const { droppable = false, timeout, signal } = read("createBucket", options, `droppable ${TIMED}`);
+    return this.#tab.call((core) => core.createBucket(text(name, "name"), droppable, timeout), signal);
+  }
+
+  async dropBucket(name, options) {
+    const { timeout, signal } = read("dropBucket", options, TIMED);
+    return this.#tab.call((core) => core.dropBucket(text(name, "name"), timeout), signal);
+  }
+
+  lock(name, options, task) {
+    return lock(this.#tab, name, options, task);
+  }
+
+  locks(options) {
+    const { timeout, signal } = read("locks", options, TIMED);
+    return this.#tab.iterate((core) => core.locks(false, timeout), signal);
+  }
+
+  query(options) {
+    return query(this.#tab, options);
+  }
+
+  election(name) {
+    return new Election(this.#tab, text(name, "name"));
+  }
+
+  async barrier(name, parties, options) {
+    const { timeout, signal } = read("barrier", options, TIMED);
+    return this.#tab.call((core) => core.barrier(text(name, "name"), count(parties, "parties"), timeout), signal);
+  }
+
+  async register(given, value, options) {
+    const [name, item] = [text(given, "name"), encode(value)];
+    const owner = await hold(this.#tab, (core, timeout) => core.register(name, item, timeout), read("register", options, TIMED));
+    return owner?.held;
+  }
+
+  async whereis(name, options) {
+    const { timeout, signal } = read("whereis", options, TIMED);
+    return this.#tab.call((core) => core.whereis(text(name, "name"), timeout), signal);
+  }
+
+  get session() {
+    return openSession(this.#tab, true, FOR_EVER).then(({ session }) => session);
+  }
+
+  async openSession(options) {
+    return (await openSession(this.#tab, false, read("openSession", options, TIMED))).session;
+  }
+
+  async monitor(session, options) {
+    const { timeout, signal } = read("monitor", options, TIMED);
+    return this.#tab.call((core) => core.monitor(sessionId(session), timeout), signal);
+  }
+
+  async send(to, message, options) {
+    const { timeout, signal } = read("send", options, TIMED);
+    return this.#tab.call((core) => core.send(sessionId(to), encode(message), timeout), signal);
+  }
+
+  async call(to, request, options) {
+    const { timeout, signal } = read("call", options, TIMED);
+    return this.#tab.call((core) => core.call(sessionId(to), encode(request), timeout), signal);
+  }
+
+  messages(options) {
+    const [{ signal }, tab] = [read("messages", options, "signal"), this.#tab];
+    let received;
+    const take = async (...signals) => {
+      // A tab that has left has no session, and no messages.
+      const own = received ? undefined : await unlessAborted(openSession(tab, true, FOR_EVER).catch(ignore), ...signals);
+      received ??= own && messages(tab, () => own.opened.messages(), signal);
+      return (await received?.next())?.value;
+    };
+    return new Iteration(take, signal, () => received?.return());
+  }
+
+  async replace(seat, options) {
+    const { with: heir, timeout, signal } = read("replace", options, `with ${TIMED}`);
+    return this.#tab.call((core) => core.replace(seatNumber(seat, "seat"), heir, timeout), signal);
+  }
+
+  async resize(given, options) {
+    const [size, { timeout, signal }, tab] = [seatNumber(given, "seats"), read("resize", options, TIMED), this.#tab];
+    const end = performance.now() + timeout;
+    // Tabs take the new seats once these are there.
+    const seats = tab.plan.anySeat ? tab.seats : undefined;
+    try {
+      if (seats) await prepare(tab, size, timeout / 2, signal);
+      return await tab.call((core) => core.resize(size, !seats, end - performance.now()), signal);
+    } finally {
+      seats?.expect(0);
+    }
+  }
+
+  async status(options) {
+    const [{ timeout, signal }, tab] = [read("status", options, TIMED), this.#tab];
+    return tab.show(await tab.call(() => tab.informed.core.status(timeout), signal));
+  }
+
+  statuses(options) {
+    return this.#tab.statuses(read("statuses", options, "signal").signal);
+  }
+
+  async leave() {
+    this.#tab.leave();
+    await this.#tab.closed;
+  }
+}
+
+/** Where one seat decides alone, the new ones have to know all keys before the change. So this tab takes them, and waits a while for them. */
+async function prepare(tab, size, patience, signal) {
+  const status = (timeout) => tab.call((core) => core.status(timeout), signal).catch(ignore);
+  if ((await status(patience))?.clusterSize !== 1) return;
+  tab.seats.expect(size);
+  for (const end = performance.now() + Math.min(COPYING, patience); ; await clock.sleep(LOOK)) {
+    const now = await status(end - performance.now());
+    const ready = now?.seats.filter((of) => of.seat <= size && (isUp(of) || of.copied >= 100));
+    if (now?.clusterSize !== 1 || ready.length > size / 2 || performance.now() >= end) return;
+  }
+}
+
+class Election {
+  /** @type {import("./tab.js").Tab} */
+  #tab;
+  #name;
+  /** The offices that this object has won. */
+  #offices = [];
+
+  constructor(tab, name) {
+    [this.#tab, this.#name] = [tab, name];
+  }
+
+  async campaign(value, options) {
+    const item = encode(value);
+    const owner = await hold(this.#tab, (core, timeout) => core.campaign(this.#name, item, timeout), read("campaign", options, TIMED));
+    this.#offices = [...this.#offices.filter((office) => this.#tab.holdings.has(office)), owner];
+    return owner?.held;
+  }
+
+  async resign() {
+    await Promise.all(this.#offices.splice(0).map((office) => office.release()));
+  }
+
+  async leader(options) {
+    const { timeout, signal } = read("leader", options, TIMED);
+    return this.#tab.call((core) => core.leader(this.#name, timeout), signal);
+  }
+
+  async call(request, options) {
+    const { timeout, signal } = read("call", options, TIMED);
+    return this.#tab.call((core) => core.callLeader(this.#name, encode(request), timeout), signal);
+  }
+
+  observe(options) {
+    return this.#tab.iterate((core) => core.observe(this.#name), read("observe", options, "signal").signal);
+  }
+}

@@ -1,0 +1,109 @@
+// Databases and transactions of IndexedDB, as promises.
+
+import { describe, ignore } from "./errors.js";
+
+/** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
+export const DELETED = "it was deleted";
+export const CLOSED = "the browser has closed it";
+export const NEWER = "a newer release has taken it over";
+
+/** An error of the browser, with what to do about it. */
+function failed(error) {
+  const advice = {
+    QuotaExceededError: "there is no more room for this site (QuotaExceededError): free some on the disk, or delete what other sites have stored",
+    VersionError: "it was written by a newer release (VersionError): reload the page",
+  };
+  return new Error(error ? `the browser's database failed: ${advice[error.name] ?? describe(error)}` : "the browser's database aborted a transaction");
+}
+
+/** The answer to a request. */
+export function result(request) {
+  return new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+}
+
+export class Database {
+  /** Why it is not open any more, if it is not. */
+  end;
+  /** Is called when the browser or another tab has closed it. */
+  onend;
+
+  #database;
+  #transactions = new Set();
+
+  /** Opens it. `make` adds what a new or older database lacks. */
+  async open(name, version, make) {
+    try {
+      if (!globalThis.indexedDB) throw new DOMException("this browser has no IndexedDB", "NotSupportedError");
+      const request = indexedDB.open(name, version);
+      request.onupgradeneeded = () => make(request.result);
+      this.#database = await result(request);
+    } catch (error) {
+      if (error?.name === "VersionError") this.end ??= NEWER;
+      throw failed(error);
+    }
+    // To delete the database, or to open it in a newer version, waits until it is closed here.
+    this.#database.onversionchange = ({ newVersion }) => this.#lose(newVersion === null ? DELETED : NEWER);
+    this.#database.onclose = () => this.#lose(CLOSED);
+    if (this.end) this.#database.close();
+    return this;
+  }
+
+  #lose(why) {
+    if (this.end) return;
+    this.close(why);
+    this.onend?.();
+  }
+
+  /** Closes it. A transaction that still has requests to make is aborted, since it would hold up other tabs. */
+  close(why = "it was closed here") {
+    this.end ??= why;
+    this.#transactions.forEach(abort);
+    this.#database?.close();
+  }
+
+  /**
+   * Does some work in a transaction, with strict durability, and resolves to its result once that is on the disk. `work` gets the object stores
+   * by their names, and `commit`, which says that no more requests come. Otherwise the browser waits until the last one is answered here.
+   */
+  async transact(mode, work) {
+    if (this.end) throw new Error(`this seat's store is closed: ${this.end}`);
+    let transaction;
+    try {
+      const names = [...this.#database.objectStoreNames];
+      transaction = this.#database.transaction(names, mode, { durability: "strict" });
+      this.#transactions.add(transaction);
+      const done = completion(transaction);
+      const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
+      const outcome = await work(stores, () => transaction.commit?.());
+      await done;
+      return outcome;
+    } catch (error) {
+      abort(transaction);
+      throw error instanceof Error && error.name === "Error" ? error : failed(error);
+    } finally {
+      this.#transactions.delete(transaction);
+    }
+  }
+}
+
+function completion(transaction) {
+  const done = new Promise((resolve, reject) => {
+    // Firefox completes a transaction that was committed, though a request has failed. So an error counts, whatever follows.
+    transaction.onerror = ({ target }) => (transaction.oncomplete = transaction.onabort = () => reject(target.error));
+    transaction.onabort = () => reject(transaction.error);
+    transaction.oncomplete = resolve;
+  });
+  done.catch(ignore);
+  return done;
+}
+
+function abort(transaction) {
+  try {
+    transaction?.abort();
+  } catch {
+    // It has ended already.
+  }
+}

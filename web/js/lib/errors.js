@@ -1,0 +1,24 @@
+// Errors.
+
+export class PaxosError extends Error {
+  constructor(code, message, cause) {
+    super(message, cause === undefined ? undefined : { cause });
+    this.name = "PaxosError";
+    this.code = code;
+  }
+}
+
+export const invalid = (message) => new PaxosError("InvalidArgument", message);
+
+export const refused = (why, cause) => new PaxosError("Refused", `refused: ${why}`, cause);
+
+export const closed = (message = "this node has left the cluster") => new PaxosError("Closed", message);
+
+/** The name and the message of whatever was thrown. */
+export function describe(thrown) {
+  const { name, message } = Object(thrown);
+  return [typeof name === "string" ? name : "unknown error", message].filter(Boolean).join(": ");
+}
+
+/** For a promise whose outcome is of no use to anybody. */
+export function ignore() {}

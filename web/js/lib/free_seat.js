@@ -1,0 +1,78 @@
+// `join(…, { seat: "free" })`: a seat that no other device has.
+
+import { seatsUpTo } from "./plan.js";
+
+/** How long the cluster has to say which seats are free, and then to say that the tab may have one. */
+const PATIENCE = 10_000;
+
+/** For how long another device has to be in the same seat. A founding that is under way ends before. */
+const CERTAIN = 2_000;
+
+/** `join` joins with the caller's options and some more. */
+export async function joinFreeSeat(join, { sizeByTicket }, signal) {
+  const observer = await join({ seat: [] });
+  const { cluster, clusterSize, seats } = await observer.status({ timeout: PATIENCE, signal }).catch(async (error) => {
+    await observer.leave();
+    throw error;
+  });
+  const free = seats.filter(({ seat, state }) => state === "empty" && seat <= clusterSize).map(({ seat }) => seat);
+  // A cluster gets the seats that its ticket says, and one of one seat two more, when there are devices for them.
+  const size = sizeByTicket ? Math.max(sizeByTicket, clusterSize === 1 ? 3 : 0) : 0;
+  const later = seatsUpTo(size).filter((seat) => !find(seats, seat));
+  // One that this device has had is lost in the eyes of the others.
+  for (const seat of new Set([...(await seatsBefore(cluster)), ...free, ...later])) {
+    const joined = await join({ clusterSize, seat });
+    if (await keeps(observer, joined, seat, signal)) {
+      await observer.leave();
+      return joined;
+    }
+    await joined.leave();
+  }
+  return observer;
+}
+
+const find = (seats, wanted) => seats.find(({ seat }) => seat === wanted);
+
+const pause = (time) => new Promise((later) => setTimeout(later, time));
+
+/** The seats whose stores this browser has. */
+async function seatsBefore(cluster) {
+  const databases = (await globalThis.indexedDB?.databases?.()) ?? [];
+  const start = `paxoskv/${cluster}/`;
+  return databases.flatMap(({ name }) => (name?.startsWith(start) ? [Number(name.slice(start.length))] : [])).filter(Number.isInteger);
+}
+
+/** Whether the others let it sit there, or wait. Another device may have been quicker. */
+async function keeps(observer, joined, seat, signal) {
+  const over = AbortSignal.any([AbortSignal.timeout(PATIENCE), ...(signal ? [signal] : [])]);
+  const refused = joined.closed.then(() => false);
+  const sits = async () => {
+    try {
+      for await (const { quorum, seats } of joined.statuses({ signal: over })) {
+        const own = find(seats, seat);
+        if (own?.state === "waiting") return own.store === (await firstAt(observer, seat, over));
+        if (quorum && own?.state === "self") return true;
+        // Another device came for it at the same moment. Before the cluster is founded either may get it.
+        if (own?.state === "connected") {
+          await pause(CERTAIN);
+          return find((await joined.status({ signal: over })).seats, seat)?.state !== "connected";
+        }
+      }
+    } catch {
+      signal?.throwIfAborted();
+    }
+    // Without a quorum nobody can say.
+    return true;
+  };
+  return Promise.race([refused, sits()]);
+}
+
+/** The store that waits for a seat, in the eyes of the cluster. Where several do, the first that came counts. */
+async function firstAt(observer, seat, signal) {
+  for (;;) {
+    const { seats } = await observer.status({ signal });
+    const { store } = find(seats, seat) ?? {};
+    if (store) return store;
+    await pause(100);
+  }
+}

@@ -1,0 +1,129 @@
+// Locks, offices and names that are held, and what becomes of them when their page is frozen.
+
+import { Iteration } from "./calls.js";
+import { Channel, once } from "./channel.js";
+import { decode } from "./decode.js";
+import { PaxosError, ignore } from "./errors.js";
+import { read } from "./options.js";
+import { messages } from "./session.js";
+import { unlessAborted } from "./waiting.js";
+import { held, post } from "./web_locks.js";
+
+const LOSSES = {
+  suspended: "no quorum has answered this node for so long that another may soon be granted this: it is lost",
+  ended: "the session that this was bound to has ended: it is lost",
+  frozen: "the browser freezes this page, so another may be granted this: it is lost",
+};
+
+/** The channel on which a frozen tab names the sessions that it has given up, and the beginning of the names of locks that say the same. */
+const abandonedIn = (cluster) => `paxoskv/${cluster}/abandoned/`;
+
+/**
+ * Ends the sessions that frozen tabs have given up. Such a tab has asked for that itself, but may have asked a seat of its own, and cannot ask
+ * again. Tabs that come later find its locks.
+ */
+export function endAbandoned(tab) {
+  const name = abandonedIn(tab.plan.name);
+  const end = (session) => tab.inBackground((core) => core.endSession(String(session)));
+  const channel = new Channel(name, end);
+  tab.closed.then(() => channel.close());
+  held(name).then((locks) => locks.forEach(({ rest }) => end(rest)));
+}
+
+/**
+ * Waits until something is held; resolves to `undefined` where it was only tried, and another has it. `begin` gets the time that is left. A page
+ * that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on.
+ */
+export async function hold(tab, begin, { timeout, signal }, lock) {
+  const end = performance.now() + timeout;
+  for (;;) {
+    if (tab.isFrozen) await tab.changes.until(() => !tab.isFrozen, signal);
+    const frozen = new AbortController();
+    const request = { lock, freeze: () => frozen.abort() };
+    tab.lockRequests.add(request);
+    try {
+      const holding = await tab.call((core) => begin(core, end - performance.now()), signal, frozen.signal);
+      if (!holding) return undefined;
+      const owner = new Owner(tab, holding);
+      if (!frozen.signal.aborted) return owner;
+      owner.freeze();
+    } catch (error) {
+      if (error !== frozen.signal.reason) throw error;
+    } finally {
+      tab.lockRequests.delete(request);
+    }
+  }
+}
+
+/** Owns what is held, until that is released or lost. */
+class Owner {
+  #tab;
+  /** That of the WebAssembly, until its release begins. */
+  #holding;
+  #lost = new AbortController();
+  #unwanted = new AbortController();
+  #released = new AbortController();
+  #release;
+
+  constructor(tab, holding) {
+    [this.#tab, this.#holding] = [tab, holding];
+    /** What callers get. */
+    this.held = {
+      fencingToken: holding.token(),
+      signal: this.#lost.signal,
+      session: decode(holding.session()),
+      messages: (options) => this.#messages(read("messages", options, "signal")),
+      release: () => this.release(),
+    };
+    tab.holdings.add(this);
+    tab.call(() => holding.lost(), this.#unwanted.signal).then((loss) => this.#lose(loss), ignore);
+  }
+
+  #messages({ signal }) {
+    return this.#holding ? messages(this.#tab, () => this.#holding.messages(), signal) : new Iteration(async () => {});
+  }
+
+  #lose(loss) {
+    if (!this.#holding) return;
+    this.#lost.abort(new PaxosError("LeaseEnded", LOSSES[loss]));
+    this.release();
+  }
+
+  /** Throws if it was lost. While the thread was busy, the signal could not be aborted. */
+  check() {
+    if (this.#holding?.isHeld() === false) this.#lose("suspended");
+    this.#lost.signal.throwIfAborted();
+  }
+
+  /** Releases it; resolves when that is decided, or at once if it is lost. */
+  async release() {
+    this.#release ??= this.#end();
+    await unlessAborted(this.#release, this.#lost.signal).catch((error) => {
+      if (!this.#lost.signal.aborted) throw error;
+    });
+  }
+
+  async #end() {
+    const holding = this.#holding;
+    this.#holding = undefined;
+    this.#unwanted.abort();
+    try {
+      await this.#tab.call(() => holding.release());
+    } catch (error) {
+      // A node that has left holds nothing.
+      if (!this.#tab.node.hasEnded && !this.#tab.leaving.aborted && error.code !== "Closed") throw error;
+    } finally {
+      this.#tab.holdings.delete(this);
+      this.#released.abort();
+    }
+  }
+
+  /** The holder learns of its loss first. Only then are others told. */
+  freeze() {
+    this.#lose("frozen");
+    const { name, tabs } = this.#tab.plan;
+    if (!tabs) return;
+    post(abandonedIn(name) + this.held.session, this.#released.signal);
+    once(abandonedIn(name), (channel) => channel.post(this.held.session));
+  }
+}

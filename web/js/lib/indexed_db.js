@@ -1,0 +1,144 @@
+// A seat's store in IndexedDB: the disk of `src/ports/log.rs`.
+//
+// Each seat has a database, `paxoskv/<cluster>/<seat>`, shared by all tabs of the origin. The tab with the seat's lock has it open. If two tabs
+// have it open all the same, since one has taken the seat from another that hangs, the opening tells them apart: each transaction asserts it.
+//
+// | object store | key         | value                                                                                          |
+// |--------------|-------------|------------------------------------------------------------------------------------------------|
+// | `meta`       | `"opening"` | the store's opening, 8 bytes little-endian, after a checksum                                   |
+// | `turn`       | `"now"`     | the number of the opening, which each batch puts there anew                                    |
+// | `turn`       | 1, 2, 3 …   | the numbers of earlier openings, which their batches cannot put any more: no number is there twice |
+// | `log`        | 1, 2, 3 …   | entries (`src/entries.rs`), each after a checksum                                              |
+//
+// A site's data may be deleted at any time. That closes a store which is open. One that is opened afterwards is a new one, with a new id, and
+// the cluster refuses it in that seat.
+
+import { Database, result } from "./database.js";
+import { damaged, sealsBy, takenOver, toBytes, toNumber } from "./seal.js";
+
+/** The version of what this code writes and reads. */
+const VERSION = 2;
+/** How many entries are read at a time. */
+const CHUNK = 16;
+
+function make(database) {
+  // An earlier version has made some of them.
+  for (const name of ["meta", "log", "turn"].filter((name) => !database.objectStoreNames.contains(name))) {
+    const store = database.createObjectStore(name);
+    if (name === "turn") store.createIndex("once", "", { unique: true });
+  }
+}
+
+export class IndexedDb {
+  database = new Database();
+  /** Whether it was opened and read. */
+  isLoaded = false;
+
+  #name;
+  #seals;
+  #opening = 0;
+  /** The number of the next entry. */
+  #next = 1;
+
+  constructor(cluster, seat, checksum) {
+    this.#name = `paxoskv/${cluster}/${seat}`;
+    this.#seals = sealsBy(checksum);
+  }
+
+  async open() {
+    await this.database.open(this.#name, VERSION, make);
+    await this.database.transact("readwrite", async ({ meta, log, turn }, commit) => {
+      const before = this.#readOpening(await result(meta.get("opening")));
+      if (!before && (await result(log.count())) > 0) throw damaged("it has records, but has lost the number of its opening");
+      this.#opening = before + 1;
+      meta.put(this.#seals.seal("opening", toBytes(this.#opening)), "opening");
+      turn.put(this.#opening, "now");
+      if (before) turn.put(before, before);
+      commit();
+    });
+    return this.#opening;
+  }
+
+  /** The opening that is stored; 0 where there is none. */
+  #readOpening(stored) {
+    if (stored === undefined) return 0;
+    const number = this.#seals.unseal("opening", stored);
+    if (number?.length !== 8) throw damaged("the number of its opening is wrong");
+    return toNumber(number);
+  }
+
+  async read() {
+    const entries = [];
+    await this.database.transact("readonly", async ({ log }) => {
+      for (let from = 1; ; from = this.#next) {
+        const range = IDBKeyRange.lowerBound(from);
+        const [numbers, values] = await Promise.all([log.getAllKeys(range, CHUNK), log.getAll(range, CHUNK)].map(result));
+        if (numbers.length === 0) return;
+        numbers.forEach((number, at) => {
+          const entry = Number.isInteger(number) && this.#seals.unseal(number, values[at]);
+          if (!entry) throw damaged(`entry ${number} of its log is not what was written`);
+          entries.push(entry);
+        });
+        this.#next = numbers.at(-1) + 1;
+      }
+    });
+    this.isLoaded = true;
+    return entries;
+  }
+
+  /**
+   * All requests are made at once, and the transaction ends without waiting for an answer: so a tab that stands still in the middle holds nobody
+   * up. It fails where there is a later opening. The request that sees to it has to be the last: Firefox takes back a transaction that ends so
+   * only where its last request fails.
+   */
+  async write(entries, replace) {
+    if (entries.length === 0 && !replace) return this.#assert();
+    try {
+      await this.database.transact("readwrite", ({ log, turn }, commit) => {
+        if (replace) log.clear();
+        for (const entry of entries) log.put(this.#seals.seal(this.#next, entry), this.#next++);
+        turn.put(this.#opening, "now");
+        commit();
+      });
+    } catch (error) {
+      // That is the better reason, if it is one.
+      await this.#assert();
+      throw error;
+    }
+  }
+
+  /** Checks that the store has not been opened again. */
+  #assert() {
+    return this.database.transact("readonly", async ({ meta }, commit) => {
+      const stored = result(meta.get("opening"));
+      // Reading holds up a tab that wants to write, too.
+      commit();
+      const found = this.#readOpening(await stored);
+      if (found !== this.#opening) throw found ? takenOver(found, this.#opening) : damaged("its opening is gone");
+    });
+  }
+
+  close() {
+    this.database.close();
+  }
+
+  /** Opens it, does some work with its entries, and closes it. */
+  async #use(work) {
+    try {
+      await this.open();
+      return await work(await this.read());
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Empties a store that is not open. It is a new one then. To delete it would wait for tabs that hang and have it open. */
+  clear() {
+    return this.#use(() => this.write([], true));
+  }
+
+  /** Whether a store that is not open has nothing in it. */
+  isEmpty() {
+    return this.#use((entries) => entries.length === 0);
+  }
+}

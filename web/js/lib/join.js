@@ -1,0 +1,77 @@
+// `join`: makes this tab a part of a cluster.
+
+import { clock } from "./clock.js";
+import { Cluster } from "./cluster.js";
+import { PaxosError, closed, ignore } from "./errors.js";
+import { joinFreeSeat } from "./free_seat.js";
+import { endAbandoned } from "./held.js";
+import { load } from "./load.js";
+import { read, text } from "./options.js";
+import { findAdvice } from "./origin.js";
+import { OPTIONS, makePlan } from "./plan.js";
+import { tryLowest } from "./seat_locks.js";
+import { leaveOut } from "./seats.js";
+import { Tab } from "./tab.js";
+import { onAbort, unlessAborted } from "./waiting.js";
+
+let hasAskedToPersist = false;
+
+/** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
+export function joinWith(wasm, locate) {
+  let loading;
+  return async function join(name, given) {
+    // A ticket has the name.
+    if (typeof name === "object" && name?.ticket !== undefined) [name, given] = ["", name];
+    // A pass has no secret, so its holder is no member, and asks a node.
+    if (typeof given?.ticket === "string" && given.ticket.startsWith("pass1.")) {
+      const { connect } = await import("../http.js");
+      return connect(given.http ?? globalThis.location?.origin, { pass: given.ticket });
+    }
+    const isFree = given?.seat === "free";
+    const options = read("join", isFree ? { ...given, seat: [] } : given, OPTIONS);
+    text(name, "name");
+    // A load that failed, as without a network, may be tried again.
+    loading ??= load(wasm, locate).catch((error) => Promise.reject(((loading = undefined), error)));
+    const late = () => new PaxosError("Timeout", "timed out: a longer timeout waits longer");
+    return clock.within(options.timeout, late, async (timeout) => {
+      const signals = [options.signal, timeout];
+      await unlessAborted(loading, ...signals);
+      const plan = makePlan(wasm, name, options);
+      if (isFree) return joinFreeSeat((more) => join(name, { ...given, ...more }), plan, options.signal);
+      return new Cluster(await unlessAborted(start(plan, signals), ...signals));
+    });
+  };
+}
+
+/**
+ * Starts a tab's part. Among tabs its node has no seat: see `seats.js`. Else it is in a seat, if one is free. A seat whose store cannot be opened
+ * is left out, if there is another.
+ */
+async function start(plan, signals) {
+  if (plan.locksSeats && !plan.memory && plan.seats.length > 0 && plan.persist) askToPersist();
+  for (let others = plan.seats; ; ) {
+    const lock = plan.locksSeats && !plan.tabs ? await tryLowest(plan.name, others) : undefined;
+    others = others.filter((seat) => seat !== lock?.seat);
+    const tab = new Tab(plan);
+    // If the caller gives up meanwhile, the node must end.
+    const stop = onAbort(signals, () => tab.leave(closed()));
+    try {
+      await tab.start(plan.locksSeats ? lock?.seat : plan.seats[0], lock, others);
+      if (plan.tabs) endAbandoned(tab);
+      if (plan.setup.ws.length > 0) findAdvice(tab, plan.setup.ws);
+      return tab;
+    } catch (error) {
+      tab.leave(error);
+      if (!lock || others.length === 0 || !tab.node?.isUnopened || error.code !== "Storage") throw error;
+      leaveOut(lock.seat, error);
+    } finally {
+      stop();
+    }
+  }
+}
+
+/** Asks the browser, once, not to clear the site's data when disk space is low. Its users decide, so the answer does not matter here. */
+function askToPersist() {
+  if (!hasAskedToPersist) globalThis.navigator?.storage?.persist?.().catch(ignore);
+  hasAskedToPersist = true;
+}

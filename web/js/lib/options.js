@@ -1,0 +1,118 @@
+// Reads arguments and options. An option that its method does not have is refused: a wrong spelling must not count as missing.
+
+import { encode, isBroken } from "./encode.js";
+import { invalid } from "./errors.js";
+
+/** The most seats that a cluster can have. */
+export const SEATS = 31;
+
+const isText = (value) => typeof value === "string" && !isBroken(value);
+const isWithin = (least, most) => (value) => Number.isInteger(value) && value >= least && value <= most;
+
+/** A kind of option: what is expected, and a function that returns an option's value, or `undefined` if it is wrong. */
+const kind = (expected, isRight) => ({ expected, read: (value) => (isRight(value) ? value : undefined) });
+
+/** One of a kind or an array of such, as an array. */
+const many = (expected, isRight) => ({
+  expected,
+  read: (value) => ([value].flat().every(isRight) ? [value].flat() : undefined),
+});
+
+const ANY = kind("anything", () => true);
+const FLAG = kind("true or false", (value) => typeof value === "boolean");
+const TEXT = kind("a string of whole characters", isText);
+const TEXTS = many("a string or an array of strings", isText);
+const TIME = kind("a number of milliseconds that is not negative", (value) => typeof value === "number" && value >= 0);
+const COUNT = kind("an integer that is not negative", isWithin(0, Number.MAX_SAFE_INTEGER));
+const SEAT = kind(`a number from 1 to ${SEATS}`, isWithin(1, SEATS));
+
+/** Each option is of the same kind for all methods that have it. */
+const KINDS = {
+  timeout: TIME,
+  signal: kind("an AbortSignal", (value) => value instanceof AbortSignal),
+  // Keys.
+  bucket: TEXT,
+  session: ANY,
+  until: {
+    expected: "a Date, or a number of milliseconds since 1970",
+    read: (value) => [value instanceof Date ? value.getTime() : value].find(Number.isFinite),
+  },
+  expiresIn: TIME,
+  erasable: FLAG,
+  boundTo: { expected: "a key", read: (value) => encode(value, "options.boundTo") },
+  boundToBucket: TEXT,
+  local: FLAG,
+  wait: FLAG,
+  from: COUNT,
+  droppable: FLAG,
+  // Locks.
+  mode: kind('"exclusive" or "shared"', (value) => value === "exclusive" || value === "shared"),
+  ifAvailable: FLAG,
+  steal: FLAG,
+  by: TEXT,
+  // Seats.
+  with: SEAT,
+  // Joining.
+  clusterSize: SEAT,
+  transport: many('"tabs", "ws" or "libp2p", or an array of such', (name) => ["tabs", "ws", "libp2p"].includes(name)),
+  ws: TEXTS,
+  libp2p: TEXTS,
+  seat: many(`a seat's number from 1 to ${SEATS}, an array of such, or "free"`, isWithin(1, SEATS)),
+  secret: {
+    expected: "a string or a Uint8Array that is not empty: leave it out, or take at least 16 random bytes",
+    read: (value) => [isText(value) ? new TextEncoder().encode(value) : value].find((it) => it instanceof Uint8Array && it.length),
+  },
+  ticket: TEXT,
+  memory: FLAG,
+  data: TEXT,
+  persist: FLAG,
+  sessionSilence: TIME,
+  sessionGrace: TIME,
+  suspendAfter: TIME,
+  peerTimeout: TIME,
+  heartbeat: TIME,
+  maxKey: COUNT,
+  maxValue: COUNT,
+};
+
+/**
+ * The options of a method that has those with these names, checked. One that is `undefined`, `null` or `Infinity` milliseconds is missing.
+ * Where nothing is said, a call may take for ever, and means the bucket without a name.
+ *
+ * @returns {Record<string, any>}
+ */
+export function read(method, options, names) {
+  const all = { timeout: Infinity, bucket: "" };
+  if (options === undefined || options === null) return all;
+  if (typeof options !== "object") throw invalid("options: expected an object");
+  const known = names.split(" ");
+  const unknown = Object.keys(options).find((name) => options[name] !== undefined && !known.includes(name));
+  if (unknown !== undefined) {
+    throw invalid(`options.${unknown}: ${method} does not have this option; it has ${known.sort().join(", ")}`);
+  }
+  for (const name of known) {
+    const [value, of] = [options[name], KINDS[name]];
+    // `null` is a key like any other.
+    if (value === undefined || (value === null && name !== "boundTo") || (value === Infinity && of === TIME)) continue;
+    all[name] = argument(value, `options.${name}`, of);
+  }
+  return all;
+}
+
+function argument(value, what, { expected, read }) {
+  const checked = read(value);
+  if (checked === undefined) throw invalid(`${what}: expected ${expected}`);
+  return checked;
+}
+
+/** An argument that must be a string. */
+export const text = (value, what) => argument(value, what, TEXT);
+
+/** An argument that must be the number of a seat, or of seats. */
+export const seatNumber = (value, what) => argument(value, what, SEAT);
+
+/** An argument that must say how many there are. */
+export const count = (value, what) => argument(value, what, kind("how many there are", isWithin(0, 2 ** 32 - 1)));
+
+/** The id of a session: that of a `Session`, or a string. The node refuses what is no id. */
+export const sessionId = (session) => [session, session?.id].find((id) => typeof id === "string") ?? "";

@@ -1,0 +1,137 @@
+// The options of `join`, and what follows from them.
+
+import { toError } from "./calls.js";
+import { decode } from "./decode.js";
+import { invalid } from "./errors.js";
+
+export const OPTIONS =
+  "clusterSize transport ws libp2p seat secret ticket memory data persist sessionSilence sessionGrace suspendAfter peerTimeout " +
+  "heartbeat maxKey maxValue timeout signal";
+
+/** The seats of a cluster unless the options say otherwise. */
+const SIZE = 3;
+
+/**
+ * How long a tab among tabs may be silent, in milliseconds. Tabs notice at once that another has left, so a long time costs nothing, and a page
+ * that is busy, or shows a dialog, does not lose its locks. Its last heartbeat may be some seconds older than its silence.
+ */
+const SILENCE = 60_000;
+
+/** How long a tab that had its seat's data in memory has to be away until another one gets the seat. */
+const REPLACE_IN_MEMORY = 2_000;
+
+export const seatsUpTo = (size) => Array.from({ length: size }, (_, at) => at + 1);
+
+/** Links to native nodes are a good part of the download, so there are three builds. Each refuses what it cannot do, and names the one that can. */
+function checkBuild(wasm, { ws = [], libp2p = [], secret, ticket }) {
+  const needs = [
+    ["ws", ws.length > 0, "ws"],
+    ["secret", secret, "ws"],
+    ["libp2p", libp2p.length > 0, "libp2p"],
+    ["ticket", ticket !== undefined, "libp2p"],
+  ];
+  const builds = ["", "ws", "libp2p"];
+  for (const [option, isGiven, build] of needs) {
+    if (isGiven && builds.indexOf(build) > builds.indexOf(buildOf(wasm))) {
+      throw invalid(`options.${option}: this build of the package does not take it; import "paxoskv/${build}" instead`);
+    }
+  }
+}
+
+/** The folder of a build in the package. */
+export const buildOf = (wasm) => ("readTicket" in wasm ? "libp2p" : "hasWebSockets" in wasm ? "ws" : "");
+
+/** What a ticket says. A browser dials WebSockets only. */
+function readTicket(wasm, text) {
+  let ticket;
+  try {
+    ticket = decode(wasm.readTicket(text));
+  } catch (thrown) {
+    throw toError(thrown);
+  }
+  const ws = ticket.addresses.filter((address) => !address.startsWith("/"));
+  const libp2p = ticket.addresses.filter((address) => /^\/.*\/(ws|p2p-circuit)/.test(address));
+  if (ws.length + libp2p.length === 0) {
+    throw invalid(
+      "options.ticket: it has no address that a browser can dial; a node of the cluster has to listen on one, as with " +
+        "--libp2p-listen /ip4/0.0.0.0/tcp/7421/ws",
+    );
+  }
+  return { ...ticket, ws, libp2p, secret: ticket.secret && Uint8Array.from(ticket.secret) };
+}
+
+function checkLinks(transports, { ws, libp2p }) {
+  if (transports.includes("ws") && ws.length === 0) {
+    throw invalid("options.ws: expected addresses of nodes, like ws://127.0.0.1:7401");
+  }
+  if (transports.includes("libp2p") && libp2p.length === 0) {
+    throw invalid("options.libp2p: expected multiaddrs of nodes, like /ip4/127.0.0.1/tcp/7411/ws");
+  }
+  if (ws.length > 0 && !globalThis.WebSocket) {
+    throw invalid("options.ws: there are no WebSockets here; Node has them from version 22 on");
+  }
+}
+
+function checkFolder({ data, memory }, tabs, seats) {
+  if (data === undefined) return;
+  if (!globalThis["process"]?.getBuiltinModule) throw invalid("options.data: there are no files here; a browser keeps a seat's store by itself");
+  if (memory || tabs || seats.length !== 1) {
+    throw invalid("options.data: a folder is the store of one seat; give a `seat`, and neither `memory` nor links to tabs");
+  }
+}
+
+/** The times of sessions. A session is suspended before its grace is over. */
+function times({ sessionSilence, sessionGrace, suspendAfter }, isAmongTabs) {
+  const silence = sessionSilence ?? (isAmongTabs ? SILENCE : undefined);
+  if (sessionGrace !== undefined) return { sessionGrace, suspendAfter: suspendAfter ?? Math.max(sessionGrace / 2, 10) };
+  return silence === undefined ? { suspendAfter } : { sessionGrace: silence * 1.5, suspendAfter: suspendAfter ?? silence * 1.25 };
+}
+
+/** The plan for options that have been read. */
+export function makePlan(wasm, name, options) {
+  checkBuild(wasm, options);
+  const ticket = options.ticket === undefined ? undefined : readTicket(wasm, options.ticket);
+  const [ws, libp2p] = ["ws", "libp2p"].map((kind) => [...(ticket?.[kind] ?? []), ...(options[kind] ?? [])]);
+  const dials = ws.length + libp2p.length > 0;
+  const transports = options.transport ?? (dials ? [] : ["tabs"]);
+  checkLinks(transports, { ws, libp2p });
+  const tabs = transports.includes("tabs");
+  const size = options.clusterSize ?? ticket?.clusterSize ?? SIZE;
+  const seats = options.seat ?? (tabs ? seatsUpTo(size) : dials ? [] : [1]);
+  // The cluster of a ticket is there, and the seat may be one that it gets later.
+  const beyond = seats.find((seat) => seat > size && !ticket);
+  if (beyond) throw invalid(`options.seat: ${beyond} is not in a cluster of ${size}`);
+  checkFolder(options, tabs, seats);
+  const { memory = false, data, peerTimeout, heartbeat, maxKey, maxValue } = options;
+  const anySeat = tabs && !options.seat;
+  // What a seat in memory has promised would be lost when it is given up.
+  const fills = anySeat && !dials && !memory;
+  return {
+    wasm,
+    name: ticket?.cluster ?? name,
+    /** Since a ticket was made the cluster may have got another size, which matters to nobody without a seat. */
+    size: seats.length > 0 ? size : options.clusterSize,
+    /** So many seats the cluster of a ticket is to have. */
+    sizeByTicket: ticket?.clusterSize,
+    /** Seats that this tab may take, the preferred one first. Without any it is an observer. */
+    seats,
+    /** Whether this tab may take any seat, also such as the cluster gets later. */
+    anySeat,
+    /** Whether this tab also holds the seats that no other tab takes. */
+    fills,
+    /** Whether other tabs of this origin are linked. */
+    tabs,
+    /** Whether tabs of this origin share out seats by locks, since two tabs must not open one store. */
+    locksSeats: tabs || (!memory && data === undefined && seats.length > 0),
+    memory,
+    data,
+    persist: options.persist ?? true,
+    /** For `start` in `src/start.rs`. */
+    setup: {
+      ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue },
+      ...times(options, tabs && !dials),
+      autoReplace: memory ? REPLACE_IN_MEMORY : undefined,
+      firstSeatFounds: fills,
+    },
+  };
+}

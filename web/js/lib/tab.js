@@ -1,0 +1,173 @@
+// One tab's part in a cluster: the node for its calls, its seats, and how they end.
+//
+// Among tabs, the node that calls go to has no seat: it goes on, with its sessions, when the tab gets a seat or gives one up.
+
+import { follow, iterate, settle, toError } from "./calls.js";
+import { PaxosError, closed, ignore } from "./errors.js";
+import { Node } from "./node.js";
+import { onFreeze, onHide } from "./page.js";
+import { Seats } from "./seats.js";
+import { Changes } from "./waiting.js";
+
+/** The turns of microtasks that a page has for its goodbyes when it is left. */
+const TURNS = 32;
+
+export class Tab {
+  /** @type {Node} The node that calls go to. */
+  node;
+  /** @type {Seats | undefined} */
+  seats;
+  /** Resolves, once all nodes have ended, to the reason. */
+  closed;
+  hasEnded = false;
+  isFrozen = false;
+  /** Notified when any of this changes, and `version` counts that. */
+  changes = new Changes();
+  version = 0;
+  /** What may be wrong, where no seat is reached. */
+  advice;
+  /** The sessions that JavaScript has, by their ids, and all that is held or waited for. So garbage collection ends none of them. */
+  sessions = new Map();
+  holdings = new Set();
+  lockRequests = new Set();
+
+  #leaving = new AbortController();
+  #over = new AbortController();
+
+  constructor(plan) {
+    this.plan = plan;
+    /** Aborted when the tab begins to leave, with the reason. */
+    this.leaving = this.#leaving.signal;
+    // This listener comes before those of the transports, since a goodbye needs their links.
+    onHide(() => this.#hide(), this.#over.signal);
+    onFreeze((isFrozen) => this.#freeze(isFrozen), this.#over.signal);
+  }
+
+  /** Starts the node for calls: in a seat, whose lock it may have, or without one. Then it waits for one of the `others`. */
+  async start(seat, lock, others) {
+    try {
+      this.node = await Node.start(this.plan, seat, [this.leaving], () => this.changed());
+    } catch (error) {
+      lock?.release();
+      this.#over.abort();
+      throw error;
+    }
+    if (this.leaving.aborted) this.node.stop();
+    if (!seat && this.plan.locksSeats) this.seats = new Seats(this, this.plan, others);
+    const seated = this.seats?.takeFirst();
+    this.closed = this.#run(lock, seated);
+    await seated;
+    await this.changes.until(() => this.node.status || this.node.hasEnded);
+    if (!this.node.status || this.leaving.aborted) throw await this.closed;
+  }
+
+  async #run(lock, seated) {
+    const seats = seated?.catch((error) => this.leave(error)).then(() => this.seats?.hold());
+    this.leave(await this.node.ended);
+    lock?.release();
+    await seats;
+    this.hasEnded = true;
+    this.#over.abort();
+    this.changed();
+    return this.leaving.reason;
+  }
+
+  changed() {
+    this.version += 1;
+    this.changes.notify();
+  }
+
+  /** Leaves for that reason. The first reason counts. */
+  leave(reason = closed()) {
+    if (this.leaving.aborted) return;
+    this.node?.leave(reason);
+    this.#leaving.abort(reason);
+    this.changed();
+  }
+
+  /** The page is left, for good or into the cache for going back. A page that comes back from there stood still while the others went on. */
+  async #hide() {
+    this.leave(closed("this node has left the cluster with its page; a page that is shown again joins again"));
+    // The browser sends what is posted now, even if the page never runs again. Waiting for the disk is of no use.
+    for (let turn = 0; turn < TURNS; turn++) await undefined;
+    [this.node, ...(this.seats?.nodes ?? [])].forEach((node) => node?.stop());
+  }
+
+  /** A page that is frozen can neither use what it holds nor learn of its loss. So it gives that up before. */
+  #freeze(isFrozen) {
+    this.isFrozen = isFrozen;
+    this.changed();
+    if (isFrozen) [...this.holdings, ...this.lockRequests].forEach((one) => one.freeze());
+  }
+
+  /** The node that knows the cluster's state best. */
+  get informed() {
+    return this.seats?.first ?? this.node;
+  }
+
+  get status() {
+    return this.informed.status;
+  }
+
+  /** The first part of the ids of its sessions, where its node has no seat. */
+  get id() {
+    return this.node.incarnation?.split(".")[0];
+  }
+
+  /** The seat that this tab holds. */
+  get seat() {
+    return this.hasEnded ? undefined : this.informed.seat;
+  }
+
+  /** A status as callers get it: all seats of this tab are its own, and it says which it has taken by force. */
+  show(status) {
+    const isOwn = ({ seat, state }) => state === "connected" && this.seats?.nodes.some((node) => node.seat === seat);
+    const show = (of) => ({ ...of, state: isOwn(of) ? "self" : of.state, ...(this.seats?.stolen.has(of.seat) && { stolen: true }) });
+    return { ...status, seats: status.seats.map(show) };
+  }
+
+  /** The states of the cluster, from the node of this tab that knows them best. */
+  statuses(signal) {
+    const read = () => {
+      const value = this.status && this.show(this.status);
+      return { value, version: JSON.stringify([value, this.seat]), isLast: this.hasEnded };
+    };
+    return follow(this.changes, read, signal);
+  }
+
+  /** The error of a call that ran out of time. */
+  timedOut() {
+    return this.#explain(toError(this.informed.core.timedOut()));
+  }
+
+  /**
+   * Begins a call of the node at once, and resolves to its answer.
+   *
+   * @param {(core: import("../glue.js").Node) => import("../glue.js").Call} begin
+   */
+  call(begin, ...signals) {
+    return settle(() => begin(this.node.core), ...signals).catch((error) => Promise.reject(this.#explain(error)));
+  }
+
+  /**
+   * The items of a stream of the node, each as `show` makes it.
+   *
+   * @param {(core: import("../glue.js").Node) => import("../glue.js").Items} begin
+   */
+  iterate(begin, signal, show = (item) => item) {
+    const call = (next, ...signals) => this.call(next, ...signals).then((item) => item && show(item));
+    return iterate(() => begin(this.node.core), signal, call);
+  }
+
+  /** Does a call whose outcome is of no use, until the tab leaves. */
+  inBackground(begin) {
+    return this.call(begin).catch(ignore);
+  }
+
+  /** If a call has failed because the node has ended, its error is the reason for that. */
+  #explain(error) {
+    if (!(error instanceof PaxosError)) return error;
+    if (error.code === "Closed" && this.leaving.aborted) return this.leaving.reason;
+    return error.code === "NoQuorum" && this.advice ? new PaxosError(error.code, `${error.message}. ${this.advice}`) : error;
+  }
+}

@@ -1,0 +1,54 @@
+// Ways to wait that can be given up.
+
+/** Calls a function when one of these signals is aborted, with its reason. Returns the function that stops listening. */
+export function onAbort(signals, call) {
+  const given = signals.filter(Boolean);
+  const listener = ({ target }) => call(target.reason);
+  given.forEach((signal) => signal.addEventListener("abort", listener));
+  const aborted = given.find((signal) => signal.aborted);
+  if (aborted) call(aborted.reason);
+  return () => given.forEach((signal) => signal.removeEventListener("abort", listener));
+}
+
+/** The outcome of a promise, or the reason of a signal that is aborted before. */
+export function unlessAborted(promise, ...signals) {
+  let stop;
+  return new Promise((resolve, reject) => {
+    stop = onAbort(signals, reject);
+    Promise.resolve(promise).then(resolve, reject);
+  }).finally(() => stop());
+}
+
+/** Tells those who wait for a condition that it may have come true. */
+export class Changes {
+  #waiting = new Set();
+
+  notify() {
+    for (const look of [...this.#waiting]) look();
+  }
+
+  /** Resolves to what `find` finds, once that is truthy. A wait that is aborted leaves nothing behind. */
+  async until(find, ...signals) {
+    let look;
+    const found = new Promise((resolve) => {
+      look = () => [find()].filter(Boolean).forEach(resolve);
+    });
+    this.#waiting.add(look);
+    look();
+    try {
+      return await unlessAborted(found, ...signals);
+    } finally {
+      this.#waiting.delete(look);
+    }
+  }
+}
+
+/** Lets the browser do what is waiting already, such as to deliver messages. */
+export function nextTurn() {
+  const { port1, port2 } = new MessageChannel();
+  return new Promise((resolve) => {
+    port1.onmessage = resolve;
+    port2.postMessage(0);
+    // An open port is kept even if nothing refers to it.
+  }).then(() => port1.close());
+}

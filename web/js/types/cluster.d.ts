@@ -1,0 +1,407 @@
+/** A key: any value that can be put; most are strings. */
+export type Key = unknown;
+
+/** Milliseconds. `Infinity` is the same as leaving it out. */
+export type Milliseconds = number;
+
+/** A session, or the `id` of one, of any node. */
+export type SessionLike = Session | string;
+
+/** The code of an error. The error's `message` says what happened and what to do. */
+export type ErrorCode =
+  /**
+   * The time ran out while fewer than a quorum of seats were up. A put may still take effect. Where native nodes may not let in pages
+   * of this site, the message says so.
+   */
+  | "NoQuorum"
+  /** The time ran out though a quorum was up. A put may or may not have happened; trying again is safe. */
+  | "Timeout"
+  /** A lease of the entry has ended, so it is not in force; or a lock, office or name was lost. */
+  | "LeaseEnded"
+  /** A key, value or name is over its limit. */
+  | "TooLarge"
+  /** The node has left the cluster. */
+  | "Closed"
+  /** The store failed, or another tab has taken it over. */
+  | "Storage"
+  /** The cluster, or this browser, refuses this node; for instance the page is no secure context, or the WebAssembly was not found. */
+  | "Refused"
+  /** Another tab has a newer release of the package, which has taken over: reload the page. */
+  | "Outdated"
+  /** The call makes no sense as it stands, or has an option that its method does not have. */
+  | "InvalidArgument"
+  /** More requests are in flight than the node takes. */
+  | "Overloaded";
+
+/**
+ * The reason of this package's rejected promises, with two exceptions: an aborted call is rejected with its signal's reason,
+ * and `lock` with an error that its task threw.
+ */
+export class PaxosError extends Error {
+  private constructor();
+  readonly name: "PaxosError";
+  /** The kind of the error, for programs. */
+  readonly code: ErrorCode;
+}
+
+/** For calls that take time. */
+export interface CallOptions {
+  /**
+   * Cancels the call: the promise is rejected with the signal's `reason`, and the node stops trying. A put may have happened
+   * all the same.
+   */
+  signal?: AbortSignal | undefined;
+}
+
+/** For calls that wait for a quorum. Without a timeout they wait as long as it takes. */
+export interface TimedOptions extends CallOptions {
+  /** The time for the whole call, with all its steps. When it is over, the call is rejected with `NoQuorum` or `Timeout`. */
+  timeout?: Milliseconds | undefined;
+}
+
+/** For calls about a key. */
+export interface KeyOptions extends TimedOptions {
+  /** The name space of the key; up to 255 bytes, not beginning with `$`. The one without a name unless set. */
+  bucket?: string | undefined;
+}
+
+/**
+ * For `put`. Without these options a value stays for ever. An entry can have several leases; the first one that ends makes the
+ * key vacant.
+ */
+export interface PutOptions extends KeyOptions {
+  /** The key is vacant once this session has ended; `cluster.session` may be passed as it is. */
+  session?: SessionLike | Promise<SessionLike> | undefined;
+  /**
+   * The key is vacant once the clocks of a quorum of seats are past that moment: a `Date`, or milliseconds since 1970,
+   * as in `Date.now() + 30_000`.
+   */
+  until?: Date | Milliseconds | undefined;
+  /** The key is vacant after so many milliseconds, by the clocks of the seats: this machine's may be wrong. */
+  expiresIn?: Milliseconds | undefined;
+  /** Anyone may `erase` the entry. */
+  erasable?: boolean | undefined;
+  /** The key is vacant once the entry that this key has now is over. Rejected with `LeaseEnded` where it has none. */
+  boundTo?: Key;
+  /** The bucket of the key in `boundTo`, if it is not the one without a name. */
+  boundToBucket?: string | undefined;
+}
+
+/** For `get`. */
+export interface GetOptions extends KeyOptions {
+  /** Only what one seat has learned, without asking others. An absent key may have a value all the same. */
+  local?: boolean | undefined;
+  /** Where the key has no value, wait until it has one. */
+  wait?: boolean | undefined;
+}
+
+/** For `replace`. */
+export interface ReplaceOptions extends TimedOptions {
+  /** The seat that a native node waits for, which was started with `--spare`. That node gets the seat of the lost store. */
+  with?: number | undefined;
+}
+
+/** For `watch`. */
+export interface WatchOptions extends CallOptions {
+  /** The bucket of the key. */
+  bucket?: string | undefined;
+  /** Only states of that generation and later ones. */
+  from?: number | undefined;
+}
+
+/** For `keys` and `watchPrefix`. */
+export interface PrefixOptions extends CallOptions {
+  /** The bucket of the keys. */
+  bucket?: string | undefined;
+}
+
+/** The value of a key. */
+export interface Found<T = unknown> {
+  value: T;
+  /** The fencing token: higher for each new owner of the key. */
+  generation: number;
+}
+
+/** The result of a put: the value that the key has, of this put or of another one. */
+export interface Chosen<T = unknown> extends Found<T> {
+  /** Whether the value is this put's own. */
+  won: boolean;
+}
+
+/** A key's state, as a watch reports it. `generation` is that of the value, or of the next one. */
+export type State<T = unknown> =
+  | { generation: number; vacant: false; value: T }
+  | { generation: number; vacant: true; value?: undefined };
+
+/** The state of one of several keys. */
+export type KeyState<T = unknown> = State<T> & { key: Key };
+
+/** A key in a listing. */
+export interface Listed<T = unknown> extends Found<T> {
+  key: Key;
+  /** The `id` of the session that it is bound to, if any. */
+  owner: string | undefined;
+}
+
+/**
+ * The state of a seat, as one node knows it: `self` is in this tab, which can have several, `connected` is linked to it, `lost`
+ * has a holder that is not linked, `empty` is held by no store that votes, and `waiting` is one that a node waits for: the cluster
+ * does not have it yet, or another store holds it.
+ */
+export type SeatState = "self" | "connected" | "lost" | "empty" | "waiting";
+
+/** A seat, as one node knows it. */
+export interface SeatStatus {
+  seat: number;
+  state: SeatState;
+  /** The name of the store that holds it, where that is known. */
+  store: string | undefined;
+  /** The epoch since which that store holds it. */
+  since: number | undefined;
+  /** How much of what the node knows that store has copied, in percent; `undefined` where that is not known. */
+  copied: number | undefined;
+  /** There, and true, where this tab has taken the seat by force from a tab that hangs. */
+  stolen?: true;
+}
+
+/** The state of the cluster, as one node knows it. */
+export interface Status {
+  cluster: string;
+  /** How many seats it has. */
+  clusterSize: number;
+  /** Whether more than half of the seats are up. */
+  quorum: boolean;
+  /** Which roster of seats is in force. */
+  epoch: number;
+  /** Each seat, from 1 on, and then those that nodes wait for. */
+  seats: SeatStatus[];
+  /** Nodes without a seat that are linked to this one. */
+  observers: number;
+}
+
+/**
+ * An iterable for `for await`, which can be iterated over once. Leaving the loop ends it; so does `return()`, also while
+ * `next()` waits.
+ */
+export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknown> {
+  next(): Promise<IteratorResult<T, undefined>>;
+  return(value?: unknown): Promise<IteratorReturnResult<undefined>>;
+  [Symbol.asyncIterator](): Iteration<T>;
+}
+
+/**
+ * A session of this node. Keys that are bound to it become vacant, all in one instant, when it ends: it is closed, its node
+ * leaves, or a quorum of seats has suspected the node for as long as `sessionGrace`.
+ */
+export interface Session {
+  /** Its id, with which any node can bind keys to it and `monitor` it. */
+  readonly id: string;
+  /** Its state, as far as this node knows. `suspended`: no quorum has answered for `suspendAfter`, or the page is frozen; it may become active again. */
+  readonly state: "active" | "suspended" | "ended";
+  /** Its state, now and whenever that changes. Ends after `ended`. */
+  states(options?: CallOptions): Iteration<"active" | "suspended" | "ended">;
+  /** Resolves when it has ended, for ever. */
+  readonly ended: Promise<void>;
+  /** Ends it; resolves when that is decided. */
+  close(): Promise<void>;
+  /** Its `id`. */
+  toString(): string;
+  /** Its `id`. */
+  toJSON(): string;
+}
+
+/** A message from another member. */
+export interface Message<T = unknown> {
+  /** The `id` of a session of the sender, for messages to it. */
+  readonly from: string;
+  readonly data: T;
+  /** Answers it, where its sender waits for that, as `call` does. A sender that gets no answer hears so some time later. */
+  answer(answer: unknown): Promise<void>;
+}
+
+/** A lock, an office or a name, until it is released or lost. */
+export interface Held {
+  /** Higher for each holder. A resource should refuse lower tokens than it has seen. */
+  readonly fencingToken: number;
+  /**
+   * Aborted when it is lost, with a `PaxosError` of code `LeaseEnded`: before another node can be granted the same, unless it is stolen. A
+   * page that the browser freezes loses it just before.
+   */
+  readonly signal: AbortSignal;
+  /** The `id` of the session that it is bound to. */
+  readonly session: string;
+  /** The messages to that session, until this is released or lost. Those to an office come from `election.call`. */
+  messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
+  /** Releases it; resolves when that is decided. */
+  release(): Promise<void>;
+}
+
+/** A lock that is held. */
+export interface HeldLock extends Held {
+  readonly name: string;
+  readonly mode: "exclusive" | "shared";
+}
+
+/** A lock that somebody holds or waits for. */
+export interface LockInfo {
+  name: string;
+  mode: "exclusive" | "shared";
+  /** The member: the `id` of each of its sessions begins with this. */
+  clientId: string;
+}
+
+/** For `lock`. */
+export interface LockOptions extends TimedOptions {
+  /**
+   * `"shared"` is for tasks that only read: all that want the lock so have it together. `"exclusive"` unless set. From the first time
+   * on that a lock is wanted shared, everybody who takes it needs some round trips more.
+   */
+  mode?: "exclusive" | "shared" | undefined;
+  /** Do not wait: where another has the lock, the task is called with `null`. */
+  ifAvailable?: boolean | undefined;
+  /**
+   * Take it from whoever has it. The holder's `signal` is aborted, perhaps only after this task has begun: what is done under such a
+   * lock has to be safe by its fencing token. One that waits may get the lock for a moment, and lose it. Not together with
+   * `ifAvailable`, nor with `mode: "shared"`.
+   */
+  steal?: boolean | undefined;
+  /** Who takes it, for people who look at who holds what. */
+  by?: string | undefined;
+}
+
+/** One leader at a time, whose value all can see. */
+export interface Election<T = unknown> {
+  /** Campaigns, and waits until elected. `signal` ends the waiting, not the office. */
+  campaign(value: T, options?: TimedOptions): Promise<Held>;
+  /** The leader's value, with its fencing token as the generation. */
+  leader(options?: TimedOptions): Promise<Found<T> | undefined>;
+  /**
+   * Asks whoever is in office, and waits for a leader where there is none. Resolves to the answer, with the leader's fencing token.
+   * Where a leader has not taken the request, the next one gets it. Where it may have and is lost, the call is rejected with
+   * `Timeout`, and the request is not sent again.
+   */
+  call<A = unknown>(request: unknown, options?: TimedOptions): Promise<Found<A>>;
+  /** The leader's value, now and as it changes. */
+  observe(options?: CallOptions): Iteration<State<T>>;
+  /** Resigns from the office that this object has won; resolves when that is decided. */
+  resign(): Promise<void>;
+}
+
+/**
+ * This tab's handle of the cluster. Calls wait for a quorum as long as it takes, unless they have a `timeout` or a `signal`.
+ */
+export interface Cluster {
+  /** Its name. */
+  readonly name: string;
+  /**
+   * The seat that this tab holds now; `undefined` for an observer, which may get one later. Seats that it holds for tabs that may
+   * come do not count.
+   */
+  readonly seat: number | undefined;
+  /**
+   * Resolves, and is never rejected, when this tab is no part of the cluster any more, with the reason: `Closed` where it
+   * has left, `Refused` where the others refused it, `Storage` where its store failed.
+   */
+  readonly closed: Promise<PaxosError>;
+
+  /**
+   * Associates a key with a value, once: a later put gets the value that was chosen.
+   *
+   * Keys and values are `undefined`, `null`, booleans, numbers, BigInts, strings, `Date`, `Uint8Array` and the other
+   * typed arrays, and arrays, plain objects, `Map` and `Set` of such. Anything else is an `InvalidArgument`.
+   */
+  put<T>(key: Key, value: T, options?: PutOptions): Promise<Chosen<T>>;
+  /** The value that was chosen for a key, if any. */
+  get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
+  /**
+   * Ends the entry that a key has, if it was put as `erasable`; false where it has none. The key may be put again then,
+   * with a higher generation. Where the entry is not erasable, `InvalidArgument`.
+   */
+  erase(key: Key, options?: KeyOptions): Promise<boolean>;
+  /** The `id` of the session that a key is bound to, if any. */
+  owner(key: Key, options?: KeyOptions): Promise<string | undefined>;
+  /** The text keys that begin with `prefix`, or all keys, as far as one seat has learned them. */
+  keys<T = unknown>(prefix?: string, options?: PrefixOptions & TimedOptions): Iteration<Listed<T>>;
+  /**
+   * The states of a key, now and as they change, each later than the one before. A slow reader skips states, but never the
+   * last.
+   */
+  watch<T = unknown>(key: Key, options?: WatchOptions): Iteration<State<T>>;
+  /** The states of all text keys that begin with `prefix`, or of all keys: what is there, then changes. */
+  watchPrefix<T = unknown>(prefix?: string, options?: PrefixOptions): Iteration<KeyState<T>>;
+
+  /** Decides what a bucket is, before the first put into it does. Resolves to what it is, also where it was decided before. */
+  createBucket(name: string, options?: TimedOptions & { droppable?: boolean }): Promise<"plain" | "droppable">;
+  /** Drops a droppable bucket: all its keys are vacant in one instant. False where there is no such bucket. */
+  dropBucket(name: string, options?: TimedOptions): Promise<boolean>;
+
+  /**
+   * Calls `task` while this tab holds the lock of that name, one at a time in the whole cluster, and resolves to what that
+   * resolves to. Rejected with `LeaseEnded` where the lock was lost before the task was done: a task should heed
+   * `held.signal`. `signal` and `timeout` end the waiting only.
+   */
+  lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(
+    name: string,
+    options: LockOptions & { ifAvailable: true },
+    task: (held: HeldLock | null) => R | PromiseLike<R>,
+  ): Promise<R>;
+  lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
+  /**
+   * The locks that are held, as far as one seat has learned: `key` is a lock's name, `value` is what its holder gave as `by`, or
+   * `true`, `generation` is its fencing token, and `owner` is its holder's session. A shared lock is there once for each holder.
+   */
+  locks(options?: TimedOptions): Iteration<Listed<string | true>>;
+  /**
+   * Like `navigator.locks.query()`. `held` are the holders in the whole cluster, as far as one seat has learned. `pending` are the requests that
+   * wait in this tab, and those that have waited for 50 ms in the other tabs of this browser.
+   */
+  query(options?: TimedOptions): Promise<{ held: (LockInfo & { fencingToken: number })[]; pending: LockInfo[] }>;
+  /** The election of that name. */
+  election<T = unknown>(name: string): Election<T>;
+  /**
+   * Waits until `parties` wait at the barrier of that name at one time, 1 to 4096; all must name the same number. It opens
+   * once, for ever. Resolves to the fencing token of the place that was taken, 0 where there was none to take.
+   */
+  barrier(name: string, parties: number, options?: TimedOptions): Promise<number>;
+  /** Registers a name, with a value that says where its holder is found; `undefined` where another node has the name. */
+  register<T>(name: string, value: T, options?: TimedOptions): Promise<Held | undefined>;
+  /** The value that a name was registered with. */
+  whereis<T = unknown>(name: string, options?: TimedOptions): Promise<Found<T> | undefined>;
+
+  /** This tab's own session, which all its calls can share. It is opened when it is first read, and again after it has ended. */
+  readonly session: Promise<Session>;
+  /** Opens a session, to bind keys to; resolves once a quorum of seats has answered this tab. */
+  openSession(options?: TimedOptions): Promise<Session>;
+  /** Resolves when a session, of any node, has ended. */
+  monitor(session: SessionLike, options?: TimedOptions): Promise<void>;
+
+  /**
+   * Sends a message to a session, of any node: it gets there once or not at all, and messages may overtake one another. Resolves
+   * once it is in the session's mailbox, which has room for a thousand. Rejected with `LeaseEnded` where the session has ended,
+   * and with `Timeout` where it is not known whether the message arrived.
+   */
+  send(to: SessionLike, message: unknown, options?: TimedOptions): Promise<void>;
+  /** Like `send`, and resolves to the answer. Rejected with `Refused` where the request was received and will not be answered. */
+  call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
+  /** The messages to this tab's own `session`. */
+  messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
+
+  /**
+   * Takes a store out of its seat for good, since it is lost. The next node in the seat gets it, with a store of its own, or the
+   * node that `with` names. `InvalidArgument` where the other seats that are up are no quorum, or no node waits for the seat in `with`.
+   */
+  replace(seat: number, options?: ReplaceOptions): Promise<void>;
+  /**
+   * Gives the cluster more seats or fewer, from 1 to 31. Tabs that may take any seat take the new ones, and native nodes that were
+   * started with `--spare` wait for them. A tab whose seat is gone goes on without one.
+   * `InvalidArgument` where the seats that would be up are no quorum of the new size, or where native nodes are to grow without a spare.
+   */
+  resize(seats: number, options?: TimedOptions): Promise<void>;
+  /** The state of the cluster, as this tab's seat knows it, or for an observer as another seat knows it. */
+  status(options?: TimedOptions): Promise<Status>;
+  /** The state of the cluster as this tab knows it, now and as it changes. Ends when the tab has left. */
+  statuses(options?: CallOptions): Iteration<Status>;
+  /** Leaves: sessions end, locks and the seat are released. A page that is left does this by itself. */
+  leave(): Promise<void>;
+}

@@ -1,0 +1,8 @@
+/** Where the WebAssembly is, or what it is. */
+export type InitInput = RequestInfo | URL | Response | BufferSource | WebAssembly.Module;
+
+/** Loads the WebAssembly. `join` does so by itself; call this before where `paxoskv_bg.wasm` is not beside the package's modules. */
+export default function init(options?: { module_or_path: InitInput | Promise<InitInput> }): Promise<unknown>;
+
+/** The same at once, for WebAssembly that is there already. Browsers permit that in workers only. */
+export function initSync(options: { module: BufferSource | WebAssembly.Module }): unknown;

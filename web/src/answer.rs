@@ -1,0 +1,184 @@
+//! Results and errors, as JavaScript gets them: one item of CBOR, which it reads like any value. So an answer crosses the border once,
+//! and comes out as the object that the API promises.
+
+use paxoskv_core::codec::{Head, Writer};
+use paxoskv_core::{
+    BucketKind, Chosen, Error, Found, Generation, Key, Listed, Loss, SeatState, SeatStatus, SessionId, State,
+    Status, Value,
+};
+use wasm_bindgen::JsValue;
+
+/// Has a form in CBOR.
+pub(crate) trait Plain {
+    fn write(&self, w: &mut Writer);
+}
+
+/// Can be the result of a call: bytes of CBOR, or an object that owns something.
+pub(crate) trait Answer {
+    fn into_js(self) -> JsValue;
+}
+
+impl<T: Plain> Answer for T {
+    fn into_js(self) -> JsValue {
+        bytes(&self)
+    }
+}
+
+/// The CBOR of something, as a `Uint8Array`.
+#[inline(never)]
+pub(crate) fn bytes(plain: &dyn Plain) -> JsValue {
+    let mut w = Writer::new();
+    plain.write(&mut w);
+    js_sys::Uint8Array::from(w.finish().as_slice()).into()
+}
+
+/// Writes an object.
+pub(crate) fn object(w: &mut Writer, properties: &[(&str, &dyn Plain)]) {
+    w.map(properties.len());
+    for (name, value) in properties {
+        w.text(name);
+        value.write(w);
+    }
+}
+
+/// An error that is thrown.
+pub struct Thrown(JsValue);
+
+impl From<Error> for Thrown {
+    fn from(error: Error) -> Self {
+        Self(bytes(&error))
+    }
+}
+
+impl From<Thrown> for JsValue {
+    fn from(thrown: Thrown) -> Self {
+        thrown.0
+    }
+}
+
+/// An item that is written already.
+struct Raw<'a>(&'a [u8]);
+
+macro_rules! plain {
+    ($($type:ty: |$this:pat_param, $w:ident| $write:expr;)*) => {
+        $(impl Plain for $type {
+            fn write(&self, $w: &mut Writer) {
+                let $this = self;
+                $write
+            }
+        })*
+    };
+}
+
+plain! {
+    (): |_, w| w.head(Head::UNDEFINED);
+    bool: |yes, w| w.head(Head::boolean(*yes));
+    u32: |number, w| w.uint((*number).into());
+    u64: |number, w| w.uint(*number);
+    &str: |text, w| w.text(text);
+    String: |text, w| w.text(text);
+    Raw<'_>: |raw, w| w.raw(raw.0);
+    Value: |value, w| w.raw(value.cbor());
+    Generation: |generation, w| w.uint(generation.0);
+    SessionId: |id, w| w.text(&id.to_string());
+    BucketKind: |kind, w| w.text(if *kind == BucketKind::Plain { "plain" } else { "droppable" });
+    Loss: |loss, w| w.text(if *loss == Loss::Ended { "ended" } else { "suspended" });
+}
+
+impl<T: Plain> Plain for Option<T> {
+    fn write(&self, w: &mut Writer) {
+        self.as_ref().map_or::<&dyn Plain, _>(&(), |plain| plain).write(w);
+    }
+}
+
+impl<T: Plain> Plain for Vec<T> {
+    fn write(&self, w: &mut Writer) {
+        w.array(self.len());
+        self.iter().for_each(|plain| plain.write(w));
+    }
+}
+
+impl Plain for Error {
+    fn write(&self, w: &mut Writer) {
+        let is_removed = matches!(self, Self::Removed { .. });
+        object(w, &[("code", &self.code()), ("message", &self.to_string()), ("isRemoved", &is_removed)]);
+    }
+}
+
+impl Plain for Found {
+    fn write(&self, w: &mut Writer) {
+        object(w, &[("value", &Raw(self.cbor())), ("generation", &self.generation())]);
+    }
+}
+
+impl Plain for Chosen {
+    fn write(&self, w: &mut Writer) {
+        object(w, &[("value", &Raw(self.cbor())), ("generation", &self.generation()), ("won", &self.won())]);
+    }
+}
+
+impl Plain for Listed {
+    fn write(&self, w: &mut Writer) {
+        let (key, value, found) = (Raw(self.key.cbor()), Raw(self.found.cbor()), &self.found);
+        let (generation, owner) = (found.generation(), found.owner());
+        object(w, &[("key", &key), ("generation", &generation), ("value", &value), ("owner", &owner)]);
+    }
+}
+
+impl Plain for State {
+    fn write(&self, w: &mut Writer) {
+        state(w, None, self);
+    }
+}
+
+impl Plain for (Key, State) {
+    fn write(&self, w: &mut Writer) {
+        state(w, Some(&self.0), &self.1);
+    }
+}
+
+/// A key's state, with the key where several are watched. A vacant key has no `value`.
+fn state(w: &mut Writer, key: Option<&Key>, State { generation, found }: &State) {
+    let (raw_key, value) = (key.map(|key| Raw(key.cbor())), found.as_ref().map(|found| Raw(found.cbor())));
+    let all: [(&str, &dyn Plain); 4] =
+        [("key", &raw_key), ("generation", generation), ("vacant", &found.is_none()), ("value", &value)];
+    object(w, &all[usize::from(key.is_none())..4 - usize::from(found.is_none())]);
+}
+
+impl Plain for SeatStatus {
+    fn write(&self, w: &mut Writer) {
+        let state = match self.state {
+            SeatState::Own => "self",
+            SeatState::Connected => "connected",
+            SeatState::Lost => "lost",
+            SeatState::Empty => "empty",
+            SeatState::Waiting => "waiting",
+        };
+        object(
+            w,
+            &[
+                ("seat", &u32::from(self.seat.get())),
+                ("state", &state),
+                ("store", &self.store.map(|store| store.to_string())),
+                ("since", &self.since.map(|epoch| epoch.0)),
+                ("copied", &self.copied),
+            ],
+        );
+    }
+}
+
+impl Plain for Status {
+    fn write(&self, w: &mut Writer) {
+        object(
+            w,
+            &[
+                ("cluster", &self.cluster),
+                ("clusterSize", &self.cluster_size),
+                ("quorum", &self.quorum),
+                ("epoch", &self.epoch.0),
+                ("seats", &self.seats),
+                ("observers", &self.observers),
+            ],
+        );
+    }
+}

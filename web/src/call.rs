@@ -1,0 +1,102 @@
+//! Futures and streams, as JavaScript awaits and cancels them: see `js/lib/calls.js`.
+
+use std::cell::RefCell;
+use std::future::{Future, IntoFuture, poll_fn};
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+
+use futures::Stream;
+use js_sys::Promise;
+use paxoskv_core::Error;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::future_to_promise;
+
+use crate::answer::{Answer, Thrown};
+
+/// A future or a stream whose type is forgotten, so that the code which drives it is there once.
+type Polled = dyn FnMut(&mut Context<'_>) -> Poll<Result<JsValue, Error>>;
+
+/// A call that is under way.
+#[wasm_bindgen]
+pub struct Call {
+    result: Promise,
+    work: Rc<RefCell<Work>>,
+}
+
+#[derive(Default)]
+struct Work {
+    is_cancelled: bool,
+    waker: Option<Waker>,
+}
+
+impl Call {
+    /// Begins a call.
+    pub(crate) fn new<T: Answer>(
+        call: impl IntoFuture<Output = Result<T, Error>, IntoFuture: 'static>,
+    ) -> Self {
+        Self::of_future(call.into_future())
+    }
+
+    /// Most calls of the core have one type of future for each type of answer.
+    fn of_future<T: Answer>(future: impl Future<Output = Result<T, Error>> + 'static) -> Self {
+        let mut future = Box::pin(future);
+        Self::begin(Box::new(move |cx| future.as_mut().poll(cx).map_ok(T::into_js)))
+    }
+
+    #[inline(never)]
+    fn begin(mut poll: Box<Polled>) -> Self {
+        let work = Rc::<RefCell<Work>>::default();
+        let shared = Rc::clone(&work);
+        let result = future_to_promise(poll_fn(move |cx| {
+            if shared.borrow().is_cancelled {
+                return Poll::Ready(Err(JsValue::UNDEFINED));
+            }
+            shared.borrow_mut().waker = Some(cx.waker().clone());
+            poll(cx).map_err(|error| Thrown::from(error).into())
+        }));
+        Self { result, work }
+    }
+}
+
+#[wasm_bindgen]
+impl Call {
+    /// Resolves to the answer. Rejected with the CBOR of an error, or with `undefined` where the call was cancelled.
+    pub fn result(&self) -> Promise {
+        self.result.clone()
+    }
+
+    /// Drops the call's future, unless that has ended.
+    pub fn cancel(&self) {
+        let work = self.work.replace(Work { is_cancelled: true, waker: None });
+        work.waker.into_iter().for_each(Waker::wake);
+    }
+}
+
+/// A stream, until it is freed.
+#[wasm_bindgen]
+pub struct Items(Rc<RefCell<Box<Polled>>>);
+
+impl Items {
+    /// Of a stream that can fail.
+    pub(crate) fn new<T: Answer>(mut items: impl Stream<Item = Result<T, Error>> + Unpin + 'static) -> Self {
+        Self::begin(Box::new(move |cx| {
+            let next = Pin::new(&mut items).poll_next(cx);
+            next.map(|next| next.map_or(Ok(JsValue::UNDEFINED), |item| item.map(T::into_js)))
+        }))
+    }
+
+    #[inline(never)]
+    fn begin(poll: Box<Polled>) -> Self {
+        Self(Rc::new(RefCell::new(poll)))
+    }
+}
+
+#[wasm_bindgen]
+impl Items {
+    /// The next item, or `undefined` at the end. One such call at a time.
+    pub fn next(&self) -> Call {
+        let items = Rc::clone(&self.0);
+        Call::begin(Box::new(move |cx| items.borrow_mut()(cx)))
+    }
+}

@@ -1,0 +1,124 @@
+//! Links to native nodes: over WebSocket and, in the largest build, over libp2p.
+
+use js_sys::{Array, Uint8Array};
+use paxoskv_core::{Builder, Error, Settings, Transport};
+use paxoskv_links::Secret;
+use paxoskv_transport_ws::WebSockets;
+use wasm_bindgen::prelude::*;
+
+#[cfg(feature = "libp2p")]
+use crate::answer::Thrown;
+use crate::ports::{Clock, Maybe};
+use crate::start::Setup;
+
+/// The native nodes that a node dials.
+pub(crate) struct Nodes {
+    addresses: Vec<String>,
+    sockets: Option<WebSockets<Clock>>,
+    #[cfg(feature = "libp2p")]
+    libp2p: Option<paxoskv_transport_libp2p::Libp2pConfig>,
+}
+
+impl Nodes {
+    /// Reads `ws`, `libp2p` and `secret`. Seats are linked to each other, even those of two browsers, so they wait at relays. An observer
+    /// needs no more than the nodes that it dials.
+    #[cfg_attr(
+        not(feature = "libp2p"),
+        expect(unused_variables, reason = "only libp2p has to be told of these")
+    )]
+    pub(crate) fn read(
+        cluster: &str,
+        setup: &Setup,
+        is_seated: bool,
+        settings: &Settings,
+        clock: &Clock,
+    ) -> Result<Self, Error> {
+        let secret = setup.get("secret").dyn_into::<Uint8Array>().ok();
+        let secret = secret.and_then(|secret| Secret::new(&secret.to_vec()).ok());
+        let mut addresses = Vec::new();
+        let has_sockets = read::<paxoskv_transport_ws::address::Address>(setup, "ws", &mut addresses)?;
+        let sockets = has_sockets.then(|| WebSockets::new(secret.clone(), clock.clone()));
+        Ok(Self {
+            sockets: sockets.map(|sockets| if is_seated { sockets.wait_at_relays() } else { sockets }),
+            #[cfg(feature = "libp2p")]
+            libp2p: read::<paxoskv_transport_libp2p::address::Address>(setup, "libp2p", &mut addresses)?
+                .then(|| paxoskv_transport_libp2p::Libp2pConfig {
+                    cluster: Some(cluster.to_owned()),
+                    secret,
+                    link: paxoskv_links::LinkSettings { max_frame: settings.max_frame, ..Default::default() },
+                    wait_at_relays: is_seated,
+                    ..Default::default()
+                }),
+            addresses,
+        })
+    }
+}
+
+/// Adds the addresses in an option, which have to be of this type. Returns whether there are any.
+fn read<A>(setup: &Setup, option: &str, addresses: &mut Vec<String>) -> Result<bool, Error>
+where
+    A: std::str::FromStr<Err: std::fmt::Display>,
+{
+    let given: Array = setup.get(option).unchecked_into();
+    for address in given.iter().filter_map(|address| address.as_string()) {
+        address
+            .parse::<A>()
+            .map_err(|why| Error::invalid(format!("options.{option}: \"{address}\" is {why}")))?;
+        addresses.push(address);
+    }
+    Ok(given.length() > 0)
+}
+
+/// Gives a node its links to native nodes.
+pub(crate) async fn link<S, T: Transport, C>(
+    builder: Builder<S, T, C>,
+    nodes: Nodes,
+) -> Result<Builder<S, impl Transport, C>, Error> {
+    let builder = builder.dial(nodes.addresses).transport(Maybe(nodes.sockets));
+    #[cfg(feature = "libp2p")]
+    let builder = builder.transport(Maybe(match nodes.libp2p {
+        Some(config) => Some(
+            paxoskv_transport_libp2p::Libp2pTransport::new(config)
+                .await
+                .map_err(|why| Error::Refused { why: why.to_string() })?,
+        ),
+        None => None,
+    }));
+    Ok(builder)
+}
+
+/// Only the builds that link over WebSocket have this.
+#[wasm_bindgen(js_name = hasWebSockets)]
+pub fn has_web_sockets() {}
+
+/// What a ticket says: `cluster`, `clusterSize`, `addresses` and `secret`.
+#[cfg(feature = "libp2p")]
+#[wasm_bindgen(js_name = readTicket)]
+pub fn read_ticket(text: &str) -> Result<JsValue, Thrown> {
+    use paxoskv_core::codec::Writer;
+    use paxoskv_links::ticket::Ticket;
+
+    use crate::answer::{Plain, bytes, object};
+
+    struct Read(Ticket);
+
+    impl Plain for Read {
+        fn write(&self, w: &mut Writer) {
+            let Ticket { cluster, cluster_size, addresses, secret } = &self.0;
+            let secret: Option<Vec<u32>> =
+                secret.as_ref().map(|all| all.iter().copied().map(u32::from).collect());
+            let size = u32::from(*cluster_size);
+            object(
+                w,
+                &[
+                    ("cluster", cluster),
+                    ("clusterSize", &size),
+                    ("addresses", addresses),
+                    ("secret", &secret),
+                ],
+            );
+        }
+    }
+
+    Ok(bytes(&Read(text.parse().map_err(|why| Error::invalid(format!("options.ticket: {why}")))?)))
+}

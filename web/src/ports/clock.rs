@@ -1,0 +1,72 @@
+//! The timer.
+
+use std::future::{Future, poll_fn};
+use std::task::Poll;
+use std::time::Duration;
+
+use js_sys::Date;
+use paxoskv_core::Timer;
+use wasm_bindgen::prelude::*;
+
+use super::Wake;
+
+#[wasm_bindgen]
+extern "C" {
+    /// Calls functions in time, also in a hidden page.
+    #[derive(Clone)]
+    pub type Clock;
+
+    /// Calls a function once `performance.now()` has come to a moment.
+    #[wasm_bindgen(method)]
+    fn set(this: &Clock, function: &Closure<dyn Fn()>, at: f64);
+
+    /// Does not call it after all.
+    #[wasm_bindgen(method)]
+    fn clear(this: &Clock, function: &Closure<dyn Fn()>);
+
+    #[wasm_bindgen(js_namespace = performance)]
+    fn now() -> f64;
+}
+
+/// So many milliseconds, to the microsecond. `Infinity` is for ever, and less than nothing is nothing.
+pub(crate) fn duration(ms: f64) -> Duration {
+    if ms == f64::INFINITY { Duration::MAX } else { Duration::from_micros((ms * 1000.0) as u64) }
+}
+
+/// A function that the clock may have, until this is dropped.
+struct Alarm<'a>(&'a Clock, Wake);
+
+impl Drop for Alarm<'_> {
+    fn drop(&mut self) {
+        self.0.clear(&self.1.function);
+    }
+}
+
+impl Timer for Clock {
+    fn now(&self) -> Duration {
+        duration(now())
+    }
+
+    fn unix(&self) -> Duration {
+        duration(Date::now())
+    }
+
+    fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {
+        || duration(now())
+    }
+
+    fn sleep_until(&self, at: Duration) -> impl Future<Output = ()> {
+        let (alarm, mut is_set) = (Alarm(self, Wake::new()), false);
+        poll_fn(move |cx| {
+            if self.now() >= at {
+                return Poll::Ready(());
+            }
+            alarm.1.register(cx);
+            if !std::mem::replace(&mut is_set, true) {
+                // With some microseconds more no rounding makes it early.
+                self.set(&alarm.1.function, at.as_secs_f64() * 1000.0 + 0.01);
+            }
+            Poll::Pending
+        })
+    }
+}

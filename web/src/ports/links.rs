@@ -1,0 +1,154 @@
+//! The transport between the tabs of one origin.
+
+use std::task::{Context, Poll};
+
+use paxoskv_core::SessionId;
+use paxoskv_core::transport::{CloseReason, Event, LinkId, Transport};
+use wasm_bindgen::prelude::*;
+
+use super::Wake;
+
+#[wasm_bindgen]
+extern "C" {
+    /// One node's links to the others.
+    pub type Links;
+
+    /// Has a function called whenever there is an event, or none any more.
+    #[wasm_bindgen(method, setter)]
+    fn set_onevent(this: &Links, function: &JsValue);
+    #[wasm_bindgen(method, js_name = nextEvent)]
+    fn next_event(this: &Links) -> Option<LinkEvent>;
+    #[wasm_bindgen(method)]
+    fn send(this: &Links, link: u32, frame: Vec<u8>);
+    /// Closes a link, which is opened again soon or not.
+    #[wasm_bindgen(method)]
+    fn close(this: &Links, link: u32, soon: bool, reason: &str);
+    /// Closes a link of a node that is leaving.
+    #[wasm_bindgen(method, js_name = closeForGood)]
+    fn close_for_good(this: &Links, link: u32);
+
+    /// Has a `link` with `bytes` or `dialed` or `gone`; or has the name of a node that has `left`.
+    type LinkEvent;
+
+    #[wasm_bindgen(method, getter)]
+    fn link(this: &LinkEvent) -> u32;
+    #[wasm_bindgen(method, getter)]
+    fn bytes(this: &LinkEvent) -> Option<Vec<u8>>;
+    #[wasm_bindgen(method, getter)]
+    fn dialed(this: &LinkEvent) -> Option<bool>;
+    #[wasm_bindgen(method, getter)]
+    fn gone(this: &LinkEvent) -> Option<bool>;
+    #[wasm_bindgen(method, getter)]
+    fn left(this: &LinkEvent) -> Option<String>;
+}
+
+impl LinkEvent {
+    fn read(&self) -> Option<Event> {
+        let link = LinkId(self.link().into());
+        if let Some(bytes) = self.bytes() {
+            return Some(Event::Frame { link, bytes });
+        }
+        if let Some(dialed) = self.dialed() {
+            return Some(Event::Up { link, dialed, attested: true });
+        }
+        if let Some(gone) = self.gone() {
+            // A page has no log that the reason could go to.
+            return Some(Event::Down { link, reason: String::new(), gone });
+        }
+        Some(Event::Left { incarnation: self.left()?.parse::<SessionId>().ok()?.incarnation })
+    }
+}
+
+/// See the [module](self).
+pub(crate) struct Tabs {
+    links: Links,
+    wake: Wake,
+}
+
+impl Tabs {
+    pub(crate) fn new(links: Links) -> Self {
+        let wake = Wake::new();
+        links.set_onevent(wake.function.as_ref());
+        Self { links, wake }
+    }
+}
+
+impl Drop for Tabs {
+    fn drop(&mut self) {
+        self.links.set_onevent(&JsValue::UNDEFINED);
+    }
+}
+
+impl Transport for Tabs {
+    /// Tabs have no addresses: they find each other by themselves.
+    fn addresses(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn dial(&mut self, _: &[String]) {}
+
+    fn send(&mut self, link: LinkId, frame: Vec<u8>) {
+        self.links.send(link.0 as u32, frame);
+    }
+
+    fn close(&mut self, link: LinkId, closing: CloseReason) {
+        let (soon, reason) = match &closing {
+            CloseReason::Leaving => return self.links.close_for_good(link.0 as u32),
+            CloseReason::Faulty(reason) => (true, reason.as_str()),
+            CloseReason::Refused(reason) => (false, reason.as_str()),
+            CloseReason::Itself => (false, "both ends are one node"),
+            CloseReason::Duplicate { .. } => (false, "the nodes have another link"),
+        };
+        self.links.close(link.0 as u32, soon, reason);
+    }
+
+    fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
+        while let Some(event) = self.links.next_event() {
+            if let Some(event) = event.read() {
+                return Poll::Ready(event);
+            }
+        }
+        self.wake.register(cx);
+        Poll::Pending
+    }
+
+    /// The browser has all that was sent already.
+    fn poll_flush(&mut self, _: &mut Context<'_>) -> Poll<()> {
+        Poll::Ready(())
+    }
+}
+
+/// A transport that may be missing. So all nodes have one type, and its code is compiled once.
+pub(crate) struct Maybe<T>(pub(crate) Option<T>);
+
+impl<T: Transport> Transport for Maybe<T> {
+    fn addresses(&self) -> Vec<String> {
+        self.0.as_ref().map(T::addresses).unwrap_or_default()
+    }
+
+    fn dial(&mut self, addresses: &[String]) {
+        if let Some(transport) = &mut self.0 {
+            transport.dial(addresses);
+        }
+    }
+
+    fn send(&mut self, link: LinkId, frame: Vec<u8>) {
+        if let Some(transport) = &mut self.0 {
+            transport.send(link, frame);
+        }
+    }
+
+    fn close(&mut self, link: LinkId, closing: CloseReason) {
+        if let Some(transport) = &mut self.0 {
+            transport.close(link, closing);
+        }
+    }
+
+    fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
+        self.0.as_mut().map_or(Poll::Pending, |transport| transport.poll_event(cx))
+    }
+
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        self.0.as_mut().map_or(Poll::Ready(()), |transport| transport.poll_flush(cx))
+    }
+}

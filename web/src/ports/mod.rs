@@ -1,0 +1,41 @@
+//! The core's ports, made of objects of JavaScript.
+//!
+//! | file | port | object |
+//! |---|---|---|
+//! | `clock` | timer | `js/lib/clock.js` |
+//! | `links` | transport | `js/lib/links.js` |
+//! | `log` | storage | `js/lib/indexed_db.js`, `js/lib/files.js` |
+
+mod clock;
+mod links;
+mod log;
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::task::{Context, Waker};
+
+use wasm_bindgen::prelude::*;
+
+pub(crate) use clock::{Clock, duration};
+pub(crate) use links::{Links, Maybe, Tabs};
+pub use log::checksum;
+pub(crate) use log::{Disk, Log};
+
+/// A function by which JavaScript wakes a task. It must not be called once this is dropped.
+struct Wake {
+    waker: Rc<Cell<Option<Waker>>>,
+    function: Closure<dyn Fn()>,
+}
+
+impl Wake {
+    fn new() -> Self {
+        let waker = Rc::<Cell<Option<Waker>>>::default();
+        let waiting = Rc::clone(&waker);
+        Self { waker, function: Closure::new(move || waiting.take().into_iter().for_each(Waker::wake)) }
+    }
+
+    /// The function wakes this task next.
+    fn register(&self, cx: &Context<'_>) {
+        self.waker.set(Some(cx.waker().clone()));
+    }
+}
