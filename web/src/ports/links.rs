@@ -31,7 +31,7 @@ extern "C" {
     type LinkEvent;
 
     #[wasm_bindgen(method, getter)]
-    fn link(this: &LinkEvent) -> u32;
+    fn link(this: &LinkEvent) -> Option<u32>;
     #[wasm_bindgen(method, getter)]
     fn bytes(this: &LinkEvent) -> Option<Vec<u8>>;
     #[wasm_bindgen(method, getter)]
@@ -44,18 +44,17 @@ extern "C" {
 
 impl LinkEvent {
     fn read(&self) -> Option<Event> {
-        let link = LinkId(self.link().into());
+        let Some(link) = self.link().map(|link| LinkId(link.into())) else {
+            return Some(Event::Left { incarnation: self.left()?.parse::<SessionId>().ok()?.incarnation });
+        };
         if let Some(bytes) = self.bytes() {
             return Some(Event::Frame { link, bytes });
         }
         if let Some(dialed) = self.dialed() {
             return Some(Event::Up { link, dialed, attested: true });
         }
-        if let Some(gone) = self.gone() {
-            // A page has no log that the reason could go to.
-            return Some(Event::Down { link, reason: String::new(), gone });
-        }
-        Some(Event::Left { incarnation: self.left()?.parse::<SessionId>().ok()?.incarnation })
+        // A page has no log that the reason could go to.
+        Some(Event::Down { link, reason: String::new(), gone: self.gone()? })
     }
 }
 

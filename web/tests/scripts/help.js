@@ -50,10 +50,9 @@ export async function failsWith(work, words) {
 }
 
 /** Runs a script, and then each function that it exports. */
-export function run(script) {
-  let name = script;
+export function run(name, load) {
   const tests = async () => {
-    for (const test of Object.values(await import(`./${script}.js`))) {
+    for (const test of Object.values(await load())) {
       name = test.name;
       await test();
     }

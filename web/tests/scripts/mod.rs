@@ -4,17 +4,15 @@
 use paxoskv_web as _;
 use wasm_bindgen::prelude::*;
 
-#[wasm_bindgen(
-    inline_js = "export const start = async (name) => (await import('/tests/scripts/help.js')).run(name);"
-)]
+#[wasm_bindgen(module = "/tests/scripts/load.js")]
 extern "C" {
-    #[wasm_bindgen(catch)]
-    async fn start(name: &str) -> Result<JsValue, JsValue>;
+    #[wasm_bindgen(catch, js_name = runScript)]
+    async fn run_script(name: &str) -> Result<JsValue, JsValue>;
 }
 
 /// Runs the script of that name.
 pub(crate) async fn run(name: &str) {
-    if let Err(error) = start(name).await {
+    if let Err(error) = run_script(name).await {
         panic!("{}", error.as_string().unwrap_or_else(|| format!("{error:?}")));
     }
 }
