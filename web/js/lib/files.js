@@ -7,14 +7,20 @@
 // A log is a row of records. A record has the length of its body in 8 bytes, and then the body: the entries of one batch (`src/entries.rs`).
 // Each of the two comes after a checksum.
 
+import { clock } from "./clock.js";
 import { concat } from "./decode.js";
 import { SUM, damaged, sealsBy, takenOver, toBytes, toNumber } from "./seal.js";
 
 const HEAD = SUM + 8;
 
+/** How often it looks for a later opening, in milliseconds. Nobody may ask an earlier one to write any more. */
+const LOOK = 1000;
+
 export class Files {
   /** Whether it was opened and read. */
   isLoaded = false;
+  /** Is called with the reason, when it cannot be used any more. */
+  onend;
 
   // An import would make bundlers look for it.
   #fs = globalThis["process"].getBuiltinModule("node:fs/promises");
@@ -24,7 +30,7 @@ export class Files {
   /** The log, and how many records it has. */
   #log;
   #records = 0;
-  #isClosed = false;
+  #closed = new AbortController();
 
   constructor(folder, checksum) {
     [this.#folder, this.#seals] = [folder, sealsBy(checksum)];
@@ -56,7 +62,13 @@ export class Files {
       const earlier = (await this.#numbers(kind)).filter((number) => number < this.#opening);
       await Promise.all(earlier.map((number) => this.#fs.rm(this.#path(kind, number), { force: true })));
     }
+    this.#watch().catch((error) => this.onend?.(error.message));
     return this.#opening;
+  }
+
+  async #watch() {
+    const { signal } = this.#closed;
+    for (; !signal.aborted; await clock.sleep(LOOK, signal)) await this.write([], false);
   }
 
   async read() {
@@ -105,7 +117,7 @@ export class Files {
     await this.#fs.rename(fresh, path);
     await this.#syncNames(this.#folder);
     [this.#log, this.#records] = [await this.#fs.open(path, "a"), entries.length];
-    if (this.#isClosed) await this.#log.close();
+    if (this.#closed.signal.aborted) await this.#log.close();
   }
 
   async #sync(path, flags) {
@@ -119,7 +131,7 @@ export class Files {
   }
 
   close() {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.#log?.close().catch(() => {});
   }
 }

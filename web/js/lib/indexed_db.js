@@ -33,6 +33,8 @@ export class IndexedDb {
   database = new Database();
   /** Whether it was opened and read. */
   isLoaded = false;
+  /** Is called with the reason, when it cannot be used any more. */
+  onend;
 
   #name;
   #seals;
@@ -43,6 +45,7 @@ export class IndexedDb {
   constructor(cluster, seat, checksum) {
     this.#name = `paxoskv/${cluster}/${seat}`;
     this.#seals = sealsBy(checksum);
+    this.database.onend = () => this.onend?.(`this seat's store is closed: ${this.database.end}`);
   }
 
   async open() {

@@ -99,14 +99,13 @@ export class Node {
   }
 
   async #run(onchange) {
-    const { database } = this.#disk;
     const over = this.#stop.signal;
-    if (database) database.onend = () => this.stop(new PaxosError("Storage", `storage failed: this seat's store is closed: ${database.end}`));
+    this.#disk.onend = (why) => this.stop(new PaxosError("Storage", `storage failed: ${why}`));
     const running = settle(() => this.core.run(), over);
     settle(() => this.core.refused(), over).catch((error) => over.aborted || this.leave(error));
     this.#followStatus(onchange);
     const reason = await running.then(() => this.#reason ?? closed(), (error) => error);
-    this.storeEnd = database?.end;
+    this.storeEnd = this.#disk.database?.end;
     this.stop();
     this.#links?.leave();
     onchange();
