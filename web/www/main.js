@@ -123,6 +123,7 @@ function showStatus(now) {
   for (const seat of now.seats) {
     const was = before.seats.find((other) => other.seat === seat.seat);
     if (seat.state === "self" && was?.state === "lost") log("cluster", "This tab took over seat ", strong(String(seat.seat)));
+    if (seat.stolen && !was?.stolen) log("cluster", "Seat ", strong(String(seat.seat)), " was taken by force, from a tab that hangs");
     if (seat.state === "self" || !was || isUp(was) === isUp(seat)) continue;
     const became = isUp(seat) ? " is taken" : seat.state === "lost" ? " does not answer" : " is free";
     log("cluster", "Seat ", strong(String(seat.seat)), became);

@@ -111,7 +111,7 @@ function drawList({ seats }, nameOf, unnamed) {
     const [badge, label, how] = item.children;
     setText(badge, String(seat.seat));
     setText(label, name ?? (seat.state === "self" ? "no name yet" : isUp(seat) ? unnamed : "nobody"));
-    setText(how, seat.copied < 100 ? `copied ${seat.copied} %` : STATES[seat.state]);
+    setText(how, seat.copied < 100 ? `copied ${seat.copied} %` : STATES[seat.state] + (seat.stolen ? ", by force" : ""));
     item.title = seat.store ? `Store ${seat.store}, since epoch ${seat.since}` : "";
   });
 }

@@ -267,6 +267,21 @@ fn errors_are_shown_with_advice(kind: Kind) {
     other.shows("#problems li[data-code=Refused] .what", "Refused");
 }
 
+/// Only Chromium can be told to force its colours.
+#[test]
+fn a_button_that_is_disabled_looks_so_in_forced_colours() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let tab = browser.open(&site.page_url("by-hand"));
+    let forced = json!({ "features": [{ "name": "forced-colors", "value": "active" }] });
+    tab.devtools("Emulation.setEmulatedMedia", forced);
+    tab.shows("#own-seats", "This tab has seats");
+    let colours = tab.run(
+        "return ['[aria-disabled=true]', ':not([aria-disabled=true])'].map((which) =>
+            getComputedStyle(document.querySelector(`button${which}`)).color)",
+    );
+    assert_ne!(colours[0], colours[1]);
+}
+
 fn a_page_that_comes_back_joins_again(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [one, two, three] = pages::<3>(&browser, &site);
