@@ -5,6 +5,7 @@ pub mod bench;
 pub mod binaries;
 pub mod check;
 pub mod fuzz;
+pub mod later;
 pub mod parts;
 pub mod release;
 pub mod run;

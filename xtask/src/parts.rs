@@ -6,13 +6,13 @@ use std::process::Stdio;
 
 use clap::ValueEnum;
 
-use crate::before;
 use crate::binaries::{self, Binary, Kind};
 use crate::fuzz;
 use crate::run::{cargo, cargo_command, command, root, run};
 use crate::setup::{self, WASM};
 use crate::tools::{self, BROWSERS};
 use crate::web;
+use crate::{before, later};
 
 /// A part of the tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -121,6 +121,7 @@ fn browser(binaries: &[Binary]) -> Result<(), String> {
     setup::tools(&[BROWSERS, &[tools::CURL, tools::PYTHON]].concat())?;
     web::examples_of_package()?;
     before::package()?;
+    later::package()?;
     let mut others = subjects(BROWSER)?;
     others.retain(|subject| subject != HANGING);
     side_by_side(

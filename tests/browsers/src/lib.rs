@@ -32,6 +32,9 @@ pub use tab::{Call, Tab, Thrown};
 /// How long a browser may take for what it is asked.
 const PATIENCE: Duration = Duration::from_secs(60);
 
+/// An argument for Chromium: the timers of a tab that has been hidden for a second fire once a minute.
+pub const THROTTLED: &str = "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/1";
+
 /// Makes a test for each browser of a function that takes the [`Kind`].
 #[macro_export]
 macro_rules! in_both_browsers {
@@ -247,12 +250,8 @@ impl Browser {
                     return [pids.filter(([its]) => its), pids.filter(([its]) => !its)]
                         .map((pids) => pids.map(([, pid]) => pid));
                 "#;
-                let [its, others]: [Vec<i32>; 2] = self.drive(async |session| {
-                    session.cmd(Context("chrome")).await?;
-                    let pids = session.execute(script, vec![json!(mark)]).await;
-                    session.cmd(Context("content")).await?;
-                    pids?.convert()
-                });
+                let [its, others]: [Vec<i32>; 2] =
+                    serde_json::from_value(self.as_firefox(script, mark)).unwrap();
                 assert!(
                     its.len() == 1 && !others.contains(&its[0]),
                     "a process of its own: {its:?} {others:?}"
@@ -265,6 +264,43 @@ impl Browser {
             // Its tabs may have one process together.
             Kind::WebKit => panic!("nobody knows which process a tab of WebKit has"),
         }
+    }
+
+    /// Discards the tab whose address ends with `mark`.
+    #[track_caller]
+    fn discard(&self, mark: &str) {
+        self.hide_all();
+        let discarded = match self.0.kind {
+            Kind::Chromium => self.open("chrome://discards/").devtools(
+                "Runtime.evaluate",
+                json!({ "awaitPromise": true, "expression": format!(
+                    "import('chrome://discards/discards.js').then(async (page) => {{
+                        const tabs = page.getOrCreateDetailsProvider();
+                        const find = async () => (await tabs.getTabDiscardsInfo()).infos.find((tab) => tab.tabUrl.endsWith({mark:?}));
+                        await tabs.discardById((await find()).id, 0);
+                        return (await find()).discardCount === 1;
+                    }})"
+                ) }),
+            )["result"]["value"]
+                .take(),
+            Kind::Firefox => self.as_firefox(
+                "return gBrowser.discardBrowser(gBrowser.tabs.find((tab) => tab.linkedBrowser.currentURI.spec.endsWith(arguments[0])), true)",
+                mark,
+            ),
+            Kind::WebKit => panic!("WebKit's browser discards no tabs"),
+        };
+        assert_eq!(discarded, true, "it was to be discarded");
+    }
+
+    /// Runs a script as one of Firefox's own.
+    #[track_caller]
+    fn as_firefox(&self, script: &str, argument: &str) -> Json {
+        self.drive(async |session| {
+            session.cmd(Context("chrome")).await?;
+            let result = session.execute(script, vec![json!(argument)]).await;
+            session.cmd(Context("content")).await?;
+            result?.convert()
+        })
     }
 
     /// Has the whole browser stand still for a while, as on a machine that sleeps.
@@ -309,7 +345,11 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
                 all.push("--no-sandbox");
             }
             all.extend(arguments);
-            json!({ "goog:chromeOptions": { "binary": program, "args": all } })
+            // The driver would let hidden tabs run like others, and the browser would not show its list of tabs to discard.
+            let (unwanted, state) =
+                (["disable-background-timer-throttling"], json!({ "internal_only_uis_enabled": true }));
+            let unwanted = if arguments.contains(&THROTTLED) { &unwanted[..] } else { &[] };
+            json!({ "goog:chromeOptions": { "binary": program, "args": all, "excludeSwitches": unwanted, "localState": state } })
         }
         Kind::Firefox => {
             let all = [&["-headless"], arguments].concat();

@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
+use xtask::{before, later};
 
 /// Static files on a port.
 pub struct Site {
@@ -33,10 +34,10 @@ impl Site {
             let page = bare.replace("/pkg/", &format!("/pkg/{entry}/"));
             std::fs::write(folder.path().join(format!("{entry}.html")), page).unwrap();
         }
-        let before = xtask::before::package_folder();
-        if before.exists() {
-            std::fs::write(folder.path().join("before.html"), bare.replace("/pkg/", "/before/")).unwrap();
-            std::os::unix::fs::symlink(before, folder.path().join("before")).unwrap();
+        for (name, release) in [("before", before::package_folder()), ("later", later::package_folder())] {
+            let page = bare.replace("/pkg/", &format!("/{name}/"));
+            std::fs::write(folder.path().join(format!("{name}.html")), page).unwrap();
+            std::os::unix::fs::symlink(release, folder.path().join(name)).unwrap();
         }
         // The answer of an application's server.
         std::fs::write(folder.path().join("token"), r#"{ "token": "of the server", "lifetime": 3600 }"#)
@@ -87,6 +88,11 @@ impl Site {
     /// The address of the bare page with the package as it was before the latest version of the protocol.
     pub fn before_url(&self) -> String {
         format!("{}before.html", self.url())
+    }
+
+    /// The address of the bare page with a package that has later versions of the protocol and of the store.
+    pub fn later_url(&self) -> String {
+        format!("{}later.html", self.url())
     }
 
     /// The address of the example with React.

@@ -156,9 +156,23 @@ impl Tab {
     /// Has Chromium freeze the page, or let it go on.
     #[track_caller]
     pub fn freeze(&self, frozen: bool) {
+        self.devtools(
+            "Page.setWebLifecycleState",
+            json!({ "state": if frozen { "frozen" } else { "active" } }),
+        );
+    }
+
+    /// Gives Chromium a command of its DevTools Protocol.
+    #[track_caller]
+    pub fn devtools(&self, command: &str, parameters: Json) -> Json {
         self.browser.switch(&self.window);
-        let state = json!({ "state": if frozen { "frozen" } else { "active" } });
-        self.browser.drive(async |session| session.cdp().send_raw("Page.setWebLifecycleState", state).await);
+        self.browser.drive(async |session| session.cdp().send_raw(command, parameters).await)
+    }
+
+    /// Has the browser drop its page, as it does to save memory.
+    #[track_caller]
+    pub fn discard(self) {
+        self.browser.discard(&self.url);
     }
 
     /// Closes the dialog that the page shows, and for which it waits.

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
+use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, in_both_browsers, in_webkit};
 use serde_json::json;
 use tempfile::TempDir;
 
 in_both_browsers!(
+    a_discarded_tab_has_left,
     a_browser_that_stands_still_keeps_its_locks,
     a_busy_page_keeps_its_lock,
     a_lock_is_free_when_the_browser_is_back_after_a_crash,
@@ -30,6 +31,9 @@ const HOLD: &str = "
         });
         window.held.catch(failed);
     })";
+
+/// Waits for that lock, for much less than the grace of sessions.
+const NEXT: &str = "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken)";
 
 /// Leaves the page no time for anything else, for so many seconds. That begins when the driver has heard of the end of this call.
 const BUSY: &str = "
@@ -63,30 +67,95 @@ fn a_busy_page_keeps_its_lock(kind: Kind) {
     assert_eq!(one.run("return window.held"), true);
 }
 
-/// A dialog stops the page, and nothing else. Only Chromium's driver can go on with other tabs meanwhile.
+/// One shows a dialog, one is busy, and one waits for its debugger. Only Chromium's driver can go on with other tabs meanwhile.
 #[test]
-fn a_page_that_shows_a_dialog_for_a_minute_keeps_its_lock() {
+fn pages_that_stand_still_for_a_minute_keep_their_locks() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
-    let [one, two] = browser.tabs::<2>(&site);
-    for tab in [&one, &two] {
+    let [asking, busy, debugged, other] = browser.tabs::<4>(&site);
+    let ways =
+        [(&asking, "alert('wait')"), (&busy, "while (Date.now() < begun + 60_000)"), (&debugged, "debugger")];
+    for (door, (tab, _)) in ways.iter().enumerate() {
         tab.join("demo", json!({}));
+        tab.run(&HOLD.replace("'door'", &format!("'{door}'")));
     }
-    one.run(HOLD);
-    one.run(
-        "setTimeout(() => {
-            localStorage.setItem('state', 'busy');
-            alert('wait');
-            localStorage.setItem('state', 'awake');
-        }, 1000)",
-    );
-    two.run_with(UNTIL, json!("busy"));
+    other.join("demo", json!({}));
+    other.up(3);
+    debugged.devtools("Debugger.enable", json!({}));
+    for (tab, way) in ways {
+        tab.run(&format!(
+            "window.stood = new Promise((done) => {{
+                new BroadcastChannel('stop').onmessage = () => {{
+                    const begun = Date.now();
+                    {way};
+                    done(Date.now() - begun);
+                }};
+            }})"
+        ));
+    }
+    other.run("new BroadcastChannel('stop').postMessage(0)");
     std::thread::sleep(Duration::from_secs(60));
-    assert_eq!(two.run("return cluster.lock('door', { ifAvailable: true }, (held) => held)"), json!(null));
-    assert_eq!(two.put("meanwhile", json!(1))["won"], true);
+    assert_eq!(other.run("return (await cluster.query()).held.length"), 3);
+    assert_eq!(other.run("return (await cluster.status()).seats.some(({ stolen }) => stolen)"), true);
+    assert_eq!(other.put("please", json!(1))["won"], true);
+    asking.close_dialog();
+    debugged.devtools("Debugger.resume", json!({}));
+    for (tab, way) in ways {
+        assert_eq!(tab.run("return [(await stood) > 55_000, await held]"), json!([true, true]), "{way}");
+    }
+}
+
+#[test]
+fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [one, two] = [(); 2].map(|()| browser.open(&site.page_url("by-hand")));
+    let how = "#seats [data-seat='1'] .how";
+    two.shows(how, "connected");
+    one.run("setTimeout(() => alert('wait'), 1000)");
+    two.shows(how, "no answer");
+    two.shows(how, "this tab, by force");
     one.close_dialog();
-    two.run_with(UNTIL, json!("awake"));
-    two.put("please", json!(1));
-    assert_eq!(one.run("return window.held"), true);
+}
+
+fn a_discarded_tab_has_left(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [one, two] = browser.tabs::<2>(&site);
+    one.join("demo", json!({}));
+    one.run(HOLD);
+    two.join("demo", json!({}));
+    one.discard();
+    assert_eq!(two.run(NEXT), 1);
+}
+
+/// Its own timers fire once a minute. A policy may forbid workers that are made of blobs, or all.
+#[test]
+fn a_hidden_page_keeps_its_lock_whatever_its_policy_is() {
+    let browser = Browser::with(Kind::Chromium, &[THROTTLED]);
+    let sites = [Site::new(), Site::new()];
+    let tabs = [(&sites[0], "'self'"), (&sites[1], "'none'")].map(|(site, workers)| {
+        let [hidden, other] = browser.tabs::<2>(site);
+        hidden.run_with(
+            "const policy = { httpEquiv: 'Content-Security-Policy', content: `worker-src ${given}` };
+             document.head.append(Object.assign(document.createElement('meta'), policy));
+             window.ticks = 0;
+             setInterval(() => ticks++, 100)",
+            json!(workers),
+        );
+        hidden.join("demo", json!({}));
+        hidden.run(HOLD);
+        other.join("demo", json!({}));
+        [hidden, other]
+    });
+    browser.hide_all();
+    // That is longer than the grace.
+    std::thread::sleep(Duration::from_secs(100));
+    for [hidden, other] in &tabs {
+        assert_eq!(
+            other.run("return cluster.lock('door', { ifAvailable: true }, (held) => held)"),
+            json!(null)
+        );
+        other.put("please", json!(1));
+        assert_eq!(hidden.run("return [ticks < 500, await held]"), json!([true, true]));
+    }
 }
 
 fn a_browser_that_stands_still_keeps_its_locks(kind: Kind) {
@@ -137,35 +206,50 @@ fn a_tab_that_hangs_loses_its_seats_and_nothing_else(kind: Kind) {
     assert_eq!(two.get("after")["value"], 3);
 }
 
-/// Tabs with times that are shorter than usual. The first one holds a lock.
-fn impatient(browser: &Browser, site: &Site) -> [Tab; 3] {
-    let tabs = browser.tabs::<3>(site);
-    for tab in &tabs {
+/// Only Chromium can be told to freeze one. The next holder is there already, or comes later.
+#[test]
+fn a_holder_that_is_frozen_learns_of_its_loss_and_its_lock_passes_on() {
+    let browser = Browser::start(Kind::Chromium);
+    for is_there in [true, false] {
+        let site = Site::new();
+        let [one, two] = browser.tabs::<2>(&site);
+        one.join("demo", json!({}));
+        one.run(
+            "await new Promise((got) => {
+                window.held = cluster.lock('door', ({ signal }) => new Promise((lost) => {
+                    signal.onabort = () => lost((window.lostAt = Date.now()));
+                    got();
+                })).catch((error) => error.code);
+            })",
+        );
+        if is_there {
+            two.join("demo", json!({}));
+        }
+        one.freeze(true);
+        if !is_there {
+            two.join("demo", json!({}));
+        }
+        let granted = two.run("return cluster.lock('door', { timeout: 30_000 }, () => Date.now())");
+        one.freeze(false);
+        assert_eq!(
+            one.run_with("return [await held, lostAt <= given]", granted),
+            json!(["LeaseEnded", true])
+        );
+        assert_eq!(one.run(NEXT), 2);
+    }
+}
+
+fn a_lock_passes_on_when_its_holder_hangs(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [one, two, three] = browser.tabs::<3>(&site);
+    for tab in [&one, &two, &three] {
         tab.join(
             "demo",
             json!({ "peerTimeout": 1000, "heartbeat": 200, "suspendAfter": 3000, "sessionGrace": 4000 }),
         );
     }
-    tabs[2].up(3);
-    tabs[0].run(HOLD);
-    tabs
-}
-
-/// Only Chromium can be told to freeze one.
-#[test]
-fn a_lock_passes_on_when_its_holder_is_frozen() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
-    let [one, two, _three] = impatient(&browser, &site);
-    one.freeze(true);
-    assert_eq!(two.run("return cluster.lock('door', (held) => held.fencingToken)"), 1);
-    two.put("please", json!(1));
-    one.freeze(false);
-    assert_eq!(one.run("return window.held.catch((error) => error.code)"), "LeaseEnded");
-}
-
-fn a_lock_passes_on_when_its_holder_hangs(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let [one, two, _three] = impatient(&browser, &site);
+    three.up(3);
+    one.run(HOLD);
     one.run_with(BUSY, json!(30));
     two.run_with(UNTIL, json!("busy"));
     let state = "return cluster.lock('door', () => localStorage.getItem('state'))";
@@ -185,8 +269,7 @@ fn a_lock_is_free_when_the_browser_is_back_after_a_crash(kind: Kind) {
     let browser = Browser::in_profile(kind, profile.path());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
-    // Sessions have a grace of a minute.
-    assert_eq!(tab.run("return cluster.lock('door', { timeout: 20_000 }, (held) => held.fencingToken)"), 1);
+    assert_eq!(tab.run(NEXT), 1);
 }
 
 /// Only Chromium can be told to.

@@ -140,6 +140,7 @@ fn tabs_hold_seats_and_reach_each_other_through_a_node(kind: Kind) {
     one.seats(true, 3);
     assert_eq!(two.put("from", json!("two"))["won"], true);
     assert_eq!(three.get("from")["value"], "two");
+    crate::native::talk(&two, &three);
     // The node that carried their link ends, and with it the link.
     drop(one);
     two.up(1);
@@ -187,17 +188,24 @@ fn a_ticket_is_all_that_a_tab_needs(kind: Kind) {
     assert!(thrown.message.contains("paxoskv/libp2p"), "{thrown}");
 }
 
-fn a_cluster_of_one_seat_grows_when_devices_come(kind: Kind) {
-    let (site, cluster) = (Site::new(), Cluster::default());
-    let (data, at) = (cluster.data(1).display().to_string(), cluster.address(1));
+/// A node begins a cluster of that size. All other seats go to devices that have nothing but its ticket.
+fn grow(kind: Kind, size: usize) {
+    let cluster = Cluster::default();
+    let (data, at, seats) = (cluster.data(1).display().to_string(), cluster.address(1), size.to_string());
     let listen = format!("/ip4/127.0.0.1/tcp/0,/ip4/127.0.0.1/tcp/{}/ws", free_port());
-    let bootstrap = ["bootstrap", "--allow-one", "--cluster", cluster.name(), "--data", &data];
-    let first =
-        Process::start(&[&bootstrap[..], &["--listen", &at, "--libp2p-listen", &listen]].concat(), b"");
+    let bootstrap = ["bootstrap", "--allow-one", "--cluster", cluster.name(), "--cluster-size", &seats];
+    let places = ["--data", &data, "--listen", &at, "--libp2p-listen", &listen];
+    let first = Process::start(&[&bootstrap[..], &places].concat(), b"");
     let ticket = first.prints(0);
-    let (here, there) = (Browser::start(kind), Browser::start(Kind::Chromium));
-    let tabs = [&here, &there].map(|browser| browser.open(&site.libp2p_url()));
-    // Both at once: they may want to wait for the same seat.
+    let browsers = [Browser::start(kind), Browser::start(Kind::Chromium)];
+    // Pages of different origins share nothing.
+    let sites: Vec<Site> = (1..size).map(|_| Site::new()).collect();
+    let tabs: Vec<Tab> = sites
+        .iter()
+        .zip(browsers.iter().cycle())
+        .map(|(site, browser)| browser.open(&site.libp2p_url()))
+        .collect();
+    // All at once: they may want to wait for the same seat.
     for tab in &tabs {
         tab.run_with(
             "window.joining = paxos.join({ ticket: given, seat: 'free' }); joining.catch(() => {})",
@@ -207,13 +215,21 @@ fn a_cluster_of_one_seat_grows_when_devices_come(kind: Kind) {
     for tab in &tabs {
         tab.run("window.cluster = await joining");
     }
-    assert_eq!(tabs[0].put("of one", json!(1))["won"], true);
-    first.seats(true, 3);
+    assert_eq!(tabs[0].put("early", json!(1))["won"], true);
     for tab in &tabs {
-        tab.up(3);
-        assert_eq!(tab.get("of one")["value"], 1);
+        tab.up(size);
+        assert_eq!(tab.get("early")["value"], 1);
     }
-    assert_eq!(tabs[1].put("of three", json!(3))["won"], true);
+    assert_eq!(tabs[1].put("late", json!(3))["won"], true);
+}
+
+fn a_cluster_of_one_seat_grows_when_devices_come(kind: Kind) {
+    grow(kind, 3);
+}
+
+#[test]
+fn four_devices_make_a_cluster_of_five() {
+    grow(Kind::Chromium, 5);
 }
 
 fn devices_that_nobody_has_configured_take_free_seats(kind: Kind) {

@@ -18,6 +18,7 @@ mod react;
 mod recipes;
 mod refused;
 mod runtimes;
+mod stores;
 mod tabs;
 mod versions;
 mod web_locks;

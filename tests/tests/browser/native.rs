@@ -23,6 +23,20 @@ in_webkit!(
     tabs_hold_seats_and_reach_each_other_through_a_node,
 );
 
+/// Two tabs of a cluster send a message, and a request to the leader.
+#[track_caller]
+pub(crate) fn talk(one: &Tab, other: &Tab) {
+    let session = one.run(
+        "window.received = cluster.messages().next();
+         const office = await cluster.election('adder').campaign(null);
+         office.messages().next().then(({ value }) => value.answer(value.data + 1));
+         return (await cluster.session).id",
+    );
+    assert_eq!(other.run("return cluster.election('adder').call(4)"), json!({ "value": 5, "generation": 0 }));
+    other.run_with("await cluster.send(given, 'hello')", session);
+    assert_eq!(one.run("return (await received).value.data"), "hello");
+}
+
 /// Three processes that accept pages of this origin, with a grace that is longer than a test.
 fn cluster(site: &Site, options: &[&str]) -> Cluster {
     Cluster::up(&[&["--allow-origin", &site.origin()], options].concat())
@@ -185,6 +199,7 @@ fn tabs_hold_seats_and_reach_each_other_through_a_node(kind: Kind) {
     cluster.node(1).seats(true, 3);
     assert_eq!(two.put("from", json!("two"))["won"], true);
     assert_eq!(three.get("from")["value"], "two");
+    talk(&two, &three);
     // A node with another secret is refused.
     let outsider = here.open(&site.ws_url());
     let refused = outsider.thrown_by_joining(

@@ -1,14 +1,11 @@
 //! Tabs of one browser form a cluster, with a server for files alone.
 
-use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers, in_webkit};
+use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
 use serde_json::json;
 use tempfile::TempDir;
 
 in_both_browsers!(
     a_lock_goes_to_those_who_wait_in_their_order,
-    a_store_that_the_browser_closes_is_opened_again,
-    tabs_whose_data_are_deleted_begin_anew,
-    a_tab_whose_data_are_deleted_has_left,
     the_first_example_of_the_readme_works,
     a_fourth_tab_takes_a_seat_that_becomes_free,
     a_token_is_refreshed_by_one_tab,
@@ -26,9 +23,6 @@ in_both_browsers!(
 
 in_webkit!(
     a_lock_goes_to_those_who_wait_in_their_order,
-    a_store_that_the_browser_closes_is_opened_again,
-    tabs_whose_data_are_deleted_begin_anew,
-    a_tab_whose_data_are_deleted_has_left,
     the_first_example_of_the_readme_works,
     a_fourth_tab_takes_a_seat_that_becomes_free,
     a_token_is_refreshed_by_one_tab,
@@ -45,7 +39,7 @@ in_webkit!(
 
 /// Tabs that have joined, each with three seats in its status.
 #[track_caller]
-fn cluster<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N] {
+pub(crate) fn cluster<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N] {
     let tabs = browser.tabs::<N>(site);
     for tab in &tabs {
         tab.join("demo", json!({}));
@@ -208,69 +202,6 @@ fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
     tabs[0].run("end()");
     calls.into_iter().for_each(|call| drop(call.end()));
     assert_eq!(tabs[0].run("return localStorage.order"), "12345");
-}
-
-/// Deletes all databases, and waits until they are gone: a put that comes earlier succeeds, and no tab notices anything.
-const DELETE_DATA: &str = "await Promise.all((await indexedDB.databases()).map(({ name }) =>
-    new Promise((onsuccess, onerror) => Object.assign(indexedDB.deleteDatabase(name), { onsuccess, onerror }))))";
-
-fn a_tab_whose_data_are_deleted_has_left(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let tab = browser.tab(&site);
-    tab.join("demo", json!({}));
-    assert_eq!(tab.put("before", json!(1))["won"], true);
-    tab.run(DELETE_DATA);
-    // It notices that when it has something to remember.
-    let next = "cluster.put('next', 1).catch(() => {}); return (await cluster.closed).code";
-    assert_eq!(tab.run(next), "Storage");
-    tab.join("demo", json!({}));
-    assert_eq!(tab.put("before", json!(2))["won"], true);
-}
-
-/// The fourth one has no seat, and no store that could fail.
-fn tabs_whose_data_are_deleted_begin_anew(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let tabs = cluster::<4>(&browser, &site);
-    assert_eq!(tabs[0].put("before", json!(1))["won"], true);
-    tabs[3].run(DELETE_DATA);
-    tabs[3].run("cluster.put('next', 1).catch(() => {})");
-    for tab in &tabs[..3] {
-        assert_eq!(tab.run("return (await cluster.closed).code"), "Storage");
-        tab.join("demo", json!({}));
-    }
-    assert_eq!(tabs[0].put("before", json!(2))["won"], true);
-    assert_eq!(tabs[1].get("before")["value"], 2);
-    assert_eq!(tabs[3].run("return (await cluster.closed).code"), "Refused");
-    tabs[3].join("demo", json!({}));
-    assert_eq!(tabs[3].get("before")["value"], 2);
-}
-
-/// As Safari does while the device sleeps.
-fn a_store_that_the_browser_closes_is_opened_again(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let tab = browser.tab(&site);
-    tab.run(
-        "const { transaction } = IDBDatabase.prototype;
-         const [open, closed] = [new Set(), new Set()];
-         window.sleep = () => {
-             for (const database of open) {
-                 closed.add(database);
-                 database.dispatchEvent(new Event('close'));
-             }
-         };
-         IDBDatabase.prototype.transaction = function (...given) {
-             open.add(this);
-             if (closed.has(this)) throw new DOMException('the connection is closed', 'InvalidStateError');
-             return transaction.apply(this, given);
-         }",
-    );
-    tab.join("demo", json!({}));
-    assert_eq!(tab.put("before", json!(1))["won"], true);
-    tab.up(3);
-    tab.run("sleep()");
-    assert_eq!(tab.put("after", json!(2))["won"], true);
-    tab.up(3);
-    assert_eq!(tab.get("before")["value"], 1);
 }
 
 fn tabs_may_keep_their_votes_in_memory(kind: Kind) {
@@ -448,9 +379,7 @@ fn a_tab_that_navigates_away_has_left(kind: Kind) {
 }
 
 fn hidden_tabs_answer_and_keep_their_locks(kind: Kind) {
-    // The timers of a tab that has been hidden for a second fire once a minute.
-    let throttled = "--enable-features=IntensiveWakeUpThrottling:grace_period_seconds/1";
-    let arguments: &[&str] = if kind == Kind::Chromium { &[throttled] } else { &[] };
+    let arguments: &[&str] = if kind == Kind::Chromium { &[THROTTLED] } else { &[] };
     let browser = Browser::with(kind, arguments);
     let site = Site::new();
     let [one, two, three] = browser.tabs::<3>(&site);

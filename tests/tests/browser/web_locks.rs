@@ -4,7 +4,7 @@
 use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
 use serde_json::json;
 
-in_all_browsers!(a_lock_is_like_a_web_lock);
+in_all_browsers!(a_lock_is_like_a_web_lock, tabs_share_steal_and_see_who_waits);
 
 /// What is asked: bodies of asynchronous functions with `request`, a `name` that nobody has used, and `hold`, which takes that lock until
 /// the function is called to which it resolves.
@@ -145,4 +145,46 @@ fn a_lock_is_like_a_web_lock(kind: Kind) {
         }
     }
     assert_eq!(different, [""; 0]);
+}
+
+/// Asks for the lock `door` with the given options, and holds it until `end` is called or it is lost.
+const REQUEST: &str = "
+    window.granted = new Promise((got) => {
+        const task = (held) => new Promise((end) => {
+            got([held.name, held.mode]);
+            window.end = held.signal.onabort = end;
+        });
+        window.outcome = cluster.lock('door', given, task).then(() => 'released', ({ code }) => code);
+    })";
+
+/// Waits until so many requests are pending, and gives the modes of those that hold and that wait, and the number of their tabs.
+const QUERY: &str = "
+    for (;; await new Promise((later) => setTimeout(later, 20))) {
+        const { held, pending } = await cluster.query();
+        const tabs = new Set([...held, ...pending].map(({ clientId }) => clientId)).size;
+        if (pending.length === given) return [...[held, pending].map((all) => all.map(({ name, mode }) => `${name} ${mode}`)), tabs];
+    }";
+
+fn tabs_share_steal_and_see_who_waits(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [one, two, writer, thief] = crate::tabs::cluster::<4>(&browser, &site);
+    for reader in [&one, &two] {
+        reader.run_with(REQUEST, json!({ "mode": "shared" }));
+        assert_eq!(reader.run("return granted"), json!(["door", "shared"]));
+    }
+    writer.run_with(REQUEST, json!({}));
+    for tab in [&writer, &thief] {
+        assert_eq!(
+            tab.run_with(QUERY, json!(1)),
+            json!([["door shared", "door shared"], ["door exclusive"], 3])
+        );
+    }
+    for reader in [&one, &two] {
+        assert_eq!(reader.run("end(); return outcome"), "released");
+    }
+    assert_eq!(writer.run("return granted"), json!(["door", "exclusive"]));
+    thief.run_with(REQUEST, json!({ "steal": true }));
+    assert_eq!(writer.run("return outcome"), "LeaseEnded");
+    thief.run("await granted");
+    assert_eq!(one.run_with(QUERY, json!(0)), json!([["door exclusive"], [], 1]));
 }
