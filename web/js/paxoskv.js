@@ -6,5 +6,15 @@ import { joinWith } from "./lib/join.js";
 export { default, initSync } from "./glue.js";
 export { PaxosError } from "./lib/errors.js";
 
-// Bundlers find the file by an expression of just this form.
-export const join = joinWith(wasm, () => new URL("paxoskv_bg.wasm", import.meta.url));
+export const join = joinWith(wasm, locate);
+
+/** Bundlers find the file by expressions of just these forms. */
+function locate() {
+  try {
+    // Of a package that is linked to a folder elsewhere, Vite's development server serves only what is imported.
+    if (import.meta.hot) import.meta.glob("./paxoskv_bg.wasm", { query: "?url", eager: true });
+  } catch {
+    // Other servers have no such function.
+  }
+  return new URL("paxoskv_bg.wasm", import.meta.url);
+}

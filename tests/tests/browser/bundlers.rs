@@ -73,8 +73,26 @@ fn vite_takes_the_webassembly_along() {
 
 #[test]
 fn vite_serves_the_package_while_it_is_developed_with() {
+    works_with_vite(&example());
+}
+
+/// As `npm install ../paxoskv/web/pkg` leaves it.
+#[test]
+fn vite_serves_a_package_that_is_linked_to_a_folder() {
+    let project = TempDir::new().unwrap();
+    for file in ["index.html", "page.js", "package.json"] {
+        std::fs::copy(example().join(file), project.path().join(file)).unwrap();
+    }
+    std::fs::create_dir(project.path().join("node_modules")).unwrap();
+    std::os::unix::fs::symlink(example().join("../../pkg"), project.path().join("node_modules/paxoskv"))
+        .unwrap();
+    works_with_vite(project.path());
+}
+
+#[track_caller]
+fn works_with_vite(project: &Path) {
     let mut vite = Command::new("node");
-    vite.args(["node_modules/vite/bin/vite.js", "--host=127.0.0.1"]).current_dir(example());
+    vite.arg(example().join("node_modules/vite/bin/vite.js")).arg("--host=127.0.0.1").current_dir(project);
     // With `CI` set, Vite colours the address, although nobody looks.
     vite.env("NO_COLOR", "1");
     let address = |line: &str| {
