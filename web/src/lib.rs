@@ -6,7 +6,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `start` | how a node is put together |
+//! | `start`, `setup` | how a node is put together |
 //! | `node` | the calls of a node |
 //! | `owned` | sessions, what is held by them, and messages to them |
 //! | `call` | futures and streams, as JavaScript awaits and cancels them |
@@ -29,6 +29,8 @@ mod node;
 mod owned;
 #[cfg(target_family = "wasm")]
 mod ports;
+#[cfg(target_family = "wasm")]
+mod setup;
 #[cfg(target_family = "wasm")]
 mod start;
 

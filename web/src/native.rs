@@ -9,7 +9,7 @@ use wasm_bindgen::prelude::*;
 #[cfg(feature = "libp2p")]
 use crate::answer::Thrown;
 use crate::ports::{Clock, Maybe};
-use crate::start::Setup;
+use crate::setup::Setup;
 
 /// The native nodes that a node dials.
 pub(crate) struct Nodes {

@@ -1,7 +1,6 @@
 //! Puts a node together, as a plan of `js/lib/plan.js` says.
 
-use js_sys::Reflect;
-use paxoskv_core::{Cluster, Error, Incarnation, SessionId, Settings};
+use paxoskv_core::{Cluster, Error, Incarnation, SessionId};
 use wasm_bindgen::prelude::*;
 
 use crate::answer::bytes;
@@ -9,48 +8,8 @@ use crate::call::Call;
 #[cfg(feature = "ws")]
 use crate::native::{self, Nodes};
 use crate::node::Node;
-use crate::ports::{Clock, Disk, Links, Log, Maybe, Tabs, duration};
-
-/// An object, whose properties are read by their names.
-pub(crate) struct Setup(JsValue);
-
-impl Setup {
-    pub(crate) fn get(&self, name: &str) -> JsValue {
-        Reflect::get(&self.0, &name.into()).unwrap_or_default()
-    }
-
-    fn number(&self, name: &str) -> Option<f64> {
-        self.get(name).as_f64()
-    }
-
-    fn flag(&self, name: &str) -> bool {
-        self.get(name).as_bool() == Some(true)
-    }
-
-    fn settings(&self) -> Settings {
-        let mut settings = Settings {
-            auto_replace: self.number("autoReplace").map(duration),
-            first_seat_founds: self.flag("firstSeatFounds"),
-            yields_to_newer: true,
-            ..Settings::default()
-        };
-        for (name, setting) in [
-            ("sessionGrace", &mut settings.session_grace),
-            ("suspendAfter", &mut settings.suspend_after),
-            ("peerTimeout", &mut settings.peer_timeout),
-            ("heartbeat", &mut settings.heartbeat),
-        ] {
-            *setting = self.number(name).map_or(*setting, duration);
-        }
-        for (name, setting) in [("maxKey", &mut settings.max_key), ("maxValue", &mut settings.max_value)] {
-            *setting = self.number(name).map_or(*setting, |size| size as usize);
-        }
-        // A frame has to carry a key and a value at least.
-        let least = settings.max_key.saturating_add(settings.max_value).saturating_add(4096);
-        settings.max_frame = settings.max_frame.max(least);
-        settings
-    }
-}
+use crate::ports::{Clock, Disk, Links, Log, Maybe, Tabs};
+use crate::setup::Setup;
 
 /// Resolves to a node that does not run yet. `setup` has its `seat`, the `clusterSize`, whether it is a `spare`, its settings, and the
 /// native nodes that it dials. `entropy` are 32 random bytes.

@@ -53,12 +53,14 @@ export class Iteration {
     return this;
   }
 
+  /** @returns {Promise<IteratorResult<any, undefined>>} */
   next() {
     const next = this.#last.then(() => this.#next());
     this.#last = next.then(ignore, ignore);
     return next;
   }
 
+  /** @returns {Promise<IteratorResult<any, undefined>>} */
   async #next() {
     const left = this.#left.signal;
     try {
@@ -73,6 +75,7 @@ export class Iteration {
     return this.return();
   }
 
+  /** @returns {Promise<IteratorReturnResult<any>>} */
   async return(value) {
     this.#left.abort();
     return { done: true, value };

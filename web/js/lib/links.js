@@ -90,7 +90,7 @@ export class Links {
     lock.lost.addEventListener("abort", () => this.leave());
     afterHide(() => this.leave(), signal);
     const listen = (name, isCommon) => {
-      const channel = new Channel(name, (message) => this.#handleCall(wordsOf(message), isCommon));
+      const channel = new Channel(name, (message) => this.#handleCall(message, isCommon));
       signal.addEventListener("abort", () => channel.close());
       return channel;
     };
@@ -158,7 +158,8 @@ export class Links {
     this.onevent?.();
   }
 
-  #handleCall([word, id, role, name], isCommon) {
+  #handleCall(message, isCommon) {
+    const [word, id, role, name] = wordsOf(message);
     const isWanted = isId(id) && pageOf(id) !== pageOf(this.#id) && (role === "seat" || this.#isSeated);
     if (!isWanted || this.#isLeaving || (this.#peers.size >= LINKS && !this.#peers.has(id))) return;
     if (word === "open" && id < this.#id && isId(name)) this.#accept(this.#peer(id), name);

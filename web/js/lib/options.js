@@ -79,7 +79,7 @@ const KINDS = {
  * The options of a method that has those with these names, checked. One that is `undefined`, `null` or `Infinity` milliseconds is missing.
  * Where nothing is said, a call may take for ever, and means the bucket without a name.
  *
- * @returns {Record<string, any>}
+ * @returns {any}
  */
 export function read(method, options, names) {
   const all = { timeout: Infinity, bucket: "" };

@@ -1,0 +1,48 @@
+//! What JavaScript says about a node that it starts.
+
+use js_sys::Reflect;
+use paxoskv_core::Settings;
+use wasm_bindgen::JsValue;
+
+use crate::ports::duration;
+
+/// An object, whose properties are read by their names.
+pub(crate) struct Setup(pub(crate) JsValue);
+
+impl Setup {
+    pub(crate) fn get(&self, name: &str) -> JsValue {
+        Reflect::get(&self.0, &name.into()).unwrap_or_default()
+    }
+
+    pub(crate) fn number(&self, name: &str) -> Option<f64> {
+        self.get(name).as_f64()
+    }
+
+    pub(crate) fn flag(&self, name: &str) -> bool {
+        self.get(name).as_bool() == Some(true)
+    }
+
+    pub(crate) fn settings(&self) -> Settings {
+        let mut settings = Settings {
+            auto_replace: self.number("autoReplace").map(duration),
+            first_seat_founds: self.flag("firstSeatFounds"),
+            yields_to_newer: true,
+            ..Settings::default()
+        };
+        for (name, setting) in [
+            ("sessionGrace", &mut settings.session_grace),
+            ("suspendAfter", &mut settings.suspend_after),
+            ("peerTimeout", &mut settings.peer_timeout),
+            ("heartbeat", &mut settings.heartbeat),
+        ] {
+            *setting = self.number(name).map_or(*setting, duration);
+        }
+        for (name, setting) in [("maxKey", &mut settings.max_key), ("maxValue", &mut settings.max_value)] {
+            *setting = self.number(name).map_or(*setting, |size| size as usize);
+        }
+        // A frame has to carry a key and a value at least.
+        let least = settings.max_key.saturating_add(settings.max_value).saturating_add(4096);
+        settings.max_frame = settings.max_frame.max(least);
+        settings
+    }
+}
