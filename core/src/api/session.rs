@@ -219,4 +219,13 @@ impl Cluster {
         let call = self.caller().begin();
         async move { call.end(session.lease()).await }
     }
+
+    /// The [numbers](SessionId::n) of the sessions that this node has opened and not dropped, but for [its own](Self::session). Each lock has
+    /// one, also while it is waited for. A node that is about to stand still can ask another to [end](Self::end_session) them.
+    pub fn open_sessions(&self) -> Vec<u64> {
+        let own = self.shared.own_session.settle(None, |_| false).map(|own| own.n);
+        let mut all = self.shared.published.sessions();
+        all.retain(|n| Some(*n) != own);
+        all
+    }
 }

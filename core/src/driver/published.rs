@@ -115,6 +115,11 @@ impl Published {
         self.state().session(n, now)
     }
 
+    /// The numbers of the sessions that are published.
+    pub(crate) fn sessions(&self) -> Vec<u64> {
+        self.state().sessions.keys().copied().gather()
+    }
+
     pub(super) fn set_session(&self, n: u64, session: SessionState) {
         self.change(Some(Topic::Session(n)), |state| {
             state.sessions.insert(n, session);
