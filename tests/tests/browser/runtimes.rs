@@ -115,6 +115,12 @@ fn a_folder_has_one_process_and_damage_is_refused() {
 }
 
 #[test]
+fn folders_that_are_deleted_cut_or_opened_in_vain() {
+    let output = example(&["node", "--test"], "../../tests/folder.test.mjs").output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+}
+
+#[test]
 fn a_seat_may_keep_its_store_in_memory() {
     for runtime in RUNTIMES {
         let mut cluster = Cluster::new(&[]);

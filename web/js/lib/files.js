@@ -1,11 +1,11 @@
 // A seat's store in a folder, for Node, Deno and Bun: the disk of `src/ports/log.rs`.
 //
-// These runtimes cannot lock a file, so openings do without. Opening n makes the empty file `opening-n`, which one process alone can. Only then
+// These runtimes cannot lock a file, so openings do without. Opening n makes the file `opening-n`, which one process alone can. Only then
 // does it read the latest log, and copies it to `log-n`. A write counts if no later opening is there once it is on the disk. So either the later
 // opening reads it, or it fails.
 //
 // A log is a row of records. A record has the length of its body in 8 bytes, and then the body: the entries of one batch (`src/entries.rs`).
-// Each of the two comes after a checksum.
+// Each of the two comes after a checksum. A log is made whole, up to an empty record. So only what comes after that can be cut off by a crash.
 
 import { clock } from "./clock.js";
 import { concat } from "./decode.js";
@@ -27,13 +27,15 @@ export class Files {
   #folder;
   #seals;
   #opening = 0;
+  /** What its file says. A folder that was deleted may have another opening of the same number. */
+  #mark = crypto.randomUUID();
   /** The log, and how many records it has. */
   #log;
   #records = 0;
   #closed = new AbortController();
 
   constructor(folder, checksum) {
-    [this.#folder, this.#seals] = [folder, sealsBy(checksum)];
+    [this.#folder, this.#seals] = [globalThis["process"].getBuiltinModule("node:path").resolve(folder), sealsBy(checksum)];
   }
 
   #path(kind, number) {
@@ -53,8 +55,7 @@ export class Files {
 
   async open() {
     if (await this.#fs.mkdir(this.#folder, { recursive: true, mode: 0o700 })) await this.#syncNames(`${this.#folder}/..`);
-    this.#opening = Math.max(await this.#latest("opening"), await this.#latest("log")) + 1;
-    await this.#fs.writeFile(this.#path("opening", this.#opening), "", { flag: "wx" });
+    while (!(await this.#claim()));
     await this.#syncNames(this.#folder);
     const before = await this.#latest("log");
     await this.write(before ? await this.#read(before) : [], true);
@@ -64,6 +65,14 @@ export class Files {
     }
     this.#watch().catch((error) => this.onend?.(error.message));
     return this.#opening;
+  }
+
+  /** Makes the file of the next opening. Returns whether no other was faster. */
+  async #claim() {
+    this.#opening = Math.max(await this.#latest("opening"), await this.#latest("log")) + 1;
+    this.#closed.signal.throwIfAborted();
+    const made = this.#fs.writeFile(this.#path("opening", this.#opening), this.#mark, { flag: "wx" });
+    return made.then(() => true, (error) => (error.code === "EEXIST" ? false : Promise.reject(error)));
   }
 
   async #watch() {
@@ -82,7 +91,7 @@ export class Files {
     const bodies = [];
     let rest = await this.#fs.readFile(this.#path("log", opening));
     const wrong = () => damaged(`record ${bodies.length + 1} of ${this.#path("log", opening)} is not what was written`);
-    while (rest.length >= HEAD && rest.some(Boolean)) {
+    while (rest.subarray(HEAD).some(Boolean)) {
       const length = this.#seals.unseal(bodies.length, rest.subarray(0, HEAD));
       if (!length) throw wrong();
       const end = HEAD + SUM + toNumber(length);
@@ -91,7 +100,8 @@ export class Files {
       if (body) bodies.push(body);
       rest = rest.subarray(end);
     }
-    return bodies;
+    if (!bodies.some(({ length }) => length === 0)) throw wrong();
+    return bodies.filter(({ length }) => length > 0);
   }
 
   #record(place, body) {
@@ -99,13 +109,15 @@ export class Files {
   }
 
   async write(entries, replace) {
-    if (replace) await this.#replace(entries);
+    if (replace) await this.#replace([...entries, new Uint8Array()]);
     else if (entries.length > 0) {
       await this.#log.appendFile(this.#record(this.#records++, concat(entries)));
       await this.#log.datasync();
     }
     const found = await this.#latest("opening");
-    if (found !== this.#opening) throw found ? takenOver(found, this.#opening) : new Error(`${this.#folder} was emptied`);
+    if (found > this.#opening) throw takenOver(found, this.#opening);
+    const mark = found === this.#opening && (await this.#fs.readFile(this.#path("opening", found), "utf8"));
+    if (mark !== this.#mark) throw new Error(`${this.#folder} was emptied`);
   }
 
   async #replace(entries) {

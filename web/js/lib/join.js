@@ -2,7 +2,7 @@
 
 import { clock } from "./clock.js";
 import { Cluster } from "./cluster.js";
-import { PaxosError, closed, ignore } from "./errors.js";
+import { PaxosError, ignore } from "./errors.js";
 import { joinFreeSeat } from "./free_seat.js";
 import { endAbandoned } from "./held.js";
 import { load } from "./load.js";
@@ -53,8 +53,8 @@ async function start(plan, signals) {
     const lock = plan.locksSeats && !plan.tabs ? await tryLowest(plan.name, others) : undefined;
     others = others.filter((seat) => seat !== lock?.seat);
     const tab = new Tab(plan);
-    // If the caller gives up meanwhile, the node must end.
-    const stop = onAbort(signals, () => tab.leave(closed()));
+    // If the caller gives up meanwhile, the node must end, and leave its store to the caller's next try.
+    const stop = onAbort(signals, () => (tab.leave(), tab.node?.stop()));
     try {
       await tab.start(plan.locksSeats ? lock?.seat : plan.seats[0], lock, others);
       if (plan.tabs) endAbandoned(tab);
