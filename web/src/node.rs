@@ -211,6 +211,12 @@ impl Node {
         Ok(Call::new(self.cluster.end_session(session.parse()?)))
     }
 
+    /// The numbers of its sessions, but for its own.
+    #[wasm_bindgen(js_name = openSessions)]
+    pub fn open_sessions(&self) -> JsValue {
+        bytes(&self.cluster.open_sessions())
+    }
+
     /// Sends a message.
     pub fn send(&self, to: &str, message: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.send(to.parse()?, Value::from_cbor(message)?).timeout(duration(timeout))))

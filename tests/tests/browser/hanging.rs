@@ -239,6 +239,24 @@ fn a_holder_that_is_frozen_learns_of_its_loss_and_its_lock_passes_on() {
     }
 }
 
+/// The page's requests have won, or not, and it does not know. Its own seats would have heard that it gives them up.
+#[test]
+fn the_requests_of_a_frozen_page_are_given_up() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [one, two] = browser.tabs::<2>(&site);
+    one.join("demo", json!({}));
+    one.run(
+        "const doors = [...Array(20).keys()].map(String);
+         await Promise.all(doors.map((door) => cluster.lock(door, () => {})));
+         for (const door of doors) setTimeout(async () => { for (;;) await cluster.lock(door, () => {}).catch(() => {}); }, 3 * door);
+         await new Promise((later) => setTimeout(later, 300))",
+    );
+    one.freeze(true);
+    two.join("demo", json!({}));
+    two.run("for (let door = 0; door < 20; door++) await cluster.lock(String(door), { timeout: 30_000 }, () => {})");
+    assert_eq!(two.run("return cluster.query()"), json!({ "held": [], "pending": [] }));
+}
+
 fn a_lock_passes_on_when_its_holder_hangs(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [one, two, three] = browser.tabs::<3>(&site);

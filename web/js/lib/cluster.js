@@ -161,7 +161,7 @@ export class Cluster {
     const take = async (...signals) => {
       // A tab that has left has no session, and no messages.
       const own = received ? undefined : await unlessAborted(openSession(tab, true, FOR_EVER).catch(ignore), ...signals);
-      received ??= own && messages(tab, () => own.opened.messages(), signal);
+      if (own && tab.sessions.has(own.session.id)) received = messages(tab, () => own.opened.messages(), signal);
       return (await received?.next())?.value;
     };
     return new Iteration(take, signal, () => received?.return());

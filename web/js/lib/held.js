@@ -18,6 +18,18 @@ const LOSSES = {
 /** The channel on which a frozen tab names the sessions that it has given up, and the beginning of the names of locks that say the same. */
 const abandonedIn = (cluster) => `paxoskv/${cluster}/abandoned/`;
 
+/** Names to other tabs the sessions of all that this tab has held or waited for, once their holders know of the loss. */
+export function abandon(tab) {
+  const [name, { core, incarnation }] = [abandonedIn(tab.plan.name), tab.node];
+  const sessions = decode(core.openSessions()).map((number) => incarnation.replace(/\d+$/, number));
+  for (const session of sessions.filter((id) => !tab.sessions.has(id))) {
+    const ended = new AbortController();
+    post(name + session, ended.signal);
+    once(name, (channel) => channel.post(session));
+    tab.inBackground(() => core.endSession(session)).then(() => ended.abort());
+  }
+}
+
 /**
  * Ends the sessions that frozen tabs have given up. Such a tab has asked for that itself, but may have asked a seat of its own, and cannot ask
  * again. Tabs that come later find its locks.
@@ -32,25 +44,27 @@ export function endAbandoned(tab) {
 
 /**
  * Waits until something is held; resolves to `undefined` where it was only tried, and another has it. `begin` gets the time that is left. A page
- * that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on.
+ * that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on. `show` gets a signal for the time in the queue.
  */
-export async function hold(tab, begin, { timeout, signal }, lock) {
+export async function hold(tab, begin, { timeout, signal }, lock, show) {
   const end = performance.now() + timeout;
   for (;;) {
     if (tab.isFrozen) await tab.changes.until(() => !tab.isFrozen, signal);
-    const frozen = new AbortController();
-    const request = { lock, freeze: () => frozen.abort() };
+    const over = new AbortController();
+    const request = { lock, cancel: () => over.abort() };
     tab.lockRequests.add(request);
+    show?.(over.signal);
     try {
-      const holding = await tab.call((core) => begin(core, end - performance.now()), signal, frozen.signal);
+      const holding = await tab.call((core) => begin(core, end - performance.now()), signal, over.signal);
       if (!holding) return undefined;
       const owner = new Owner(tab, holding);
-      if (!frozen.signal.aborted) return owner;
-      owner.freeze();
+      if (!over.signal.aborted) return owner;
+      owner.lose("frozen");
     } catch (error) {
-      if (error !== frozen.signal.reason) throw error;
+      if (error !== over.signal.reason) throw error;
     } finally {
       tab.lockRequests.delete(request);
+      request.cancel();
     }
   }
 }
@@ -62,7 +76,6 @@ class Owner {
   #holding;
   #lost = new AbortController();
   #unwanted = new AbortController();
-  #released = new AbortController();
   #release;
 
   constructor(tab, holding) {
@@ -76,14 +89,15 @@ class Owner {
       release: () => this.release(),
     };
     tab.holdings.add(this);
-    tab.call(() => holding.lost(), this.#unwanted.signal).then((loss) => this.#lose(loss), ignore);
+    tab.call(() => holding.lost(), this.#unwanted.signal).then((loss) => this.lose(loss), ignore);
   }
 
   #messages({ signal }) {
     return this.#holding ? messages(this.#tab, () => this.#holding.messages(), signal) : new Iteration(async () => {});
   }
 
-  #lose(loss) {
+  /** Tells the holder, and only then releases it. */
+  lose(loss) {
     if (!this.#holding) return;
     this.#lost.abort(new PaxosError("LeaseEnded", LOSSES[loss]));
     this.release();
@@ -91,7 +105,7 @@ class Owner {
 
   /** Throws if it was lost. While the thread was busy, the signal could not be aborted. */
   check() {
-    if (this.#holding?.isHeld() === false) this.#lose("suspended");
+    if (this.#holding?.isHeld() === false) this.lose("suspended");
     this.#lost.signal.throwIfAborted();
   }
 
@@ -114,16 +128,6 @@ class Owner {
       if (!this.#tab.node.hasEnded && !this.#tab.leaving.aborted && error.code !== "Closed") throw error;
     } finally {
       this.#tab.holdings.delete(this);
-      this.#released.abort();
     }
-  }
-
-  /** The holder learns of its loss first. Only then are others told. */
-  freeze() {
-    this.#lose("frozen");
-    const { name, tabs } = this.#tab.plan;
-    if (!tabs) return;
-    post(abandonedIn(name) + this.held.session, this.#released.signal);
-    once(abandonedIn(name), (channel) => channel.post(this.held.session));
   }
 }

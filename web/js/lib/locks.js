@@ -27,7 +27,8 @@ export async function lock(tab, given, options, task) {
   const { Otherwise } = tab.plan.wasm;
   const otherwise = ifAvailable ? Otherwise.GiveUp : steal ? Otherwise.Steal : Otherwise.Wait;
   const begin = (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout);
-  const owner = await whileShown(tab, { name, mode }, (request) => hold(tab, begin, timed, request));
+  const request = { name, mode, clientId: tab.id };
+  const owner = await hold(tab, begin, timed, request, (over) => tab.plan.tabs && show(tab, request, over));
   if (!owner) return task(null);
   try {
     const result = await task(Object.assign(owner.held, { name, mode }));
@@ -38,19 +39,12 @@ export async function lock(tab, given, options, task) {
   }
 }
 
-/** Waits for a lock, and lets other tabs see that. */
-async function whileShown(tab, { name, mode }, wait) {
-  const request = { name, mode, clientId: tab.id };
-  if (!tab.plan.tabs) return wait(request);
-  let over;
-  const show = () => post(waitingIn(tab.plan.name) + JSON.stringify([Date.now(), request]), (over = new AbortController()).signal);
-  clock.set(show, performance.now() + SHOWN);
-  try {
-    return await wait(request);
-  } finally {
-    clock.clear(show);
-    over?.abort();
-  }
+/** Lets other tabs see that a request waits, until that is `over`. */
+function show(tab, request, over) {
+  const name = waitingIn(tab.plan.name) + JSON.stringify([Date.now(), request]);
+  const alarm = () => post(name, over);
+  clock.set(alarm, performance.now() + SHOWN);
+  over.addEventListener("abort", () => clock.clear(alarm));
 }
 
 /** Who holds locks, and who waits for them. */

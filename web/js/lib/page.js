@@ -34,9 +34,9 @@ function takeTheInterrupt({ persisted }) {
 
 /** Calls a function with `true` when the browser is about to let the page stand still, and with `false` when it goes on. Not all browsers say so. */
 export function onFreeze(call, signal) {
-  // These events are the document's, and on their way there come by the window.
-  listen("freeze", () => call(true), true, signal);
-  listen("resume", () => call(false), true, signal);
+  // These events are the document's, and on their way there come by the window. So do an application's own of these names.
+  const heed = ({ target, type }) => target === globalThis.document && call(type === "freeze");
+  ["freeze", "resume"].forEach((event) => listen(event, heed, true, signal));
 }
 
 /** The work that waits while the page is frozen; none while it is not. */

@@ -4,6 +4,7 @@
 
 import { follow, iterate, settle, toError } from "./calls.js";
 import { PaxosError, closed, ignore } from "./errors.js";
+import { abandon } from "./held.js";
 import { Node } from "./node.js";
 import { onFreeze, onHide } from "./page.js";
 import { Seats } from "./seats.js";
@@ -82,6 +83,8 @@ export class Tab {
     if (this.leaving.aborted) return;
     this.node?.leave(reason);
     this.#leaving.abort(reason);
+    // The goodbye goes out later than this.
+    this.holdings.forEach((owner) => owner.lose("ended"));
     this.changed();
   }
 
@@ -97,7 +100,10 @@ export class Tab {
   #freeze(isFrozen) {
     this.isFrozen = isFrozen;
     this.changed();
-    if (isFrozen) [...this.holdings, ...this.lockRequests].forEach((one) => one.freeze());
+    if (!isFrozen) return;
+    this.holdings.forEach((owner) => owner.lose("frozen"));
+    this.lockRequests.forEach((request) => request.cancel());
+    if (this.plan.tabs && this.node) abandon(this);
   }
 
   /** The node that knows the cluster's state best. */

@@ -128,6 +128,16 @@ equal((await cluster.session).id, await cluster.owner("mine"));
 // However often it is asked for, there is one promise for its end.
 equal((await cluster.session).ended === (await cluster.session).ended, true);
 
+// Its messages end with it, whenever it is closed.
+for (let turns = 0; turns < 20; turns++) {
+  const [own, messages] = [await cluster.session, cluster.messages()];
+  const next = messages.next();
+  for (let turn = 0; turn < turns; turn++) await undefined;
+  await own.close();
+  await messages.return();
+  equal((await next).done, true);
+}
+
 // Locks.
 equal(await cluster.lock("l", async (held) => [held.fencingToken, held.signal.aborted]), [0, false]);
 equal(await cluster.lock("l", {}, (held) => held.fencingToken), 1);
@@ -192,7 +202,8 @@ equal([own, /^[0-9a-f]+$/.test(store)], [{ seat: 1, state: "self", since: 0, cop
 // Leaving, with a lock in hand.
 const lost = await fails(cluster.lock("l", async (held) => {
   cluster.leave();
-  await new Promise((resolve) => held.signal.addEventListener("abort", resolve));
+  // Nothing of the page's may run between the goodbye and this.
+  equal(held.signal.aborted, true);
   return "done all the same";
 }));
 equal(lost.code, "LeaseEnded");

@@ -48,3 +48,8 @@ equal((await waits.closed).code, "Closed");
 // If the other tab had opened the store meanwhile, this one would have lost it.
 for (let n = 0; n < 20; n += 1) equal((await rightful.put(n, n)).won, true);
 await rightful.leave();
+
+// An application may have events of its own that are named as the browser's.
+const awake = await join(`${name} awake`, alone);
+equal(await awake.lock("l", ({ signal }) => (document.body.dispatchEvent(new Event("freeze")), signal.aborted)), false);
+await awake.leave();
