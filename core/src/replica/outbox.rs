@@ -159,6 +159,8 @@ impl Outbox {
             | Message::LearnedPage { .. }
             | Message::HeartbeatAck { .. }
             | Message::RelayedHeartbeatAck { .. }
+            // Who asks counts its own suspicion.
+            | Message::SuspicionQuery { .. }
             | Message::SuspicionReply { .. }
             | Message::ClockReply { .. } => self.rules.persist_before_answer(),
             Message::State { .. } => self.rules.persist_before_answer() && self.rules.seal_before_state(),
@@ -190,7 +192,6 @@ impl Outbox {
             | Message::Heartbeat { .. }
             | Message::RelayedHeartbeat { .. }
             | Message::Left { .. }
-            | Message::SuspicionQuery { .. }
             | Message::ClockQuery { .. }
             | Message::Request { .. }
             | Message::Cancel { .. } => false,

@@ -22,6 +22,7 @@ const OWNER: LinkId = LinkId(9);
 struct Seats {
     nodes: Vec<Replica>,
     now: Duration,
+    is_taken_over: bool,
 }
 
 impl Seats {
@@ -43,7 +44,8 @@ impl Seats {
             let loaded = Loaded { opening: Opening(1), records: Vec::new() };
             Replica::with_rules(setup, loaded, rules).unwrap()
         };
-        let mut seats = Self { nodes: (1..=3).map(node).collect(), now: Duration::ZERO };
+        let mut seats =
+            Self { nodes: (1..=3).map(node).collect(), now: Duration::ZERO, is_taken_over: false };
         for (one, other) in [(1, 2), (1, 3), (2, 3)] {
             seats.settle([(one, up(LinkId(other.into()), true)), (other, up(LinkId(one.into()), false))]);
         }
@@ -64,6 +66,15 @@ impl Seats {
         node.handle(Moment { steady: self.now, unix: self.now }, input);
         node.end_turn();
         std::iter::from_fn(|| node.next_output()).collect()
+    }
+
+    /// The same at the first seat, whose disk does what it is asked, unless another process has its store.
+    fn write(&mut self, input: Input) -> Vec<Output> {
+        let mut outputs = self.turn(1, input);
+        if !self.is_taken_over && outputs.iter().any(|output| matches!(output, Output::Persist(_))) {
+            outputs.extend(self.write(Input::Persisted));
+        }
+        outputs
     }
 
     /// Carries out inputs and all that comes of them: every frame arrives.
@@ -108,13 +119,17 @@ impl Seats {
         let mut all = Vec::new();
         while self.now < end {
             self.now += Duration::from_millis(100);
-            all.extend(self.turn(1, Input::Tick));
+            all.extend(self.write(Input::Tick));
         }
         all
     }
 
     /// The owner's link goes down. The first seat sends the others a suspicion query, as soon as it suspects the owner.
     fn suspect_owner(&mut self) -> QueryId {
+        self.next_query().expect("a query")
+    }
+
+    fn next_query(&mut self) -> Option<QueryId> {
         self.turn(1, Input::LinkDown { link: OWNER, gone: false });
         let mut all = Vec::new();
         while self.now < Duration::from_secs(60) {
@@ -127,11 +142,11 @@ impl Seats {
                 Message::SuspicionQuery { query, .. } => Some(query),
                 _ => None,
             });
-            if let Some(query) = sent {
-                return query;
+            if sent.is_some() {
+                return sent;
             }
         }
-        panic!("it never sends a query");
+        None
     }
 
     /// The second seat's reply arrives, which it sent when it had just begun to suspect the owner. Whether that ends the
@@ -184,6 +199,19 @@ fn a_suspicion_reply_counts_for_as_long_as_the_owner_was_suspended() {
     assert!(ends(stale(), late));
 }
 
+/// A seat counts its own suspicion. But the process that has taken its store over may answer the owner, and with the third seat that is a
+/// quorum, too.
+#[test]
+fn a_process_whose_store_was_taken_over_sends_no_query() {
+    let asks = |rules| {
+        let mut seats = Seats::new(rules);
+        seats.is_taken_over = true;
+        seats.next_query().is_some()
+    };
+    assert!(!asks(Rules::default()));
+    assert!(asks(Rules::without(Rule::PersistBeforeAnswer)));
+}
+
 /// The others suspect an owner that is linked to this seat again.
 #[test]
 fn a_seat_that_does_not_suspect_the_owner_ends_nothing() {
@@ -226,7 +254,7 @@ fn a_node_that_has_ended_for_certain_gets_no_grace() {
 fn left_is_sent_before_the_suspicion_query() {
     let mut seats = Seats::new(Rules::default());
     let goodbye = write_frame(&[Message::Goodbye {}]);
-    let outputs = seats.turn(1, Input::Frame { link: OWNER, bytes: goodbye });
+    let outputs = seats.write(Input::Frame { link: OWNER, bytes: goodbye });
     let frames = outputs.into_iter().filter_map(|output| match output {
         Output::Send { link: LinkId(2), frame } => Some(read_frame(&frame).unwrap()),
         _ => None,

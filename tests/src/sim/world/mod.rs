@@ -406,7 +406,7 @@ impl World {
             }
             Output::Opened { call, result } => self.opened(host, call, result.ok())?,
             Output::Session { n, state } => self.session(host, n, state)?,
-            Output::Lost { session } => self.lost(session)?,
+            Output::Lost { session } => self.lost(host, session)?,
             Output::Refused(_) => {}
         }
         Ok(())

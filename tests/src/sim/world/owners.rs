@@ -203,8 +203,11 @@ impl World {
 
     /// A seat proposes the end of a session, on the suspicion of a quorum. So its owner cannot have been back, and answered,
     /// for longer than such a suspicion counts.
-    pub(super) fn lost(&self, id: SessionId) -> Result<(), String> {
-        if self.plan.jump > 0 || self.plan.double_seat {
+    pub(super) fn lost(&self, host: usize, id: SessionId) -> Result<(), String> {
+        // The only seat asks nobody. If its store was taken over, it learns so by its vote, and nothing comes of the proposal.
+        let by = &self.hosts[host];
+        let is_in_vain = by.retired && by.status.as_ref().is_some_and(|status| status.cluster_size == 1);
+        if self.plan.jump > 0 || self.plan.double_seat || is_in_vain {
             return Ok(());
         }
         let runs = |host: usize, start: u64| {
