@@ -126,7 +126,7 @@ impl Seats {
 
     /// The owner's link goes down. The first seat sends the others a suspicion query, as soon as it suspects the owner.
     fn suspect_owner(&mut self) -> QueryId {
-        self.next_query().expect("a query")
+        self.next_query().unwrap()
     }
 
     fn next_query(&mut self) -> Option<QueryId> {
