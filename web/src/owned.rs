@@ -51,6 +51,11 @@ impl Session {
         messages(self.0.messages())
     }
 
+    /// Makes it what a place in the queue of `js/lib/queue.js` is held by, unless it is suspended.
+    pub fn hold(self) -> JsValue {
+        Granted(recipes::Holding::by(self.0)).into_js()
+    }
+
     /// Ends it.
     pub fn close(self) -> Call {
         Call::new(self.0.close())

@@ -26,6 +26,12 @@ impl Holding {
         Self { session, grant, token }
     }
 
+    /// Holds by a session from now on, for a recipe of one's own, which has its own fencing tokens. `None` where the session is suspended, or
+    /// has ended.
+    pub fn by(session: Session) -> Option<Self> {
+        Grant::new(session.state()).map(|grant| Self::new(session, grant, Generation(0)))
+    }
+
     /// The same with another fencing token.
     pub(super) fn with_token(self, token: Generation) -> Self {
         Self { token, ..self }

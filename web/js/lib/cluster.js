@@ -7,8 +7,8 @@ import { Iteration } from "./calls.js";
 import { clock } from "./clock.js";
 import { encode } from "./encode.js";
 import { ignore } from "./errors.js";
-import { hold } from "./held.js";
-import { lock, query } from "./locks.js";
+import { fromCluster, hold } from "./held.js";
+import { holders, lock, query } from "./locks.js";
 import { count, read, seatNumber, sessionId, text } from "./options.js";
 import { isUp } from "./seats.js";
 import { messages, openSession } from "./session.js";
@@ -104,8 +104,7 @@ export class Cluster {
   }
 
   locks(options) {
-    const { timeout, signal } = read("locks", options, TIMED);
-    return this.#tab.iterate((core) => core.locks(false, timeout), signal);
+    return holders(this.#tab, options);
   }
 
   query(options) {
@@ -123,7 +122,8 @@ export class Cluster {
 
   async register(given, value, options) {
     const [name, item] = [text(given, "name"), encode(value)];
-    const owner = await hold(this.#tab, (core, timeout) => core.register(name, item, timeout), read("register", options, TIMED));
+    const take = fromCluster(this.#tab, (core, timeout) => core.register(name, item, timeout));
+    const owner = await hold(this.#tab, take, read("register", options, TIMED));
     return owner?.held;
   }
 
@@ -225,7 +225,8 @@ class Election {
 
   async campaign(value, options) {
     const item = encode(value);
-    const owner = await hold(this.#tab, (core, timeout) => core.campaign(this.#name, item, timeout), read("campaign", options, TIMED));
+    const take = fromCluster(this.#tab, (core, timeout) => core.campaign(this.#name, item, timeout));
+    const owner = await hold(this.#tab, take, read("campaign", options, TIMED));
     this.#offices = [...this.#offices.filter((office) => this.#tab.holdings.has(office)), owner];
     return owner?.held;
   }

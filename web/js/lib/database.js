@@ -31,7 +31,13 @@ export class Database {
   onend;
 
   #database;
+  #durability;
   #transactions = new Set();
+
+  /** @param {IDBTransactionDurability} durability Whether a transaction is complete only once it is on the disk. */
+  constructor(durability = "strict") {
+    this.#durability = durability;
+  }
 
   /** Opens it. `make` adds what a new or older database lacks. */
   async open(name, version, make) {
@@ -53,8 +59,9 @@ export class Database {
 
   #lose(why) {
     if (this.end) return;
-    this.close(why);
+    this.end = why;
     this.onend?.();
+    this.close();
   }
 
   /** Closes it. A transaction that still has requests to make is aborted, since it would hold up other tabs. */
@@ -65,15 +72,15 @@ export class Database {
   }
 
   /**
-   * Does some work in a transaction, with strict durability, and resolves to its result once that is on the disk. `work` gets the object stores
-   * by their names, and `commit`, which says that no more requests come. Otherwise the browser waits until the last one is answered here.
+   * Does some work in a transaction, and resolves to its result once that is complete. `work` gets the object stores by their names, and
+   * `commit`, which says that no more requests come. Otherwise the browser waits until the last one is answered here.
    */
   async transact(mode, work) {
-    if (this.end) throw new Error(`this seat's store is closed: ${this.end}`);
+    if (this.end) throw new Error(`the browser's database is closed: ${this.end}`);
     let transaction;
     try {
       const names = [...this.#database.objectStoreNames];
-      transaction = this.#database.transaction(names, mode, { durability: "strict" });
+      transaction = this.#database.transaction(names, mode, { durability: this.#durability });
       this.#transactions.add(transaction);
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));

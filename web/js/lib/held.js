@@ -13,6 +13,7 @@ const LOSSES = {
   suspended: "no quorum has answered this node for so long that another may soon be granted this: it is lost",
   ended: "the session that this was bound to has ended: it is lost",
   frozen: "the browser freezes this page, so another may be granted this: it is lost",
+  stored: "the browser has closed the database that this was entered in: it is lost",
 };
 
 /** The channel on which a frozen tab names the sessions that it has given up, and the beginning of the names of locks that say the same. */
@@ -43,10 +44,11 @@ export function endAbandoned(tab) {
 }
 
 /**
- * Waits until something is held; resolves to `undefined` where it was only tried, and another has it. `begin` gets the time that is left. A page
- * that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on. `show` gets a signal for the time in the queue.
+ * Waits until something is held; resolves to `undefined` where it was only tried, and another has it. `take` gets the time that is left, and
+ * signals. A page that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on. `show` gets a signal
+ * for the time in the queue.
  */
-export async function hold(tab, begin, { timeout, signal }, lock, show) {
+export async function hold(tab, take, { timeout, signal }, lock, show) {
   const end = performance.now() + timeout;
   for (;;) {
     if (tab.isFrozen) await tab.changes.until(() => !tab.isFrozen, signal);
@@ -55,10 +57,8 @@ export async function hold(tab, begin, { timeout, signal }, lock, show) {
     tab.lockRequests.add(request);
     show?.(over.signal);
     try {
-      const holding = await tab.call((core) => begin(core, end - performance.now()), signal, over.signal);
-      if (!holding) return undefined;
-      const owner = new Owner(tab, holding);
-      if (!over.signal.aborted) return owner;
+      const owner = await take(end - performance.now(), signal, over.signal);
+      if (!owner || !over.signal.aborted) return owner;
       owner.lose("frozen");
     } catch (error) {
       if (error !== over.signal.reason) throw error;
@@ -69,22 +69,38 @@ export async function hold(tab, begin, { timeout, signal }, lock, show) {
   }
 }
 
+/** A function for `hold`, which has the cluster grant something. `begin` gets the node, and the time that is left. */
+export function fromCluster(tab, begin) {
+  return async (timeout, ...signals) => {
+    const holding = await tab.call((core) => begin(core, timeout), ...signals);
+    return holding && new Owner(tab, holding);
+  };
+}
+
 /** Owns what is held, until that is released or lost. */
-class Owner {
+export class Owner {
   #tab;
   /** That of the WebAssembly, until its release begins. */
   #holding;
+  #leave;
+  /** Whether the holder has asked for its session, so that keys or messages may depend on its end. */
+  #usesSession = false;
   #lost = new AbortController();
   #unwanted = new AbortController();
   #release;
 
-  constructor(tab, holding) {
-    [this.#tab, this.#holding] = [tab, holding];
+  /** A place in the queue of `queue.js` is given up by `leave`. That gets the holding back, where its session need not end first. */
+  constructor(tab, holding, leave) {
+    [this.#tab, this.#holding, this.#leave] = [tab, holding, leave];
+    const session = decode(holding.session());
+    const useSession = () => ((this.#usesSession = true), session);
     /** What callers get. */
     this.held = {
       fencingToken: holding.token(),
       signal: this.#lost.signal,
-      session: decode(holding.session()),
+      get session() {
+        return useSession();
+      },
       messages: (options) => this.#messages(read("messages", options, "signal")),
       release: () => this.release(),
     };
@@ -93,6 +109,7 @@ class Owner {
   }
 
   #messages({ signal }) {
+    this.#usesSession = true;
     return this.#holding ? messages(this.#tab, () => this.#holding.messages(), signal) : new Iteration(async () => {});
   }
 
@@ -122,7 +139,8 @@ class Owner {
     this.#holding = undefined;
     this.#unwanted.abort();
     try {
-      await this.#tab.call(() => holding.release());
+      if (this.#leave && !this.#usesSession) return this.#leave(holding);
+      await this.#tab.call(() => holding.release()).finally(this.#leave);
     } catch (error) {
       // A node that has left holds nothing.
       if (!this.#tab.node.hasEnded && !this.#tab.leaving.aborted && error.code !== "Closed") throw error;

@@ -1,12 +1,15 @@
-// Locks, as the Web Locks API has them.
+// Locks, as the Web Locks API has them. Tabs alone queue for them in the browser (`queue.js`); all others ask the cluster.
 
+import { Iteration } from "./calls.js";
 import { clock } from "./clock.js";
 import { encode } from "./encode.js";
-import { invalid } from "./errors.js";
-import { hold } from "./held.js";
+import { invalid, refused } from "./errors.js";
+import { fromCluster, hold } from "./held.js";
 import { read, text } from "./options.js";
+import { Queue } from "./queue.js";
 import { openSession } from "./session.js";
-import { held, post } from "./web_locks.js";
+import { onAbort, unlessAborted } from "./waiting.js";
+import { acquire, held, post } from "./web_locks.js";
 
 /** A request that has waited for so many milliseconds is shown to other tabs. Most are over before, and cost nothing more. */
 const SHOWN = 50;
@@ -24,11 +27,8 @@ export async function lock(tab, given, options, task) {
   if (typeof task !== "function") throw invalid("lock: expected a function to call while it is held");
   const { mode = "exclusive", ifAvailable, steal, by = true, ...timed } = read("lock", options, "mode ifAvailable steal by timeout signal");
   if (ifAvailable && steal) throw invalid("lock: ifAvailable and steal exclude one another");
-  const { Otherwise } = tab.plan.wasm;
-  const otherwise = ifAvailable ? Otherwise.GiveUp : steal ? Otherwise.Steal : Otherwise.Wait;
-  const begin = (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout);
-  const request = { name, mode, clientId: tab.id };
-  const owner = await hold(tab, begin, timed, request, (over) => tab.plan.tabs && show(tab, request, over));
+  if (steal && mode === "shared") throw invalid("lock: a lock is stolen to have it alone, not shared");
+  const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, { name, mode, by, ifAvailable, steal }, timed);
   if (!owner) return task(null);
   try {
     const result = await task(Object.assign(owner.held, { name, mode }));
@@ -39,6 +39,31 @@ export async function lock(tab, given, options, task) {
   }
 }
 
+const queueUp = (tab, request, timed) => hold(tab, (timeout, ...signals) => Queue.take(tab, request, timeout, ...signals), timed);
+
+function askCluster(tab, { name, mode, by, ifAvailable, steal }, timed) {
+  const { Otherwise } = tab.plan.wasm;
+  const otherwise = ifAvailable ? Otherwise.GiveUp : steal ? Otherwise.Steal : Otherwise.Wait;
+  const take = fromCluster(tab, (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout));
+  const request = { name, mode, clientId: tab.id };
+  return hold(tab, take, timed, request, (over) => tab.plan.tabs && show(tab, request, over));
+}
+
+/**
+ * Refuses a tab that would take locks in another way than those that are there, since both could be granted one lock. Each says its way before it
+ * looks, so of two that come at once one sees the other.
+ */
+export async function agreeOnLocks({ plan, leaving }) {
+  const [own, other] = plan.queues ? ["queue", "cluster"] : ["cluster", "queue"];
+  const lock = await acquire(`paxoskv/${plan.name}/locks/${own}`, { mode: "shared", signal: leaving });
+  onAbort([leaving], () => lock?.release());
+  if ((await held(`paxoskv/${plan.name}/locks/${other}`)).length === 0) return;
+  throw refused(
+    `other tabs have joined ${JSON.stringify(plan.name)} ${plan.queues ? "with" : "without"} native nodes or \`memory\`: ` +
+      "give all tabs of a cluster the same options, or use another name",
+  );
+}
+
 /** Lets other tabs see that a request waits, until that is `over`. */
 function show(tab, request, over) {
   const name = waitingIn(tab.plan.name) + JSON.stringify([Date.now(), request]);
@@ -47,9 +72,32 @@ function show(tab, request, over) {
   over.addEventListener("abort", () => clock.clear(alarm));
 }
 
+function listQueue(tab, timeout, ...signals) {
+  return clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(Queue.of(tab).list(), ...signals, late));
+}
+
+/** Who holds locks. */
+export function holders(tab, options) {
+  const { timeout, signal } = read("locks", options, "timeout signal");
+  if (!tab.plan.queues) return tab.iterate((core) => core.locks(false, timeout), signal);
+  let rows;
+  return new Iteration(async (...signals) => {
+    rows ??= (await listQueue(tab, timeout, ...signals)).held;
+    const row = rows.shift();
+    return row && { key: row.name, value: row.by, generation: row.token, owner: row.session };
+  }, signal);
+}
+
 /** Who holds locks, and who waits for them. */
 export async function query(tab, options) {
   const { timeout, signal } = read("query", options, "timeout signal");
+  if (!tab.plan.queues) return queryCluster(tab, timeout, signal);
+  const { held, pending } = await listQueue(tab, timeout, signal);
+  const describe = ({ name, mode, session }) => ({ name, mode, clientId: clientOf(session) });
+  return { held: held.map((row) => ({ ...describe(row), fencingToken: row.token })), pending: pending.map(describe) };
+}
+
+async function queryCluster(tab, timeout, signal) {
   const own = [...tab.lockRequests].flatMap(({ lock }) => lock ?? []);
   const list = async (shared) => {
     const all = [];

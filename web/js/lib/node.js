@@ -79,6 +79,11 @@ export class Node {
     return this.#stop.signal.aborted;
   }
 
+  /** The name of the Web Lock that it holds among tabs. */
+  get lockName() {
+    return this.#links?.lockName;
+  }
+
   /** Whether the browser has not opened its store, or the store is damaged. */
   get isUnopened() {
     return !this.#disk.isLoaded;

@@ -119,6 +119,8 @@ export function makePlan(wasm, name, options) {
     anySeat,
     /** Whether this tab also holds the seats that no other tab takes. */
     fills,
+    /** Whether all members are tabs of this browser, which queue for locks in its database. */
+    queues: tabs && !dials && !memory,
     /** Whether other tabs of this origin are linked. */
     tabs,
     /** Whether tabs of this origin share out seats by locks, since two tabs must not open one store. */

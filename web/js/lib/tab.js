@@ -5,6 +5,7 @@
 import { follow, iterate, settle, toError } from "./calls.js";
 import { PaxosError, closed, ignore } from "./errors.js";
 import { abandon } from "./held.js";
+import { agreeOnLocks } from "./locks.js";
 import { Node } from "./node.js";
 import { onFreeze, onHide } from "./page.js";
 import { Seats } from "./seats.js";
@@ -18,6 +19,8 @@ export class Tab {
   node;
   /** @type {Seats | undefined} */
   seats;
+  /** @type {import("./queue.js").Queue | undefined} */
+  queue;
   /** Resolves, once all nodes have ended, to the reason. */
   closed;
   hasEnded = false;
@@ -47,6 +50,7 @@ export class Tab {
   /** Starts the node for calls: in a seat, whose lock it may have, or without one. Then it waits for one of the `others`. */
   async start(seat, lock, others) {
     try {
+      if (this.plan.locksSeats) await agreeOnLocks(this);
       this.node = await Node.start(this.plan, seat, [this.leaving], () => this.changed());
     } catch (error) {
       lock?.release();

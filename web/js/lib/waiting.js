@@ -19,6 +19,9 @@ export function unlessAborted(promise, ...signals) {
   }).finally(() => stop());
 }
 
+/** Resolves to the reason of the first of these signals that is aborted. */
+export const firstAborted = (...signals) => unlessAborted(new Promise(() => {}), ...signals).catch((reason) => reason);
+
 /** Tells those who wait for a condition that it may have come true. */
 export class Changes {
   #waiting = new Set();

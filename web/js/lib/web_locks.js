@@ -41,6 +41,13 @@ export function whenFree(name, call, signal) {
   }, ignore);
 }
 
+/** Whether nobody holds a lock alone at this moment. */
+export async function isFree(name) {
+  const lock = await acquire(name, { mode: "shared", ifAvailable: true });
+  lock?.release();
+  return Boolean(lock);
+}
+
 /** Says something to all tabs, now and later, until the signal is aborted or this page is gone: a lock of that name is held. */
 export function post(name, signal) {
   acquire(name, { mode: "shared", signal }).then((lock) => {

@@ -1,0 +1,199 @@
+// The requests for locks of all tabs, in the order that the browser has given them: see `queue.js`.
+//
+// Each request is a row of the database `paxoskv/<cluster>/queue`, and the key that the browser generates for it is its fencing token. A tab
+// that removes rows says so on a channel of the same name: at once, and again when they are deleted, for tabs that did not listen before.
+//
+// No write waits for the disk. What a power cut takes is of no use afterwards, but for the last key, and `tokens.js` makes up for that.
+
+import { Channel } from "./channel.js";
+import { clock } from "./clock.js";
+import { Database, NEWER, result } from "./database.js";
+import { PaxosError, ignore } from "./errors.js";
+
+/** Of so many rows a tab remembers that they are over. */
+const REMEMBERED = 1_000;
+/** For so many milliseconds the word that rows are deleted waits for another message to go with. */
+const LATER = 50;
+
+/**
+ * @typedef {{ name: string, mode: string, by: string | true, session: string, node: string }} Request `node` is the Web Lock of its tab's node.
+ * @typedef {Request & { token: number, over: AbortSignal }} Row
+ */
+
+/** A token that was never used may be generated again, in a database that was made anew. */
+const idOf = ({ session, token }) => `${session} ${token}`;
+
+const make = (database) => database.createObjectStore("rows", { keyPath: "token", autoIncrement: true }).createIndex("name", "name");
+
+export class Rows {
+  /** Is called when the database cannot be used any more, before another tab can make it anew. */
+  onend;
+  /** Is called a turn of the event loop after a row was removed. */
+  onidle;
+
+  #database = new Database("relaxed");
+  #channel;
+  #opened;
+  /** The rows that were read, and are not known to be over, by their ids. */
+  #known = new Map();
+  /** The ids of rows that are over, and may not have been deleted yet. */
+  #over = new Set();
+  /** How many transactions are under way. They may have read any of these rows. */
+  #reading = 0;
+  /** What the next transaction adds, and what it deletes. */
+  #added = new Set();
+  #removed = [];
+  /** The ids that the next message has. */
+  #news = [];
+  /** Its messages come in the next turn of the event loop, also in a hidden page. To make one for each turn would take a tenth of the time. */
+  #turns = new MessageChannel();
+
+  /** `firstUnused` resolves to a number that is above all tokens that have been used. */
+  constructor(cluster, firstUnused) {
+    const name = `paxoskv/${cluster}/queue`;
+    this.#channel = new Channel(name, (ids) => Array.isArray(ids) && this.#heed(ids));
+    this.#turns.port1.onmessage = () => (this.#write(), this.onidle?.());
+    this.#database.onend = () => this.#end();
+    this.#opened = this.#open(name, firstUnused);
+    this.#opened.catch(() => queueMicrotask(() => this.close()));
+  }
+
+  async #open(name, firstUnused) {
+    await this.#database.open(name, 1, make).catch((error) => this.#fail(error));
+    // The next key is the first whole number above one that is put. No row has this one.
+    const token = (await firstUnused()) - 0.5;
+    await this.#transact("readwrite", (rows) => [rows.put({ token }), rows.delete(token)]);
+  }
+
+  /**
+   * Adds a row. `entered` resolves to the `rows` of its lock, among which it is `at` that index.
+   *
+   * @param {Request} request
+   * @returns {{ entered: Promise<{ rows: Row[], at: number }>, leave: () => void }}
+   */
+  add(request) {
+    const addition = { request, resolve: ignore, reject: ignore };
+    const entered = new Promise((resolve, reject) => Object.assign(addition, { resolve, reject }));
+    let row;
+    entered.then(({ rows, at }) => (row = rows[at]), ignore);
+    // Requests of one turn go together.
+    if (this.#added.add(addition).size === 1) this.#write();
+    const leave = () => {
+      if (row) this.remove(row);
+      else if (!this.#added.delete(addition)) entered.then(leave, ignore);
+    };
+    return { entered, leave };
+  }
+
+  /** Tells all tabs that a row is over. It is deleted with the next request, or in the next turn. */
+  remove(row) {
+    this.#heed([idOf(row)]);
+    this.#news.push(idOf(row));
+    this.#tell();
+    if (this.#removed.push(row) === 1) this.#turns.port2.postMessage(0);
+  }
+
+  #tell = () => {
+    if (this.#news.length > 0) this.#channel.post(this.#news.splice(0));
+  };
+
+  removeAllOf(session) {
+    [...this.#known.values()].filter(({ row }) => row.session === session).forEach(({ row }) => this.remove(row));
+  }
+
+  /** @returns {Promise<Row[]>} */
+  async all() {
+    await this.#opened;
+    return this.#transact("readonly", (rows) => [rows.getAll()], ([all]) => all.map((stored) => this.#meet(stored)));
+  }
+
+  close() {
+    this.#end();
+    this.#database.close();
+  }
+
+  #end() {
+    this.onend?.();
+    this.#tell();
+    this.#channel.close();
+    this.#turns.port1.close();
+  }
+
+  async #write() {
+    const failure = await this.#opened.then(ignore, (error) => error);
+    const [added, removed] = [[...this.#added], this.#removed.splice(0)];
+    this.#added.clear();
+    if (added.length + removed.length === 0) return;
+    const names = [...new Set(added.map(({ request }) => request.name))];
+    const work = (rows) => {
+      removed.forEach(({ token }) => rows.delete(token));
+      return [...added.map(({ request }) => rows.add(request)), ...names.map((name) => rows.index("name").getAll(name))];
+    };
+    const enter = (results) => {
+      const locks = new Map(names.map((name, at) => [name, results[added.length + at].map((stored) => this.#meet(stored))]));
+      added.forEach(({ request, resolve }, at) => {
+        const rows = locks.get(request.name);
+        resolve({ rows, at: rows.findLastIndex(({ token }) => token === results[at]) });
+      });
+    };
+    try {
+      if (failure) throw failure;
+      await this.#transact("readwrite", work, enter);
+      removed.forEach((row) => this.#news.push(idOf(row)));
+      if (removed.length > 0) clock.set(this.#tell, performance.now() + LATER);
+    } catch (error) {
+      added.forEach(({ reject }) => reject(error));
+    }
+  }
+
+  /**
+   * Makes requests, and hands their results to `use` once the transaction is complete. It ends without waiting for an answer, so a tab that stands
+   * still in the middle holds nobody up.
+   */
+  async #transact(mode, request, use = (results) => results) {
+    this.#reading += 1;
+    try {
+      const work = ({ rows }, commit) => {
+        const results = Promise.all(request(rows).map(result));
+        commit();
+        return results;
+      };
+      return use(await this.#database.transact(mode, work).catch((error) => this.#fail(error)));
+    } finally {
+      this.#reading -= 1;
+      this.#forget();
+    }
+  }
+
+  #fail(error) {
+    throw new PaxosError(this.#database.end === NEWER ? "Outdated" : "Storage", `the queue of locks failed: ${error.message}`);
+  }
+
+  /** The one object for a row that was read. */
+  #meet(stored) {
+    const id = idOf(stored);
+    if (this.#over.has(id)) return { ...stored, over: AbortSignal.abort(id) };
+    if (!this.#known.has(id)) {
+      const end = new AbortController();
+      this.#known.set(id, { row: { ...stored, over: end.signal }, end });
+    }
+    return this.#known.get(id).row;
+  }
+
+  #heed(ids) {
+    for (const id of ids) {
+      const known = this.#known.get(id);
+      this.#known.delete(id);
+      this.#over.add(id);
+      known?.end.abort(id);
+    }
+    this.#forget();
+  }
+
+  #forget() {
+    for (const id of this.#over) {
+      if (this.#reading > 0 || this.#over.size <= REMEMBERED) return;
+      this.#over.delete(id);
+    }
+  }
+}
