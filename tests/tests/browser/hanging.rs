@@ -21,19 +21,19 @@ in_webkit!(
     a_tab_that_hangs_loses_its_seats_and_nothing_else,
 );
 
-/// Takes a lock, and keeps it until somebody says please. Then says whether it was lost meanwhile.
+/// Takes a lock, and gives its token. Keeps it until somebody says please, and then says whether it was lost meanwhile.
 const HOLD: &str = "
-    await new Promise((got, failed) => {
+    return new Promise((got, failed) => {
         window.held = cluster.lock('door', async (held) => {
-            got();
+            got(held.fencingToken);
             await cluster.get('please', { wait: true });
             return !held.signal.aborted;
         });
         window.held.catch(failed);
     })";
 
-/// Waits for that lock, for much less than the grace of sessions.
-const NEXT: &str = "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken)";
+/// Waits for that lock, for much less than the grace of sessions, and says whether its token is higher than the given one.
+const NEXT: &str = "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken > given)";
 
 /// Leaves the page no time for anything else, for so many seconds. That begins when the driver has heard of the end of this call.
 const BUSY: &str = "
@@ -120,10 +120,10 @@ fn a_discarded_tab_has_left(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [one, two] = browser.tabs::<2>(&site);
     one.join("demo", json!({}));
-    one.run(HOLD);
+    let token = one.run(HOLD);
     two.join("demo", json!({}));
     one.discard();
-    assert_eq!(two.run(NEXT), 1);
+    assert_eq!(two.run_with(NEXT, token), true);
 }
 
 /// Its own timers fire once a minute. A policy may forbid workers that are made of blobs, or all.
@@ -229,13 +229,15 @@ fn a_holder_that_is_frozen_learns_of_its_loss_and_its_lock_passes_on() {
         if !is_there {
             two.join("demo", json!({}));
         }
-        let granted = two.run("return cluster.lock('door', { timeout: 30_000 }, () => Date.now())");
+        let granted = two.run(
+            "return cluster.lock('door', { timeout: 30_000 }, (held) => [Date.now(), held.fencingToken])",
+        );
         one.freeze(false);
         assert_eq!(
-            one.run_with("return [await held, lostAt <= given]", granted),
+            one.run_with("return [await held, lostAt <= given]", granted[0].clone()),
             json!(["LeaseEnded", true])
         );
-        assert_eq!(one.run(NEXT), 2);
+        assert_eq!(one.run_with(NEXT, granted[1].clone()), true);
     }
 }
 
@@ -281,13 +283,13 @@ fn a_lock_is_free_when_the_browser_is_back_after_a_crash(kind: Kind) {
     let browser = Browser::in_profile(kind, profile.path());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
-    tab.run(HOLD);
+    let token = tab.run(HOLD);
     drop(tab);
     browser.kill();
     let browser = Browser::in_profile(kind, profile.path());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
-    assert_eq!(tab.run(NEXT), 1);
+    assert_eq!(tab.run_with(NEXT, token), true);
 }
 
 /// Only Chromium can be told to.

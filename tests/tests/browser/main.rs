@@ -14,6 +14,7 @@ mod many;
 mod native;
 mod node;
 mod page;
+mod queue;
 mod react;
 mod recipes;
 mod refused;

@@ -206,7 +206,7 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     let [one, two, three] = pages::<3>(&browser, &site);
     one.click("#lock-acquire");
     one.shows("#lock-state", "This tab holds printer");
-    one.shows("#lock-token", "0");
+    one.shows("#lock-token", "1");
     two.click("#lock-acquire");
     two.shows("#lock-state", "Waits for printer");
     three.click("#lock-acquire");
@@ -216,7 +216,7 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     one.click("#lock-release");
     one.shows("#lock-state", "printer is released");
     two.shows("#lock-state", "This tab holds printer");
-    two.shows("#lock-token", "1");
+    two.shows("#lock-token", "1000");
 
     three.fill("#election-value", "clara");
     three.click("#election-campaign");
@@ -233,7 +233,7 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     four.shows("#election-leader", "anna · 1");
     four.click("#lock-acquire");
     four.shows("#lock-state", "This tab holds printer");
-    four.shows("#lock-token", "2");
+    four.shows("#lock-token", "2000");
 }
 
 fn puts_are_timed(kind: Kind) {

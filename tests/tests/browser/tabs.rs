@@ -44,7 +44,7 @@ pub(crate) fn cluster<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N
     for tab in &tabs {
         tab.join("demo", json!({}));
     }
-    for tab in &tabs[..3] {
+    for tab in tabs.iter().take(3) {
         tab.up(3);
     }
     tabs

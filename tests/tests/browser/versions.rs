@@ -10,7 +10,8 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let older = crate::tabs::cluster::<4>(&browser, &site);
     assert_eq!(older[0].put("before", json!(1))["won"], true);
-    older[3].run("await new Promise((got) => cluster.lock('door', () => new Promise(got)).catch(() => {}))");
+    let token = older[3]
+        .run("return new Promise((got) => cluster.lock('door', (held) => new Promise(() => got(held.fencingToken))).catch(() => {}))");
     let [one, two] = [(); 2].map(|()| {
         let tab = browser.open(&site.later_url());
         tab.join("demo", json!({}));
@@ -20,7 +21,13 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
         assert_eq!(tab.run("return (await cluster.closed).code"), "Outdated");
     }
     assert_eq!(one.get("before")["value"], 1);
-    assert_eq!(two.run("return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken)"), 1);
+    assert_eq!(
+        two.run_with(
+            "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken > given)",
+            token
+        ),
+        true
+    );
     one.up(3);
     // A page that comes from a cache is told the same, with newer tabs or without.
     assert_eq!(older[0].thrown_by_joining("demo", json!({})).as_deref(), Some("Outdated"));

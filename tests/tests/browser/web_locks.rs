@@ -1,7 +1,7 @@
 //! `cluster.lock` does what `navigator.locks.request` does, as far as that makes sense beyond one browser: both are asked the same, and
 //! answer the same. What differs is in `docs/guide/comparison.md`.
 
-use paxoskv_browsers::{Browser, Kind, Site, in_all_browsers};
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;
 
 in_all_browsers!(a_lock_is_like_a_web_lock, tabs_share_steal_and_see_who_waits);
@@ -119,6 +119,7 @@ const ASK: &str = "
     const ask = {
         web: (...given) => navigator.locks.request(...given),
         cluster: (...given) => cluster.lock(...given),
+        memory: (...given) => memory.lock(...given),
         lite: (...given) => lite.lock(...given),
     };
     const [of, question, name] = given;
@@ -134,11 +135,13 @@ fn a_lock_is_like_a_web_lock(kind: Kind) {
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
     tab.run("window.lite = await (await import('/pkg/lite.js')).join('demo')");
+    // With seats in memory the cluster grants locks, as with native nodes.
+    tab.run("window.memory = await paxos.join('other', { memory: true, clusterSize: 1 })");
     let mut different = Vec::new();
     for (number, (what, question)) in QUESTIONS.iter().enumerate() {
-        let [web, cluster, lite] = ["web", "cluster", "lite"]
+        let [web, cluster, memory, lite] = ["web", "cluster", "memory", "lite"]
             .map(|of| tab.run_with(ASK, json!([of, question, format!("question {number}")])));
-        for (of, is) in [("paxoskv", cluster), ("paxoskv/lite", lite)] {
+        for (of, is) in [("paxoskv", cluster), ("paxoskv in memory", memory), ("paxoskv/lite", lite)] {
             if is != web {
                 different.push(format!("{what}: a web lock says {web}, {of} {is}"));
             }
@@ -166,8 +169,16 @@ const QUERY: &str = "
     }";
 
 fn tabs_share_steal_and_see_who_waits(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let [one, two, writer, thief] = crate::tabs::cluster::<4>(&browser, &site);
+    let browser = Browser::start(kind);
+    for memory in [false, true] {
+        let site = Site::new();
+        let tabs = browser.tabs::<4>(&site);
+        tabs.iter().for_each(|tab| tab.join("demo", json!({ "memory": memory })));
+        share_steal_and_see(tabs);
+    }
+}
+
+fn share_steal_and_see([one, two, writer, thief]: [Tab; 4]) {
     for reader in [&one, &two] {
         reader.run_with(REQUEST, json!({ "mode": "shared" }));
         assert_eq!(reader.run("return granted"), json!(["door", "shared"]));

@@ -6,7 +6,7 @@ import { encode } from "./encode.js";
 import { invalid, refused } from "./errors.js";
 import { fromCluster, hold } from "./held.js";
 import { read, text } from "./options.js";
-import { Queue } from "./queue.js";
+import { queueOf, takeInTurn } from "./queue.js";
 import { openSession } from "./session.js";
 import { onAbort, unlessAborted } from "./waiting.js";
 import { acquire, held, post } from "./web_locks.js";
@@ -39,7 +39,7 @@ export async function lock(tab, given, options, task) {
   }
 }
 
-const queueUp = (tab, request, timed) => hold(tab, (timeout, ...signals) => Queue.take(tab, request, timeout, ...signals), timed);
+const queueUp = (tab, request, timed) => hold(tab, (timeout, ...signals) => takeInTurn(tab, request, timeout, ...signals), timed);
 
 function askCluster(tab, { name, mode, by, ifAvailable, steal }, timed) {
   const { Otherwise } = tab.plan.wasm;
@@ -73,7 +73,7 @@ function show(tab, request, over) {
 }
 
 function listQueue(tab, timeout, ...signals) {
-  return clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(Queue.of(tab).list(), ...signals, late));
+  return clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(queueOf(tab).list(), ...signals, late));
 }
 
 /** Who holds locks. */
@@ -93,7 +93,7 @@ export async function query(tab, options) {
   const { timeout, signal } = read("query", options, "timeout signal");
   if (!tab.plan.queues) return queryCluster(tab, timeout, signal);
   const { held, pending } = await listQueue(tab, timeout, signal);
-  const describe = ({ name, mode, session }) => ({ name, mode, clientId: clientOf(session) });
+  const describe = ({ name, mode, session }) => ({ name, mode, clientId: session ? clientOf(session) : tab.id });
   return { held: held.map((row) => ({ ...describe(row), fencingToken: row.token })), pending: pending.map(describe) };
 }
 

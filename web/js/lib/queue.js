@@ -12,8 +12,11 @@ import { Tokens } from "./tokens.js";
 import { firstAborted, onAbort, unlessAborted } from "./waiting.js";
 import { isFree } from "./web_locks.js";
 
-/** What comes of a request that has lost its place before its turn. It is made anew. */
+/** The outcome of a request that has lost its place before its turn. It is made anew. */
 const INTERRUPTED = Symbol();
+
+/** For so many milliseconds after it was first seen, a try waits to hear whether a session has ended already. */
+const PATIENCE = 50;
 
 const conflict = (one, other) => one.mode === "exclusive" || other.mode === "exclusive";
 
@@ -23,20 +26,38 @@ function split(rows) {
   return waiting < 0 ? [rows, []] : [rows.slice(0, waiting), rows.slice(waiting)];
 }
 
-export class Queue {
-  /** Whether its database is closed. All its requests are lost then, and the next one needs a new queue. */
-  hasEnded = false;
+/** Resolves to the owner of a lock, or to `undefined` where it was only tried, and another has it. */
+export function takeInTurn(tab, request, timeout, ...signals) {
+  return clock.within(timeout, () => tab.timedOut(), async (late) => {
+    for (;;) {
+      [...signals, late].forEach((signal) => signal?.throwIfAborted());
+      const outcome = await queueOf(tab).request(request, [...signals, late]);
+      if (outcome !== INTERRUPTED) return outcome;
+    }
+  });
+}
 
+/** @returns {Queue} */
+export function queueOf(tab) {
+  tab.leaving.throwIfAborted();
+  if (!tab.queue?.isOpen) tab.queue = new Queue(tab);
+  return tab.queue;
+}
+
+/** One tab's part in the queue, until its database is closed or fails. Then all its locks and requests are lost. */
+export class Queue {
   /** @type {import("./tab.js").Tab} */
   #tab;
   #tokens;
   #rows;
-  #owners = new Set();
+  /** The requests that have no row yet, and how many of them wait for a session. A later one must not overtake these. */
+  #unwritten = new Set();
+  #opening = 0;
+  /** The owners of this tab's rows, by their sessions. */
+  #owners = new Map();
   /** The sessions that were given back in this turn of the event loop, by the names of their locks. */
   #spare = new Map();
-  /** How many requests wait for a session. A later one must not overtake them. */
-  #opening = 0;
-  /** Sessions of other tabs, each with a signal that is aborted when it has ended. */
+  /** The monitors of other sessions. */
   #monitors = new Map();
 
   constructor(tab) {
@@ -45,72 +66,82 @@ export class Queue {
     this.#rows = new Rows(tab.plan.name, () => this.#tokens.firstUnused());
     this.#rows.onidle = () => this.#closeSpare();
     this.#rows.onend = () => {
-      this.hasEnded = true;
       this.#owners.forEach((owner) => owner.lose("stored"));
       this.#closeSpare();
     };
-    tab.closed.then(() => this.#rows.close());
     // That removes what tabs have left behind, also for locks that nobody asks for again.
     this.list().catch(ignore);
   }
 
-  /** Resolves to the owner of a lock, or to `undefined` where it was only tried, and another has it. */
-  static take(tab, request, timeout, ...signals) {
-    return clock.within(timeout, () => tab.timedOut(), async (late) => {
-      for (;;) {
-        [tab.leaving, ...signals, late].forEach((signal) => signal?.throwIfAborted());
-        const outcome = await Queue.of(tab).#request(request, [...signals, late]);
-        if (outcome !== INTERRUPTED) return outcome;
-      }
-    });
+  get isOpen() {
+    return this.#rows.isOpen;
   }
 
-  /** @returns {Queue} */
-  static of(tab) {
-    tab.leaving.throwIfAborted();
-    if (!tab.queue || tab.queue.hasEnded) tab.queue = new Queue(tab);
-    return tab.queue;
+  close() {
+    this.#rows.close();
   }
 
-  async #request({ name, mode, by, ifAvailable, steal }, signals) {
-    const tab = this.#tab;
-    const holding = this.#takeSpare(name) ?? (await this.#openSession(signals));
-    if (!holding || this.hasEnded || tab.isFrozen) return holding?.free(), INTERRUPTED;
-    const place = this.#rows.add({ name, mode, by, session: decode(holding.session()), node: tab.node.lockName });
-    const owner = new Owner(tab, holding, (spare) => {
-      this.#owners.delete(owner);
-      place.leave();
-      if (spare) this.#keepSpare(name, spare);
-    });
-    this.#owners.add(owner);
-    const lost = owner.held.signal;
+  async request(request, signals) {
+    this.#unwritten.add(request);
     try {
-      const { rows, at } = await unlessAborted(place.entered, ...signals, lost);
-      // A thief has removed it.
+      const holding = this.#takeSpare(request.name) ?? (await this.#openSession(signals));
+      if (holding && this.isOpen) return await this.#stand(request, holding, signals);
+      holding?.free();
+      this.#rows.throwIfFailed();
+      return INTERRUPTED;
+    } finally {
+      this.#unwritten.delete(request);
+    }
+  }
+
+  /** Adds a row, and waits for its turn. */
+  async #stand(request, holding, given) {
+    const [tab, { name, mode, by, ifAvailable, steal }, session] = [this.#tab, request, decode(holding.session())];
+    const place = this.#rows.add({ name, mode, by, session, node: tab.node.lockName });
+    let isGranted = false;
+    const owner = new Owner(tab, holding, (open) => {
+      this.#owners.delete(session);
+      place.leave();
+      // Another tab may be about to end the session of a lock that was lost.
+      if (open && isGranted && !lost.aborted) this.#keepSpare(name, open);
+      else open?.free();
+    });
+    this.#owners.set(session, owner);
+    const lost = owner.held.signal;
+    const signals = [...given, lost];
+    try {
+      const { rows, at } = await unlessAborted(place.entered, ...signals);
+      this.#unwritten.delete(request);
+      // Another tab removes a row whose session has ended.
       onAbort([rows[at].over], () => owner.lose("ended"));
-      await this.#tokens.reserve(rows[at].token, ...signals, lost);
-      if (steal) await this.#depose(rows.slice(0, at), [...signals, lost]);
-      else if (!(await this.#outwait(rows, at, ifAvailable, [...signals, lost]))) return void owner.release();
+      await this.#tokens.reserve(rows[at].token, ...signals);
+      if (steal) await this.#depose(rows.slice(0, at), signals);
+      else if (!(await this.#outwait(rows, at, ifAvailable, signals))) return void owner.release();
       owner.check();
+      isGranted = true;
       owner.held.fencingToken = rows[at].token;
       return owner;
     } catch (error) {
-      owner.release().catch(ignore);
+      owner.release();
+      this.#rows.throwIfFailed();
       // Thieves that began anew could depose one another for ever.
-      if (error !== lost.reason || (steal && !tab.isFrozen && !tab.leaving.aborted)) throw error;
+      if (error !== lost.reason || (steal && this.isOpen)) throw error;
       return INTERRUPTED;
     }
   }
 
-  /** Waits until the rows before this one that conflict with it are over. A try waits only for those of tabs that are gone, or resolves to `false`. */
+  /** Waits until the rows before the own one that conflict with it are over. A try resolves to `false` instead, where one is in force. */
   async #outwait(rows, own, isTry, signals) {
     // From the back, so that a request that ends wakes only the next one.
     for (let at = own - 1; at >= 0; at--) {
       const row = rows[at];
       if (row.over.aborted || !conflict(row, rows[own])) continue;
-      const ended = this.#monitor(row);
-      if (isTry && !(await isFree(row.node)) && !row.over.aborted) return false;
-      const reason = await firstAborted(row.over, ended, ...signals);
+      const monitor = this.#owners.has(row.session) ? undefined : this.#monitor(row);
+      if (isTry && !(await isFree(row.node))) {
+        if (monitor) await clock.sleep(monitor.since + PATIENCE - performance.now(), row.over);
+        if (!row.over.aborted) return false;
+      }
+      const reason = await firstAborted(row.over, monitor?.ended, ...signals);
       if (!row.over.aborted) throw reason;
     }
     return true;
@@ -124,25 +155,26 @@ export class Queue {
     }
   }
 
-  /** Removes the rows of a session once that has ended, and aborts the signal then, or with the reason why it cannot. This tab removes its own. */
+  /** Removes the rows of a session once that has ended. The monitor's signal `ended` is aborted then, or with the error that stops it. */
   #monitor({ session, node }) {
-    if (node === this.#tab.node.lockName) return undefined;
     if (!this.#monitors.has(session)) {
-      const over = new AbortController();
-      this.#monitors.set(session, over.signal);
+      const ended = new AbortController();
+      this.#monitors.set(session, { ended: ended.signal, since: performance.now() });
       // Seats that began long after a tab had crashed do not know of it, and would wait for the grace.
+      const end = (isGone) => (core) => (isGone ? core.endSession(session) : core.monitor(session, Infinity));
       isFree(node)
-        .then((isGone) => this.#tab.call((core) => (isGone ? core.endSession(session) : core.monitor(session, Infinity))))
+        .then((isGone) => this.#tab.call(end(isGone), this.#rows.ended))
         .then(() => this.#rows.removeAllOf(session))
-        .then(ignore, (error) => error)
-        .then((error) => (this.#monitors.delete(session), over.abort(error)));
+        .catch((error) => error)
+        .then((error) => (this.#monitors.delete(session), ended.abort(error)));
     }
     return this.#monitors.get(session);
   }
 
-  /** The rows of all locks: those that are `held`, and those that are `pending`. */
+  /** The requests of all locks: those that are `held`, and those that are `pending`. One of this tab may have no session yet. */
   async list() {
     const rows = await this.#rows.all();
+    const unwritten = [...this.#unwritten];
     const gone = new Set();
     await Promise.all([...new Set(rows.map(({ node }) => node))].map(async (node) => (await isFree(node)) && gone.add(node)));
     const locks = new Map();
@@ -152,7 +184,7 @@ export class Queue {
       else locks.set(row.name, [row]);
     }
     const parts = [...locks.values()].map(split);
-    return { held: parts.flatMap(([held]) => held), pending: parts.flatMap(([, pending]) => pending) };
+    return { held: parts.flatMap(([held]) => held), pending: [...parts.flatMap(([, pending]) => pending), ...unwritten] };
   }
 
   /** Resolves to a new session, to hold something by; to `undefined` where it was suspended at once. */
@@ -167,7 +199,6 @@ export class Queue {
 
   /** To end a session takes a round of Paxos. So a tab that asks for the same lock again at once goes on with the same one. */
   #keepSpare(name, holding) {
-    if (this.hasEnded) return holding.free();
     this.#spare.get(name)?.free();
     this.#spare.set(name, holding);
   }

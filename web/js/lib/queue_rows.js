@@ -5,10 +5,12 @@
 //
 // No write waits for the disk. What a power cut takes is of no use afterwards, but for the last key, and `tokens.js` makes up for that.
 
-import { Channel } from "./channel.js";
+import { Channel, randomHex } from "./channel.js";
 import { clock } from "./clock.js";
 import { Database, NEWER, result } from "./database.js";
 import { PaxosError, ignore } from "./errors.js";
+import { onAbort } from "./waiting.js";
+import { acquire, held } from "./web_locks.js";
 
 /** Of so many rows a tab remembers that they are over. */
 const REMEMBERED = 1_000;
@@ -23,13 +25,23 @@ const LATER = 50;
 /** A token that was never used may be generated again, in a database that was made anew. */
 const idOf = ({ session, token }) => `${session} ${token}`;
 
-const make = (database) => database.createObjectStore("rows", { keyPath: "token", autoIncrement: true }).createIndex("name", "name");
+function make(database) {
+  database.createObjectStore("rows", { keyPath: "token", autoIncrement: true }).createIndex("name", "name");
+  database.createObjectStore("meta").put(randomHex(8), "id");
+}
 
 export class Rows {
-  /** Is called when the database cannot be used any more, before another tab can make it anew. */
+  /** Is called when this ends. Until it returns, no tab uses a database that was made anew. */
   onend;
   /** Is called a turn of the event loop after a row was removed. */
   onidle;
+
+  /** Until it is closed, here or by the browser, or has failed. */
+  isOpen = true;
+  #end = new AbortController();
+  /** Aborted after `onend`. */
+  ended = this.#end.signal;
+  #failure;
 
   #database = new Database("relaxed");
   #channel;
@@ -45,42 +57,47 @@ export class Rows {
   #removed = [];
   /** The ids that the next message has. */
   #news = [];
-  /** Its messages come in the next turn of the event loop, also in a hidden page. To make one for each turn would take a tenth of the time. */
+  /** Its messages come in the next turn of the event loop, also in a hidden page. */
   #turns = new MessageChannel();
 
   /** `firstUnused` resolves to a number that is above all tokens that have been used. */
   constructor(cluster, firstUnused) {
     const name = `paxoskv/${cluster}/queue`;
     this.#channel = new Channel(name, (ids) => Array.isArray(ids) && this.#heed(ids));
-    this.#turns.port1.onmessage = () => (this.#write(), this.onidle?.());
-    this.#database.onend = () => this.#end();
-    this.#opened = this.#open(name, firstUnused);
-    this.#opened.catch(() => queueMicrotask(() => this.close()));
+    this.#turns.port1.onmessage = () => (this.#writeSoon(), this.onidle?.());
+    this.#database.onend = () => this.close();
+    this.#opened = this.#open(name, firstUnused).catch((error) => this.#fail(error));
   }
 
   async #open(name, firstUnused) {
-    await this.#database.open(name, 1, make).catch((error) => this.#fail(error));
+    await this.#database.open(name, 1, make);
+    const [id] = await this.#transact("readonly", ({ meta }) => [meta.get("id")]);
+    // A database can be deleted by force under a holder that is busy. So all tabs that have one open say which, and wait for those of others.
+    const own = await acquire(`${name}/${id}`, { mode: "shared", signal: this.ended });
+    onAbort([this.ended], () => own?.release());
+    for (const { rest } of await held(`${name}/`)) {
+      if (rest !== id) (await acquire(`${name}/${rest}`, { signal: this.ended }))?.release();
+    }
     // The next key is the first whole number above one that is put. No row has this one.
     const token = (await firstUnused()) - 0.5;
-    await this.#transact("readwrite", (rows) => [rows.put({ token }), rows.delete(token)]);
+    await this.#transact("readwrite", ({ rows }) => [rows.put({ token }), rows.delete(token)]);
   }
 
   /**
-   * Adds a row. `entered` resolves to the `rows` of its lock, among which it is `at` that index.
+   * Adds a row. `entered` resolves to the `rows` of its lock, among which it is `at` that index. It may never do so once this has ended.
    *
    * @param {Request} request
    * @returns {{ entered: Promise<{ rows: Row[], at: number }>, leave: () => void }}
    */
   add(request) {
-    const addition = { request, resolve: ignore, reject: ignore };
-    const entered = new Promise((resolve, reject) => Object.assign(addition, { resolve, reject }));
+    const addition = { request, resolve: ignore };
+    const entered = new Promise((resolve) => Object.assign(addition, { resolve }));
     let row;
-    entered.then(({ rows, at }) => (row = rows[at]), ignore);
-    // Requests of one turn go together.
-    if (this.#added.add(addition).size === 1) this.#write();
+    entered.then(({ rows, at }) => (row = rows[at]));
+    if (this.#added.add(addition).size === 1) this.#writeSoon();
     const leave = () => {
       if (row) this.remove(row);
-      else if (!this.#added.delete(addition)) entered.then(leave, ignore);
+      else if (!this.#added.delete(addition)) entered.then(leave);
     };
     return { entered, leave };
   }
@@ -93,10 +110,6 @@ export class Rows {
     if (this.#removed.push(row) === 1) this.#turns.port2.postMessage(0);
   }
 
-  #tell = () => {
-    if (this.#news.length > 0) this.#channel.post(this.#news.splice(0));
-  };
-
   removeAllOf(session) {
     [...this.#known.values()].filter(({ row }) => row.session === session).forEach(({ row }) => this.remove(row));
   }
@@ -104,28 +117,56 @@ export class Rows {
   /** @returns {Promise<Row[]>} */
   async all() {
     await this.#opened;
-    return this.#transact("readonly", (rows) => [rows.getAll()], ([all]) => all.map((stored) => this.#meet(stored)));
+    const meet = ([all]) => all.map((stored) => this.#meet(stored));
+    return this.#transact("readonly", ({ rows }) => [rows.getAll()], meet).catch((error) => {
+      this.#fail(error);
+      throw this.#failure ?? this.#describe(error);
+    });
   }
 
+  /** Deletes what is over at once, since the page may stand still after this. */
   close() {
-    this.#end();
-    this.#database.close();
-  }
-
-  #end() {
+    if (!this.isOpen) return;
+    this.isOpen = false;
     this.onend?.();
+    this.#end.abort();
+    this.#added.clear();
+    this.#write();
     this.#tell();
+    this.#database.close();
     this.#channel.close();
     this.#turns.port1.close();
   }
 
-  async #write() {
-    const failure = await this.#opened.then(ignore, (error) => error);
+  throwIfFailed() {
+    if (this.#failure) throw this.#failure;
+  }
+
+  #fail(error) {
+    if (this.isOpen) this.#failure = this.#describe(error);
+    this.close();
+  }
+
+  #describe(error) {
+    if (error instanceof PaxosError) return error;
+    return new PaxosError(this.#database.end === NEWER ? "Outdated" : "Storage", `the queue of locks failed: ${error.message}`);
+  }
+
+  #tell = () => {
+    if (this.#news.length > 0) this.#channel.post(this.#news.splice(0));
+  };
+
+  /** What is added and removed until then goes together. */
+  #writeSoon() {
+    this.#opened.then(() => this.#write());
+  }
+
+  #write() {
     const [added, removed] = [[...this.#added], this.#removed.splice(0)];
     this.#added.clear();
     if (added.length + removed.length === 0) return;
     const names = [...new Set(added.map(({ request }) => request.name))];
-    const work = (rows) => {
+    const work = ({ rows }) => {
       removed.forEach(({ token }) => rows.delete(token));
       return [...added.map(({ request }) => rows.add(request)), ...names.map((name) => rows.index("name").getAll(name))];
     };
@@ -135,15 +176,10 @@ export class Rows {
         const rows = locks.get(request.name);
         resolve({ rows, at: rows.findLastIndex(({ token }) => token === results[at]) });
       });
-    };
-    try {
-      if (failure) throw failure;
-      await this.#transact("readwrite", work, enter);
       removed.forEach((row) => this.#news.push(idOf(row)));
       if (removed.length > 0) clock.set(this.#tell, performance.now() + LATER);
-    } catch (error) {
-      added.forEach(({ reject }) => reject(error));
-    }
+    };
+    this.#transact("readwrite", work, enter).catch((error) => this.#fail(error));
   }
 
   /**
@@ -153,20 +189,16 @@ export class Rows {
   async #transact(mode, request, use = (results) => results) {
     this.#reading += 1;
     try {
-      const work = ({ rows }, commit) => {
-        const results = Promise.all(request(rows).map(result));
+      const work = (stores, commit) => {
+        const results = Promise.all(request(stores).map(result));
         commit();
         return results;
       };
-      return use(await this.#database.transact(mode, work).catch((error) => this.#fail(error)));
+      return use(await this.#database.transact(mode, work));
     } finally {
       this.#reading -= 1;
       this.#forget();
     }
-  }
-
-  #fail(error) {
-    throw new PaxosError(this.#database.end === NEWER ? "Outdated" : "Storage", `the queue of locks failed: ${error.message}`);
   }
 
   /** The one object for a row that was read. */

@@ -89,6 +89,7 @@ export class Tab {
     this.#leaving.abort(reason);
     // The goodbye goes out later than this.
     this.holdings.forEach((owner) => owner.lose("ended"));
+    this.queue?.close();
     this.changed();
   }
 
@@ -107,6 +108,7 @@ export class Tab {
     if (!isFrozen) return;
     this.holdings.forEach((owner) => owner.lose("frozen"));
     this.lockRequests.forEach((request) => request.cancel());
+    this.queue?.close();
     if (this.plan.tabs && this.node) abandon(this);
   }
 

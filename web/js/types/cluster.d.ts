@@ -221,18 +221,21 @@ export interface Message<T = unknown> {
 
 /** A lock, an office or a name, until it is released or lost. */
 export interface Held {
-  /** Higher for each holder. A resource should refuse lower tokens than it has seen. */
+  /**
+   * Higher for each holder, not always by one. A resource should refuse lower tokens than it has seen. Those who share a lock may begin in any
+   * order.
+   */
   readonly fencingToken: number;
   /**
    * Aborted when it is lost, with a `PaxosError` of code `LeaseEnded`: before another node can be granted the same, unless it is stolen. A
    * page that the browser freezes loses it just before.
    */
   readonly signal: AbortSignal;
-  /** The `id` of the session that it is bound to. */
+  /** The `id` of the session that it is bound to. Once this was read, a release waits until the cluster has ended the session. */
   readonly session: string;
   /** The messages to that session, until this is released or lost. Those to an office come from `election.call`. */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
-  /** Releases it; resolves when that is decided. */
+  /** Releases it; resolves when another can be granted it. */
   release(): Promise<void>;
 }
 
@@ -253,8 +256,8 @@ export interface LockInfo {
 /** For `lock`. */
 export interface LockOptions extends TimedOptions {
   /**
-   * `"shared"` is for tasks that only read: all that want the lock so have it together. `"exclusive"` unless set. From the first time
-   * on that a lock is wanted shared, everybody who takes it needs some round trips more.
+   * `"shared"` is for tasks that only read: all that want the lock so have it together. `"exclusive"` unless set. With native nodes
+   * or `memory`, everybody who takes a lock needs some round trips more once it was wanted shared.
    */
   mode?: "exclusive" | "shared" | undefined;
   /** Do not wait: where another has the lock, the task is called with `null`. */
@@ -339,6 +342,9 @@ export interface Cluster {
    * Calls `task` while this tab holds the lock of that name, one at a time in the whole cluster, and resolves to what that
    * resolves to. Rejected with `LeaseEnded` where the lock was lost before the task was done: a task should heed
    * `held.signal`. `signal` and `timeout` end the waiting only.
+   *
+   * Tabs without native nodes and without `memory` queue in the browser, which is several times as fast. They count their fencing tokens in the
+   * bucket `"paxoskv"`: leave that one alone.
    */
   lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   lock<R>(
@@ -353,8 +359,8 @@ export interface Cluster {
    */
   locks(options?: TimedOptions): Iteration<Listed<string | true>>;
   /**
-   * Like `navigator.locks.query()`. `held` are the holders in the whole cluster, as far as one seat has learned. `pending` are the requests that
-   * wait in this tab, and those that have waited for 50 ms in the other tabs of this browser.
+   * Like `navigator.locks.query()`. `held` are the holders in the whole cluster, and `pending` the requests that wait in this browser. With
+   * native nodes or `memory`, that is as far as one seat has learned, and a request of another tab is there once it has waited for 50 ms.
    */
   query(options?: TimedOptions): Promise<{ held: (LockInfo & { fencingToken: number })[]; pending: LockInfo[] }>;
   /** The election of that name. */
