@@ -203,7 +203,7 @@ fn a_try_finds_a_lock_free_after_a_crash_of_the_browser(kind: Kind) {
     tab.run(
         "const answer = (request) => new Promise((got) => (request.onsuccess = () => got(request.result)));
          const database = await answer(indexedDB.open('paxoskv/demo/queue'));
-         while ((await answer(database.transaction('rows').objectStore('rows').count())) > 0);",
+         while ((await answer(database.transaction('rows').objectStore('rows').count(IDBKeyRange.upperBound(Infinity)))) > 0);",
     );
 }
 

@@ -26,7 +26,8 @@ const LATER = 50;
 const idOf = ({ session, token }) => `${session} ${token}`;
 
 function make(database) {
-  database.createObjectStore("rows", { keyPath: "token", autoIncrement: true }).createIndex("name", "name");
+  // Texts come after all numbers. A read stops there; else Chromium goes on through all that was ever deleted, and is ever slower.
+  database.createObjectStore("rows", { keyPath: "token", autoIncrement: true }).put({ token: "end" });
   database.createObjectStore("meta").put(randomHex(8), "id");
 }
 
@@ -48,6 +49,8 @@ export class Rows {
   #opened;
   /** The rows that were read, and are not known to be over, by their ids. */
   #known = new Map();
+  /** Rows up to this token were read. To read them again would go through all that were deleted, which Chromium keeps for a long time. */
+  #last = 0;
   /** The ids of rows that are over, and may not have been deleted yet. */
   #over = new Set();
   /** How many transactions are under way. They may have read any of these rows. */
@@ -117,8 +120,8 @@ export class Rows {
   /** @returns {Promise<Row[]>} */
   async all() {
     await this.#opened;
-    const meet = ([all]) => all.map((stored) => this.#meet(stored));
-    return this.#transact("readonly", ({ rows }) => [rows.getAll()], meet).catch((error) => {
+    const list = ([news]) => this.#withKnown(news);
+    return this.#transact("readonly", ({ rows }) => [this.#readNew(rows)], list).catch((error) => {
       this.#fail(error);
       throw this.#failure ?? this.#describe(error);
     });
@@ -165,13 +168,13 @@ export class Rows {
     const [added, removed] = [[...this.#added], this.#removed.splice(0)];
     this.#added.clear();
     if (added.length + removed.length === 0) return;
-    const names = [...new Set(added.map(({ request }) => request.name))];
     const work = ({ rows }) => {
       removed.forEach(({ token }) => rows.delete(token));
-      return [...added.map(({ request }) => rows.add(request)), ...names.map((name) => rows.index("name").getAll(name))];
+      return [...added.map(({ request }) => rows.add(request)), this.#readNew(rows)];
     };
     const enter = (results) => {
-      const locks = new Map(names.map((name, at) => [name, results[added.length + at].map((stored) => this.#meet(stored))]));
+      const locks = new Map(added.map(({ request }) => [request.name, []]));
+      this.#withKnown(results.at(-1)).forEach((row) => locks.get(row.name)?.push(row));
       added.forEach(({ request, resolve }, at) => {
         const rows = locks.get(request.name);
         resolve({ rows, at: rows.findLastIndex(({ token }) => token === results[at]) });
@@ -201,15 +204,20 @@ export class Rows {
     }
   }
 
-  /** The one object for a row that was read. */
-  #meet(stored) {
-    const id = idOf(stored);
-    if (this.#over.has(id)) return { ...stored, over: AbortSignal.abort(id) };
-    if (!this.#known.has(id)) {
-      const end = new AbortController();
-      this.#known.set(id, { row: { ...stored, over: end.signal }, end });
+  #readNew(rows) {
+    return rows.getAll(IDBKeyRange.bound(this.#last, Infinity, true));
+  }
+
+  /** The rows that were just read, over or not, and all others that are not over, in their order. */
+  #withKnown(news) {
+    const over = [];
+    for (const stored of news) {
+      const [id, end] = [idOf(stored), new AbortController()];
+      this.#last = Math.max(this.#last, stored.token);
+      if (this.#over.has(id)) over.push({ ...stored, over: AbortSignal.abort(id) });
+      else if (!this.#known.has(id)) this.#known.set(id, { row: { ...stored, over: end.signal }, end });
     }
-    return this.#known.get(id).row;
+    return [...over, ...Array.from(this.#known.values(), ({ row }) => row)].sort((one, other) => one.token - other.token);
   }
 
   #heed(ids) {
