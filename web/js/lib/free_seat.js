@@ -51,11 +51,12 @@ async function keeps(observer, joined, seat, signal) {
       for await (const { quorum, seats } of joined.statuses({ signal: over })) {
         const own = find(seats, seat);
         if (own?.state === "waiting") return own.store === (await firstAt(observer, seat, over));
-        if (quorum && own?.state === "self") return true;
+        // Until the roster names a store, each device that has come for the seat takes it for its own.
+        if (quorum && own?.state === "self" && own.store) return true;
         // Another device came for it at the same moment. Before the cluster is founded either may get it.
         if (own?.state === "connected") {
           await pause(CERTAIN);
-          return find((await joined.status({ signal: over })).seats, seat)?.state !== "connected";
+          if (find((await joined.status({ signal: over })).seats, seat)?.state === "connected") return false;
         }
       }
     } catch {
