@@ -113,13 +113,13 @@ fn keys_of_a_holder_are_vacant_before_the_next_one(kind: Kind) {
 
 fn those_who_wait_go_on_waiting_behind_a_thief(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [holder, waiter, thief] = cluster::<3>(&browser, &site);
+    let [holder, waiting, thief] = cluster::<3>(&browser, &site);
     let first = holder.run(HOLD).as_u64();
     let own = "const stop = new AbortController();
                cluster.lock('door', { signal: stop.signal }, () => {}).catch(() => {});
                return cluster.query().then(({ pending }) => (stop.abort(), pending.length))";
     assert_eq!(holder.run(own), 1);
-    let last = waiter.start(TOKEN);
+    let last = waiting.start(TOKEN);
     thief.run_with(PENDING, json!(1));
     let stolen = thief.run_with(HOLD, json!({ "steal": true })).as_u64();
     assert_eq!(holder.run("return outcome"), "LeaseEnded");

@@ -105,11 +105,11 @@ export class Rows {
     return { entered, leave };
   }
 
-  /** Tells all tabs that a row is over. It is deleted with the next request, or in the next turn. */
+  /** Notifies all tabs that a row is over. It is deleted with the next request, or in the next turn. */
   remove(row) {
     this.#heed([idOf(row)]);
     this.#news.push(idOf(row));
-    this.#tell();
+    this.#notify();
     if (this.#removed.push(row) === 1) this.#turns.port2.postMessage(0);
   }
 
@@ -135,7 +135,7 @@ export class Rows {
     this.#end.abort();
     this.#added.clear();
     this.#write();
-    this.#tell();
+    this.#notify();
     this.#database.close();
     this.#channel.close();
     this.#turns.port1.close();
@@ -155,7 +155,7 @@ export class Rows {
     return new PaxosError(this.#database.end === NEWER ? "Outdated" : "Storage", `the queue of locks failed: ${error.message}`);
   }
 
-  #tell = () => {
+  #notify = () => {
     if (this.#news.length > 0) this.#channel.post(this.#news.splice(0));
   };
 
@@ -180,7 +180,7 @@ export class Rows {
         resolve({ rows, at: rows.findLastIndex(({ token }) => token === results[at]) });
       });
       removed.forEach((row) => this.#news.push(idOf(row)));
-      if (removed.length > 0) clock.set(this.#tell, performance.now() + LATER);
+      if (removed.length > 0) clock.set(this.#notify, performance.now() + LATER);
     };
     this.#transact("readwrite", work, enter).catch((error) => this.#fail(error));
   }
