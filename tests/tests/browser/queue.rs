@@ -274,3 +274,30 @@ fn a_page_that_was_frozen_asks_with_a_new_session_and_holds_up_no_try() {
     one.freeze(true);
     assert_eq!(two.run("return cluster.lock('door', { ifAvailable: true }, (held) => held !== null)"), true);
 }
+
+/// The holder has asked for its session, so its row stays until that has ended. By then the page stands still.
+#[test]
+fn a_frozen_holder_is_not_listed() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [one, two] = cluster::<2>(&browser, &site);
+    let session = one.run(&HOLD.replace("got(held.fencingToken)", "got(held.session)"));
+    one.freeze(true);
+    two.run_with("await cluster.monitor(given); while ((await cluster.query()).held.length > 0);", session);
+}
+
+/// Several loops of one tab, so that it always has a row. Only Chromium can be told to collect garbage.
+#[test]
+fn requests_that_are_over_take_no_memory() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [tab] = cluster::<1>(&browser, &site);
+    tab.run(
+        "window.signals = [];
+         await new Promise((enough) => {
+             const task = ({ signal }) => (signals.push(new WeakRef(signal)) < 200 ? new Promise((later) => setTimeout(later, 3)) : new Promise(() => enough()));
+             for (let loops = 0; loops < 3; loops++) (async () => { for (;;) await cluster.lock('door', task); })();
+         })",
+    );
+    tab.devtools("HeapProfiler.collectGarbage", json!({}));
+    let kept = tab.run("return signals.filter((signal) => signal.deref()).length").as_u64().unwrap();
+    assert!(kept < 20, "{kept} of 200");
+}

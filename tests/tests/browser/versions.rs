@@ -36,7 +36,8 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
     assert_eq!(older[0].thrown_by_joining("demo", json!({})).as_deref(), Some("Outdated"));
 }
 
-/// The package is deployed anew while tabs are open, and the new one is taken back.
+/// The package is deployed anew while tabs are open, and the new one is taken back. This is about keys: that build, which was never
+/// released, has no queue of locks.
 fn tabs_of_two_releases_are_one_cluster(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let open = |url: String| {

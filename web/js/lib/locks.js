@@ -6,9 +6,9 @@ import { encode } from "./encode.js";
 import { invalid, refused } from "./errors.js";
 import { fromCluster, hold } from "./held.js";
 import { read, text } from "./options.js";
-import { queueOf, takeInTurn } from "./queue.js";
+import { listQueue, takeInTurn } from "./queue.js";
 import { openSession } from "./session.js";
-import { onAbort, unlessAborted } from "./waiting.js";
+import { onAbort } from "./waiting.js";
 import { acquire, held, post } from "./web_locks.js";
 
 /** A request that has waited for so many milliseconds is shown to other tabs. Most are over before, and cost nothing more. */
@@ -70,10 +70,6 @@ function show(tab, request, over) {
   const alarm = () => post(name, over);
   clock.set(alarm, performance.now() + SHOWN);
   over.addEventListener("abort", () => clock.clear(alarm));
-}
-
-function listQueue(tab, timeout, ...signals) {
-  return clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(queueOf(tab).list(), ...signals, late));
 }
 
 /** Who holds locks. */

@@ -15,7 +15,7 @@ import { isFree } from "./web_locks.js";
 /** The outcome of a request that has lost its place before its turn. It is made anew. */
 const INTERRUPTED = Symbol();
 
-/** For so many milliseconds after it was first seen, a try waits to hear whether a session has ended already. */
+/** For so many milliseconds a new monitor may take to hear that a session has ended already. */
 const PATIENCE = 50;
 
 const conflict = (one, other) => one.mode === "exclusive" || other.mode === "exclusive";
@@ -24,6 +24,14 @@ const conflict = (one, other) => one.mode === "exclusive" || other.mode === "exc
 function split(rows) {
   const waiting = rows.findIndex((row, at) => at > 0 && conflict(rows[0], row));
   return waiting < 0 ? [rows, []] : [rows.slice(0, waiting), rows.slice(waiting)];
+}
+
+/** Whether a row counts: its tab is there, and its monitor has not heard at once that its session has ended. */
+async function isInForce(row, monitor) {
+  if (monitor && (await isFree(row.node))) return false;
+  const patience = monitor ? monitor.since + PATIENCE - performance.now() : 0;
+  if (patience > 0) await clock.sleep(patience, row.over);
+  return !row.over.aborted;
 }
 
 /** Resolves to the owner of a lock, or to `undefined` where it was only tried, and another has it. */
@@ -37,8 +45,19 @@ export function takeInTurn(tab, request, timeout, ...signals) {
   });
 }
 
+/** Resolves to the requests of all locks: those that are `held`, and those that are `pending`. One of this tab may have no session yet. */
+export function listQueue(tab, timeout, ...signals) {
+  return clock.within(timeout, () => tab.timedOut(), async (late) => {
+    for (;;) {
+      if (tab.isFrozen) await tab.changes.until(() => !tab.isFrozen, ...signals, late);
+      const listed = await unlessAborted(queueOf(tab).list(), ...signals, late);
+      if (listed) return listed;
+    }
+  });
+}
+
 /** @returns {Queue} */
-export function queueOf(tab) {
+function queueOf(tab) {
   tab.leaving.throwIfAborted();
   if (!tab.queue?.isOpen) tab.queue = new Queue(tab);
   return tab.queue;
@@ -136,12 +155,9 @@ export class Queue {
     for (let at = own - 1; at >= 0; at--) {
       const row = rows[at];
       if (row.over.aborted || !conflict(row, rows[own])) continue;
-      const monitor = this.#owners.has(row.session) ? undefined : this.#monitor(row);
-      if (isTry && !(await isFree(row.node))) {
-        if (monitor) await clock.sleep(monitor.since + PATIENCE - performance.now(), row.over);
-        if (!row.over.aborted) return false;
-      }
-      const reason = await firstAborted(row.over, monitor?.ended, ...signals);
+      const monitor = this.#monitor(row);
+      if (isTry && (await isInForce(row, monitor))) return false;
+      const reason = await firstAborted(row.over, ...signals, monitor?.ended);
       if (!row.over.aborted) throw reason;
     }
     return true;
@@ -155,8 +171,12 @@ export class Queue {
     }
   }
 
-  /** Removes the rows of a session once that has ended. The monitor's signal `ended` is aborted then, or with the error that stops it. */
+  /**
+   * Removes the rows of a session once that has ended. The monitor's signal `ended` is aborted then, or with the error that stops it. A row that
+   * has an owner here needs none.
+   */
   #monitor({ session, node }) {
+    if (this.#owners.has(session)) return undefined;
     if (!this.#monitors.has(session)) {
       const ended = new AbortController();
       this.#monitors.set(session, { ended: ended.signal, since: performance.now() });
@@ -171,18 +191,14 @@ export class Queue {
     return this.#monitors.get(session);
   }
 
-  /** The requests of all locks: those that are `held`, and those that are `pending`. One of this tab may have no session yet. */
+  /** Resolves to `undefined` where this was closed meanwhile. */
   async list() {
     const rows = await this.#rows.all();
+    if (!rows) return this.#rows.throwIfFailed();
     const unwritten = [...this.#unwritten];
-    const gone = new Set();
-    await Promise.all([...new Set(rows.map(({ node }) => node))].map(async (node) => (await isFree(node)) && gone.add(node)));
-    const locks = new Map();
-    for (const row of rows.filter(({ over }) => !over.aborted)) {
-      if (gone.has(row.node)) this.#monitor(row);
-      else if (locks.has(row.name)) locks.get(row.name).push(row);
-      else locks.set(row.name, [row]);
-    }
+    const inForce = await Promise.all(rows.map((row) => isInForce(row, this.#monitor(row))));
+    const locks = new Map(rows.map(({ name }) => [name, []]));
+    rows.filter((_, at) => inForce[at]).forEach((row) => locks.get(row.name).push(row));
     const parts = [...locks.values()].map(split);
     return { held: parts.flatMap(([held]) => held), pending: [...parts.flatMap(([, pending]) => pending), ...unwritten] };
   }

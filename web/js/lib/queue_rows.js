@@ -117,14 +117,11 @@ export class Rows {
     [...this.#known.values()].filter(({ row }) => row.session === session).forEach(({ row }) => this.remove(row));
   }
 
-  /** @returns {Promise<Row[]>} */
+  /** @returns {Promise<Row[] | void>} The rows that are not over, unless this has ended. */
   async all() {
     await this.#opened;
-    const list = ([news]) => this.#withKnown(news);
-    return this.#transact("readonly", ({ rows }) => [this.#readNew(rows)], list).catch((error) => {
-      this.#fail(error);
-      throw this.#failure ?? this.#describe(error);
-    });
+    const list = ([news]) => this.#withKnown(news).filter(({ over }) => !over.aborted);
+    return this.#transact("readonly", ({ rows }) => [this.#readNew(rows)], list).catch((error) => this.#fail(error));
   }
 
   /** Deletes what is over at once, since the page may stand still after this. */
@@ -146,13 +143,10 @@ export class Rows {
   }
 
   #fail(error) {
-    if (this.isOpen) this.#failure = this.#describe(error);
+    if (!this.isOpen) return;
+    const code = this.#database.end === NEWER ? "Outdated" : "Storage";
+    this.#failure = error instanceof PaxosError ? error : new PaxosError(code, `the queue of locks failed: ${error.message}`);
     this.close();
-  }
-
-  #describe(error) {
-    if (error instanceof PaxosError) return error;
-    return new PaxosError(this.#database.end === NEWER ? "Outdated" : "Storage", `the queue of locks failed: ${error.message}`);
   }
 
   #notify = () => {

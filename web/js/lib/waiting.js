@@ -4,7 +4,7 @@
 export function onAbort(signals, call) {
   const given = signals.filter(Boolean);
   const listener = ({ target }) => call(target.reason);
-  given.forEach((signal) => signal.addEventListener("abort", listener));
+  given.forEach((signal) => signal.addEventListener("abort", listener, { once: true }));
   const aborted = given.find((signal) => signal.aborted);
   if (aborted) call(aborted.reason);
   return () => given.forEach((signal) => signal.removeEventListener("abort", listener));
