@@ -30,6 +30,8 @@
 //! | `axum` | routes of an application's own, of axum 0.8, on the node's address | no |
 //! | `cli` | what only the program `paxoskv` needs; applications switch it off | yes |
 
+#[cfg(feature = "ws")]
+mod addresses;
 #[cfg(feature = "disk")]
 pub mod backup;
 #[cfg(feature = "ws")]
@@ -53,12 +55,14 @@ mod start_error;
 pub mod storage;
 mod timer;
 
+#[cfg(feature = "libp2p")]
+pub use addresses::FIRST_LIBP2P_PORT;
+#[cfg(feature = "ws")]
+pub use addresses::{FIRST_PORT, loopback_seats};
 #[cfg(feature = "ws")]
 pub use folder::data_folder;
-#[cfg(feature = "libp2p")]
-pub use native::FIRST_LIBP2P_PORT;
 #[cfg(feature = "ws")]
-pub use native::{FIRST_PORT, NativeBuilder, loopback_seats, native};
+pub use native::{NativeBuilder, native};
 pub use paxoskv_core::{
     Backup, Bucket, BucketKind, Builder, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Effect,
     Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key, Keys, Lease,

@@ -1,7 +1,5 @@
 //! Configures and starts a native node. Everything has a default.
 
-use std::io;
-use std::net::SocketAddr;
 #[cfg(feature = "disk")]
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,19 +9,15 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Error, Seat, Settings};
 use paxoskv_links::{LinkSettings, Secret};
 use paxoskv_transport_ws::WsConfig;
-use tokio::net::{TcpListener, lookup_host};
+use tokio::net::TcpListener;
 
+#[cfg(feature = "libp2p")]
+use crate::addresses::default_multiaddr;
+use crate::addresses::{bind, default_address, loopback_seats};
 #[cfg(feature = "disk")]
 use crate::folder::data_folder;
 use crate::running::{Kept, NativeNode, Parts};
 use crate::start_error::StartError;
-
-/// Seat n listens on this port plus n, unless set otherwise: 7401 and following.
-pub const FIRST_PORT: u16 = 7400;
-
-/// Over libp2p and without a secret, seat n listens on this port of loopback plus n, unless set otherwise.
-#[cfg(feature = "libp2p")]
-pub const FIRST_LIBP2P_PORT: u16 = 7410;
 
 /// The seats in a cluster, unless set otherwise.
 const CLUSTER_SIZE: u8 = 3;
@@ -182,6 +176,12 @@ impl NativeBuilder {
     /// this machine unless set.
     pub fn join(mut self, address: impl Into<String>) -> Self {
         self.join.get_or_insert_default().push(address.into());
+        self
+    }
+
+    /// Does not look at the usual ports, where another cluster may run: the other nodes come to this one.
+    pub fn join_nobody(mut self) -> Self {
+        self.join.get_or_insert_default();
         self
     }
 
@@ -431,35 +431,6 @@ fn seat_of(n: u8, size: u8) -> Result<Seat, StartError> {
     seat.ok_or_else(|| {
         Error::invalid(format!("there is no seat {n} in a cluster of {size}: choose 1 to {size}")).into()
     })
-}
-
-/// The addresses at which the seats of a cluster listen on this machine, unless set otherwise, without the seat `except` (0
-/// for none): `127.0.0.1:7401` and so on.
-pub fn loopback_seats(cluster_size: u8, except: u8) -> impl Iterator<Item = String> {
-    Seat::all(cluster_size).filter(move |seat| seat.get() != except).map(default_address)
-}
-
-fn default_address(seat: Seat) -> String {
-    format!("127.0.0.1:{}", FIRST_PORT + u16::from(seat.get()))
-}
-
-/// The address at which a seat listens over libp2p without a secret, unless set otherwise.
-#[cfg(feature = "libp2p")]
-fn default_multiaddr(seat: Seat) -> String {
-    format!("/ip4/127.0.0.1/tcp/{}", FIRST_LIBP2P_PORT + u16::from(seat.get()))
-}
-
-/// Binds the first of the addresses that the name stands for.
-async fn bind(address: &str, has_secret: bool) -> Result<TcpListener, StartError> {
-    let failed = |source: io::Error| match source.kind() {
-        io::ErrorKind::AddrInUse => StartError::InUse { address: address.to_owned() },
-        _ => StartError::Listen { address: address.to_owned(), source },
-    };
-    let found: Vec<SocketAddr> = lookup_host(address).await.map_err(failed)?.collect();
-    if let Some(open) = found.iter().find(|address| !address.ip().is_loopback() && !has_secret) {
-        return Err(StartError::NeedsSecret { address: *open });
-    }
-    TcpListener::bind(found.as_slice()).await.map_err(failed)
 }
 
 #[cfg(test)]

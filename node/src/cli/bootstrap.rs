@@ -60,6 +60,7 @@ fn arguments(args: BootstrapArgs) -> NodeArgs {
         storage: MemoryStorage::default(),
         listen: args.listen,
         join: Vec::new(),
+        is_first: true,
         transport: TransportArg::built().to_vec(),
         libp2p_listen: args.libp2p_listen,
         secret_file: args.secret_file,

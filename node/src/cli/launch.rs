@@ -84,6 +84,9 @@ pub(super) async fn start_as(
         return Err(Failure::new(Exit::Usage, message));
     }
     // With --join, the usual ports are not tried: an unrelated cluster may run there, and would refuse this node.
+    if args.is_first {
+        builder = builder.join_nobody();
+    }
     for address in &args.join {
         builder = builder.join(address);
     }

@@ -161,6 +161,13 @@ fn another_cluster_on_the_usual_ports_does_not_stop_a_node_that_has_its_own_addr
     demo.logs("seat 3 listens on");
     cluster.start(1).stays(YOUTH);
     cluster.start_all();
+    // Nor one to which the others come by a ticket.
+    let new = Cluster::default();
+    let (data, at) = (new.data(1).display().to_string(), new.address(1));
+    let first =
+        Process::start(&["bootstrap", "--cluster", new.name(), "--data", &data, "--listen", &at], b"");
+    first.prints(0);
+    first.stays(YOUTH);
 }
 
 /// First all nodes accept the new secret as well, then all show it, and then none accepts the old one any more.

@@ -59,6 +59,9 @@ pub(crate) struct NodeArgs {
     /// usual ports of this machine; with libp2p and a secret, all nodes on the local network]
     #[arg(long, env = "PAXOSKV_JOIN", value_name = "ADDR", value_delimiter = ',')]
     pub(crate) join: Vec<String>,
+    /// Whether it is the first node of a cluster, to which the others come by a ticket.
+    #[arg(skip)]
+    pub(crate) is_first: bool,
     /// How seats link to one another [default: ws; with a ticket, as it says]
     #[arg(long, env = "PAXOSKV_TRANSPORT", value_delimiter = ',')]
     pub(crate) transport: Vec<TransportArg>,
