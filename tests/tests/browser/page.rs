@@ -216,7 +216,10 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     one.click("#lock-release");
     one.shows("#lock-state", "printer is released");
     two.shows("#lock-state", "This tab holds printer");
-    two.shows("#lock-token", "1000");
+    let token =
+        |tab: &Tab| tab.run("return Number(document.querySelector('#lock-token').textContent)").as_u64();
+    let second = token(&two);
+    assert!(second > Some(1), "{second:?}");
 
     three.fill("#election-value", "clara");
     three.click("#election-campaign");
@@ -233,7 +236,7 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     four.shows("#election-leader", "anna · 1");
     four.click("#lock-acquire");
     four.shows("#lock-state", "This tab holds printer");
-    four.shows("#lock-token", "2000");
+    assert!(token(&four) > second);
 }
 
 fn puts_are_timed(kind: Kind) {

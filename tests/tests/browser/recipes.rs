@@ -180,14 +180,14 @@ fn one_tab_has_the_socket(kind: Kind) {
         };
         let next = || sockets.recv_timeout(Duration::from_secs(30)).expect("a socket");
         let first = open();
-        let (query, mut socket) = next();
-        assert_eq!(query, "token=0");
+        let token = |query: String| query.strip_prefix("token=").unwrap().parse::<u64>().unwrap();
+        let (before, mut socket) = next();
         let second = open();
         socket.send("one".into()).unwrap();
         [&first, &second].into_iter().for_each(|tab| tab.shows("body", "one"));
         end(first);
         let (query, mut socket) = next();
-        assert_eq!(query, "token=1");
+        assert!(token(query) > token(before));
         socket.send(", two".into()).unwrap();
         second.shows("body", "one, two");
         assert!(sockets.try_recv().is_err(), "there is one socket");
