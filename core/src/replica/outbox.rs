@@ -159,7 +159,7 @@ impl Outbox {
             | Message::LearnedPage { .. }
             | Message::HeartbeatAck { .. }
             | Message::RelayedHeartbeatAck { .. }
-            // Who asks counts its own suspicion.
+            // The asking seat counts its own suspicion.
             | Message::SuspicionQuery { .. }
             | Message::SuspicionReply { .. }
             | Message::ClockReply { .. } => self.rules.persist_before_answer(),
