@@ -148,11 +148,18 @@ fn seats_are_changed(kind: Kind) {
     one.click("#resize-form button");
     one.shows("#change-outcome", "for a cluster of 11 seats, 6 of those");
     one.shows("#problems .why", "for a cluster of 11 seats, 6 of those");
-    // A tab takes the seat again, with a new store.
+    // A tab takes the seat again, with a new store. That may be over before the driver looks.
+    two.run(
+        "const text = document.querySelector('#quorum-text');
+         window.wasEmpty = new Promise((seen) => {
+             const look = () => text.textContent.startsWith('quorum: 4 of 5') && seen();
+             new MutationObserver(look).observe(text, { childList: true, characterData: true, subtree: true });
+         })",
+    );
     one.run("document.querySelector('#replace-seat').value = '5'");
     one.click("#replace-form button");
     one.shows("#change-outcome", "Done");
-    two.shows("#quorum-text", "quorum: 4 of 5");
+    two.run("await wasEmpty");
     two.shows("#quorum-text", "quorum: 5 of 5");
 }
 
