@@ -14,7 +14,7 @@ use paxoskv_core::replica::stored_acceptor;
 use paxoskv_core::storage::{Batch, Record};
 use paxoskv_core::transport::LinkId;
 use paxoskv_core::wire::Message;
-use paxoskv_core::{Ballot, Entry, KeyId, Opening, Register, RequestId, Seat};
+use paxoskv_core::{Ballot, Entry, Generation, KeyId, Opening, Register, RequestId, Seat};
 
 /// What an acceptor is asked about: a register, and in both phases a ballot.
 type Question = (Register, Option<Ballot>);
@@ -163,7 +163,8 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
     }
     let change = format!("of {id:?}: {before:?}, and then {after:?}");
     assert!(after.generation >= before.generation, "a generation falls {change}");
-    if after.generation > before.generation {
+    // A key cannot go on from the last generation. Only forged input gets it there.
+    if after.generation > before.generation || after.generation == Generation(u64::MAX) {
         return;
     }
     // Where the outcome is known no promise is needed any more.
