@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::wire::{OLDEST_PROTOCOL, PROTOCOL};
+
 /// The limits and times of a node. All nodes of a cluster should agree on the sizes, and all seats on the
 /// times of sessions.
 ///
@@ -72,6 +74,9 @@ pub struct Settings {
     /// those can take over its seat and its store. Else the two refuse each other. For pages, which get the new release by reloading.
     /// `false`.
     pub yields_to_newer: bool,
+    /// Whether this node also speaks the protocol's version before its own. Switch it off where the program around the node cannot work
+    /// beside its release before. Nodes of that release are refused then, or [make way](Self::yields_to_newer). `true`.
+    pub speaks_version_before: bool,
 }
 
 const MINUTE: Duration = Duration::from_secs(60);
@@ -107,6 +112,7 @@ impl Default for Settings {
             keep_names_for: 10 * MINUTE,
             first_seat_founds: false,
             yields_to_newer: false,
+            speaks_version_before: true,
         }
     }
 }
@@ -122,6 +128,11 @@ impl Settings {
     /// a seat.
     pub fn links_with_unauthenticated(&self) -> usize {
         self.max_links.saturating_add(UNAUTHENTICATED)
+    }
+
+    /// The oldest version of the protocol that this node speaks.
+    pub(crate) fn oldest_protocol(&self) -> u32 {
+        if self.speaks_version_before { OLDEST_PROTOCOL } else { PROTOCOL }
     }
 
     /// How often a seat checks whether a lease is over.

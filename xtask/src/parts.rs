@@ -1,7 +1,7 @@
 //! The parts of the tests.
 
 use std::io::{BufRead, BufReader};
-use std::path::Path;
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use clap::ValueEnum;
@@ -103,17 +103,25 @@ fn side_by_side(
     })
 }
 
+/// Builds the programs of earlier releases. Returns them with the variables by which tests find them.
+fn programs_before() -> Result<[(&'static str, PathBuf); 2], String> {
+    Ok([
+        ("PAXOSKV_TEST_PROGRAM_BEFORE", before::program()?),
+        ("PAXOSKV_TEST_PROGRAM_BEFORE_ROSTERS", before::program_before_rosters()?),
+    ])
+}
+
 fn cluster(binaries: &[Binary]) -> Result<(), String> {
     setup::tools(&[tools::CURL, tools::PYTHON, tools::PROMETHEUS, tools::SCHEMATHESIS])?;
-    let before = before::program()?;
-    processes(binaries, CLUSTER, &subjects(CLUSTER)?, "ws", Some(&before))?;
-    processes(binaries, CLUSTER, OVER_EACH, "libp2p", Some(&before))?;
-    processes(binaries, CLUSTER, OVER_EACH, "mix", Some(&before))
+    let before = programs_before()?;
+    processes(binaries, CLUSTER, &subjects(CLUSTER)?, "ws", &before)?;
+    processes(binaries, CLUSTER, OVER_EACH, "libp2p", &before)?;
+    processes(binaries, CLUSTER, OVER_EACH, "mix", &before)
 }
 
 fn network(binaries: &[Binary]) -> Result<(), String> {
     setup::tools(&[tools::IP, tools::NFT])?;
-    processes(binaries, NETWORK, &[""], "libp2p", Some(&before::program()?))
+    processes(binaries, NETWORK, &[""], "libp2p", &programs_before()?)
 }
 
 /// Tests the package, which has been built.
@@ -125,8 +133,8 @@ fn browser(binaries: &[Binary]) -> Result<(), String> {
     let mut others = subjects(BROWSER)?;
     others.retain(|subject| subject != HANGING);
     side_by_side(
-        || processes(binaries, BROWSER, &others, "ws", None),
-        || processes(binaries, BROWSER, &[HANGING], "ws", None),
+        || processes(binaries, BROWSER, &others, "ws", &[]),
+        || processes(binaries, BROWSER, &[HANGING], "ws", &[]),
     )
 }
 
@@ -167,7 +175,7 @@ fn processes(
     test: &str,
     subjects: &[impl AsRef<str>],
     over: &str,
-    before: Option<&Path>,
+    before: &[(&str, PathBuf)],
 ) -> Result<(), String> {
     let program = binaries::program(binaries)?;
     let is_it =
@@ -177,9 +185,7 @@ fn processes(
     let commands = subjects.iter().map(|subject| {
         let mut command = binary.command();
         command.env("PAXOSKV_TEST_PROGRAM", program).env("PAXOSKV_TEST_OVER", over).env("PATH", &path);
-        if let Some(before) = before {
-            command.env("PAXOSKV_TEST_PROGRAM_BEFORE", before);
-        }
+        command.envs(before.iter().cloned());
         if !subject.as_ref().is_empty() {
             command.arg(format!("{}::", subject.as_ref()));
         }

@@ -1,6 +1,6 @@
 //! How nodes introduce themselves.
 
-use super::{OLDEST_PROTOCOL, PROTOCOL};
+use super::PROTOCOL;
 use crate::codec::wire_struct;
 use crate::types::{ClusterId, Epoch, Incarnation, NodeId, Opening, Seat, StoreId};
 
@@ -30,10 +30,10 @@ pub struct Hello {
 wire_struct!(Hello { protocol, newest, cluster, cluster_size, cluster_id, node, boot, claim, epoch });
 
 impl Hello {
-    /// A version that the sender speaks, if it speaks none that this release does.
-    pub(crate) fn foreign_version(&self) -> Option<u32> {
-        let newer = Some(self.protocol).filter(|oldest| *oldest > PROTOCOL);
-        newer.or(Some(self.newest).filter(|newest| *newest < OLDEST_PROTOCOL))
+    /// A version that the sender speaks, if it speaks none from `oldest` up to that of this release.
+    pub(crate) fn foreign_version(&self, oldest: u32) -> Option<u32> {
+        let newer = Some(self.protocol).filter(|first| *first > PROTOCOL);
+        newer.or(Some(self.newest).filter(|newest| *newest < oldest))
     }
 
     /// Which start of which node the sender is.

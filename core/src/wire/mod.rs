@@ -7,6 +7,7 @@ mod frame;
 mod hello;
 mod message;
 mod op;
+pub(crate) mod version_2;
 
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
@@ -18,4 +19,5 @@ pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub const PROTOCOL: u32 = 7;
 
 /// The oldest version that this release speaks: that of the release before. Nodes that have no version in common refuse each other.
+/// Beyond that, a seat with a store from before rosters speaks version 2 until its cluster is upgraded.
 pub const OLDEST_PROTOCOL: u32 = 6;

@@ -22,3 +22,4 @@ mod resizing;
 mod rules;
 mod slow_links;
 mod suspicion;
+mod upgrade;

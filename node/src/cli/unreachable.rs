@@ -21,7 +21,7 @@ enum Found {
     NoName,
     NoListener,
     Silence,
-    /// It answers, so it would have been linked if it were a node.
+    /// It answers, so it would have been linked if it were a node with a version in common.
     NoNode,
     /// The system's words for anything else.
     Other(String),
@@ -35,7 +35,7 @@ impl fmt::Display for Found {
             Self::NoName => " (this name is not known)",
             Self::NoListener => " (nothing listens there)",
             Self::Silence => " (it does not answer)",
-            Self::NoNode => " (what listens there is no node)",
+            Self::NoNode => " (what listens there is no node, or one of a distant release)",
             Self::Other(error) => return write!(f, " ({error})"),
             Self::Untried => "",
         })
@@ -126,7 +126,7 @@ mod tests {
         let unreachable = Unreachable::examine(&addresses).await;
         let expected = format!(
             "no node answered at {closed_at}, {closed_at} (nothing listens there), {silent_at} (it does not answer), \
-             {closes_at} (what listens there is no node), nobody.invalid:1 (this name is not known), {multiaddr}: start"
+             {closes_at} (what listens there is no node, or one of a distant release), nobody.invalid:1 (this name is not known), {multiaddr}: start"
         );
         assert!(unreachable.to_string().starts_with(&expected), "{unreachable}");
         assert!(unreachable.may_refuse());

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use super::{Printed, Process, Shell, Signal, until};
+use super::{Printed, Process, Shell, Signal, instead, until};
 
 /// A port of 127.0.0.1 that is nobody's, and not one of those that the system gives to outgoing connections, which
 /// would take it as soon as its node is down.
@@ -187,10 +187,7 @@ impl Cluster {
 
     /// Starts a seat by another program.
     pub fn start_program(&mut self, seat: u8, program: &Path) -> &Process {
-        // The shell ignores the program that it is given, and becomes this one.
-        let become_it = format!("exec '{}' \"$@\"", program.display());
-        let by = ["sh".to_owned(), "-c".to_owned(), become_it];
-        self.nodes.insert(seat, Process::start_by(&by, &self.arguments(seat).list(), b""));
+        self.nodes.insert(seat, Process::start_by(&instead(program), &self.arguments(seat).list(), b""));
         &self.nodes[&seat]
     }
 

@@ -94,12 +94,16 @@ fn everything_is_on_each_seat(cluster: &Cluster, acknowledged: &BTreeMap<String,
 
 /// A benchmark that goes on until it is interrupted, at all seats.
 pub(crate) fn load(cluster: &Cluster, file: &Path, options: &str) -> Process {
+    load_by(&[], &[1, 2, 3].map(|seat| cluster.address(seat)), file, options)
+}
+
+/// The same at these addresses, by a command that becomes the program.
+pub(crate) fn load_by(by: &[String], addresses: &[String], file: &Path, options: &str) -> Process {
     let file = file.display().to_string();
     let mut arguments = vec!["bench", "--seconds", "600", "--timeout", "30s", "--history", &file];
     arguments.extend(options.split(' '));
-    let addresses = [1, 2, 3].map(|seat| cluster.address(seat));
     arguments.extend(addresses.iter().flat_map(|address| ["--at", address]));
-    Process::start(&arguments, b"")
+    Process::start_by(by, &arguments, b"")
 }
 
 pub(crate) fn length(file: &Path) -> u64 {

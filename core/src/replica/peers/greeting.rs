@@ -55,7 +55,7 @@ pub(in crate::replica) fn versions_differ(theirs: u64) -> String {
 
 /// Why two nodes of any stores will not talk. The words are the same on both sides, since both may log them.
 fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), String> {
-    if let Some(theirs) = hello.foreign_version() {
+    if let Some(theirs) = hello.foreign_version(cx.settings.oldest_protocol()) {
         return Err(versions_differ(theirs.into()));
     }
     if let (Some(ours), Some(theirs)) = (membership.name(), &hello.cluster)

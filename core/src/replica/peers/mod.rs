@@ -11,16 +11,18 @@ use std::time::Duration;
 
 use tracing::debug;
 
+use super::Output;
 use super::context::{Context, Event};
 use super::membership::Membership;
 use super::outbox::MAX_WAITING;
 use super::parts::Parts;
 use super::timers::Timer;
+use super::upgrade::SILENCE;
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, NextRoster, Seat, Seated, StoreId, Value, quorum};
-use crate::wire::{Claim, Hello, Message, OLDEST_PROTOCOL, PROTOCOL};
+use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
 use addresses::Addresses;
 pub(super) use electorate::Electorate;
@@ -162,8 +164,11 @@ impl Peers {
     }
 
     pub(super) fn say_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
+        if cx.outbox.versions.is_unknown(link) {
+            return cx.outbox.output(Output::Send { link, frame: SILENCE.into() });
+        }
         let hello = Hello {
-            protocol: OLDEST_PROTOCOL,
+            protocol: cx.settings.oldest_protocol(),
             newest: PROTOCOL,
             cluster: membership.name().cloned(),
             cluster_size: membership.size().map(u32::from),

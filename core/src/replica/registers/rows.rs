@@ -7,9 +7,10 @@
 use std::time::Duration;
 
 use super::super::names::Slot;
+use super::super::upgrade::unify_end;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::{Wire, Writer, encode, wire_struct};
-use crate::paxos::{Acceptor, AcceptorState};
+use crate::paxos::Acceptor;
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::storage::Record;
@@ -44,14 +45,7 @@ impl Registers {
 
     /// Takes in a row that was on disk. All others are to follow, and then [`loaded`](Self::loaded).
     pub(in crate::replica) fn load(&mut self, id: KeyId, mut row: Row) {
-        if id.is_in(ENDS) {
-            // Earlier programs proposed others there, which said the same.
-            if let AcceptorState::Accepted { entry, .. } | AcceptorState::Learned { entry } =
-                &mut row.acceptor.state
-            {
-                *entry = Entry::of_end();
-            }
-        }
+        unify_end(&id, &mut row.acceptor.state);
         let hash = id.fnv();
         let slot = self.find_hashed(hash, &id).unwrap_or_else(|| {
             let slot = self.add(KeyRecord::new(id, home_of(hash, self.seats)));
@@ -412,9 +406,10 @@ impl Registers {
         }
         for slot in std::mem::take(&mut self.dirty) {
             self.drop_value(slot);
+            let keeps_ends = self.keeps_rows_of_ends();
             let Some(record) = self.record_mut(slot) else { continue };
             record.dirty = Dirty::Clean;
-            if record.is_end_learned() {
+            if record.is_end_learned() && !keeps_ends {
                 removes.push(encode(&record.id));
                 self.close(slot);
                 continue;
