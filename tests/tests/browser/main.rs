@@ -19,6 +19,7 @@ mod react;
 mod recipes;
 mod refused;
 mod runtimes;
+mod spares;
 mod stores;
 mod tabs;
 mod versions;

@@ -1,9 +1,29 @@
 //! A page of a newer release meets tabs of the one before, which have been open since then.
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
-in_all_browsers!(a_release_that_speaks_no_version_of_today_takes_over, tabs_of_two_releases_are_one_cluster);
+in_all_browsers!(
+    a_release_that_speaks_no_version_of_today_takes_over,
+    tabs_of_the_release_before_make_way_for_the_queue,
+    a_busy_holder_of_the_release_before_is_waited_for,
+    tabs_of_two_releases_are_one_cluster_in_memory,
+);
+
+/// Takes the lock `door` until `end` is called or it is lost.
+const HOLD: &str = "
+    await new Promise((got) => {
+        const task = (held) => new Promise((end) => got((window.end = held.signal.onabort = end)));
+        window.outcome = cluster.lock('door', task).then(() => 'released', () => 'lost');
+    })";
+
+const TRY: &str = "return cluster.lock('door', { ifAvailable: true }, Boolean)";
+
+fn joined(browser: &Browser, url: &str, options: Json) -> Tab {
+    let tab = browser.open(url);
+    tab.join("demo", options);
+    tab
+}
 
 /// It keeps its data in a newer version of the browser's database, too. The fourth of the older tabs has no seat, and no store.
 fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
@@ -12,11 +32,7 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
     assert_eq!(older[0].put("before", json!(1))["won"], true);
     let token = older[3]
         .run("return new Promise((got) => cluster.lock('door', (held) => new Promise(() => got(held.fencingToken))).catch(() => {}))");
-    let [one, two] = [(); 2].map(|()| {
-        let tab = browser.open(&site.later_url());
-        tab.join("demo", json!({}));
-        tab
-    });
+    let [one, two] = [(); 2].map(|()| joined(&browser, &site.later_url(), json!({})));
     for tab in &older {
         assert_eq!(tab.run("return (await cluster.closed).code"), "Outdated");
     }
@@ -36,26 +52,57 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
     assert_eq!(older[0].thrown_by_joining("demo", json!({})).as_deref(), Some("Outdated"));
 }
 
-/// The package is deployed anew while tabs are open, and the new one is taken back. This is about keys: that build, which was never
-/// released, has no queue of locks.
-fn tabs_of_two_releases_are_one_cluster(kind: Kind) {
+/// They ask the cluster for locks, and know nothing of the queue. The fourth has no seat.
+fn tabs_of_the_release_before_make_way_for_the_queue(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let open = |url: String| {
-        let tab = browser.open(&url);
-        tab.join("demo", json!({}));
-        tab
-    };
-    let old = open(site.before_url());
-    assert_eq!(old.put("before", json!(1))["won"], true);
-    let new = open(site.url());
+    let older = [(); 4].map(|()| joined(&browser, &site.before_url(), json!({})));
+    assert_eq!(older[0].put("before", json!(1))["won"], true);
+    older[3].run(HOLD);
+    let new = joined(&browser, &site.url(), json!({}));
+    for tab in &older {
+        assert_eq!(tab.run("return (await cluster.closed).code"), "Outdated");
+    }
+    assert_eq!(older[3].run("return outcome"), "lost");
     assert_eq!(new.get("before")["value"], 1);
-    assert_eq!(new.put("beside", json!(2))["won"], true);
-    assert_eq!(old.get("beside")["value"], 2);
-    old.close();
-    assert_eq!(new.put("after", json!(3))["won"], true);
-    let old = open(site.before_url());
-    assert_eq!(old.get("after")["value"], 3);
+    new.run(HOLD);
+    new.up(3);
     new.close();
-    assert_eq!(["before", "beside", "after"].map(|key| old.get(key)["value"].clone()), [1, 2, 3]);
-    assert_eq!(old.put("again", json!(4))["won"], true);
+    // A page from a cache finds all seats free. It could not know whether a newer tab hangs, and holds a lock.
+    let thrown = older[0].attempt("await paxos.join('demo')", Json::Null).unwrap_err();
+    assert!(thrown.message.contains("newer release"), "{thrown}");
+}
+
+/// It is too busy to hear that it is outdated, while the tabs that have the seats make way at once.
+fn a_busy_holder_of_the_release_before_is_waited_for(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let older = [(); 4].map(|()| joined(&browser, &site.before_url(), json!({})));
+    let (holder, new) = (&older[3], browser.tab(&site));
+    holder.run(HOLD);
+    holder.run(
+        "window.stop = new BroadcastChannel('stop');
+             window.done = new Promise((done) => (stop.onmessage = () => {
+                 for (const end = Date.now() + 6000; Date.now() < end; );
+                 done(Date.now());
+             }))",
+    );
+    let granted = new.run(
+        "new BroadcastChannel('stop').postMessage(0);
+             await new Promise((later) => setTimeout(later, 500));
+             return (await paxos.join('demo')).lock('door', () => Date.now())",
+    );
+    assert!(granted.as_u64() >= holder.run("return done").as_u64());
+}
+
+/// Tabs that keep their seats in memory ask the cluster for locks, in both releases.
+fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [old, new] =
+        [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({ "memory": true })));
+    for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
+        assert_eq!(one.put(key, json!(1))["won"], true);
+        assert_eq!(other.get(key)["value"], 1);
+        one.run(HOLD);
+        assert_eq!(other.run(TRY), false);
+        assert_eq!(one.run("end(); return outcome"), "released");
+    }
 }

@@ -44,6 +44,7 @@ export class Database {
     try {
       if (!globalThis.indexedDB) throw new DOMException("this browser has no IndexedDB", "NotSupportedError");
       const request = indexedDB.open(name, version);
+      request.onblocked = () => console.warn("paxoskv: a tab of an older release hangs, and has a database open: reload or close it");
       request.onupgradeneeded = () => make(request.result);
       this.#database = await result(request);
     } catch (error) {

@@ -16,8 +16,8 @@
 import { Database, result } from "./database.js";
 import { damaged, sealsBy, takenOver, toBytes, toNumber } from "./seal.js";
 
-/** The version of what this code writes and reads. */
-const VERSION = 2;
+/** The version of what this code writes and reads. Releases with version 2 know no queue of locks, and must not get a seat again. */
+const VERSION = 3;
 /** How many entries are read at a time. */
 const CHUNK = 16;
 

@@ -44,19 +44,19 @@ export function joinWith(wasm, locate) {
 }
 
 /**
- * Starts a tab's part. Among tabs its node has no seat: see `seats.js`. Else it is in a seat, if one is free. A seat whose store cannot be opened
+ * Starts a tab's part. Among tabs, and beside a spare, its node has no seat: see `seats.js`. Else it is in a seat, if one is free. A seat whose store cannot be opened
  * is left out, if there is another.
  */
 async function start(plan, signals) {
   if (plan.locksSeats && !plan.memory && plan.seats.length > 0 && plan.persist) askToPersist();
   for (let others = plan.seats; ; ) {
-    const lock = plan.locksSeats && !plan.tabs ? await tryLowest(plan.name, others) : undefined;
+    const lock = plan.locksSeats && !plan.tabs && !plan.isSpare ? await tryLowest(plan.name, others) : undefined;
     others = others.filter((seat) => seat !== lock?.seat);
     const tab = new Tab(plan);
     // If the caller gives up meanwhile, the node must end, and leave its store to the caller's next try.
     const stop = onAbort(signals, () => (tab.leave(), tab.node?.stop()));
     try {
-      await tab.start(plan.locksSeats ? lock?.seat : plan.seats[0], lock, others);
+      await tab.start(plan.locksSeats || plan.isSpare ? lock?.seat : plan.seats[0], lock, others);
       if (plan.tabs) endAbandoned(tab);
       if (plan.setup.ws.length > 0) findAdvice(tab, plan.setup.ws);
       return tab;

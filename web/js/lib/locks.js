@@ -3,13 +3,12 @@
 import { Iteration } from "./calls.js";
 import { clock } from "./clock.js";
 import { encode } from "./encode.js";
-import { invalid, refused } from "./errors.js";
+import { invalid } from "./errors.js";
 import { fromCluster, hold } from "./held.js";
 import { read, text } from "./options.js";
 import { listQueue, takeInTurn } from "./queue.js";
 import { openSession } from "./session.js";
-import { onAbort } from "./waiting.js";
-import { acquire, held, post } from "./web_locks.js";
+import { held, post } from "./web_locks.js";
 
 /** A request that has waited for so many milliseconds is shown to other tabs. Most are over before, and cost nothing more. */
 const SHOWN = 50;
@@ -47,21 +46,6 @@ function askCluster(tab, { name, mode, by, ifAvailable, steal }, timed) {
   const take = fromCluster(tab, (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout));
   const request = { name, mode, clientId: tab.id };
   return hold(tab, take, timed, request, (over) => tab.plan.tabs && show(tab, request, over));
-}
-
-/**
- * Refuses a tab that would take locks in another way than those that are there, since both could be granted one lock. Each says its way before it
- * looks, so of two that come at once one sees the other.
- */
-export async function agreeOnLocks({ plan, leaving }) {
-  const [own, other] = plan.queues ? ["queue", "cluster"] : ["cluster", "queue"];
-  const lock = await acquire(`paxoskv/${plan.name}/locks/${own}`, { mode: "shared", signal: leaving });
-  onAbort([leaving], () => lock?.release());
-  if ((await held(`paxoskv/${plan.name}/locks/${other}`)).length === 0) return;
-  throw refused(
-    `other tabs have joined ${JSON.stringify(plan.name)} ${plan.queues ? "with" : "without"} native nodes or \`memory\`: ` +
-      "give all tabs of a cluster the same options, or use another name",
-  );
 }
 
 /** Lets other tabs see that a request waits, until that is `over`. */

@@ -53,7 +53,7 @@ export class Node {
     const entropy = crypto.getRandomValues(new Uint8Array(32));
     const node = new Node(seat, diskFor(plan, seat), tabs ? await Links.open(name, Boolean(seat)) : undefined);
     // Among tabs the seats say how many there are. A seat beyond that number is one that the cluster got later, or is to get.
-    const setup = { ...plan.setup, seat, clusterSize: seat || !tabs ? plan.size : undefined, spare: seat > plan.size };
+    const setup = { ...plan.setup, seat, clusterSize: seat || !tabs ? plan.size : undefined, spare: plan.isSpare || seat > plan.size };
     try {
       node.core = await settle(() => wasm.start(name, setup, entropy, node.#links, node.#disk, clock));
       // A page that is left has released the seat, and must not open its store.

@@ -58,6 +58,8 @@ const KINDS = {
   ws: TEXTS,
   libp2p: TEXTS,
   seat: many(`a seat's number from 1 to ${SEATS}, an array of such, or "free"`, isWithin(1, SEATS)),
+  spare: FLAG,
+  autoReplace: TIME,
   secret: {
     expected: "a string or a Uint8Array that is not empty: leave it out, or take at least 16 random bytes",
     read: (value) => [isText(value) ? new TextEncoder().encode(value) : value].find((it) => it instanceof Uint8Array && it.length),

@@ -5,8 +5,8 @@ import { decode } from "./decode.js";
 import { invalid } from "./errors.js";
 
 export const OPTIONS =
-  "clusterSize transport ws libp2p seat secret ticket memory data persist sessionSilence sessionGrace suspendAfter peerTimeout " +
-  "heartbeat maxKey maxValue timeout signal";
+  "clusterSize transport ws libp2p seat spare autoReplace secret ticket memory data persist sessionSilence sessionGrace " +
+  "suspendAfter peerTimeout heartbeat maxKey maxValue timeout signal";
 
 /** The seats of a cluster unless the options say otherwise. */
 const SIZE = 3;
@@ -80,6 +80,12 @@ function checkFolder({ data, memory }, tabs, seats) {
   }
 }
 
+function checkSpare({ spare, seat, memory }, tabs, dials) {
+  if (spare && (seat?.length !== 1 || memory || tabs || !dials)) {
+    throw invalid("options.spare: a spare joins native nodes and keeps its store; give the one `seat` that it waits for, and neither `memory` nor links to tabs");
+  }
+}
+
 /** The times of sessions. A session is suspended before its grace is over. */
 function times({ sessionSilence, sessionGrace, suspendAfter }, isAmongTabs) {
   const silence = sessionSilence ?? (isAmongTabs ? SILENCE : undefined);
@@ -99,28 +105,32 @@ export function makePlan(wasm, name, options) {
   const size = options.clusterSize ?? ticket?.clusterSize ?? SIZE;
   const seats = options.seat ?? (tabs ? seatsUpTo(size) : dials ? [] : [1]);
   // The cluster of a ticket is there, and the seat may be one that it gets later.
-  const beyond = seats.find((seat) => seat > size && !ticket);
+  const beyond = seats.find((seat) => seat > size && !ticket && !options.spare);
   if (beyond) throw invalid(`options.seat: ${beyond} is not in a cluster of ${size}`);
   checkFolder(options, tabs, seats);
-  const { memory = false, data, peerTimeout, heartbeat, maxKey, maxValue } = options;
+  checkSpare(options, tabs, dials);
+  const { memory = false, spare = false, autoReplace, data, peerTimeout, heartbeat, maxKey, maxValue } = options;
   const anySeat = tabs && !options.seat;
   // What a seat in memory has promised would be lost when it is given up.
   const fills = anySeat && !dials && !memory;
+  const queues = tabs && !dials && !memory;
   return {
     wasm,
     name: ticket?.cluster ?? name,
     /** Since a ticket was made the cluster may have got another size, which matters to nobody without a seat. */
-    size: seats.length > 0 ? size : options.clusterSize,
+    size: seats.length > 0 && !spare ? size : options.clusterSize,
     /** So many seats the cluster of a ticket is to have. */
     sizeByTicket: ticket?.clusterSize,
     /** Seats that this tab may take, the preferred one first. Without any it is an observer. */
     seats,
     /** Whether this tab may take any seat, also such as the cluster gets later. */
     anySeat,
+    /** Whether it joins a cluster of any size, and waits there for a seat. */
+    isSpare: spare,
     /** Whether this tab also holds the seats that no other tab takes. */
     fills,
     /** Whether all members are tabs of this browser, which queue for locks in its database. */
-    queues: tabs && !dials && !memory,
+    queues,
     /** Whether other tabs of this origin are linked. */
     tabs,
     /** Whether tabs of this origin share out seats by locks, since two tabs must not open one store. */
@@ -132,8 +142,10 @@ export function makePlan(wasm, name, options) {
     setup: {
       ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue },
       ...times(options, tabs && !dials),
-      autoReplace: memory ? REPLACE_IN_MEMORY : undefined,
+      autoReplace: autoReplace ?? (memory ? REPLACE_IN_MEMORY : undefined),
       firstSeatFounds: fills,
+      // The release before asks the cluster for all locks, so its tabs have to make way.
+      queues,
     },
   };
 }

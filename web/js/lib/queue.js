@@ -7,6 +7,7 @@ import { clock } from "./clock.js";
 import { decode } from "./decode.js";
 import { ignore } from "./errors.js";
 import { Owner } from "./held.js";
+import { outwaitOlderTabs } from "./lock_ways.js";
 import { Rows } from "./queue_rows.js";
 import { Tokens } from "./tokens.js";
 import { firstAborted, onAbort, unlessAborted } from "./waiting.js";
@@ -82,7 +83,12 @@ export class Queue {
   constructor(tab) {
     this.#tab = tab;
     this.#tokens = new Tokens(tab);
-    this.#rows = new Rows(tab.plan.name, () => this.#tokens.firstUnused());
+    this.#rows = new Rows(tab.plan.name, async () => {
+      const first = await this.#tokens.firstUnused();
+      // A quorum of the seats is of this release now, so no older tab gets a lock from here on.
+      await outwaitOlderTabs(tab.plan.name, this.#rows.ended);
+      return first;
+    });
     this.#rows.onidle = () => this.#closeSpare();
     this.#rows.onend = () => {
       this.#owners.forEach((owner) => owner.lose("stored"));

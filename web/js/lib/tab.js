@@ -5,10 +5,11 @@
 import { follow, iterate, settle, toError } from "./calls.js";
 import { PaxosError, closed, ignore } from "./errors.js";
 import { abandon } from "./held.js";
-import { agreeOnLocks } from "./locks.js";
+import { agreeOnLocks } from "./lock_ways.js";
 import { Node } from "./node.js";
 import { onFreeze, onHide } from "./page.js";
 import { Seats } from "./seats.js";
+import { Spare } from "./spare.js";
 import { Changes } from "./waiting.js";
 
 /** The turns of microtasks that a page has for its goodbyes when it is left. */
@@ -19,6 +20,8 @@ export class Tab {
   node;
   /** @type {Seats | undefined} */
   seats;
+  /** @type {Spare | undefined} */
+  spare;
   /** @type {import("./queue.js").Queue | undefined} */
   queue;
   /** Resolves, once all nodes have ended, to the reason. */
@@ -58,7 +61,8 @@ export class Tab {
       throw error;
     }
     if (this.leaving.aborted) this.node.stop();
-    if (!seat && this.plan.locksSeats) this.seats = new Seats(this, this.plan, others);
+    if (this.plan.isSpare) this.spare = new Spare(this);
+    else if (!seat && this.plan.locksSeats) this.seats = new Seats(this, this.plan, others);
     const seated = this.seats?.takeFirst();
     this.closed = this.#run(lock, seated);
     await seated;
@@ -67,7 +71,7 @@ export class Tab {
   }
 
   async #run(lock, seated) {
-    const seats = seated?.catch((error) => this.leave(error)).then(() => this.seats?.hold());
+    const seats = this.spare?.hold() ?? seated?.catch((error) => this.leave(error)).then(() => this.seats?.hold());
     this.leave(await this.node.ended);
     lock?.release();
     await seats;
@@ -98,7 +102,7 @@ export class Tab {
     this.leave(closed("this node has left the cluster with its page; a page that is shown again joins again"));
     // The browser sends what is posted now, even if the page never runs again. Waiting for the disk is of no use.
     for (let turn = 0; turn < TURNS; turn++) await undefined;
-    [this.node, ...(this.seats?.nodes ?? [])].forEach((node) => node?.stop());
+    [this.node, ...((this.seats ?? this.spare)?.nodes ?? [])].forEach((node) => node?.stop());
   }
 
   /** A page that is frozen can neither use what it holds nor learn of its loss. So it gives that up before. */
@@ -114,7 +118,7 @@ export class Tab {
 
   /** The node that knows the cluster's state best. */
   get informed() {
-    return this.seats?.first ?? this.node;
+    return (this.seats ?? this.spare)?.first ?? this.node;
   }
 
   get status() {
@@ -128,7 +132,7 @@ export class Tab {
 
   /** The seat that this tab holds. */
   get seat() {
-    return this.hasEnded ? undefined : this.informed.seat;
+    return this.hasEnded ? undefined : (this.spare ?? this.informed).seat;
   }
 
   /** A status as callers get it: all seats of this tab are its own, and it says which it has taken by force. */

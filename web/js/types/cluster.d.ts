@@ -97,7 +97,7 @@ export interface GetOptions extends KeyOptions {
 
 /** For `replace`. */
 export interface ReplaceOptions extends TimedOptions {
-  /** The seat that a native node waits for, which was started with `--spare`. That node gets the seat of the lost store. */
+  /** The seat that a spare waits for (`--spare`, or the option `spare`). The spare gets the seat of the lost store. */
   with?: number | undefined;
 }
 
@@ -399,8 +399,8 @@ export interface Cluster {
    */
   replace(seat: number, options?: ReplaceOptions): Promise<void>;
   /**
-   * Gives the cluster more seats or fewer, from 1 to 31. Tabs that may take any seat take the new ones, and native nodes that were
-   * started with `--spare` wait for them. A tab whose seat is gone goes on without one.
+   * Gives the cluster more seats or fewer, from 1 to 31. Tabs that may take any seat take the new ones, and spares wait for them.
+   * A tab whose seat is gone goes on without one.
    * `InvalidArgument` where the seats that would be up are no quorum of the new size, or where native nodes are to grow without a spare.
    */
   resize(seats: number, options?: TimedOptions): Promise<void>;

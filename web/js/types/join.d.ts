@@ -34,11 +34,22 @@ export interface JoinOptions extends CallOptions {
    * that a cluster of one (`paxoskv bootstrap --allow-one`) gets when enough devices have come.
    */
   seat?: number | number[] | "free" | undefined;
+  /**
+   * Joins native nodes as a *spare*, whatever the size of their cluster. It copies all keys, and waits for the one `seat`, like 4 where there
+   * are three. `resize(4)` gives it that seat, and `replace(3, { with: 4 })` that of a lost store. It keeps its store in the browser, or in `data`.
+   */
+  spare?: boolean | undefined;
+  /**
+   * A new store gets its seat by itself once the one before has been away for this long, as with `--auto-replace`. The same for all seats;
+   * from 10 ms to one day. 2 s with `memory`, else never unless set. A spare waits for `replace` all the same, since it cannot see whether a
+   * node merely hangs.
+   */
+  autoReplace?: Milliseconds | undefined;
   /** The secret of the cluster, which links to native nodes need if that has one: the contents of its secret file. */
   secret?: string | Uint8Array | undefined;
   /**
    * Keeps a seat's store in memory, not in IndexedDB. When the tab is closed, its vote is lost for good: right for trials and
-   * tests. The next tab in the seat gets it two seconds later.
+   * tests. The next tab in the seat gets it after `autoReplace`.
    */
   memory?: boolean | undefined;
   /**
