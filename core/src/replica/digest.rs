@@ -57,6 +57,8 @@ impl Replica {
             rules: _,
             started: _,
             unix: _,
+            // No seat copies in these worlds.
+            copying: _,
             // Empty between inputs.
             events: _,
             // What is due of attempts is with them, and nothing else is.

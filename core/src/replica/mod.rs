@@ -203,6 +203,7 @@ impl Replica {
             round,
             query: 0,
             counters: Counters::default(),
+            copying: Vec::new(),
             settings,
         };
         let mut replica = Self {

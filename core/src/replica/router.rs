@@ -105,6 +105,9 @@ impl Replica {
     fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, message: Message) {
         let asks_seats = self.asks_seats();
         let cx = &mut self.cx;
+        if let Message::Copying {} = message {
+            cx.record_copying(link);
+        }
         match message {
             Message::Goodbye {} => {
                 self.close(link, CloseReason::Faulty("the peer has left".into()));
@@ -121,6 +124,7 @@ impl Replica {
             }
             Message::Ping { number, learned } => {
                 cx.outbox.send(&[link], &Message::Pong { number });
+                self.say_copying(link);
                 self.consider_catch_up(link, learned);
             }
             Message::Addresses { claim, revision, addresses } => {

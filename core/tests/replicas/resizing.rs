@@ -103,11 +103,19 @@ fn nobody_waits_for_seats_that_have_yet_to_copy() {
     assert!(resize(&mut world, 1, 5));
     world.pass_milliseconds(100);
     // Some of these have their home in the new seats.
-    for (node, names) in [(1, ["a", "b", "c", "d", "e", "f"]), (6, ["g", "h", "i", "j", "k", "l"])] {
-        let puts = names.map(|name| world.call(node, put(&key(name), name, Vec::new()), None));
-        world.pass_milliseconds(100);
-        assert_eq!(puts.into_iter().filter(|put| !world.has_value(*put)).count(), 0, "of node {node}");
-    }
+    let put_all = |world: &mut World, round: u8| {
+        for (node, names) in [(1, ["a", "b", "c", "d", "e", "f"]), (6, ["g", "h", "i", "j", "k", "l"])] {
+            let puts = names
+                .map(|name| world.call(node, put(&key(&name.repeat(round.into())), name, Vec::new()), None));
+            world.pass_milliseconds(100);
+            assert_eq!(puts.into_iter().filter(|put| !world.has_value(*put)).count(), 0, "of node {node}");
+        }
+    };
+    put_all(&mut world, 1);
+    // They are too busy to answer anything but pings.
+    world.arrives = Some(|_, to, message| !(4..=5).contains(&to) || matches!(message, Message::Ping { .. }));
+    world.pass(2);
+    put_all(&mut world, 2);
 }
 
 #[test]

@@ -183,6 +183,11 @@ impl Remote {
             matches!(call.op, Op::Backup { number: Some(wanted), .. } if wanted == *number)
                 && seats.iter().any(|(_, other)| other == link)
         };
+        if !asks_first && cx.is_copying(seats[call.tries % seats.len()].1) {
+            let in_turn = seats.iter().cycle().skip(call.tries % seats.len()).take(seats.len());
+            call.tries =
+                call.tries.wrapping_add(in_turn.take_while(|(_, link)| cx.is_copying(*link)).count());
+        }
         let link = match self.backup.filter(has_it) {
             Some((_, link)) => link,
             None if asks_first => first,

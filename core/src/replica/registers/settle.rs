@@ -230,6 +230,7 @@ impl Registers {
             && (generation.0 == 0 || !attempt.pending.iter().any(Pending::waits))
             && own.value.cbor().len() <= FORWARDED
             && let Some(link) = electorate.voter(home)
+            && !cx.is_copying(link)
         {
             return self.forward(cx, slot, link, own);
         }
