@@ -106,3 +106,15 @@ fn the_last_step_waits_for_older_clients_of_most_seats() {
     world.pass_milliseconds(800);
     assert_eq!((world.status(3).epoch, world.are_linked(9, 3)), (Epoch(1), false));
 }
+
+#[test]
+fn an_end_is_listed_for_a_seat_that_has_missed_it() {
+    let mut world = with_older_stores(&[1, 2, 3]);
+    start(&mut world, &[1, 2]);
+    put_and_end(&mut world, 1);
+    world.kill(2);
+    world.start(3);
+    world.link(1, 3);
+    world.pass(3);
+    assert_eq!(on_disk(&world, 3), (2, true, false));
+}

@@ -72,11 +72,12 @@ fn tabs_of_the_release_before_make_way_for_the_queue(kind: Kind) {
     assert!(thrown.message.contains("newer release"), "{thrown}");
 }
 
-/// It is too busy to hear that it is outdated, while the tabs that have the seats make way at once.
+/// It is too busy to hear that it is outdated, while the tab that has the seats makes way at once. It waits for no seat, which would hold up the newer tab anyway.
 fn a_busy_holder_of_the_release_before_is_waited_for(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let older = [(); 4].map(|()| joined(&browser, &site.before_url(), json!({})));
-    let (holder, new) = (&older[3], browser.tab(&site));
+    let [_seats, holder] =
+        [json!({}), json!({ "seat": [] })].map(|options| joined(&browser, &site.before_url(), options));
+    let new = browser.tab(&site);
     holder.run(HOLD);
     holder.run(
         "window.stop = new BroadcastChannel('stop');

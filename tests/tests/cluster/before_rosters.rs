@@ -122,6 +122,11 @@ fn what_was_decided_meanwhile_stands_after_going_back() {
     cluster.kill(2);
     cluster.start_program(3, &before);
     until("catching up", || ask_older(&cluster, 3, &["keys"]).contains("kept").then_some(()));
+    // Some of these ends have their home in the older seat, and need the vote of the upgraded one.
+    for key in (0..8).map(|n| n.to_string()) {
+        ask_older(&cluster, 3, &["put", &key, "1", "--erasable"]);
+        ask_older(&cluster, 3, &["erase", &key]);
+    }
     cluster.kill(1);
     cluster.start_program(2, &before);
     assert!(ask_older(&cluster, 2, &["get", "kept"]).contains(&long));
