@@ -163,7 +163,7 @@ impl Wire for Older {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Generation, NextRoster, Register, Seat};
+    use crate::types::{Generation, Lease, NextRoster, Register, RequestId, Seat};
 
     #[test]
     fn only_heartbeats_of_the_first_epoch_are_acknowledged() {
@@ -181,5 +181,13 @@ mod tests {
     fn nothing_is_said_of_rosters() {
         let register = Register { id: NextRoster::register(FIRST), generation: Generation(0) };
         assert!(!write(&Message::Forward { register, entry: Entry::of_end() }, &mut Writer::new()));
+    }
+
+    #[test]
+    fn the_entry_of_an_end_loses_its_request_id() {
+        let register = Register { id: Lease::Latch { nonce: [1; 16] }.end(), generation: Generation(0) };
+        let chosen = |entry| Message::Chosen { register: register.clone(), entry };
+        let theirs = Entry { request: RequestId([7; 16]), ..Entry::of_end() };
+        assert_eq!(as_meant(chosen(theirs)), chosen(Entry::of_end()));
     }
 }

@@ -112,6 +112,9 @@ fn an_end_is_listed_for_a_seat_that_has_missed_it() {
     let mut world = with_older_stores(&[1, 2, 3]);
     start(&mut world, &[1, 2]);
     put_and_end(&mut world, 1);
+    // Its record is looked at once more, after its row was written.
+    world.call(1, Op::End { lease: LATCH }, None);
+    world.pass(1);
     world.kill(2);
     world.start(3);
     world.link(1, 3);
