@@ -32,7 +32,7 @@
 //! | `peers` | links, greeting, addresses, and the electorate: who counts at this moment |
 //! | `registers` | all that is known of each key: acceptor, the attempt under way, who waits |
 //! | `takeover` | how a store comes to vote under a new roster |
-//! | `upgrade` | how a cluster from before rosters is upgraded |
+//! | `upgrade`, `versions` | how a cluster from before rosters is upgraded |
 //! | `waiting` | what a node does that waits for its seat |
 //! | `round_zero` | when this seat may propose without phase 1 |
 //! | `calls` | calls of the own handle: this node does them, or seats do |
@@ -77,6 +77,7 @@ mod store;
 mod takeover;
 mod timers;
 mod upgrade;
+mod versions;
 mod waiting;
 mod watches;
 
@@ -115,7 +116,6 @@ use store::Store;
 pub use store::{stored_acceptor, stored_epoch, stored_key};
 use takeover::Takeover;
 use timers::{Timer, Timers};
-use upgrade::Versions;
 use waiting::Waiting;
 use watches::Watches;
 
@@ -229,11 +229,7 @@ impl Replica {
             stopped: None,
             cx,
         };
-        replica.cx.outbox.versions = Versions::new(replica.registers.keeps_rows_of_ends());
-        if replica.membership.epoch() > Epoch(0) {
-            // The older program has learned of a roster, and could make nothing of it.
-            replica.finish_upgrade();
-        }
+        replica.recall_upgrade();
         if replica.store.was_bound(replica.membership.epoch()) && rules.persist_bound() {
             replica.pause.recall_bound(&mut replica.registers);
         }

@@ -13,7 +13,7 @@ use std::hash::{Hash, Hasher};
 use std::mem;
 use std::time::Duration;
 
-use super::upgrade::{UPGRADES, Versions};
+use super::versions::{UPGRADES, Versions};
 use super::{Output, parts};
 use crate::codec::{Wire, Writer, encode};
 use crate::rules::Rules;

@@ -6,7 +6,7 @@ use super::context::Event;
 use super::names::{Origin, Slot};
 use super::peers::GreetedAs;
 use super::registers::Sender;
-use super::{Replica, bootstrap, catch_up, client, failure_detector, peers, status, takeover, upgrade};
+use super::{Replica, bootstrap, catch_up, client, failure_detector, peers, status, takeover, versions};
 use crate::codec::decode;
 use crate::paxos::QueryId;
 use crate::transport::{CloseReason, LinkId};
@@ -324,7 +324,7 @@ impl Replica {
             && let Message::Promise { state, .. } | Message::ReadReply { state, .. } = &mut message
             && let Some(id) = self.registers.id(slot)
         {
-            upgrade::unify_end(id, state);
+            versions::unify_end(id, state);
         }
         let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
         match message {

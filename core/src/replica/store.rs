@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::context::{Context, Identity};
 use super::registers::{Registers, Row, last_change_key};
-use super::upgrade::UPGRADES;
+use super::versions::UPGRADES;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::rules::Rules;

@@ -6,67 +6,23 @@
 use tracing::info;
 
 use super::Replica;
+use super::peers::versions_differ;
+use super::versions::{SILENCE, Versions};
 use crate::codec::{Malformed, Reader};
-use crate::paxos::AcceptorState;
-use crate::sorted::Map;
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Bootstrap, ENDS, Entry, Epoch, Error, Generation, KeyId, NextRoster};
+use crate::types::{Bootstrap, Epoch, Error, Generation, NextRoster};
 use crate::wire::{Message, Op, protocol_of, version_2};
 
-/// Whether this node takes part in such upgrades. In a browser it does not, since the package is to be short.
-pub(super) const UPGRADES: bool = cfg!(not(target_family = "wasm"));
-
-/// A frame without messages, which peers of all versions ignore.
-pub(super) const SILENCE: [u8; 1] = [0x80];
-
-/// The versions of a seat's links, while it is being upgraded.
-///
-/// A node of version 2 says Hello at once, and refuses any other version. So this seat says Hello only after its peer. Until then it sends
-/// [`SILENCE`], or two such seats would wait for each other.
-#[derive(Clone, Default)]
-pub(super) struct Versions {
-    is_upgrading: bool,
-    /// Whether a peer speaks version 2, for those of which that is known.
-    is_older: Map<LinkId, bool>,
-}
-
-impl Versions {
-    pub(super) fn new(is_upgrading: bool) -> Self {
-        Self { is_upgrading, is_older: Map::new() }
-    }
-
-    fn is_upgrading(&self) -> bool {
-        UPGRADES && self.is_upgrading
-    }
-
-    /// Whether a peer speaks version 2.
-    pub(super) fn is_older(&self, link: LinkId) -> bool {
-        self.is_upgrading() && self.is_older.get(&link) == Some(&true)
-    }
-
-    /// Whether the peer has yet to show which version it speaks.
-    pub(super) fn is_unknown(&self, link: LinkId) -> bool {
-        self.is_upgrading() && !self.is_older.contains_key(&link)
-    }
-
-    /// A link is down.
-    pub(super) fn forget(&mut self, link: LinkId) {
-        if self.is_upgrading() {
-            self.is_older.remove(&link);
+impl Replica {
+    /// Goes on with an upgrade, if the store that was opened is from before rosters.
+    pub(super) fn recall_upgrade(&mut self) {
+        self.cx.outbox.versions = Versions::new(self.registers.keeps_rows_of_ends());
+        if self.membership.epoch() > Epoch(0) {
+            // The older program has learned of a roster, and could make nothing of it.
+            self.finish_upgrade();
         }
     }
-}
 
-/// An acceptor's state as today's programs would have it. Each proposer of version 2 had a request id of its own in the entry of an end.
-pub(super) fn unify_end(id: &KeyId, state: &mut AcceptorState) {
-    if let AcceptorState::Accepted { entry, .. } | AcceptorState::Learned { entry } = state
-        && id.is_in(ENDS)
-    {
-        *entry = Entry::of_end();
-    }
-}
-
-impl Replica {
     /// Whether this seat has a store from before rosters, and keeps it so.
     pub(super) fn is_upgrading(&self) -> bool {
         self.cx.outbox.versions.is_upgrading()
@@ -79,7 +35,7 @@ impl Replica {
             if version.is_none() && bytes != SILENCE {
                 return true; // Its Hello was lost, and comes again.
             }
-            self.cx.outbox.versions.is_older.insert(link, version == Some(version_2::VERSION));
+            self.cx.outbox.versions.record(link, version == Some(version_2::VERSION));
             self.peers.say_hello(&mut self.cx, &self.membership, link);
         }
         let is_older = self.cx.outbox.versions.is_older(link);
@@ -115,7 +71,7 @@ impl Replica {
     /// Whether a seat or a client of version 2 is linked. This seat accepts no roster then, since it would have to leave them behind. A seat that
     /// is away can be replaced.
     pub(super) fn has_older_peer(&self) -> bool {
-        self.is_upgrading() && self.cx.outbox.versions.is_older.values().any(|is_older| *is_older)
+        self.cx.outbox.versions.has_older()
     }
 
     /// Refuses what nodes of version 2 cannot take part in.
@@ -157,7 +113,7 @@ impl Replica {
         info!("the cluster is upgraded: this seat cannot go back to a release from before rosters");
         for link in self.peers.links() {
             if self.cx.outbox.versions.is_older(link) {
-                let reason = super::peers::versions_differ(version_2::VERSION);
+                let reason = versions_differ(version_2::VERSION);
                 self.peers.refuse(&mut self.cx, &self.membership, link, reason);
             }
         }

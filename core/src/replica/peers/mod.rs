@@ -17,7 +17,7 @@ use super::membership::Membership;
 use super::outbox::MAX_WAITING;
 use super::parts::Parts;
 use super::timers::Timer;
-use super::upgrade::SILENCE;
+use super::versions::SILENCE;
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 
 use super::super::context::Context;
 use super::super::names::Slot;
-use super::super::upgrade::UPGRADES;
+use super::super::versions::UPGRADES;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::rules::Rules;
 use crate::sorted::Gather;

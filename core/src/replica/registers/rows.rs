@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::super::names::Slot;
-use super::super::upgrade::unify_end;
+use super::super::versions::unify_end;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::{Wire, Writer, encode, wire_struct};
 use crate::paxos::Acceptor;
