@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use paxoskv_core::codec::{Malformed, Reader};
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::{Batch, Loaded, Record};
 use paxoskv_core::transport::LinkId;
-use paxoskv_core::wire::{Message, Op, Outcome, read_frame};
+use paxoskv_core::wire::{Message, Op, Outcome, PROTOCOL, read_frame};
 use paxoskv_core::{CallId, Error, KeyId, Moment, Register, Seat, Settings};
 
 use crate::heap;
@@ -44,6 +45,8 @@ pub struct Node {
     /// Whether inputs are collected in one turn.
     pub collects: bool,
     links: BTreeSet<LinkId>,
+    /// Links whose peers may have said that they are of a newer release.
+    newer: BTreeSet<LinkId>,
     /// What it has sent since this was taken last, in order.
     pub sent: Vec<(LinkId, Message)>,
     calls: BTreeMap<CallId, Op>,
@@ -64,6 +67,13 @@ pub fn setup(seat: Option<Seat>, settings: &Settings, start: u8) -> Setup {
         settings: settings.clone(),
         entropy: [start; 32],
     }
+}
+
+/// Whether these bytes begin like a Hello that names a version above today's.
+fn is_newer_hello(bytes: &[u8]) -> Result<bool, Malformed> {
+    let mut r = Reader::new(bytes);
+    let (_, message, _, _oldest, newest) = (r.array()?, r.uint()?, r.array()?, r.uint()?, r.uint()?);
+    Ok(message == 0 && newest > PROTOCOL.into())
 }
 
 impl Node {
@@ -97,6 +107,7 @@ impl Node {
             writes_at_once: true,
             collects: false,
             links: BTreeSet::new(),
+            newer: BTreeSet::new(),
             sent: Vec::new(),
             calls: BTreeMap::new(),
             answered: BTreeSet::new(),
@@ -190,14 +201,17 @@ impl Node {
     }
 
     /// A frame comes in, if the link is up. It may take so much memory and no more, and where it is malformed it costs the
-    /// link.
+    /// link, unless the peer is of a newer release.
     pub fn frame(&mut self, link: LinkId, bytes: &[u8]) {
         if !self.links.contains(&link) {
             return;
         }
         self.received += bytes.len();
         let messages = read_frame(bytes);
-        let malformed = messages.is_err();
+        if (0..bytes.len()).any(|at| is_newer_hello(&bytes[at..]) == Ok(true)) {
+            self.newer.insert(link);
+        }
+        let malformed = messages.is_err() && !self.newer.contains(&link);
         messages.iter().flatten().for_each(|message| self.watched.received(link, message));
         let input = Input::Frame { link, bytes: bytes.to_vec() };
         let moment = self.moment();

@@ -177,7 +177,8 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
         }
         (AcceptorState::Accepted { .. }, AcceptorState::Learned { .. }) => {}
         (AcceptorState::Learned { entry }, AcceptorState::Learned { entry: same }) => {
-            assert_eq!(entry, same, "another entry is learned {change}");
+            // All entries of an end say the same, and those of older programs are written anew.
+            assert!(entry == same || id.bucket() == "$end", "another entry is learned {change}");
         }
         _ => panic!("an acceptor forgets {change}"),
     }

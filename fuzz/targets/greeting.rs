@@ -75,7 +75,14 @@ fuzz_target!(|bytes: &[u8]| {
 fn welcome(node: &mut Node) {
     let link = LinkId(1_000);
     node.link(link, false, false);
-    node.frame(link, &wire::frame(&Message::Hello { hello: wire::hello(3, 1 << 60, None) }));
+    let mut hello = wire::hello(3, 1 << 60, None);
+    // An observer believes a seat that says that the cluster has got another size.
+    if let Some((_, Message::Hello { hello: own })) = node.sent.last()
+        && own.claim.is_none()
+    {
+        hello.cluster_size = own.cluster_size;
+    }
+    node.frame(link, &wire::frame(&Message::Hello { hello }));
     let sent = std::mem::take(&mut node.sent);
     let hello = |(to, message): &(LinkId, Message)| *to == link && matches!(message, Message::Hello { .. });
     assert!(node.has(link) && sent.iter().any(hello), "a member is welcome: {sent:?}");
