@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
-use std::task::Poll;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures::future::join3;
@@ -28,18 +28,22 @@ impl Node {
         Self { name, transport: Libp2pTransport::new(config).await.unwrap(), links: BTreeSet::new() }
     }
 
+    /// The next event. Where two nodes dial each other, a second link may come and go at any time.
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
+        let event = ready!(self.transport.poll_event(cx));
+        match &event {
+            Event::Up { link, .. } => assert!(self.links.insert(*link)),
+            Event::Down { link, .. } => assert!(self.links.remove(link)),
+            Event::Frame { .. } | Event::Left { .. } | Event::Unreachable { .. } => {}
+        }
+        Poll::Ready(event)
+    }
+
     /// Resolves when it has so many links.
     async fn links(&mut self, wanted: usize) {
         while self.links.len() != wanted {
-            let next = poll_fn(|cx| self.transport.poll_event(cx));
-            match timeout(PATIENCE, next)
-                .await
-                .unwrap_or_else(|_| panic!("{} has {:?}", self.name, self.links))
-            {
-                Event::Up { link, .. } => assert!(self.links.insert(link)),
-                Event::Down { link, .. } => assert!(self.links.remove(&link)),
-                Event::Frame { .. } | Event::Left { .. } | Event::Unreachable { .. } => {}
-            }
+            let next = timeout(PATIENCE, poll_fn(|cx| self.poll(cx))).await;
+            assert!(next.is_ok(), "{} has {:?}", self.name, self.links);
         }
     }
 
@@ -49,8 +53,8 @@ impl Node {
             self.transport.send(*link, self.name.into());
         }
         let answered = poll_fn(|cx| {
-            while self.transport.poll_event(cx).is_ready() {}
-            match other.transport.poll_event(cx) {
+            while self.poll(cx).is_ready() {}
+            match other.poll(cx) {
                 Poll::Ready(Event::Frame { bytes, .. }) if bytes == self.name.as_bytes() => Poll::Ready(()),
                 Poll::Ready(_) => {
                     cx.waker().wake_by_ref();
