@@ -150,7 +150,12 @@ pub(crate) async fn observer_with(
 /// Tells a cluster without a quorum from addresses at which no node answers, and these from nodes that refuse this one.
 pub(crate) async fn explain(node: &NativeNode, failure: Failure, addresses: &[String]) -> Failure {
     let probe = node.cluster().status().timeout(Duration::from_millis(1));
-    let Err(Error::NoQuorum { connected: 0, .. }) = probe.await else { return failure };
+    match probe.await {
+        Err(Error::NoQuorum { connected: 0, .. }) => {}
+        // A refusal ends the calls that are under way, this one too.
+        Err(refused @ Error::Refused { .. }) => return refused.into(),
+        _ => return failure,
+    }
     let unreachable = Unreachable::examine(addresses).await;
     if unreachable.may_refuse()
         && let Ok(refused) = tokio::time::timeout(REFUSAL, node.cluster().refused()).await
