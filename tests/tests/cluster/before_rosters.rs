@@ -31,7 +31,7 @@ fn restart(cluster: &mut Cluster, seat: u8, signal: Signal, program: &Path) {
     cluster.start_program(seat, program);
 }
 
-/// What a command of the older program prints.
+/// Runs a command of the older program at a seat, and returns its output.
 fn ask_older(cluster: &Cluster, seat: u8, arguments: &[&str]) -> String {
     let at = cluster.address(seat);
     let arguments = [arguments, &["--at", &at]].concat();
