@@ -25,7 +25,7 @@
 //! | `libp2p` | links over libp2p as well | yes |
 //! | `quic` | these over QUIC, too | no |
 //! | `disk` | durable storage in a folder | yes |
-//! | `redb` | converts stores that were made before version 0.1, redb files | no |
+//! | `redb` | converts the redb stores of earlier releases | yes |
 //! | `http` | [the cluster over HTTP](NativeBuilder::http), for `curl` and programs in any language | yes |
 //! | `axum` | routes of an application's own, of axum 0.8, on the node's address | no |
 //! | `cli` | what only the program `paxoskv` needs; applications switch it off | yes |
