@@ -29,7 +29,7 @@ enum Task {
     Release,
     /// Run tests for Windows under Wine, which `release` does, too
     Windows,
-    /// Check the structure: import circles, layers, long files, replaced words.
+    /// Check the structure: import circles, layers, long files.
     Structure {
         /// The folders of the crates to check [default: those that CI checks]
         crates: Vec<String>,

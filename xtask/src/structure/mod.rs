@@ -5,21 +5,18 @@
 //! * Layers: where the head of a `lib.rs` has a section `# Layers`, each module names only those of lower layers.
 //!   The table of the layers is that section: a block of text, the highest layer first, one a line.
 //! * No source file is longer than `LONGEST` lines.
-//! * No name has a word in it that the project has replaced by the field's: `words`.
 //!
 //! Code that is for tests only may name everything.
 
 mod modules;
 mod order;
 mod source;
-mod words;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use modules::{Edge, Modules, Name};
-use source::Language;
 
 use crate::run::root;
 
@@ -94,7 +91,6 @@ fn check_files(name: &str, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<Stri
     let mut faults = Vec::new();
     for (file, text) in texts {
         faults.extend(length_fault(file, text));
-        faults.extend(language(file).map(|language| words::faults(file, text, language)).unwrap_or_default());
     }
     let source = Path::new(name).join("src");
     let is_root = |file: &Path| {
@@ -128,21 +124,15 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
             if !FOREIGN.contains(&&*name) && !name.starts_with('.') {
                 list(&path, files)?;
             }
-        } else if language(&path).is_some()
-            || ["css", "html"].iter().any(|end| path.extension().is_some_and(|is| is == *end))
-        {
+        } else if has_extension(&path, &["rs", "js", "ts", "css", "html"]) {
             files.push(path);
         }
     }
     Ok(())
 }
 
-fn language(file: &Path) -> Option<Language> {
-    match file.extension()?.to_str()? {
-        "rs" => Some(Language::Rust),
-        "js" | "ts" => Some(Language::JavaScript),
-        _ => None,
-    }
+fn has_extension(file: &Path, extensions: &[&str]) -> bool {
+    file.extension().is_some_and(|extension| extensions.iter().any(|wanted| extension == *wanted))
 }
 
 fn length_fault(file: &Path, text: &str) -> Option<String> {
@@ -154,7 +144,7 @@ fn length_fault(file: &Path, text: &str) -> Option<String> {
 fn script_edges(texts: &BTreeMap<PathBuf, String>) -> Vec<Edge> {
     let name = |file: &Path| file.to_string_lossy().split('/').map(str::to_owned).collect::<Name>();
     let mut edges = Vec::new();
-    for (file, text) in texts.iter().filter(|(file, _)| language(file) == Some(Language::JavaScript)) {
+    for (file, text) in texts.iter().filter(|(file, _)| has_extension(file, &["js", "ts"])) {
         for (line, text) in text.lines().enumerate().filter(|(_, text)| text.contains(" from \"./")) {
             let Some(other) = text.split(" from \"./").nth(1).and_then(|rest| rest.split('"').next()) else {
                 continue;

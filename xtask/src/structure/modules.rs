@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path as FilePath, PathBuf};
 
-use super::source::{self, Language, Path, Scope};
+use super::source::{self, Path, Scope};
 
 /// A module's name from the crate's root on; the root's is empty.
 pub(super) type Name = Vec<String>;
@@ -51,7 +51,7 @@ impl Modules {
         read: &impl Fn(&FilePath) -> Option<String>,
     ) -> Result<(), String> {
         let text = read(file).ok_or_else(|| format!("{} is missing", file.display()))?;
-        for scope in source::scopes(&source::tokens(&text, Language::Rust)) {
+        for scope in source::scopes(&source::tokens(&text)) {
             let inner = folder.join(scope.path.iter().collect::<PathBuf>());
             let name = [name, &scope.path].concat();
             for (child, file_name) in &scope.files {

@@ -10,19 +10,12 @@ pub(super) struct Token {
     pub(super) line: usize,
 }
 
-/// The languages of the sources, which differ in what a string is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Language {
-    Rust,
-    JavaScript,
-}
-
 /// Splits a source into its tokens.
-pub(super) fn tokens(source: &str, language: Language) -> Vec<Token> {
+pub(super) fn tokens(source: &str) -> Vec<Token> {
     let chars: Vec<char> = source.chars().collect();
     let (mut tokens, mut at, mut line) = (Vec::new(), 0, 1);
     while at < chars.len() {
-        let end = token_end(&chars, at, language);
+        let end = token_end(&chars, at);
         let text: String = chars[at..end].iter().collect();
         let is_comment = text.starts_with("//") || text.starts_with("/*");
         let is_string = end > at + 1 && matches!(chars[end - 1], '"' | '\'' | '`' | '#');
@@ -44,18 +37,17 @@ fn unquoted(string: &str) -> String {
 }
 
 /// Where the token that begins at `at` ends.
-fn token_end(chars: &[char], at: usize, language: Language) -> usize {
+fn token_end(chars: &[char], at: usize) -> usize {
     let next = |n: usize| chars.get(at + n).copied().unwrap_or('\0');
     match (chars[at], next(1)) {
         ('/', '/') => chars[at..].iter().position(|char| *char == '\n').map_or(chars.len(), |n| at + n),
         ('/', '*') => comment_end(chars, at),
         (':', ':') => at + 2,
         ('"', _) => string_end(chars, at, '"'),
-        ('`' | '\'', _) if language == Language::JavaScript => string_end(chars, at, chars[at]),
         // A character, or else a lifetime.
         ('\'', '\\') => string_end(chars, at, '\''),
         ('\'', _) if next(2) == '\'' => at + 3,
-        ('r' | 'b' | 'c', '"' | '#' | 'r') if language == Language::Rust => {
+        ('r' | 'b' | 'c', '"' | '#' | 'r') => {
             raw_string_end(chars, at).unwrap_or_else(|| word_end(chars, at))
         }
         (char, _) if is_word(char) => word_end(chars, at),
@@ -74,7 +66,7 @@ fn word_end(chars: &[char], at: usize) -> usize {
     (from + length).max(at + 1)
 }
 
-/// Comments of Rust are nested; those of JavaScript do not contain one another either way.
+/// Block comments nest.
 fn comment_end(chars: &[char], mut at: usize) -> usize {
     let mut depth = 0;
     while at < chars.len() {
@@ -285,7 +277,7 @@ mod tests {
     use super::*;
 
     fn words(source: &str) -> Vec<String> {
-        tokens(source, Language::Rust).into_iter().map(|token| token.text).collect()
+        tokens(source).into_iter().map(|token| token.text).collect()
     }
 
     #[test]
@@ -295,14 +287,13 @@ mod tests {
             words(source),
             ["a", "f", "\"g \" h", "\"i \\\" j", "\"k", "'", "l", "\"m", "r#type", "br", "n"]
         );
-        assert_eq!(tokens("a\n\n\"\n\" b", Language::Rust)[2].line, 4);
-        assert_eq!(tokens("`a ${b}` 'c' d", Language::JavaScript).len(), 3);
+        assert_eq!(tokens("a\n\n\"\n\" b")[2].line, 4);
     }
 
     #[test]
     fn imports_and_paths_are_read() {
         let source = "use crate::a::{self, b::C as D, e::*};\nfn f() -> super::G { crate::h::<u8>() }";
-        let scopes = scopes(&tokens(source, Language::Rust));
+        let scopes = scopes(&tokens(source));
         let paths: Vec<String> = scopes[0]
             .paths
             .iter()
@@ -323,7 +314,7 @@ mod tests {
     fn what_is_for_tests_is_left_out() {
         let source = "#[cfg(test)]\nmod tests { use crate::a; }\n#[cfg(test)] use crate::{b};\n#[cfg(test)] mod c;\n\
                       #[cfg(all(test, unix))] fn f(x: [u8; 2]) -> [u8; 2] { crate::d() }\n#[cfg(not(test))] use crate::e;\nmod g { mod h; }";
-        let scopes = scopes(&tokens(source, Language::Rust));
+        let scopes = scopes(&tokens(source));
         let all: Vec<_> =
             scopes.iter().flat_map(|scope| &scope.paths).map(|path| path.segments.join("::")).collect();
         assert_eq!(all, ["crate::e"]);
@@ -333,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_module_can_name_its_file() {
-        let scopes = scopes(&tokens("#[path = \"b.rs\"]\nmod a;\nmod c;", Language::Rust));
+        let scopes = scopes(&tokens("#[path = \"b.rs\"]\nmod a;\nmod c;"));
         assert_eq!(scopes[0].files, [("a".to_owned(), Some("b.rs".to_owned())), ("c".to_owned(), None)]);
     }
 }
