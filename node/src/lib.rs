@@ -23,11 +23,10 @@
 //! |---|---|---|
 //! | `ws` | links over WebSocket, and [`native`] | yes |
 //! | `libp2p` | links over libp2p as well | yes |
-//! | `quic` | these over QUIC, too | no |
+//! | `quic` | these over QUIC, too | yes |
 //! | `disk` | durable storage in a folder | yes |
 //! | `redb` | converts the redb stores of earlier releases | yes |
 //! | `http` | [the cluster over HTTP](NativeBuilder::http), for `curl` and programs in any language | yes |
-//! | `axum` | routes of an application's own, of axum 0.8, on the node's address | no |
 //! | `cli` | what only the program `paxoskv` needs; applications switch it off | yes |
 
 #[cfg(feature = "ws")]

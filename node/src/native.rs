@@ -244,9 +244,7 @@ impl NativeBuilder {
     }
 
     /// Serves these routes, too, on the address that the node listens on. As with links, requests from web pages of
-    /// other origins and under other host names are refused. Needs the feature `axum`, whose version of axum this
-    /// is.
-    #[cfg(feature = "axum")]
+    /// other origins and under other host names are refused. The router is that of axum 0.8.
     pub fn routes(mut self, routes: Router) -> Self {
         self.routes = self.routes.merge(routes);
         self
