@@ -123,7 +123,7 @@ fn main() -> ExitCode {
         Task::Bench { args } => bench::bench(&args),
         Task::Sim { seed, trace, minutes, jobs, from, to, broken } => {
             let mut args: Vec<String> =
-                ["run", "--release", "--locked", "-q", "-p", "paxoskv-tests", "--bin", "sim", "--"]
+                ["run", "--locked", "-q", "-p", "paxoskv-tests", "--bin", "sim", "--"]
                     .map(String::from)
                     .to_vec();
             args.extend([format!("--minutes={minutes}"), format!("--jobs={jobs}"), format!("--from={from}")]);
