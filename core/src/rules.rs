@@ -9,6 +9,9 @@
 pub struct Rules {
     #[cfg(feature = "broken-rules")]
     without: Option<Rule>,
+    /// A smaller limit for the outbox, in bytes.
+    #[cfg(feature = "broken-rules")]
+    max_waiting: Option<u32>,
 }
 
 macro_rules! rules {
@@ -54,7 +57,23 @@ macro_rules! rules {
 impl Rules {
     /// All rules but this one.
     pub fn without(rule: Rule) -> Self {
-        Self { without: Some(rule) }
+        Self { without: Some(rule), max_waiting: None }
+    }
+
+    /// The same rules with an outbox of `bytes`, so that a test can fill it with small values.
+    pub fn with_max_waiting(self, bytes: u32) -> Self {
+        Self { max_waiting: Some(bytes), ..self }
+    }
+}
+
+impl Rules {
+    /// The outbox's limit in bytes: `default`, unless a test has set another.
+    pub(crate) fn max_waiting(self, default: usize) -> usize {
+        #[cfg(feature = "broken-rules")]
+        if let Some(bytes) = self.max_waiting {
+            return bytes as usize;
+        }
+        default
     }
 }
 

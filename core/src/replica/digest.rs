@@ -124,6 +124,12 @@ impl Replica {
         self.registers.attempted(id)
     }
 
+    /// The replies of this seat's acceptor to its own proposer that wait for the batch under way. No link carries them.
+    #[cfg(feature = "broken-rules")]
+    pub fn own_replies(&self) -> Vec<crate::wire::Message> {
+        self.cx.outbox.held_for_self().iter().filter(|held| held.replies_to().is_some()).cloned().collect()
+    }
+
     /// Whether an attempt waits for replies to this query.
     pub fn awaits_reply(&self, query: u64) -> bool {
         self.registers.queried(query).is_some()

@@ -119,9 +119,9 @@ impl Outbox {
     /// Sends the message that was written last.
     fn send_written(&mut self, links: &[LinkId], is_bound: bool) {
         let frames = if is_bound { &mut self.bound } else { &mut self.free };
-        let written = self.scratch.written();
+        let (written, limit) = (self.scratch.written(), self.rules.max_waiting(MAX_WAITING));
         if written.len() + HEAD.len() <= self.max_frame {
-            links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame));
+            links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, limit));
             return;
         }
         self.long_messages += 1;
@@ -129,7 +129,7 @@ impl Outbox {
         let parts: Vec<Vec<u8>> =
             parts::split(self.long_messages, written, frame).map(|part| encode(&part)).gather();
         let parts: Vec<&[u8]> = parts.iter().map(Vec::as_slice).gather();
-        links.iter().for_each(|link| frames.add(*link, &parts, frame));
+        links.iter().for_each(|link| frames.add(*link, &parts, frame, limit));
     }
 
     /// All messages sent on a link before that moment have arrived: it is up since, or has answered a ping.
@@ -304,6 +304,12 @@ impl Outbox {
         mem::take(&mut self.bound_to_self)
     }
 
+    /// This seat's messages to itself that wait for the batch under way.
+    #[cfg(feature = "broken-rules")]
+    pub(super) fn held_for_self(&self) -> &[Message] {
+        self.under_way.as_ref().map_or(&[], |held| &held.to_self)
+    }
+
     /// Takes in all that is held back.
     pub(super) fn digest(&self, hasher: &mut impl Hasher) {
         self.open.hash(hasher);
@@ -344,11 +350,11 @@ const HEAD: [u8; 5] = [0x9a, 0, 0, 0, 0];
 
 impl Frames {
     /// Adds messages: all of them, or none.
-    fn add(&mut self, link: LinkId, messages: &[&[u8]], max_frame: usize) {
+    fn add(&mut self, link: LinkId, messages: &[&[u8]], max_frame: usize, limit: usize) {
         let Gathered { frames, bytes } = self.links.entry(link).or_default();
         let length: usize = messages.iter().map(|message| message.len()).sum();
-        let full = *bytes + length > MAX_WAITING.saturating_sub(self.bytes);
-        if full && !(frames.is_empty() && self.bytes < 2 * MAX_WAITING) {
+        let full = *bytes + length > limit.saturating_sub(self.bytes);
+        if full && !(frames.is_empty() && self.bytes < 2 * limit) {
             return;
         }
         *bytes += length;
@@ -393,7 +399,7 @@ mod tests {
     /// How many of so many messages are kept for a link.
     fn kept(frames: &mut Frames, link: u64, messages: usize, length: usize) -> usize {
         let before = frames.bytes;
-        (0..messages).for_each(|_| frames.add(LinkId(link), &[&vec![0; length]], 4 << 20));
+        (0..messages).for_each(|_| frames.add(LinkId(link), &[&vec![0; length]], 4 << 20, MAX_WAITING));
         (frames.bytes - before) / length
     }
 
