@@ -106,6 +106,8 @@ rules! {
     keep_fences: KeepFences,
     /// A seat says that it has fenced off earlier openings only once all that it accepted of them is decided.
     fence_what_is_decided: FenceWhatIsDecided,
+    /// A quorum of empty promises releases a fence only for the generation that the promises were about.
+    nothing_by_generation: NothingByGeneration,
     /// The home seat has caught up with the seats that have fenced off its earlier openings.
     catch_up_with_fence: CatchUpWithFence,
     /// A seat replies to queries of its own epoch alone.

@@ -8,6 +8,7 @@ use std::hash::{Hash, Hasher};
 use super::catch_up::CatchUp;
 use super::context::Context;
 use super::peers::Electorate;
+use crate::paxos::QueryId;
 use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::types::{Opening, Seat, StoreId};
@@ -18,6 +19,8 @@ use crate::wire::Message;
 pub(super) struct RoundZero {
     /// Seats that have fenced off the earlier openings: their stores, and up to where this seat has to catch up with them.
     fenced: Map<Seat, (StoreId, u64)>,
+    /// The number of the last query before this epoch. Fences hold for one epoch, so replies up to it do not count.
+    last_stale_query: u64,
     is_allowed: bool,
 }
 
@@ -28,7 +31,8 @@ impl RoundZero {
     }
 
     /// The roster has changed: who fenced what off before is of no use any more.
-    pub(super) fn begin_anew(&mut self) {
+    pub(super) fn begin_anew(&mut self, cx: &Context) {
+        self.last_stale_query = cx.query;
         self.fenced = Map::new();
     }
 
@@ -50,10 +54,10 @@ impl RoundZero {
         cx: &Context,
         seat: Seat,
         store: StoreId,
-        opening: Opening,
+        query: QueryId,
         learned: u64,
     ) {
-        if opening == cx.me.opening {
+        if query.opening == cx.me.opening && query.number > self.last_stale_query {
             self.fenced.insert(seat, (store, learned));
         }
     }
@@ -88,8 +92,8 @@ mod tests {
             (cx.me.opening, cx.rules) = (Opening(2), rules);
             if let Some(learned) = fence {
                 let (seat, store) = (Seat::new(2).unwrap(), StoreId([2; 16]));
-                round_zero.record(&cx, seat, store, Opening(1), 0);
-                round_zero.record(&cx, seat, store, Opening(2), learned);
+                round_zero.record(&cx, seat, store, QueryId { opening: Opening(1), number: 1 }, 0);
+                round_zero.record(&cx, seat, store, QueryId { opening: Opening(2), number: 1 }, learned);
             }
             round_zero.check(&cx, &Electorate::of_three(), &CatchUp::default())
         };
@@ -98,5 +102,18 @@ mod tests {
         assert!(allowed(Rules::default(), Some(0)));
         #[cfg(feature = "broken-rules")]
         assert!(allowed(Rules::without(Rule::CatchUpWithFence), Some(7)));
+    }
+
+    #[test]
+    fn ignores_a_fence_of_the_previous_epoch() {
+        let (mut cx, mut round_zero) = (Context::for_tests(), RoundZero::default());
+        cx.me.opening = Opening(2);
+        let stale = cx.next_query();
+        round_zero.begin_anew(&cx);
+        let allowed = [stale, cx.next_query()].map(|query| {
+            round_zero.record(&cx, Seat::new(2).unwrap(), StoreId([2; 16]), query, 0);
+            round_zero.check(&cx, &Electorate::of_three(), &CatchUp::default())
+        });
+        assert_eq!(allowed, [false, true]);
     }
 }

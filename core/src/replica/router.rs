@@ -416,7 +416,7 @@ impl Replica {
         else {
             return;
         };
-        self.round_zero.record(&self.cx, from.seat, claim.store, query.opening, learned);
+        self.round_zero.record(&self.cx, from.seat, claim.store, query, learned);
         self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
     }
 

@@ -171,7 +171,7 @@ impl Replica {
         if cx.rules.queries_end_with_epoch() {
             self.registers.begin_anew();
             self.detector.begin_anew();
-            self.round_zero.begin_anew();
+            self.round_zero.begin_anew(cx);
         }
         self.backups.begin_anew();
         self.compaction.begin_anew();

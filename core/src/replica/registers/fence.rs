@@ -15,8 +15,9 @@ use super::super::names::Slot;
 use super::{Registers, Sender};
 use crate::codec::wire_struct;
 use crate::paxos::QueryId;
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
-use crate::types::{Ballot, Opening, Round, Seat};
+use crate::types::{Ballot, Opening, Register, Round, Seat};
 use crate::wire::Message;
 
 /// Of this seat no ballot of round 0 is accepted that it made before that opening of its store.
@@ -32,8 +33,8 @@ wire_struct!(Fence { seat, from });
 pub(super) struct Fences {
     from: Map<Seat, Opening>,
     is_dirty: bool,
-    /// What was accepted for a seat's keys, and not decided, when it was fenced.
-    undecided: Map<Seat, Vec<Slot>>,
+    /// For each fenced seat, the registers of its keys that had an undecided vote here when it was fenced.
+    undecided: Map<Seat, Vec<Register>>,
 }
 
 impl Fences {
@@ -48,9 +49,14 @@ impl Fences {
         self.undecided = Map::new();
     }
 
-    /// A quorum has promised a higher ballot for a key and had accepted nothing, so no ballot of round 0 can be chosen there.
-    pub(super) fn record_nothing(&mut self, slot: Slot) {
-        self.undecided.values_mut().for_each(|undecided| undecided.retain(|other| *other != slot));
+    /// A quorum has promised a higher ballot in a register and had accepted nothing, so no ballot of round 0 can be chosen
+    /// there. That says nothing about later generations of the key: the promises may have been delayed.
+    pub(super) fn record_nothing(&mut self, rules: Rules, empty: &Register) {
+        let is_released = |register: &Register| match rules.nothing_by_generation() {
+            true => register == empty,
+            false => register.id == empty.id,
+        };
+        self.undecided.values_mut().for_each(|undecided| undecided.retain(|other| !is_released(other)));
     }
 }
 
@@ -89,7 +95,7 @@ impl Registers {
             None if cx.rules.fence_what_is_decided() => self.finish_for(cx, from.seat),
             None => Vec::new(),
         };
-        undecided.retain(|slot| self.record(*slot).is_some_and(|record| record.held.is_unlearned()));
+        undecided.retain(|register| self.has_undecided_vote(register));
         let is_decided = undecided.is_empty();
         self.fences.undecided.insert(from.seat, undecided);
         if is_decided {
@@ -100,18 +106,18 @@ impl Registers {
         }
     }
 
-    /// Has everything finished at once that is accepted here for a seat's keys and not decided.
-    ///
-    /// What nobody is going to finish is left out: see `record_nothing`.
-    fn finish_for(&mut self, cx: &Context, seat: Seat) -> Vec<Slot> {
-        let waiting = self.unlearned.iter().map(|(_, slot, _)| slot).chain(&self.attempting);
-        let is_undecided = |slot: &&Slot| {
-            self.record(**slot).is_some_and(|record| record.home == seat && record.held.is_unlearned())
-        };
-        let undecided: Vec<Slot> = waiting.filter(is_undecided).copied().gather();
-        for slot in &undecided {
+    fn has_undecided_vote(&self, register: &Register) -> bool {
+        let held = self.by_id(&register.id).map(|record| &record.held);
+        held.is_some_and(|held| held.generation() == register.generation && held.is_unlearned())
+    }
+
+    /// Starts at once to finish every undecided vote on a seat's keys, and returns their registers.
+    fn finish_for(&mut self, cx: &Context, seat: Seat) -> Vec<Register> {
+        let of_seat = self.undecided_votes().filter(|(_, record)| record.home == seat);
+        let undecided: Map<Slot, Register> = of_seat.map(|(slot, record)| (slot, record.register())).collect();
+        for slot in undecided.keys() {
             self.unlearned.push_front((cx.now, *slot, 0));
         }
-        undecided
+        undecided.into_values().gather()
     }
 }

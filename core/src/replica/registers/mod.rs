@@ -45,7 +45,7 @@ use std::time::Duration;
 use super::names::{Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::sorted::{Table, sort_by};
-use crate::types::{Generation, KeyId, Seat, home_of};
+use crate::types::{Generation, KeyId, Register, Seat, home_of};
 use crate::wire::Version;
 
 pub(super) use attempt::{Attempt, Goal, retain};
@@ -104,6 +104,11 @@ impl KeyRecord {
             attempt: None,
             interest: None,
         }
+    }
+
+    /// The register of the newest generation that the acceptor has heard of.
+    fn register(&self) -> Register {
+        Register { id: self.id.clone(), generation: self.held.generation() }
     }
 
     fn dependents(&self) -> &[Slot] {

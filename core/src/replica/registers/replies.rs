@@ -41,7 +41,9 @@ impl Registers {
             Step::Chosen(entry) => self.learn(cx, slot, generation, entry),
             Step::Nothing => {
                 self.answer_absent(cx, slot, number);
-                self.fences.record_nothing(slot);
+                if let Some(id) = self.id(slot).cloned() {
+                    self.fences.record_nothing(rules, &Register { id, generation });
+                }
                 if let Some(attempt) = self.attempt_mut(slot) {
                     // There is nothing to finish either: what one seat accepted here cannot have been chosen.
                     retain(&mut attempt.pending, &mut |pending| !pending.finishes());

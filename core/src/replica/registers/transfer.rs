@@ -2,22 +2,29 @@
 
 use super::super::context::{Context, Event};
 use super::super::names::Slot;
-use super::Registers;
 use super::attempt::Stage;
-use crate::sorted::Gather;
-use crate::types::{Bootstrap, Register, SavedKey};
+use super::{KeyRecord, Registers};
+use crate::sorted::{Gather, Set};
+use crate::types::{Bootstrap, SavedKey};
 use crate::wire::Undecided;
 
 impl Registers {
-    /// All that is accepted here and may come to be chosen, or may have been. Some of it may come twice.
+    /// The keys with a vote that may have been chosen, or may be yet. A key can come more than once.
+    ///
+    /// Such a vote waits to be finished, or has an attempt. Only a quorum of empty promises takes it off both lists, and then
+    /// it cannot be chosen.
+    pub(super) fn undecided_votes(&self) -> impl Iterator<Item = (Slot, &KeyRecord)> {
+        let slots = self.unlearned.iter().map(|(_, slot, _)| slot).chain(&self.attempting);
+        slots.filter_map(|slot| Some((*slot, self.record(*slot).filter(|record| record.held.is_unlearned())?)))
+    }
+
+    /// Every undecided vote, once, for a state transfer.
     pub(in crate::replica) fn undecided(&self) -> Vec<Undecided> {
-        let waiting = self.unlearned.iter().map(|(_, slot, _)| *slot);
-        let slots = waiting.chain(self.attempting.iter().copied());
-        let undecided = slots.filter_map(|slot| {
-            let record = self.record(slot)?;
+        let mut seen = Set::new();
+        let votes = self.undecided_votes().filter(|(slot, _)| seen.insert(*slot));
+        let undecided = votes.filter_map(|(_, record)| {
             let (ballot, entry) = record.held.accepted()?;
-            let register = Register { id: record.id.clone(), generation: record.held.generation() };
-            Some(Undecided { register, ballot, entry: entry.clone() })
+            Some(Undecided { register: record.register(), ballot, entry: entry.clone() })
         });
         undecided.gather()
     }
@@ -31,10 +38,7 @@ impl Registers {
 
     /// Whether anything but a roster is accepted here that may come to be chosen, or may have been.
     pub(in crate::replica) fn has_undecided(&self) -> bool {
-        let slots = self.unlearned.iter().map(|(_, slot, _)| *slot).chain(self.attempting.iter().copied());
-        slots
-            .filter(|slot| !self.is_roster(*slot))
-            .any(|slot| self.record(slot).is_some_and(|record| record.held.is_unlearned()))
+        self.undecided_votes().any(|(slot, _)| !self.is_roster(slot))
     }
 
     /// Whether a ballot of this seat is under way, for anything but a roster.
