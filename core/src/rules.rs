@@ -216,6 +216,8 @@ rules! {
     check_owner_of_accepted: CheckOwnerOfAccepted,
     /// A seat that has just started, or stood still, counts every silence from then on.
     grace_from_quorum: GraceFromQuorum,
+    /// An end that a node wants for itself does not depend on a client's request, which may be cancelled.
+    own_ends_are_separate: OwnEndsAreSeparate,
     /// A lock's holder gives it up for good when its session is suspended.
     suspended_is_final: SuspendedIsFinal,
     /// An erase ends the latch that it saw, also when it is tried again, and not whatever is there by then.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::super::names::{Origin, Slot};
 use crate::paxos::{Proposer, Reader};
+use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
 use crate::types::{Entry, Generation, Lease, RequestId, Round, Value};
@@ -30,6 +31,20 @@ pub(in crate::replica) enum Goal {
     Get,
     /// To have it decided what was begun in this generation.
     Finish(Generation),
+}
+
+impl Goal {
+    /// Whether both ask for the same thing in the same generation.
+    fn is(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Put { entry, within, .. }, Self::Put { entry: theirs, within: their_generation, .. }) => {
+                (entry.request, within) == (theirs.request, their_generation)
+            }
+            (Self::Finish(generation), Self::Finish(theirs)) => generation == theirs,
+            (Self::End(_), Self::End(_)) | (Self::Get, Self::Get) => true,
+            _ => false,
+        }
+    }
 }
 
 /// A request that waits for a key.
@@ -80,14 +95,11 @@ impl Pending {
         matches!(self.goal, Goal::Finish(_))
     }
 
-    /// Whether the same is pending already, on nobody's behalf.
-    pub(super) fn repeats(&self, others: &[Self]) -> bool {
-        self.origin == Origin::Cluster
-            && others.iter().any(|other| match (self.entry(), other.entry()) {
-                (Some(own), Some(known)) => own.request == known.request,
-                (None, None) => self.finishes() && other.finishes(),
-                _ => false,
-            })
+    /// Whether this is the cluster's own request, and the cluster has the same one pending. A client's request cannot stand
+    /// in for it, because that may time out or be cancelled.
+    pub(super) fn repeats(&self, rules: Rules, others: &[Self]) -> bool {
+        let stays = |other: &&Self| other.origin == Origin::Cluster || !rules.own_ends_are_separate();
+        self.origin == Origin::Cluster && others.iter().filter(stays).any(|other| self.goal.is(&other.goal))
     }
 }
 

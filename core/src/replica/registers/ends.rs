@@ -13,11 +13,10 @@ use crate::types::{Entry, KeyId, Lease};
 const CHECK_AGAIN: Duration = Duration::from_secs(10);
 
 impl Registers {
-    /// Has the end of a lease decided, unless that is known or under way.
+    /// Has the end of a lease decided, unless that is known.
     pub(in crate::replica) fn propose_end(&mut self, cx: &mut Context, lease: &Lease) {
-        let end = lease.end();
-        if !self.has_ended(lease) && !self.has_attempt(&end) {
-            self.want_end(cx, &end);
+        if !self.has_ended(lease) {
+            self.want_end(cx, &lease.end());
         }
     }
 
@@ -61,9 +60,7 @@ impl Registers {
         for lease in leases {
             let end = lease.end();
             self.await_end(slot, &end);
-            if !self.has_attempt(&end) {
-                self.want_end(cx, &end);
-            }
+            self.want_end(cx, &end);
         }
     }
 

@@ -43,7 +43,7 @@ impl Registers {
             attempt.stage = Stage::Idle;
         }
         let pending = Pending { origin, goal, joined: cx.query };
-        if pending.repeats(&attempt.pending) {
+        if pending.repeats(cx.rules, &attempt.pending) {
             return self.ready.push_back(slot);
         }
         let ends: Vec<KeyId> =
