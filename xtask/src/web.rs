@@ -23,9 +23,9 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws` and `paxoskv/libp2p`.
 const BUILDS: [Build; 3] = [
-    Build { folder: "", features: &["--no-default-features"], largest: 185_000 },
-    Build { folder: "ws", features: &[], largest: 225_000 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 600_000 },
+    Build { folder: "", features: &["--no-default-features"], largest: 230_000 },
+    Build { folder: "ws", features: &[], largest: 270_000 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 650_000 },
 ];
 
 /// The files of the bindings: as the tool names them, and as the package does.

@@ -12,7 +12,7 @@ use super::client::Requests;
 use super::context::{Context, Event};
 use super::names::Origin;
 use super::outbox::PAGE_BYTES;
-use super::pause::{COMPACTS, DRAIN, HOLD, LONGEST, RESUME, tell_all};
+use super::pause::{DRAIN, HOLD, LONGEST, RESUME, tell_all};
 use super::peers::Electorate;
 use super::registers::{Registers, Sender};
 use super::timers::Timer;
@@ -24,9 +24,6 @@ use crate::wire::{Claim, Message, Outcome};
 /// How long a copy is kept for whoever reads it, and how many are.
 const KEPT: Duration = Duration::from_secs(60);
 const COPIES: usize = 4;
-
-/// Whether this seat makes backups. In a browser it does not, since the package is to be short, but it pauses for others.
-const MAKES_BACKUPS: bool = cfg!(not(target_family = "wasm"));
 
 /// How long a seat that is linked has to reply, before the others go on without it.
 const PATIENCE: Duration = Duration::from_millis(250);
@@ -62,10 +59,6 @@ struct Copied {
 impl Backups {
     /// Somebody wants a new backup.
     pub(super) fn want(&mut self, cx: &mut Context, electorate: &Electorate, origin: Origin) {
-        if !MAKES_BACKUPS {
-            let why = "a seat in a browser makes no backups: ask another".into();
-            return cx.emit(Event::Answer(origin, Outcome::Failed { error: Error::Refused { why } }));
-        }
         self.wanted.push(origin);
         if self.pausing.is_none() {
             self.begin(cx, electorate);
@@ -82,9 +75,6 @@ impl Backups {
 
     /// Time has passed. A pause that came to nothing is tried again, after as long without one.
     pub(super) fn tick(&mut self, cx: &mut Context, electorate: &Electorate, requests: &Requests) {
-        if !MAKES_BACKUPS {
-            return;
-        }
         self.copies.retain(|copy| cx.now < copy.read.saturating_add(KEPT));
         let is_over = |pausing: &Pausing| cx.now >= pausing.since.saturating_add(LONGEST * 2);
         if self.pausing.as_ref().is_none_or(is_over) {
@@ -117,7 +107,7 @@ impl Backups {
         registers: &Registers,
         catch_up: &CatchUp,
     ) {
-        let Some(pausing) = self.pausing.as_mut().filter(|_| MAKES_BACKUPS) else { return };
+        let Some(pausing) = self.pausing.as_mut() else { return };
         let (quorum, time) = (electorate.quorum(), cx.now.saturating_sub(pausing.since));
         if time >= LONGEST {
             return;
@@ -184,7 +174,7 @@ impl Backups {
 
     /// A page of a backup, with the keys after that one.
     pub(super) fn page(&mut self, cx: &Context, number: u64, after: Option<&KeyId>) -> Outcome {
-        let copy = self.copies.iter_mut().filter(|_| MAKES_BACKUPS).find(|copy| copy.number == number);
+        let copy = self.copies.iter_mut().find(|copy| copy.number == number);
         let Some(copy) = copy else {
             let why = "this seat does not have that backup any more: begin another one".into();
             return Outcome::Failed { error: Error::Refused { why } };
@@ -210,7 +200,7 @@ impl Replica {
     pub(super) fn handle_pause(&mut self, from: Sender, message: Message) -> Option<Message> {
         let is_of_pause =
             matches!(message, Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. });
-        if COMPACTS && is_of_pause && from.link.is_none() {
+        if is_of_pause && from.link.is_none() {
             // The next step is taken with the next input, which may be long in coming where there is one seat.
             self.cx.timers.set(self.cx.now, Timer::CheckLeases);
         }
@@ -219,14 +209,14 @@ impl Replica {
                 let waiting = self.pause.handle(&mut self.cx, &mut self.registers, (from, query, step));
                 self.go_on(waiting);
             }
-            Message::Bind { query, learned } if COMPACTS => {
+            Message::Bind { query, learned } => {
                 let claim = self.claim_of(from)?;
                 self.pause.bind(from, query, (claim.store, learned));
                 if let Some(link) = from.link {
                     self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
                 }
             }
-            Message::Paused { query, step, learned } if MAKES_BACKUPS => {
+            Message::Paused { query, step, learned } => {
                 let claim = self.claim_of(from)?;
                 self.backups.record((query, step), claim.seat, claim.store, learned);
                 self.compaction.record((query, step), claim.seat, (claim.store, learned));

@@ -13,7 +13,7 @@ use super::Replica;
 use super::catch_up::CatchUp;
 use super::context::Context;
 use super::membership::Membership;
-use super::pause::{BIND, COMPACTS, DRAIN_TO_BIND, HOLD, LONGEST, RESUME, tell_all};
+use super::pause::{BIND, DRAIN_TO_BIND, HOLD, LONGEST, RESUME, tell_all};
 use super::peers::Electorate;
 use super::registers::{Registers, Vacant};
 use crate::paxos::QueryId;
@@ -29,7 +29,7 @@ const MOST_PATIENCE: u32 = 8;
 pub(super) struct Compaction {
     /// When the next one may begin.
     not_before: Duration,
-    /// How often one after the other was given up. A seat in a browser never replies.
+    /// Consecutive failed attempts. Each doubles the time until the next.
     failed: u32,
     under_way: Option<UnderWay>,
 }
@@ -90,7 +90,7 @@ impl Compaction {
         registers: &mut Registers,
         catch_up: &CatchUp,
     ) {
-        let Some(under_way) = self.under_way.as_mut().filter(|_| COMPACTS) else { return };
+        let Some(under_way) = self.under_way.as_mut() else { return };
         let (query, time) = (under_way.query, cx.now.saturating_sub(under_way.since));
         // Nobody can put anything meanwhile. And where a step takes long, sessions would be lost when the roster changes.
         let most = match under_way.step {
@@ -136,7 +136,7 @@ fn propose(cx: &mut Context, membership: &Membership, registers: &mut Registers,
 impl Replica {
     /// Looks for names that can be forgotten. A seat that has been bound for too long ends the epoch.
     pub(super) fn compact(&mut self) {
-        if !COMPACTS || self.cx.me.seat.is_none() || self.has_older_peer() {
+        if self.cx.me.seat.is_none() || self.has_older_peer() {
             return;
         }
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());

@@ -98,21 +98,16 @@ pub(super) struct Context {
     pub(super) copying: Vec<(LinkId, Duration)>,
 }
 
-/// Whether a node keeps in mind that a seat copies. In a browser it does not, since the package is to be short.
-const REMEMBERS_COPYING: bool = cfg!(not(target_family = "wasm"));
-
 impl Context {
     /// A seat has said that it copies. It says so again at each ping, for as long as it does.
     pub(super) fn record_copying(&mut self, link: LinkId) {
-        if REMEMBERS_COPYING {
-            self.copying.retain(|(other, until)| *other != link && self.now < *until);
-            self.copying.push((link, self.after(self.settings.heartbeat.saturating_mul(2))));
-        }
+        self.copying.retain(|(other, until)| *other != link && self.now < *until);
+        self.copying.push((link, self.after(self.settings.heartbeat.saturating_mul(2))));
     }
 
     /// Whether the seat on a link copies. It is busy then, so even its word that others are quicker would be late.
     pub(super) fn is_copying(&self, link: LinkId) -> bool {
-        REMEMBERS_COPYING && self.copying.iter().any(|(other, until)| *other == link && self.now < *until)
+        self.copying.iter().any(|(other, until)| *other == link && self.now < *until)
     }
 
     pub(super) fn emit(&mut self, event: Event) {

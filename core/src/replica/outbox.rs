@@ -13,7 +13,7 @@ use std::hash::{Hash, Hasher};
 use std::mem;
 use std::time::Duration;
 
-use super::versions::{UPGRADES, Versions};
+use super::versions::Versions;
 use super::{Output, parts};
 use crate::codec::{Wire, Writer, encode};
 use crate::rules::Rules;
@@ -102,7 +102,7 @@ impl Outbox {
         if links.is_empty() {
             return;
         }
-        if UPGRADES && links.iter().any(|link| self.versions.is_older(*link)) {
+        if links.iter().any(|link| self.versions.is_older(*link)) {
             let (older, others): (Vec<_>, Vec<_>) =
                 links.iter().partition(|link| self.versions.is_older(**link));
             self.scratch.clear();

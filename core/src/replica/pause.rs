@@ -21,9 +21,6 @@ use crate::paxos::QueryId;
 use crate::types::{Bootstrap, Epoch, NextRoster, StoreId};
 use crate::wire::Message;
 
-/// Whether this seat takes part in compactions. In a browser it does not, since the package is to be short.
-pub(super) const COMPACTS: bool = cfg!(not(target_family = "wasm"));
-
 /// The longest pause, however many ask for one, and the least time between two such. Whoever asks ends it much sooner, unless it
 /// is gone.
 pub(super) const LONGEST: Duration = Duration::from_secs(1);
@@ -77,7 +74,7 @@ impl Pause {
     ) -> Vec<(Sender, Message)> {
         let known = self.asked.iter().position(|asked| (asked.from.seat, asked.query) == (from.seat, query));
         match (known, step) {
-            (None, DRAIN | DRAIN_TO_BIND) if (step == DRAIN || COMPACTS) && cx.now >= self.not_before => {
+            (None, DRAIN | DRAIN_TO_BIND) if cx.now >= self.not_before => {
                 if self.asked.is_empty() {
                     self.since = cx.now;
                 }
@@ -143,17 +140,17 @@ impl Pause {
         // While others accept things, what this seat has proposed can still be decided.
         let proposes = registers.is_proposing();
         let own = cx.me.store;
-        let is_done = |asked: &&mut Asked| match asked.learns.filter(|_| COMPACTS) {
+        let is_done = |asked: &&mut Asked| match asked.learns {
             Some((of, learned)) => of == own || catch_up.has_caught_up(of, learned),
             None => asked.step == HOLD || !proposes,
         };
         for asked in self.asked.iter_mut().filter(|asked| !asked.has_reply).filter(is_done) {
             // A bound seat can do nothing without a next roster, and one that was given up may be impossible by now.
             let is_begun = |next| registers.has_accepted(&next) || registers.has_attempt(&next);
-            if COMPACTS && asked.binds && is_begun(NextRoster::register(epoch)) {
+            if asked.binds && is_begun(NextRoster::register(epoch)) {
                 continue;
             }
-            if COMPACTS && asked.step == BIND {
+            if asked.step == BIND {
                 self.bound.get_or_insert(cx.now);
                 store.bind(epoch);
             }
@@ -161,7 +158,7 @@ impl Pause {
             asked.has_reply = true;
             asked.from.reply(cx, Message::Paused { query: asked.query, step: asked.step, learned });
         }
-        if COMPACTS && self.bound.is_some() && !cx.rules.bound_seats_are_silent() {
+        if self.bound.is_some() && !cx.rules.bound_seats_are_silent() {
             self.end(registers);
         }
     }
@@ -170,7 +167,7 @@ impl Pause {
     pub(super) fn keep(&mut self, cx: &Context, from: Sender, message: Message) -> Option<Message> {
         let Message::Accept { register, entry, .. } = &message else { return Some(message) };
         let holds = |asked: &Asked| asked.step == HOLD && asked.has_reply || asked.step == BIND;
-        let holds = self.asked.iter().any(holds) || COMPACTS && self.bound.is_some();
+        let holds = self.asked.iter().any(holds) || self.bound.is_some();
         if !holds || !cx.rules.pause_for_backup() || Bootstrap::ends_epoch(&register.id).is_some() {
             return Some(message);
         }

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::context::{Context, Identity};
 use super::registers::{Registers, Row, last_change_key};
-use super::versions::UPGRADES;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::rules::Rules;
@@ -112,7 +111,7 @@ impl Store {
         };
         meta.check_cluster(cluster)?;
         meta.boot = meta.boot.saturating_add(1);
-        let is_upgrading = UPGRADES && meta.format == BEFORE_ROSTERS;
+        let is_upgrading = meta.format == BEFORE_ROSTERS;
         if !is_upgrading {
             meta.format = meta.format.max(FORMAT);
         }

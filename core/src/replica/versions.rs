@@ -5,9 +5,6 @@ use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::types::{ENDS, Entry, KeyId};
 
-/// Whether this node takes part in [upgrades to rosters](super::upgrade). In a browser it does not, since the package is to be short.
-pub(super) const UPGRADES: bool = cfg!(not(target_family = "wasm"));
-
 /// A frame without messages, which peers of all versions ignore.
 pub(super) const SILENCE: [u8; 1] = [0x80];
 
@@ -28,7 +25,7 @@ impl Versions {
     }
 
     pub(super) fn is_upgrading(&self) -> bool {
-        UPGRADES && self.is_upgrading
+        self.is_upgrading
     }
 
     /// Whether a peer speaks version 2.

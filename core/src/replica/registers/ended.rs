@@ -10,7 +10,6 @@ use std::ops::RangeInclusive;
 
 use super::super::context::Context;
 use super::super::names::Slot;
-use super::super::versions::UPGRADES;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::rules::Rules;
 use crate::sorted::Gather;
@@ -86,7 +85,7 @@ impl Registers {
     }
 
     pub(in crate::replica) fn keeps_rows_of_ends(&self) -> bool {
-        UPGRADES && self.keeps_rows_of_ends
+        self.keeps_rows_of_ends
     }
 
     /// The next batch puts pages in the place of all rows of ends.

@@ -1,5 +1,7 @@
 //! Where the record of a key is: by the key's hash, and in the order of listings.
 
+use hashbrown::HashTable;
+
 use super::super::names::Slot;
 use crate::sorted::Map;
 use crate::types::KeyId;
@@ -68,68 +70,32 @@ impl Index {
     }
 }
 
-#[cfg(not(target_family = "wasm"))]
-mod by_hash {
-    use hashbrown::HashTable;
+/// Slots by half of a hash, which spares looking at their keys when the table grows.
+#[derive(Clone, Default)]
+struct ByHash(HashTable<(u32, Slot)>);
 
-    use super::Slot;
+/// The table wants 64 bits, and uses the first and the last.
+fn spread(hash: u32) -> u64 {
+    u64::from(hash).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+}
 
-    /// Slots by half of a hash, which spares looking at their keys when the table grows.
-    #[derive(Clone, Default)]
-    pub(super) struct ByHash(HashTable<(u32, Slot)>);
-
-    /// The table wants 64 bits, and uses the first and the last.
-    fn spread(hash: u32) -> u64 {
-        u64::from(hash).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+impl ByHash {
+    fn find(&self, hash: u32, is_it: impl Fn(Slot) -> bool) -> Option<Slot> {
+        let found = self.0.find(spread(hash), |(at, slot)| *at == hash && is_it(*slot));
+        found.map(|(_, slot)| *slot)
     }
 
-    impl ByHash {
-        pub(super) fn find(&self, hash: u32, is_it: impl Fn(Slot) -> bool) -> Option<Slot> {
-            let found = self.0.find(spread(hash), |(at, slot)| *at == hash && is_it(*slot));
-            found.map(|(_, slot)| *slot)
-        }
+    fn reserve(&mut self, slots: usize) {
+        self.0.reserve(slots, |(hash, _)| spread(*hash));
+    }
 
-        pub(super) fn reserve(&mut self, slots: usize) {
-            self.0.reserve(slots, |(hash, _)| spread(*hash));
-        }
+    fn insert(&mut self, hash: u32, slot: Slot) {
+        self.0.insert_unique(spread(hash), (hash, slot), |(hash, _)| spread(*hash));
+    }
 
-        pub(super) fn insert(&mut self, hash: u32, slot: Slot) {
-            self.0.insert_unique(spread(hash), (hash, slot), |(hash, _)| spread(*hash));
-        }
-
-        pub(super) fn remove(&mut self, hash: u32, slot: Slot) {
-            if let Ok(entry) = self.0.find_entry(spread(hash), |(_, at)| *at == slot) {
-                entry.remove();
-            }
+    fn remove(&mut self, hash: u32, slot: Slot) {
+        if let Ok(entry) = self.0.find_entry(spread(hash), |(_, at)| *at == slot) {
+            entry.remove();
         }
     }
 }
-
-#[cfg(target_family = "wasm")]
-mod by_hash {
-    use super::Slot;
-    use crate::sorted::Map;
-
-    /// Slots by half of a hash, in an order: the code for that is there anyway.
-    #[derive(Clone, Default)]
-    pub(super) struct ByHash(Map<(u32, Slot), ()>);
-
-    impl ByHash {
-        pub(super) fn find(&self, hash: u32, is_it: impl Fn(Slot) -> bool) -> Option<Slot> {
-            let all = self.0.range((hash, Slot::new(0))..=(hash, Slot::new(u32::MAX as usize)));
-            all.map(|((_, slot), ())| *slot).find(|slot| is_it(*slot))
-        }
-
-        pub(super) fn reserve(&mut self, _: usize) {}
-
-        pub(super) fn insert(&mut self, hash: u32, slot: Slot) {
-            self.0.insert((hash, slot), ());
-        }
-
-        pub(super) fn remove(&mut self, hash: u32, slot: Slot) {
-            self.0.remove(&(hash, slot));
-        }
-    }
-}
-
-use by_hash::ByHash;
