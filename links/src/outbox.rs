@@ -181,6 +181,16 @@ mod tests {
     }
 
     #[test]
+    fn the_longest_message_fits_on_the_links_to_a_quorum() {
+        let settings = LinkSettings::default().with_max_frame(20 << 20);
+        let outstanding = Arc::default();
+        let links: Vec<_> = (0..7).map(|_| Outbox::new(&settings, &outstanding)).collect();
+        for link in &links {
+            assert!((0..(20 << 20) / 4096).all(|_| link.push(vec![0; 4096])));
+        }
+    }
+
+    #[test]
     fn however_many_do_not_read_there_is_room_for_others_and_all_is_bounded() {
         let outstanding = Arc::default();
         let links: Vec<_> = (0..1000).map(|_| filled(&outstanding, 10).0).collect();

@@ -59,7 +59,25 @@ impl Default for LinkSettings {
     }
 }
 
+/// The shortest frame, in bytes, of those that a long message is split into.
+const PART: usize = 4_000;
+
 impl LinkSettings {
+    /// These settings for a node whose messages have up to `max_frame` bytes. The queues grow to hold two such messages,
+    /// because all parts of a message are queued at once, and one that loses a part is lost whole.
+    #[must_use]
+    pub fn with_max_frame(self, max_frame: usize) -> Self {
+        let two = max_frame.saturating_mul(2);
+        let scale = max_frame.div_ceil(Self::default().max_frame).max(1);
+        Self {
+            max_frame,
+            queue_bytes: self.queue_bytes.max(two),
+            queue_frames: self.queue_frames.max(two / PART),
+            total_queue_bytes: self.total_queue_bytes.saturating_mul(scale),
+            ..self
+        }
+    }
+
     /// The pause after so many failures in a row before this one.
     #[must_use]
     pub fn backoff(&self, failures: u32) -> Duration {

@@ -368,14 +368,8 @@ impl NativeBuilder {
 
     /// What the core's settings say about links, whichever transport carries them.
     fn link_settings(&self) -> LinkSettings {
-        let link = self.links.link.clone();
-        LinkSettings {
-            max_frame: self.settings.max_frame,
-            max_links: self.settings.links_with_unauthenticated(),
-            // All parts of a message are queued at once.
-            queue_bytes: link.queue_bytes.max(self.settings.max_frame.saturating_mul(2)),
-            ..link
-        }
+        let link = self.links.link.clone().with_max_frame(self.settings.max_frame);
+        LinkSettings { max_links: self.settings.links_with_unauthenticated(), ..link }
     }
 
     #[cfg(feature = "libp2p")]

@@ -37,7 +37,8 @@ impl Nodes {
         let secret = secret.and_then(|secret| Secret::new(&secret.to_vec()).ok());
         let mut addresses = Vec::new();
         let has_sockets = read::<paxoskv_transport_ws::address::Address>(setup, "ws", &mut addresses)?;
-        let sockets = has_sockets.then(|| WebSockets::new(secret.clone(), clock.clone()));
+        let sockets =
+            has_sockets.then(|| WebSockets::new(secret.clone(), clock.clone()).max_frame(settings.max_frame));
         Ok(Self {
             sockets: sockets.map(|sockets| if is_seated { sockets.wait_at_relays() } else { sockets }),
             #[cfg(feature = "libp2p")]
@@ -45,7 +46,7 @@ impl Nodes {
                 .then(|| paxoskv_transport_libp2p::Libp2pConfig {
                     cluster: Some(cluster.to_owned()),
                     secret,
-                    link: paxoskv_links::LinkSettings { max_frame: settings.max_frame, ..Default::default() },
+                    link: paxoskv_links::LinkSettings::default().with_max_frame(settings.max_frame),
                     wait_at_relays: is_seated,
                     ..Default::default()
                 }),

@@ -103,6 +103,13 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
         }
     }
 
+    /// Makes room in each link's queue for messages of up to `max_frame` bytes.
+    #[must_use]
+    pub fn max_frame(mut self, max_frame: usize) -> Self {
+        self.settings = self.settings.clone().with_max_frame(max_frame);
+        self
+    }
+
     /// Waits at the nodes that it dials for others to reach it through them: for a node with a seat, which others that
     /// cannot listen either have to be linked to. See [`relay`](crate::relay).
     #[must_use]
