@@ -130,6 +130,10 @@ rules! {
     take_over_from_sealed: TakeOverFromSealed,
     /// One store that votes in an epoch stands for a sealed quorum of the epoch before.
     take_over_from_voter: TakeOverFromVoter,
+    /// A state transfer goes one part at a time, so that it fits in every queue.
+    pull_state_in_pages: PullStateInPages,
+    /// A seat counts its own vote in an epoch only once the write for that epoch is durable.
+    own_state_by_epoch: OwnStateByEpoch,
     /// A read does not count an entry that was taken over as a vote.
     taken_over_is_no_vote: TakenOverIsNoVote,
     /// A heartbeat counts once a quorum of one roster has acknowledged it.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::wire::{OLDEST_PROTOCOL, PROTOCOL};
+use crate::wire::{OLDEST_PROTOCOL, PREVIOUS_PROTOCOL};
 
 /// The limits and times of a node. All nodes of a cluster should agree on the sizes, and all seats on the
 /// times of sessions.
@@ -74,8 +74,8 @@ pub struct Settings {
     /// those can take over its seat and its store. Else the two refuse each other. For pages, which get the new release by reloading.
     /// `false`.
     pub yields_to_newer: bool,
-    /// Whether this node also speaks the protocol's version before its own. Switch it off where the program around the node cannot work
-    /// beside its release before. Nodes of that release are refused then, or [make way](Self::yields_to_newer). `true`.
+    /// Whether this node also speaks version 6 of the protocol, beside versions 7 and 8. Switch it off where the program around the node
+    /// cannot work beside nodes of version 6. They are then refused, or [make way](Self::yields_to_newer). `true`.
     pub speaks_version_before: bool,
 }
 
@@ -132,7 +132,7 @@ impl Settings {
 
     /// The oldest version of the protocol that this node speaks.
     pub(crate) fn oldest_protocol(&self) -> u32 {
-        if self.speaks_version_before { OLDEST_PROTOCOL } else { PROTOCOL }
+        if self.speaks_version_before { OLDEST_PROTOCOL } else { PREVIOUS_PROTOCOL }
     }
 
     /// How often a seat checks whether a lease is over.

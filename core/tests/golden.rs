@@ -193,6 +193,8 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("suspicion reply", Message::SuspicionReply { query, lost_for: 1_000 }),
         ("clock query", Message::ClockQuery { query }),
         ("clock reply", Message::ClockReply { query, unix_ms: 1_700_000_000_000 }),
+        ("voting", Message::Voting { votes: false }),
+        ("ask state part", Message::AskStatePart { number: 6, part: 1 }),
     ]
 }
 

@@ -51,6 +51,7 @@ fn links() -> impl Strategy<Value = Message> {
         text().prop_map(|reason| Message::Removed { reason }),
         Just(Message::Goodbye {}),
         Just(Message::Copying {}),
+        any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),
         (claim(), number(), vec(text(), 0..4)).prop_map(|(claim, revision, addresses)| Message::Addresses {
@@ -101,6 +102,7 @@ fn votes() -> impl Strategy<Value = Message> {
         ),
         vec(register(), 0..4).prop_map(|registers| Message::Fetch { registers }),
         Just(Message::AskState {}),
+        (number(), any::<u32>()).prop_map(|(number, part)| Message::AskStatePart { number, part }),
         (query(), 0..5_u32).prop_map(|(query, step)| Message::Pause { query, step }),
         (query(), number()).prop_map(|(query, learned)| Message::Bind { query, learned }),
         (query(), 0..5_u32, number()).prop_map(|(query, step, learned)| Message::Paused {

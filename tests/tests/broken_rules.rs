@@ -52,6 +52,10 @@ const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 /// And those that tests of the core show, which do one step after the other: in `core/tests/replicas`, and beside the
 /// machines in `core/src/replica`. The simulation finds them only by luck.
 const BY_STEPS: &[&str] = &[
+    "nothing_by_generation",
+    "pull_state_in_pages",
+    "own_state_by_epoch",
+    "own_ends_are_separate",
     "heartbeats_from_sending",
     "suspicion_is_fresh",
     "keep_fences",

@@ -11,7 +11,7 @@ use super::catch_up::CatchUp;
 use super::client::Requests;
 use super::context::{Context, Event};
 use super::names::Origin;
-use super::outbox::PAGE_BYTES;
+use super::page::Page;
 use super::pause::{DRAIN, HOLD, LONGEST, RESUME, tell_all};
 use super::peers::Electorate;
 use super::registers::{Registers, Sender};
@@ -181,12 +181,9 @@ impl Backups {
         };
         copy.read = cx.now;
         let start = after.map_or(0, |after| copy.keys.partition_point(|key| key.id <= *after));
-        let (mut keys, mut bytes) = (Vec::new(), 0);
+        let (mut keys, mut page) = (Vec::new(), Page::new(&cx.settings));
         for key in &copy.keys[start..] {
-            let entry = key.entry.as_ref();
-            let entry = entry.map_or(0, |entry| entry.value.cbor().len() + 40 * entry.leases.len());
-            bytes += key.id.bytes().len() + entry + 40;
-            if bytes > PAGE_BYTES.min(cx.settings.max_frame / 2) && !keys.is_empty() {
+            if !page.add(key.id.bytes(), key.entry.as_ref()) {
                 return Outcome::Backup { number, keys, more: true };
             }
             keys.push(key.clone());
@@ -224,7 +221,7 @@ impl Replica {
                     self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
                 }
             }
-            Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. } => {}
+            Message::Pause { .. } => {}
             message => return Some(message),
         }
         None

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::context::Context;
-use super::outbox::PAGE_BYTES;
+use super::page::Page;
 use super::registers::Registers;
 use super::store::Store;
 use crate::sorted::{Gather, Map, Set};
@@ -42,12 +42,11 @@ struct Pull {
 impl Pull {
     /// Fetches some of what is wanted, so that what comes does not hold up other messages for long.
     fn fetch(&mut self, cx: &mut Context, link: LinkId) {
-        let mut bytes = 0;
+        let mut page = Page::new(&cx.settings);
         while let Some((register, more)) =
             self.wanted.first_key_value().map(|(name, more)| (name.clone(), *more))
         {
-            bytes += register.id.bytes().len() + more as usize;
-            if bytes > PAGE_BYTES && !self.fetched.is_empty() {
+            if !page.add_bytes(register.id.bytes().len().saturating_add(more as usize)) {
                 break;
             }
             self.wanted.remove(&register);
@@ -165,7 +164,7 @@ impl CatchUp {
 /// A seat asks what was learned here after a number. Returns how much of it that seat has got then, in percent.
 pub(super) fn handle_pull(cx: &mut Context, registers: &mut Registers, link: LinkId, after: u64) -> u32 {
     registers.write_changes();
-    let page = registers.learned_after(after, PAGE_BYTES.min(cx.settings.max_frame / 2));
+    let page = registers.learned_after(after, Page::new(&cx.settings));
     let more = matches!(page, Message::LearnedPage { more: true, .. });
     cx.outbox.send(&[link], &page);
     let part = after.saturating_mul(100) / registers.last_change().max(1);
@@ -193,6 +192,7 @@ pub(super) fn handle_fetch(cx: &mut Context, registers: &Registers, link: LinkId
 mod tests {
     use proptest::prelude::*;
 
+    use super::super::page::PAGE_BYTES;
     use super::*;
     use crate::codec::{decode, encode};
     use crate::random::Random;
@@ -252,7 +252,7 @@ mod tests {
             let (seat, disk, last) = (registers(), Map::new(), Map::new());
             let mut cx = Context::for_tests();
             // A page has two registers then, or three.
-            cx.settings.max_frame = 200;
+            cx.settings.max_frame = 400;
             Self { cx, seat, disk, last, other, fences: vec![], names: 0 }
         }
 

@@ -36,6 +36,7 @@ impl Replica {
             mailboxes: _,
             catch_up: _,
             takeover: _,
+            snapshots: _,
             // Nobody makes backups, and few names are vacant.
             pause: _,
             backups: _,

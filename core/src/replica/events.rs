@@ -18,7 +18,8 @@ impl Replica {
                 self.peers.ping(&mut self.cx, &self.membership, learned);
                 self.consider_seats();
                 self.waiting.consider(&mut self.cx, &self.membership, &self.peers);
-                self.takeover.ask(&mut self.cx, &self.membership, &self.peers.seat_links());
+                self.takeover.ask(&mut self.cx, &self.membership, &self.peers);
+                self.snapshots.expire(&self.cx);
                 self.round_zero.ask(&mut self.cx, self.peers.electorate());
                 self.peers.check_refusal(&mut self.cx, &self.membership);
                 self.backups.tick(&mut self.cx, self.peers.electorate(), &self.requests);
@@ -160,6 +161,7 @@ impl Replica {
         self.mailboxes.link_lost(cx, link);
         self.catch_up.link_lost(link, hello.and_then(|hello| hello.claim).map(|claim| claim.store));
         self.takeover.link_lost(link);
+        self.snapshots.forget(link);
         let Some(hello) = hello else { return };
         let Some(claim) = hello.claim else { return };
         // The same start of that node may have another link. A later start knows nothing of what was asked of this one.

@@ -30,6 +30,10 @@ const BYTES: usize = 16 << 20;
 /// The most bytes that a message takes beside its value.
 const OVERHEAD: usize = 128;
 
+/// The most bytes of unanswered messages on one link. Further ones wait: a link's queue drops what exceeds 16 MiB, and a
+/// message is never sent twice.
+const UNANSWERED: usize = 12 << 20;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(super) struct Mailboxes {
@@ -41,6 +45,8 @@ pub(super) struct Mailboxes {
     sent: Map<Origin, Sent>,
     /// The senders, by the number that their messages were passed on or received with.
     by_number: Map<u64, Origin>,
+    /// Bytes of the messages in `sent` that were passed on, by link.
+    unanswered: Map<LinkId, usize>,
 }
 
 #[derive(Clone, Default)]
@@ -67,6 +73,21 @@ struct Sent {
     tried: Vec<LinkId>,
     /// The call that it was given to.
     receiver: Option<Origin>,
+}
+
+impl Sent {
+    fn bytes(&self) -> usize {
+        self.mail.value.cbor().len() + OVERHEAD
+    }
+
+    /// The message no longer counts against the link that it was passed on.
+    fn release(&self, unanswered: &mut Map<LinkId, usize>) {
+        let Some(link) = self.link else { return };
+        let rest = unanswered.remove(&link).unwrap_or(0).saturating_sub(self.bytes());
+        if rest > 0 {
+            unanswered.insert(link, rest);
+        }
+    }
 }
 
 impl Received {
@@ -144,11 +165,16 @@ impl Mailboxes {
         let Some(sent) = self.sent.get_mut(&origin) else { return };
         let direct = peers.link_of(sent.mail.to.incarnation);
         let seats = if sent.mail.relay { peers.electorate().claimant_links() } else { &[] };
-        let next = direct.iter().chain(seats).find(|link| !sent.tried.contains(link)).copied();
+        sent.release(&mut self.unanswered);
+        let has_room =
+            |link| self.unanswered.get(link).is_none_or(|bytes| bytes + sent.bytes() <= UNANSWERED);
+        let next =
+            direct.iter().chain(seats).find(|link| !sent.tried.contains(link) && has_room(*link)).copied();
         sent.link = next;
         match (next, origin) {
             (Some(link), _) => {
                 sent.tried.push(link);
+                *self.unanswered.entry(link).or_default() += sent.bytes();
                 sent.number = cx.next_query().number;
                 self.by_number.insert(sent.number, origin);
                 // A seat that is asked by a node without one may ask the others in its turn.
@@ -244,6 +270,7 @@ impl Mailboxes {
     fn forget(&mut self, cx: &mut Context, origin: Origin) -> Option<Sent> {
         let sent = self.sent.remove(&origin)?;
         self.by_number.remove(&sent.number);
+        sent.release(&mut self.unanswered);
         if let Some(timer) = timer_of(origin) {
             cx.timers.cancel(timer);
         }

@@ -45,7 +45,7 @@
 //! | `compaction` | when the names of vacant keys can be forgotten |
 //! | `store`, `outbox`, `timers` | batches; what may leave when; what is due when |
 //! | `contents` | what stores hold that no node has open |
-//! | `parts` | messages that are too long for one frame |
+//! | `page`, `parts` | the size of a page of a long transfer; messages that are too long for one frame |
 //! | `status` | what is published of the cluster |
 //! | `digest` | what a model check has to know |
 
@@ -65,6 +65,7 @@ mod mailboxes;
 mod membership;
 mod names;
 mod outbox;
+mod page;
 mod parts;
 mod pause;
 mod peers;
@@ -73,6 +74,7 @@ mod round_zero;
 mod router;
 mod sessions;
 mod status;
+mod stopping;
 mod store;
 mod takeover;
 mod timers;
@@ -89,9 +91,8 @@ use crate::rules::Rules;
 use crate::settings::Settings;
 use crate::storage::Loaded;
 use crate::timer::Moment;
-use crate::transport::CloseReason;
 use crate::types::{Counters, Epoch, Error, Round, Seat, StoreId};
-use crate::wire::{Message, Outcome};
+use crate::wire::Message;
 
 use backup::Backups;
 use bootstrap::Gathering;
@@ -114,7 +115,7 @@ use sessions::Sessions;
 use status::Published;
 use store::Store;
 pub use store::{stored_acceptor, stored_epoch, stored_key};
-use takeover::Takeover;
+use takeover::{Snapshots, Takeover};
 use timers::{Timer, Timers};
 use waiting::Waiting;
 use watches::Watches;
@@ -138,6 +139,7 @@ pub struct Replica {
     mailboxes: Mailboxes,
     watches: Watches,
     takeover: Takeover,
+    snapshots: Snapshots,
     pause: Pause,
     backups: Backups,
     compaction: Compaction,
@@ -208,6 +210,7 @@ impl Replica {
         };
         let mut replica = Self {
             takeover: Takeover::recalled(&membership, &cx.me),
+            snapshots: Snapshots::default(),
             membership,
             gathering: Gathering::default(),
             waiting: Waiting::default(),
@@ -234,6 +237,7 @@ impl Replica {
             replica.pause.recall_bound(&mut replica.registers);
         }
         replica.peers.review(&mut replica.cx, &replica.membership);
+        replica.review_vote();
         Ok(replica)
     }
 
@@ -397,6 +401,7 @@ impl Replica {
 
     /// Publishes what has changed: the status, keys that are watched, sessions.
     fn publish(&mut self) {
+        self.review_vote();
         if self.peers.take_changed() {
             let quorum_came = self.status.publish(&mut self.cx, &self.membership, &self.peers);
             self.detector.set_quorum(self.status.has_quorum());
@@ -438,51 +443,6 @@ impl Replica {
         }
         let to_self = self.cx.outbox.persisted();
         self.hear_self(to_self);
-    }
-
-    /// All calls of the own handle fail.
-    fn fail_all(&mut self, error: &Error) {
-        let (cx, registers, watches) = (&mut self.cx, &mut self.registers, &mut self.watches);
-        self.requests.fail_all(cx, registers, watches, error);
-        self.remote.fail_all(cx, error);
-        self.mailboxes.fail_all(cx, error);
-    }
-
-    /// Stops for good: calls fail, links close.
-    fn stop(&mut self, error: Error) {
-        let leaving = error == Error::Closed;
-        // Before any other node is told: whoever holds something must stop before another can start.
-        self.sessions.end_all(&mut self.cx);
-        self.fail_all(&error);
-        let reason = match leaving {
-            true => CloseReason::Leaving,
-            false => CloseReason::Refused(format!("this seat has stopped: {error}")),
-        };
-        self.peers.close_all(&mut self.cx, &reason);
-        self.registers.give_up_all();
-        self.cx.events.clear();
-        if !leaving {
-            self.cx.outbox.discard();
-        }
-        self.stopped = Some(error);
-    }
-
-    fn handle_stopped(&mut self, input: Input) {
-        let outbox = &mut self.cx.outbox;
-        let error = self.stopped.clone().unwrap_or(Error::Closed);
-        match input {
-            Input::Persisted => drop(outbox.persisted()),
-            Input::PersistFailed { why } => {
-                outbox.discard();
-                self.stopped = Some(Error::Storage { why });
-            }
-            Input::Call { call, .. } => {
-                outbox.output(Output::Reply { call, outcome: Outcome::Failed { error } });
-            }
-            Input::OpenSession { call, .. } => outbox.output(Output::Opened { call, result: Err(error) }),
-            Input::LinkUp { link, .. } => outbox.close(link, CloseReason::Leaving),
-            _ => {}
-        }
     }
 }
 

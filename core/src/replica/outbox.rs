@@ -37,9 +37,6 @@ pub(super) fn time_for(bytes: usize) -> Duration {
     Duration::from_millis(bytes as u64 * 1_000 / (16 << 10))
 }
 
-/// How many bytes of values are listed, or caught up with, at a time: other messages wait for no more than that.
-pub(super) const PAGE_BYTES: usize = 256 << 10;
-
 /// How many bytes of messages may wait here, for all links together. A link may have as much waiting as is left of that,
 /// so that however many ask for much, there is room for others.
 pub(super) const MAX_WAITING: usize = 32 << 20;
@@ -47,6 +44,8 @@ pub(super) const MAX_WAITING: usize = 32 << 20;
 #[derive(Clone)]
 pub(super) struct Outbox {
     max_frame: usize,
+    /// The limit of [`MAX_WAITING`], raised where frames are longer than by default.
+    max_waiting: usize,
     rules: Rules,
     /// Whether the boot is durable; an observer need not count them.
     open: bool,
@@ -82,6 +81,8 @@ impl Outbox {
     pub(super) fn new(max_frame: usize, rules: Rules, open: bool) -> Self {
         Self {
             max_frame: max_frame.min(FRAME),
+            // The longest message has to fit on the links to a quorum at once.
+            max_waiting: rules.max_waiting(MAX_WAITING.max(max_frame.saturating_mul(8))),
             rules,
             open,
             outputs: VecDeque::new(),
@@ -119,7 +120,7 @@ impl Outbox {
     /// Sends the message that was written last.
     fn send_written(&mut self, links: &[LinkId], is_bound: bool) {
         let frames = if is_bound { &mut self.bound } else { &mut self.free };
-        let (written, limit) = (self.scratch.written(), self.rules.max_waiting(MAX_WAITING));
+        let (written, limit) = (self.scratch.written(), self.max_waiting);
         if written.len() + HEAD.len() <= self.max_frame {
             links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, limit));
             return;
@@ -187,6 +188,7 @@ impl Outbox {
             | Message::Refuse { .. }
             | Message::Removed { .. }
             | Message::Copying {}
+            | Message::Voting { .. }
             | Message::Goodbye {}
             | Message::Ping { .. }
             | Message::Pong { .. }
@@ -202,6 +204,7 @@ impl Outbox {
             | Message::Forward { .. }
             | Message::Fence { .. }
             | Message::AskState {}
+            | Message::AskStatePart { .. }
             | Message::Pause { .. }
             | Message::Bind { .. }
             | Message::Response { .. }

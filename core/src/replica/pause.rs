@@ -122,6 +122,10 @@ impl Pause {
         registers.pause(true);
     }
 
+    pub(super) fn is_bound(&self) -> bool {
+        self.bound.is_some()
+    }
+
     /// Whether this seat has been bound for so long that whoever asked for it must have failed.
     pub(super) fn is_bound_for_long(&self, cx: &Context) -> bool {
         self.bound.is_some_and(|since| cx.now >= since.saturating_add(LONGEST))

@@ -49,14 +49,7 @@ impl RoundZero {
     }
 
     /// A seat has fenced off the openings before that.
-    pub(super) fn record(
-        &mut self,
-        cx: &Context,
-        seat: Seat,
-        store: StoreId,
-        query: QueryId,
-        learned: u64,
-    ) {
+    pub(super) fn record(&mut self, cx: &Context, seat: Seat, store: StoreId, query: QueryId, learned: u64) {
         if query.opening == cx.me.opening && query.number > self.last_stale_query {
             self.fenced.insert(seat, (store, learned));
         }

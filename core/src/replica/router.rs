@@ -113,6 +113,7 @@ impl Replica {
                 self.close(link, CloseReason::Faulty("the peer has left".into()));
                 self.cx.emit(Event::Left(peer.incarnation));
             }
+            Message::Voting { votes } => self.peers.record_voting(cx, link, votes),
             Message::Heartbeat { number, relay } => {
                 let from = (link, peer.incarnation);
                 self.detector.handle_heartbeat(cx, self.peers.electorate(), from, number, &relay);
@@ -371,20 +372,16 @@ impl Replica {
             Message::ClockReply { query, unix_ms } => {
                 self.detector.handle_clock_reply(cx, electorate, registers, seat, (query, unix_ms));
             }
-            Message::AskState {} => {
-                takeover::send_state(cx, &self.membership, registers, &[link]);
+            Message::AskState {} => self.send_state(link, None),
+            Message::AskStatePart { number, part } => {
+                self.send_state(link, Some(takeover::Part { number, index: part }));
             }
             Message::State { number, part, more, epoch, votes, learned, undecided } => {
-                let head = takeover::Head { number, part, more, epoch, votes, learned };
-                if let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) {
-                    let from = (link, claim);
-                    self.takeover.record(cx, &self.membership, registers, from, (head, undecided));
-                    if votes && epoch == self.membership.epoch() && !more {
-                        // It has dropped what it was asked before it voted under this roster.
-                        registers.ask_again(cx, link);
-                        registers.home_lost(claim.seat);
-                    }
-                }
+                self.handle_state(
+                    link,
+                    takeover::Head { number, part, more, epoch, votes, learned },
+                    undecided,
+                );
             }
             Message::Pull { after } if electorate.is_bootstrapped() => {
                 let copied = catch_up::handle_pull(cx, registers, link, after);

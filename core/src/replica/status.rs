@@ -8,6 +8,12 @@ use crate::sorted::Gather;
 use crate::types::{Counters, Seat, SeatState, SeatStatus, Status};
 
 impl Replica {
+    /// Passes on whether this seat can vote, for the status here and at its peers.
+    pub(super) fn review_vote(&mut self) {
+        let can_vote = self.peers.electorate().may_vote() && !self.pause.is_bound();
+        self.peers.set_can_vote(&mut self.cx, can_vote);
+    }
+
     /// Counts of the work of this node, but for its batches.
     pub fn counters(&self) -> Counters {
         Counters {
@@ -23,23 +29,27 @@ impl Replica {
 
 /// The status that was published last.
 #[derive(Clone, Default)]
-pub(super) struct Published(Option<Status>);
+pub(super) struct Published {
+    status: Option<Status>,
+    /// Whether a quorum of seats was linked then. The status also requires that they can vote.
+    had_quorum: bool,
+}
 
 impl Published {
-    /// Publishes the status if it has changed; true if a quorum has come with that.
+    /// Publishes the status if it has changed. Returns true if a quorum of seats is linked, and was not before.
     pub(super) fn publish(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) -> bool {
         let status = current(cx, membership, peers);
-        if self.0.as_ref() == Some(&status) {
-            return false;
+        if self.status.as_ref() != Some(&status) {
+            cx.outbox.output(Output::Status(status.clone()));
+            self.status = Some(status);
         }
-        cx.outbox.output(Output::Status(status.clone()));
-        let had_quorum = self.0.replace(status).is_some_and(|before| before.quorum);
-        !had_quorum && self.has_quorum()
+        let has_quorum = peers.electorate().has_quorum() && !membership.waits(cx.rules, &cx.me);
+        !std::mem::replace(&mut self.had_quorum, has_quorum) && has_quorum
     }
 
-    /// Whether the status that was published says that there is a quorum.
+    /// Whether a quorum of seats was linked when the status was published.
     pub(super) fn has_quorum(&self) -> bool {
-        self.0.as_ref().is_some_and(|status| status.quorum)
+        self.had_quorum
     }
 }
 
@@ -85,7 +95,7 @@ pub(super) fn current(cx: &Context, membership: &Membership, peers: &Peers) -> S
     Status {
         cluster: membership.name().cloned().or_else(|| peers.cluster_name()).unwrap_or_default(),
         cluster_size: u32::from(membership.seats()),
-        quorum: electorate.has_quorum() && !waits,
+        quorum: peers.has_voting_quorum(cx, membership) && !waits,
         epoch: membership.epoch(),
         seats: seats.chain(waiting).gather(),
         observers: peers.observers(),

@@ -5,14 +5,14 @@
 
 use super::context::{Context, Event};
 use super::names::{Origin, Slot};
-use super::outbox::PAGE_BYTES;
+use super::page::Page;
 use super::registers::Registers;
 use crate::codec::Reader;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Bucket, Incarnation, KeyId, Lease};
 use crate::wire::{Change, Cursor, Outcome, Version};
 
-/// A page of changes has at most so many keys, and [`PAGE_BYTES`].
+/// The most keys on a page of changes.
 const PAGE: usize = 1_000;
 
 /// See the [module](self). Watchers of one key are with that key, in [`Registers`].
@@ -174,7 +174,7 @@ impl Watches {
         first: bool,
     ) {
         let Some(many) = self.buckets.get(bucket).and_then(|watchers| watchers.get(&origin)) else { return };
-        let (items, number, more) = self.page(registers, bucket, many);
+        let (items, number, more) = page(cx, registers, bucket, many);
         if items.is_empty() && !first {
             // So that what was looked at is not looked at again.
             if let Some(many) = self.buckets.get_mut(bucket).and_then(|watchers| watchers.get_mut(&origin)) {
@@ -186,25 +186,22 @@ impl Watches {
         self.forget_many(bucket, origin);
         cx.emit(Event::Answer(origin, Outcome::Changes { cursor, items, more }));
     }
+}
 
-    /// Changes that a watcher of many keys has not seen, up to which number they go, and whether there are more.
-    fn page(&self, registers: &Registers, bucket: &Bucket, many: &Many) -> (Vec<Change>, u64, bool) {
-        let last = registers.last_change();
-        let (mut items, mut bytes, mut upto) = (Vec::new(), 0, many.after);
-        for (number, id, version, entry) in registers.states_after(many.after) {
-            if !id.is_in(bucket.name()) || !has_prefix(id.key(), &many.prefix) {
-                continue;
-            }
-            bytes +=
-                id.key().len() + entry.map_or(0, |entry| entry.value.cbor().len() + 40 * entry.leases.len());
-            if items.len() == PAGE || bytes > PAGE_BYTES && !items.is_empty() {
-                return (items, upto, true);
-            }
-            upto = number;
-            items.push(Change { key: id.to_key(), generation: version.generation, entry: entry.cloned() });
+/// Changes that a watcher of many keys has not seen, up to which number they go, and whether there are more.
+fn page(cx: &Context, registers: &Registers, bucket: &Bucket, many: &Many) -> (Vec<Change>, u64, bool) {
+    let (mut items, mut page, mut upto) = (Vec::new(), Page::new(&cx.settings), many.after);
+    for (number, id, version, entry) in registers.states_after(many.after) {
+        if !id.is_in(bucket.name()) || !has_prefix(id.key(), &many.prefix) {
+            continue;
         }
-        (items, last, false)
+        if items.len() == PAGE || !page.add(id.key(), entry) {
+            return (items, upto, true);
+        }
+        upto = number;
+        items.push(Change { key: id.to_key(), generation: version.generation, entry: entry.cloned() });
     }
+    (items, registers.last_change(), false)
 }
 
 /// Whether a key is a text that begins so.

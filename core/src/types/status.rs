@@ -16,7 +16,7 @@ pub struct Status {
     pub cluster: String,
     /// How many seats it has.
     pub cluster_size: u32,
-    /// Whether more than half of the seats are up.
+    /// Whether more than half of the seats are up and can vote. A seat cannot while it waits for a state transfer.
     pub quorum: bool,
     /// The roster in force.
     pub epoch: Epoch,

@@ -87,6 +87,11 @@ pub enum Message {
         /// Why, for people.
         reason: String,
     },
+    /// Whether the sender's seat can vote. A seat that cannot repeats this with every ping. Since version 8.
+    Voting {
+        /// False while it waits for a state transfer, or is frozen for a compaction.
+        votes: bool,
+    },
     /// The sender leaves.
     Goodbye {},
     /// Asks whether the receiver is there.
@@ -256,7 +261,15 @@ pub enum Message {
     },
     /// The sender takes over from the roster before, and asks for what the receiver's store knows.
     AskState {},
-    /// What the sender's store knows: all that it has learned, and what it has accepted besides. It comes in parts.
+    /// Requests the next part of a [`State`](Self::State). Since version 8.
+    AskStatePart {
+        /// The number of that state.
+        number: u64,
+        /// The part that is wanted.
+        part: u32,
+    },
+    /// What the sender's store knows: all that it has learned, and what it has accepted besides. It comes in parts: one
+    /// for each request since version 8, and all at once for older receivers.
     State {
         /// Tells the sender's answers apart.
         number: u64,
@@ -435,6 +448,7 @@ wire_enum!(Message, "a message" {
     5 => Addresses { claim, revision, addresses },
     6 => Part { of, length, at, bytes },
     7 => Removed { reason },
+    8 => Voting { votes },
     10 => Prepare { query, register, ballot, asked },
     11 => Promise { query, state, ended },
     12 => Accept { query, register, ballot, entry },
@@ -454,6 +468,7 @@ wire_enum!(Message, "a message" {
     26 => AskState {},
     27 => State { number, part, more, epoch, votes, learned, undecided },
     28 => Copying {},
+    29 => AskStatePart { number, part },
     50 => Pause { query, step },
     51 => Paused { query, step, learned },
     52 => Bind { query, learned },

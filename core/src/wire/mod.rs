@@ -16,8 +16,11 @@ pub use message::{Decision, EndedLeases, Message, Terms, Undecided};
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 
 /// The newest version of the protocol that this release speaks. A link speaks the newest that both sides do.
-pub const PROTOCOL: u32 = 7;
+pub const PROTOCOL: u32 = 8;
 
-/// The oldest version that this release speaks: that of the release before. Nodes that have no version in common refuse each other.
+/// The oldest version that this release speaks. Nodes that have no version in common refuse each other.
 /// Beyond that, a seat with a store from before rosters speaks version 2 until its cluster is upgraded.
 pub const OLDEST_PROTOCOL: u32 = 6;
+
+/// The newest version of the previous release. Every node speaks it, so that a cluster can be upgraded node by node.
+pub(crate) const PREVIOUS_PROTOCOL: u32 = PROTOCOL - 1;

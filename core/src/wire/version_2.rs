@@ -59,7 +59,9 @@ pub(crate) fn write(message: &Message, w: &mut Writer) -> bool {
         | Message::RelayedHeartbeatAck { .. }
         | Message::Request { .. }
         | Message::Removed { .. }
+        | Message::Voting { .. }
         | Message::AskState {}
+        | Message::AskStatePart { .. }
         | Message::State { .. }
         | Message::Copying {}
         | Message::Pause { .. }

@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
-use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Hello, Message, OLDEST_PROTOCOL, Op, write_frame};
-use paxoskv_core::{Generation, Lease, NextRoster, NodeId, Rule, Rules};
+use paxoskv_core::{Generation, Lease, NextRoster, NodeId};
 
 use crate::stepped::{World, hello, key, put};
 
@@ -15,11 +14,14 @@ macro_rules! needs {
         let schedule: fn(World) -> bool = $schedule;
         assert!(schedule(World::default()), "with all rules");
         let mut without = World::default();
-        without.make =
-            Some(|setup, loaded| Replica::with_rules(setup, loaded, Rules::without(Rule::$rule)).unwrap());
+        without.make = Some(|setup, loaded| {
+            let rules = paxoskv_core::Rules::without(paxoskv_core::Rule::$rule);
+            paxoskv_core::replica::Replica::with_rules(setup, loaded, rules).unwrap()
+        });
         assert!(!schedule(without), "without the rule");
     }};
 }
+pub(crate) use needs;
 
 /// The same seats, with this floor, follow. No time passes.
 fn turn(world: &mut World, floor: u64) {
@@ -34,7 +36,7 @@ fn take_out(world: &mut World, seat: u8) -> bool {
 }
 
 /// The messages that a node sends while something is done.
-fn sent_by(world: &mut World, node: u8, act: impl FnOnce(&mut World)) -> Vec<Message> {
+pub(crate) fn sent_by(world: &mut World, node: u8, act: impl FnOnce(&mut World)) -> Vec<Message> {
     world.log = Some(Vec::new());
     act(world);
     let log = world.log.take().unwrap().into_iter();
@@ -42,7 +44,7 @@ fn sent_by(world: &mut World, node: u8, act: impl FnOnce(&mut World)) -> Vec<Mes
 }
 
 /// Node 4, which does not run, greets a seat.
-fn greet(world: &mut World, seat: u8, change: impl FnOnce(&mut Hello)) {
+pub(crate) fn greet(world: &mut World, seat: u8, change: impl FnOnce(&mut Hello)) {
     let Message::Hello { mut hello } = hello(4) else { unreachable!() };
     change(&mut hello);
     world.link(seat, 4);

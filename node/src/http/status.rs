@@ -28,7 +28,7 @@ pub(super) async fn health(State(served): State<Served>) -> Result<&'static str,
     }
 }
 
-/// Whether a quorum of seats is up, so that requests are answered.
+/// Whether a quorum of seats can vote, so that requests are answered.
 pub(super) async fn ready(State(served): State<Served>) -> Result<String, Problem> {
     let status = current(&served).await?;
     match status.quorum {

@@ -1,13 +1,13 @@
 //! What one seat has learned, told without asking any other.
 
 use super::super::names::Slot;
-use super::super::outbox::PAGE_BYTES;
+use super::super::page::Page;
 use super::super::registers::Registers;
 use super::super::watches::has_prefix;
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Value};
 use crate::wire::{Listed, Outcome};
 
-/// A page of a listing has at most so many keys, and [`PAGE_BYTES`].
+/// The most keys on a page of a listing.
 const PAGE: usize = 1_000;
 
 /// The entry that this seat has learned for a key and does not know to have ended.
@@ -35,10 +35,16 @@ pub(super) fn peek(registers: &Registers, id: &KeyId) -> Outcome {
 }
 
 /// A page of a bucket's keys that begin with a prefix, after a key.
-pub(super) fn list(registers: &Registers, bucket: &Bucket, prefix: &str, after: Option<Key>) -> Outcome {
+pub(super) fn list(
+    mut page: Page,
+    registers: &Registers,
+    bucket: &Bucket,
+    prefix: &str,
+    after: Option<Key>,
+) -> Outcome {
     let first = after.clone().unwrap_or_else(|| Key::from_canonical(Vec::new()));
     let from = KeyId::new(bucket.clone(), first);
-    let (mut items, mut bytes) = (Vec::new(), 0);
+    let mut items = Vec::new();
     for (id, slot) in registers.keys_from(&from) {
         if !id.is_in(bucket.name()) {
             break;
@@ -47,8 +53,7 @@ pub(super) fn list(registers: &Registers, bucket: &Bucket, prefix: &str, after: 
             continue;
         }
         let Some((entry, generation)) = known_entry(registers, slot) else { continue };
-        bytes += id.key().len() + entry.value.cbor().len() + 40 * entry.leases.len();
-        if items.len() == PAGE || bytes > PAGE_BYTES && !items.is_empty() {
+        if items.len() == PAGE || !page.add(id.key(), Some(entry)) {
             return Outcome::Keys { items, more: true };
         }
         items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });

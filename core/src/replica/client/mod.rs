@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::Output;
 use super::context::{Context, Event};
 use super::names::Origin;
+use super::page::Page;
 use super::peers::Electorate;
 use super::registers::{Goal, Registers};
 use super::timers::Timer;
@@ -146,7 +147,7 @@ impl Requests {
             }
             Op::Peek { id } => Err(Box::new(listing::peek(registers, &id))),
             Op::Keys { bucket, prefix, after } => {
-                Err(Box::new(listing::list(registers, &bucket, &prefix, after)))
+                Err(Box::new(listing::list(Page::new(&cx.settings), registers, &bucket, &prefix, after)))
             }
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
             Op::Backup { number: None, .. } => Ok(Action::Backup),

@@ -28,6 +28,9 @@ pub(in crate::replica) const SAYS_COPYING: u32 = 7;
 /// The first version whose seats can read a roster that names a floor. Older ones would take a seat and never vote.
 const KNOWS_FLOORS: u32 = 7;
 
+/// The first version in which the receiver of a state transfer requests it part by part.
+const PAGES_STATE: u32 = 8;
+
 /// Why two nodes will not talk.
 pub(super) struct Refusal {
     pub(super) reason: String,
@@ -85,6 +88,16 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
 }
 
 impl Peers {
+    /// Whether the peer on a link speaks this version of the protocol.
+    pub(super) fn speaks(&self, link: LinkId, version: u32) -> bool {
+        self.hello(link).is_some_and(|hello| hello.newest >= version)
+    }
+
+    /// Whether state transfers on a link go part by part.
+    pub(in crate::replica) fn pages_state(&self, cx: &Context, link: LinkId) -> bool {
+        self.speaks(link, PAGES_STATE) && cx.rules.pull_state_in_pages()
+    }
+
     /// Why this node and a peer will not talk.
     pub(super) fn check(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         check_cluster(cx, membership, hello)?;
@@ -244,6 +257,7 @@ impl Peers {
         // What an observer adopts may show that the peer cannot sit where it says.
         if self.has(link) {
             cx.emit(Event::Linked(link, hello));
+            self.say_abstaining(cx, &[link]);
             self.tell_addresses(cx, membership, link);
         }
     }

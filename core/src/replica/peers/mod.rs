@@ -6,6 +6,7 @@
 mod addresses;
 mod electorate;
 mod greeting;
+mod voting;
 
 use std::time::Duration;
 
@@ -27,6 +28,7 @@ use crate::wire::{Claim, Hello, Message, PROTOCOL};
 use addresses::Addresses;
 pub(super) use electorate::Electorate;
 pub(super) use greeting::{SAYS_COPYING, SAYS_REMOVED, versions_differ};
+use voting::Voting;
 
 /// How many times as long an attested link may be silent. Such a peer lives, for certain; but one that does nothing for long must not hold
 /// up the others.
@@ -37,6 +39,7 @@ pub(super) struct Peers {
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
+    voting: Voting,
     /// When a peer refused this node, and why.
     refused: Option<(Duration, String)>,
     /// Whether a change happened that may show in the status.
@@ -462,6 +465,7 @@ impl Peers {
                 self.say_hello(cx, membership, name);
             }
         }
+        self.refresh_voting(cx);
         let number = millis(cx.now);
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });
     }

@@ -114,7 +114,8 @@ impl Registers {
     /// Starts at once to finish every undecided vote on a seat's keys, and returns their registers.
     fn finish_for(&mut self, cx: &Context, seat: Seat) -> Vec<Register> {
         let of_seat = self.undecided_votes().filter(|(_, record)| record.home == seat);
-        let undecided: Map<Slot, Register> = of_seat.map(|(slot, record)| (slot, record.register())).collect();
+        let undecided: Map<Slot, Register> =
+            of_seat.map(|(slot, record)| (slot, record.register())).collect();
         for slot in undecided.keys() {
             self.unlearned.push_front((cx.now, *slot, 0));
         }

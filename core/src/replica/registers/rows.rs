@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use super::super::names::Slot;
+use super::super::page::Page;
 use super::super::versions::unify_end;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::{Wire, Writer, encode, wire_struct};
@@ -322,12 +323,12 @@ impl Registers {
         self.batched_changes
     }
 
-    /// The page of a list of what was decided after a number, as long as so many bytes.
+    /// The page of a list of what was decided after a number.
     ///
     /// A change moves its key behind all others. So all that was decided here at some moment is in the pages that come after
     /// it, up to one that has no more after it.
-    pub(in crate::replica) fn learned_after(&self, after: u64, most_bytes: usize) -> Message {
-        let (mut items, mut ended, mut length) = (Vec::new(), Vec::new(), 0);
+    pub(in crate::replica) fn learned_after(&self, after: u64, mut page: Page) -> Message {
+        let (mut items, mut ended) = (Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
         for (number, record) in self.changes_after(after) {
             let generation = record.held.generation();
@@ -338,9 +339,8 @@ impl Registers {
                 (None, None) => continue,
             };
             let places = value.filter(|_| is_page(&record.id));
-            length +=
-                record.id.bytes().len() + MORE_THAN_NAME + places.map_or(0, |places| places.cbor().len());
-            more = length > most_bytes && upto > after;
+            let bits = places.map_or(0, |places| places.cbor().len());
+            more = !page.add_bytes(record.id.bytes().len() + MORE_THAN_NAME + bits);
             if more {
                 break;
             }

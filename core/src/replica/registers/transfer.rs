@@ -15,7 +15,8 @@ impl Registers {
     /// it cannot be chosen.
     pub(super) fn undecided_votes(&self) -> impl Iterator<Item = (Slot, &KeyRecord)> {
         let slots = self.unlearned.iter().map(|(_, slot, _)| slot).chain(&self.attempting);
-        slots.filter_map(|slot| Some((*slot, self.record(*slot).filter(|record| record.held.is_unlearned())?)))
+        slots
+            .filter_map(|slot| Some((*slot, self.record(*slot).filter(|record| record.held.is_unlearned())?)))
     }
 
     /// Every undecided vote, once, for a state transfer.

@@ -8,6 +8,8 @@
 //! A store that has lost its seat is needed until a quorum votes under the new roster. If the cluster has fewer seats now, those
 //! that are left may be too few to take over from.
 
+mod snapshots;
+
 use std::time::Duration;
 
 use tracing::info;
@@ -16,35 +18,52 @@ use super::Replica;
 use super::catch_up::CatchUp;
 use super::context::{Context, Identity};
 use super::membership::Membership;
-use super::outbox::PAGE_BYTES;
-use super::registers::Registers;
+use super::peers::Peers;
 use super::store::Store;
-use crate::sorted::Gather;
+use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Epoch, Generation, Roster, Seats};
 use crate::wire::{Claim, Message, Undecided};
 
-/// See the [module](self).
-#[derive(Clone, Default)]
+pub(super) use snapshots::{Part, Snapshots};
+
+/// The receiving side of the state transfer into one epoch. Each new epoch gets a new one.
+#[derive(Clone)]
 pub(super) struct Takeover {
-    /// What other stores know, as far as they have said.
-    known: Vec<Known>,
-    /// The latest epoch for which it is durable that this store is sealed. Until then another process may have opened it,
-    /// and vote with it in the epoch before.
-    sealed: Epoch,
-    /// Seats that are known to vote under the latest roster, whatever happens to them.
+    epoch: Epoch,
+    /// What other stores have sent, by link.
+    transfers: Map<LinkId, Transfer>,
+    /// Whether this store's seal is durable. Until then another process may have opened the store, and vote with it in the
+    /// previous epoch.
+    is_sealed: bool,
+    /// Seats whose vote in this epoch is durable.
     voters: Seats,
     /// When other seats were asked last.
     asked: Duration,
 }
 
-/// How far a store has come to say what it knows.
+/// What one store has sent of its state.
 #[derive(Clone)]
-struct Known {
-    link: LinkId,
+struct Transfer {
     claim: Claim,
-    /// The head of the last part that has come.
-    head: Head,
+    /// The last part of a snapshot that has arrived whole. It counts until a later snapshot is whole too.
+    complete: Option<Head>,
+    /// The latest part of a snapshot that has more. All earlier parts have arrived.
+    partial: Option<Head>,
+}
+
+impl Transfer {
+    /// Whether a part is the next one of the snapshot under way, or starts a newer one that adds something.
+    fn wants(&self, head: Head) -> bool {
+        if self.complete.is_some_and(|known| known.epoch == head.epoch && (known.votes || !head.votes)) {
+            return false;
+        }
+        match self.partial {
+            Some(last) if last.number == head.number => last.part.checked_add(1) == Some(head.part),
+            Some(last) => head.part == 0 && head.number > last.number,
+            None => head.part == 0,
+        }
+    }
 }
 
 /// The head of a [`Message::State`].
@@ -59,73 +78,93 @@ pub(super) struct Head {
 }
 
 impl Takeover {
+    fn new(epoch: Epoch) -> Self {
+        Self {
+            epoch,
+            transfers: Map::new(),
+            is_sealed: false,
+            voters: Seats::default(),
+            asked: Duration::ZERO,
+        }
+    }
+
     /// Of a store that has been opened: what it remembers is durable.
     pub(super) fn recalled(membership: &Membership, me: &Identity) -> Self {
         let voters = me.seat.into_iter().filter(|_| !membership.is_sealed()).collect();
-        Self { sealed: membership.epoch(), voters, ..Self::default() }
+        Self { is_sealed: true, voters, ..Self::new(membership.epoch()) }
     }
 
-    /// It is durable that this store has learned of an epoch, and whether it votes there.
+    /// It is durable that this store has learned of an epoch, and whether it votes there. A slow write can be confirmed after
+    /// the next epoch has begun, and says nothing about that one.
     pub(super) fn persisted(&mut self, cx: &Context, epoch: Epoch, votes: bool) {
-        self.sealed = epoch;
-        if let Some(seat) = cx.me.seat.filter(|_| votes) {
+        self.is_sealed |= epoch == self.epoch;
+        let is_current = epoch == self.epoch || !cx.rules.own_state_by_epoch();
+        if let Some(seat) = cx.me.seat.filter(|_| votes && is_current) {
             self.voters.insert(seat);
         }
     }
 
-    /// A link is down. What was said on it is asked for anew.
+    /// A link is down. The transfer starts again on the next one.
     pub(super) fn link_lost(&mut self, link: LinkId) {
-        self.known.retain(|known| known.link != link);
+        self.transfers.remove(&link);
     }
 
-    /// Takes in a part of what another store knows. What it has accepted is known here from now on, and is no vote of this
-    /// store's.
-    pub(super) fn record(
+    /// Records a part of another store's state. Returns whether its undecided votes are to be taken over.
+    fn record(
         &mut self,
-        cx: &mut Context,
+        cx: &Context,
         membership: &Membership,
-        registers: &mut Registers,
         (link, claim): (LinkId, Claim),
-        (head, undecided): (Head, Vec<Undecided>),
-    ) {
-        let latest = membership.roster();
-        if head.votes && head.epoch == latest.epoch && latest.holder(claim.seat) == Some(claim.store) {
+        head: Head,
+    ) -> bool {
+        debug_assert_eq!(self.epoch, membership.epoch());
+        let is_current = head.epoch == self.epoch;
+        if head.votes && is_current && membership.roster().holder(claim.seat) == Some(claim.store) {
             self.voters.insert(claim.seat);
         }
-        if !membership.is_sealed() {
-            return;
+        if !membership.is_sealed() || !is_current && cx.rules.take_over_from_sealed() {
+            return false;
         }
-        let before = self.known.iter().find(|known| (known.claim, known.link) == (claim, link));
-        let before = before.map(|known| known.head);
-        let follows = |before: Head| before.number == head.number && before.part + 1 == head.part;
-        if head.part != 0 && !before.is_some_and(follows) {
-            return; // A part was lost: all of them are asked for anew.
+        let transfer =
+            self.transfers.entry(link).or_insert(Transfer { claim, complete: None, partial: None });
+        if !transfer.wants(head) {
+            return false;
         }
-        self.known.retain(|known| known.claim.store != claim.store);
-        self.known.push(Known { link, claim, head });
-        for undecided in undecided {
-            registers.take_over(cx, undecided);
+        transfer.partial = head.more.then_some(head);
+        if !head.more {
+            transfer.complete = Some(head);
         }
+        true
+    }
+
+    /// The request for the part that is missing on a link, if the peer sends its state part by part.
+    fn next_part(&self, cx: &Context, peers: &Peers, link: LinkId) -> Option<Message> {
+        let last = self.transfers.get(&link)?.partial.filter(|_| peers.pages_state(cx, link))?;
+        Some(Message::AskStatePart { number: last.number, part: last.part.saturating_add(1) })
     }
 
     /// Asks the other seats what they know, while a quorum is not known to vote under the latest roster. On a slow link the answer
     /// takes its time, and to ask again would make it slower.
-    pub(super) fn ask(&mut self, cx: &mut Context, membership: &Membership, links: &[LinkId]) {
+    pub(super) fn ask(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
         let is_due = cx.now >= self.asked.saturating_add(cx.settings.retry_after.saturating_mul(4));
-        if is_due && membership.previous().is_some() && membership.is_member(&cx.me) {
-            let links: Vec<LinkId> =
-                links.iter().filter(|link| cx.outbox.has_arrived(**link, self.asked)).copied().gather();
-            if !links.is_empty() {
-                self.asked = cx.now;
-                cx.outbox.send(&links, &Message::AskState {});
-            }
+        if !is_due || membership.previous().is_none() || !membership.is_member(&cx.me) {
+            return;
+        }
+        let mut links = peers.seat_links();
+        links.retain(|link| cx.outbox.has_arrived(*link, self.asked));
+        for link in links {
+            self.asked = cx.now;
+            let request = self.next_part(cx, peers, link).unwrap_or(Message::AskState {});
+            cx.outbox.send(&[link], &request);
         }
     }
 
     /// Learns what the others have said they know.
-    pub(super) fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
-        for known in &self.known {
-            catch_up.consider(cx, store, known.link, known.claim, known.head.learned);
+    fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
+        for (link, transfer) in &self.transfers {
+            if let Some(head) = transfer.complete.or(transfer.partial) {
+                catch_up.consider(cx, store, *link, transfer.claim, head.learned);
+            }
         }
     }
 
@@ -141,23 +180,21 @@ impl Takeover {
             return true;
         }
         let latest = membership.roster();
-        if self.sealed != latest.epoch && cx.rules.seal_before_take_over() {
+        if !self.is_sealed && cx.rules.seal_before_take_over() {
             return false;
         }
         let holds = |roster: &Roster, claim: &Claim| roster.holder(claim.seat) == Some(claim.store);
-        let is_known = |known: &&Known| {
-            let Head { epoch, more, learned, .. } = known.head;
-            !more
-                && (epoch == latest.epoch || !cx.rules.take_over_from_sealed())
-                && (catch_up.has_caught_up(known.claim.store, learned) || !cx.rules.take_over_learned())
+        let is_learned = |(claim, head): &(&Claim, Head)| {
+            catch_up.has_caught_up(claim.store, head.learned) || !cx.rules.take_over_learned()
         };
-        let known: Vec<&Known> = self.known.iter().filter(is_known).gather();
-        if known.iter().any(|known| known.head.votes && holds(latest, &known.claim))
+        let complete = self.transfers.values().filter_map(|from| Some((&from.claim, from.complete?)));
+        let known: Vec<(&Claim, Head)> = complete.filter(is_learned).gather();
+        if known.iter().any(|(claim, head)| head.votes && holds(latest, claim))
             && cx.rules.take_over_from_voter()
         {
             return true;
         }
-        let stores = known.into_iter().map(|known| &known.claim).chain([&own]);
+        let stores = known.into_iter().map(|(claim, _)| claim).chain([&own]);
         let sealed: Seats = stores.filter(|claim| holds(previous, claim)).map(|claim| claim.seat).collect();
         sealed.count() >= previous.quorum()
     }
@@ -177,14 +214,40 @@ impl Replica {
         self.compaction.begin_anew();
         // What was proposed in the epoch before is of no use.
         self.pause.end(&mut self.registers);
-        self.takeover = Takeover::default();
+        self.takeover = Takeover::new(self.membership.epoch());
         for link in self.peers.greeted_links() {
             self.peers.say_hello(cx, &self.membership, link);
         }
         tell_self(cx, self.membership.epoch(), false);
         let links = self.peers.seat_links();
-        send_state(cx, &self.membership, &mut self.registers, &links);
-        self.takeover.ask(cx, &self.membership, &links);
+        self.snapshots.offer(cx, (&self.membership, &self.peers), &mut self.registers, &links);
+        self.takeover.ask(cx, &self.membership, &self.peers);
+    }
+
+    /// A seat requests this store's state, or one part of it.
+    pub(super) fn send_state(&mut self, link: LinkId, wanted: Option<Part>) {
+        if !self.snapshots.resume(&mut self.cx, link, wanted) {
+            self.snapshots.offer(&mut self.cx, (&self.membership, &self.peers), &mut self.registers, &[link]);
+        }
+    }
+
+    /// Takes in a part of another store's state. Its votes are known here from now on, and are no votes of this store's.
+    pub(super) fn handle_state(&mut self, link: LinkId, head: Head, undecided: Vec<Undecided>) {
+        let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return };
+        let (cx, registers) = (&mut self.cx, &mut self.registers);
+        if self.takeover.record(cx, &self.membership, (link, claim), head) {
+            undecided.into_iter().for_each(|vote| registers.take_over(cx, vote));
+            let next = self.takeover.next_part(cx, &self.peers, link);
+            if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
+                cx.outbox.send(&[link], &request);
+            }
+        }
+        if head.votes && head.epoch == self.membership.epoch() && head.part == 0 {
+            self.snapshots.forget(link);
+            // It has dropped what it was asked before it voted under this roster.
+            registers.ask_again(cx, link);
+            registers.home_lost(claim.seat);
+        }
     }
 
     /// Votes under the latest roster, once this store knows enough for that.
@@ -192,7 +255,6 @@ impl Replica {
         let (cx, membership, catch_up) = (&mut self.cx, &mut self.membership, &mut self.catch_up);
         if self.takeover.is_over(membership) && !membership.is_sealed() {
             membership.forget_previous();
-            self.takeover = Takeover::default();
             self.peers.review(cx, membership);
             self.settle();
             return;
@@ -206,7 +268,7 @@ impl Replica {
         }
         membership.take_over();
         info!(epoch = membership.epoch().0, "this seat votes under the latest roster");
-        self.takeover.known.clear();
+        self.takeover.transfers.clear();
         self.store.vote_in(membership.epoch());
         let floor = membership.roster().floor;
         self.registers.raise(cx.rules, floor);
@@ -221,7 +283,7 @@ impl Replica {
         tell_self(cx, membership.epoch(), true);
         // Those that have come too late for the seats before can take over from this one.
         let links = self.peers.seat_links();
-        send_state(cx, membership, &mut self.registers, &links);
+        self.snapshots.offer(cx, (membership, &self.peers), &mut self.registers, &links);
         self.settle();
     }
 }
@@ -230,35 +292,6 @@ impl Replica {
 fn tell_self(cx: &mut Context, epoch: Epoch, votes: bool) {
     let (number, part, more, learned) = (0, 0, false, 0);
     cx.tell_self(Message::State { number, part, more, epoch, votes, learned, undecided: Vec::new() });
-}
-
-/// Tells other seats what this store knows. That is durable before it leaves, and with it that this store is sealed.
-pub(super) fn send_state(
-    cx: &mut Context,
-    membership: &Membership,
-    registers: &mut Registers,
-    links: &[LinkId],
-) {
-    let undecided = match cx.rules.take_over_undecided() {
-        true => registers.undecided(),
-        false => Vec::new(),
-    };
-    let number = cx.next_query().number;
-    let (epoch, votes, learned) = (membership.epoch(), !membership.is_sealed(), registers.tell_changes());
-    let most = PAGE_BYTES.min(cx.settings.max_frame / 4);
-    let mut rest = undecided.into_iter().peekable();
-    for part in 0.. {
-        let (mut undecided, mut bytes) = (Vec::new(), 0);
-        while let Some(next) = rest.next_if(|_| bytes <= most) {
-            bytes += next.register.id.bytes().len() + next.entry.value.cbor().len();
-            undecided.push(next);
-        }
-        let more = rest.peek().is_some();
-        cx.outbox.send(links, &Message::State { number, part, more, epoch, votes, learned, undecided });
-        if !more {
-            return;
-        }
-    }
 }
 
 #[cfg(test)]
@@ -299,12 +332,11 @@ mod tests {
     fn may_vote(rules: Rules, heard: bool) -> [bool; 2] {
         let (mut cx, membership, catch_up) = (Context::for_tests(), sealed(), CatchUp::default());
         cx.rules = rules;
-        let mut registers = Registers::new("test".into(), 3);
-        let mut takeover = Takeover::default();
+        let mut takeover = Takeover::new(Epoch(1));
         if heard {
             let claim = Claim { seat: seat(2), store: StoreId([2; 16]), opening: Opening(1) };
             let head = Head { number: 1, part: 0, more: false, epoch: Epoch(1), votes: false, learned: 0 };
-            takeover.record(&mut cx, &membership, &mut registers, (LinkId(2), claim), (head, Vec::new()));
+            takeover.record(&cx, &membership, (LinkId(2), claim), head);
         }
         let before = takeover.is_complete(&cx, &membership, &catch_up);
         takeover.persisted(&cx, Epoch(1), false);

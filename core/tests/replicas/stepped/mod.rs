@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use paxoskv_core::paxos::AcceptorState;
-use paxoskv_core::replica::{Input, Output, Replica, stored_acceptor};
+use paxoskv_core::replica::{Input, Output, Replica, stored_acceptor, stored_epoch};
 use paxoskv_core::storage::Record;
 use paxoskv_core::transport::{CloseReason, LinkId};
 use paxoskv_core::wire::{Claim, Hello, Message, Op, Outcome, PROTOCOL, Version, read_frame, write_frame};
 use paxoskv_core::{
     Bucket, CallId, Entry, Epoch, Generation, Key, KeyId, Lease, Moment, NextRoster, NodeId, Opening,
-    RequestId, Roster, Seat, Settings, Status, StoreId, Value,
+    RequestId, Roster, Seat, SessionId, Settings, Status, StoreId, Value,
 };
 
 pub use paxoskv_core::replica::Setup;
@@ -67,6 +67,10 @@ pub struct World {
     replies: Vec<Option<Outcome>>,
     /// How many sessions were opened.
     pub opened: usize,
+    /// The session that was opened last.
+    pub session: Option<SessionId>,
+    /// Nodes that have published a status without a quorum, once for each such status.
+    pub without_quorum: Vec<u8>,
     /// Nodes that have closed links, and why.
     pub closed: Vec<(u8, CloseReason)>,
     /// Nodes that found that every seat refuses them.
@@ -214,7 +218,10 @@ impl World {
                         }
                     }
                     Output::Refused(_) => self.refused.push(at),
-                    Output::Opened { result: Ok(_), .. } => self.opened += 1,
+                    Output::Opened { result: Ok(session), .. } => {
+                        (self.opened, self.session) = (self.opened + 1, Some(session));
+                    }
+                    Output::Status(status) if !status.quorum => self.without_quorum.push(at),
                     Output::Reply { call, outcome } if call.0 < UNRECORDED => {
                         self.replies[call.0 as usize] = Some(outcome);
                     }
@@ -337,6 +344,17 @@ impl World {
     /// Has a node open a session.
     pub fn open_session(&mut self, at: u8) {
         self.run([(at, Input::OpenSession { call: CallId(u64::MAX), timeout: None })]);
+    }
+
+    pub fn close_session(&mut self, at: u8, session: SessionId) {
+        self.run([(at, Input::CloseSession { n: session.n })]);
+    }
+
+    /// The epoch in which a node's store votes, including a write that is not confirmed yet.
+    pub fn voted_in(&self, name: u8) -> Option<Epoch> {
+        let mut records =
+            self.disks[&name].iter().map(|(key, value)| Record { key: key.clone(), value: value.clone() });
+        records.find_map(|record| stored_epoch(&record))
     }
 
     /// Puts a number, and gives it time. Returns the number that is there then, and whether it is this one.

@@ -116,6 +116,9 @@ fn describe(status: &Status) -> Found {
     let found = format!("{status} of the cluster {:?}", status.cluster);
     match status.quorum {
         true => Ok(found),
+        false if status.up() >= status.needed() => {
+            Err(format!("{found}: enough seats are up, but they cannot vote yet; see their logs"))
+        }
         false => Err(format!("{found}: start more of its nodes, or see which of them it cannot reach")),
     }
 }

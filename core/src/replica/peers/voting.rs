@@ -1,0 +1,78 @@
+//! Which seats can vote at this moment, for the status.
+//!
+//! A seat can be linked and still unable to vote: its state transfer is not finished, or a compaction has frozen it. Such a
+//! seat tells its peers. No decision of the protocol depends on this.
+
+use std::time::Duration;
+
+use super::super::context::Context;
+use super::super::membership::Membership;
+use super::Peers;
+use crate::sorted::{Gather, Map};
+use crate::transport::LinkId;
+use crate::wire::Message;
+
+/// The first protocol version that has [`Message::Voting`].
+const SAYS_VOTING: u32 = 8;
+
+#[derive(Clone, Default)]
+pub(super) struct Voting {
+    /// Whether this seat counts as voting. It stays true through a routine reconfiguration, which takes milliseconds.
+    votes: bool,
+    /// When this seat lost its vote, while `votes` is still true.
+    unable_since: Option<Duration>,
+    /// Links to seats that cannot vote, and when that report expires unless it is repeated.
+    abstaining: Map<LinkId, Duration>,
+}
+
+impl Peers {
+    /// Records whether this seat can vote now, and notifies the peers of a lasting change.
+    pub(in crate::replica) fn set_can_vote(&mut self, cx: &mut Context, can_vote: bool) {
+        let voting = &mut self.voting;
+        voting.unable_since = (voting.votes && !can_vote).then(|| voting.unable_since.unwrap_or(cx.now));
+        let is_brief = |since: Duration| cx.now < since.saturating_add(cx.settings.heartbeat);
+        let votes = can_vote || voting.unable_since.is_some_and(is_brief);
+        if votes != std::mem::replace(&mut voting.votes, votes) {
+            self.changed = true;
+            self.say_voting(cx, &self.greeted_links());
+        }
+    }
+
+    /// Tells these peers that this seat cannot vote, if that is so. Peers assume that a seat can.
+    pub(in crate::replica) fn say_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
+        if cx.me.seat.is_some() && !self.voting.votes {
+            self.say_voting(cx, links);
+        }
+    }
+
+    fn say_voting(&self, cx: &mut Context, links: &[LinkId]) {
+        let links: Vec<LinkId> =
+            links.iter().copied().filter(|link| self.speaks(*link, SAYS_VOTING)).gather();
+        cx.outbox.send(&links, &Message::Voting { votes: self.voting.votes });
+    }
+
+    pub(in crate::replica) fn record_voting(&mut self, cx: &Context, link: LinkId, votes: bool) {
+        let abstained = match votes {
+            true => self.voting.abstaining.remove(&link),
+            false => self.voting.abstaining.insert(link, cx.after(cx.settings.peer_timeout)),
+        };
+        self.changed |= abstained.is_some() == votes;
+    }
+
+    /// Repeats this seat's report and expires those of others, because any message can be lost.
+    pub(super) fn refresh_voting(&mut self, cx: &mut Context) {
+        let before = self.voting.abstaining.len();
+        self.voting.abstaining.retain(|_, until| cx.now < *until);
+        self.changed |= self.voting.abstaining.len() != before;
+        self.say_abstaining(cx, &self.greeted_links());
+    }
+
+    /// Whether the linked seats that can vote, this one included, are a quorum.
+    pub(in crate::replica) fn has_voting_quorum(&self, cx: &Context, membership: &Membership) -> bool {
+        let electorate = &self.electorate;
+        let others =
+            if cx.me.seat.is_some() { electorate.voter_links() } else { electorate.claimant_links() };
+        let others = others.iter().filter(|link| !self.voting.abstaining.contains_key(link)).count();
+        others + usize::from(self.voting.votes && membership.is_member(&cx.me)) >= electorate.quorum()
+    }
+}

@@ -1,0 +1,116 @@
+//! Transfers that are larger than a queue or a frame.
+
+use std::time::Duration;
+
+use paxoskv_core::replica::Replica;
+use paxoskv_core::wire::{Mail, Message, Op, Outcome, PROTOCOL};
+use paxoskv_core::{Bucket, CallId, Entry, Lease, NextRoster, RequestId, Rule, Rules, Settings, Value};
+
+use crate::rules::{greet, needs, sent_by};
+use crate::stepped::{World, get, key, put};
+
+/// The smallest frames that hold values of 1,000 bytes.
+fn small_frames() -> Settings {
+    Settings { max_key: 64, max_value: 1_024, max_frame: 5_200, ..Settings::default() }
+}
+
+/// Takes seat 3 out while `count` puts of `length` bytes are accepted and not decided.
+fn replace_with_undecided(world: &mut World, count: usize, length: usize) -> Vec<CallId> {
+    let next = NextRoster::without(&world.status(1), world.holder(1, 3));
+    world.kill(3);
+    let arrives = world.arrives.replace(|_, _, message| !matches!(message, Message::Accepted { .. }));
+    let value = "x".repeat(length);
+    let puts = (0..count).map(|n| world.call(1, put(&key(&n.to_string()), &value, vec![]), None)).collect();
+    world.arrives = arrives;
+    let change = world.propose_roster(1, &next);
+    assert!(world.has_value(change));
+    puts
+}
+
+#[test]
+fn reconfigures_with_more_undecided_values_than_the_outbox_holds() {
+    needs!(PullStateInPages, |world| {
+        let mut world = world.begin();
+        let puts = replace_with_undecided(&mut world, 20, 1_000_000);
+        world.pass(5);
+        puts.iter().all(|put| world.has_value(*put))
+    });
+}
+
+#[test]
+fn stores_that_were_stuck_in_a_state_transfer_recover() {
+    let mut world = World::made_by(|setup, loaded| {
+        Replica::with_rules(setup, loaded, Rules::without(Rule::PullStateInPages)).unwrap()
+    });
+    replace_with_undecided(&mut world, 20, 1_000_000);
+    world.pass(3);
+    assert!(!world.status(1).quorum);
+
+    world.make = None;
+    world.start(1);
+    world.start(2);
+    world.link(1, 2);
+    let gets: Vec<_> = (0..20).map(|n| world.call(2, get(&key(&n.to_string())), None)).collect();
+    world.pass(10);
+    assert!(gets.iter().all(|get| world.has_value(*get)));
+}
+
+#[test]
+fn a_lost_part_is_requested_again_and_the_transfer_does_not_restart() {
+    let mut world = World::with(small_frames());
+    world.arrives = Some(|_, _, message| !matches!(message, Message::State { part: 5, .. }));
+    let puts = replace_with_undecided(&mut world, 10, 1_000);
+    world.pass(5);
+    assert!(!world.has_value(puts[0]));
+
+    world.arrives = None;
+    let sent = sent_by(&mut world, 1, |world| world.pass(5));
+    let first =
+        sent.iter().find(|message| matches!(message, Message::AskState {} | Message::AskStatePart { .. }));
+    assert!(matches!(first, Some(Message::AskStatePart { part: 5, .. })), "{first:?}");
+    assert!(puts.iter().all(|put| world.has_value(*put)));
+}
+
+#[test]
+fn a_peer_of_version_7_gets_all_parts_without_asking() {
+    let pushed = |newest| {
+        let mut world = World::with(small_frames());
+        greet(&mut world, 1, |hello| (hello.protocol, hello.newest) = (6, newest));
+        world.arrives = Some(|_, _, message| !matches!(message, Message::AskStatePart { .. }));
+        let sent = sent_by(&mut world, 1, |world| drop(replace_with_undecided(world, 10, 1_000)));
+        sent.iter().filter(|message| matches!(message, Message::State { part: 1.., .. })).count()
+    };
+    assert_eq!([pushed(7), pushed(PROTOCOL)], [9, 0]);
+}
+
+#[test]
+fn pages_of_listings_and_watches_fit_in_small_frames() {
+    let mut world = World::with(small_frames());
+    for n in 0..20 {
+        world.call(1, put(&key(&n.to_string()), &"x".repeat(1_000), vec![]), None);
+    }
+    world.start(9);
+    world.link(9, 1);
+    let (bucket, prefix) = (Bucket::default(), String::new());
+    let keys = world.call(9, Op::Keys { bucket: bucket.clone(), prefix: prefix.clone(), after: None }, None);
+    let changes = world.call(9, Op::Changes { bucket, prefix, after: None }, None);
+    assert!(matches!(world.outcome(keys), Some(Outcome::Keys { more: true, .. })));
+    assert!(matches!(world.outcome(changes), Some(Outcome::Changes { more: true, .. })));
+    assert_eq!(world.closed, []);
+}
+
+#[test]
+fn large_messages_wait_for_room_on_a_link() {
+    const BYTES_PER_MILLISECOND: u64 = 20_000;
+    let mut world = World::new();
+    world.open_session(2);
+    let to = world.session.unwrap();
+    world.slow = Some((1, BYTES_PER_MILLISECOND));
+    let value = Value::new(&"x".repeat(1_000_000)).unwrap();
+    let mail = Mail { to, from: to, value, asks: false, relay: false };
+    let sends: Vec<_> = (0..20).map(|_| world.call(1, Op::Send { mail: mail.clone() }, None)).collect();
+    world.pass(5);
+    assert!(sends.iter().all(|send| world.outcome(*send).is_some()));
+    let full_queue = Duration::from_millis((16 << 20) / BYTES_PER_MILLISECOND);
+    assert!(world.longest < full_queue, "a transport drops what exceeds its queue");
+}

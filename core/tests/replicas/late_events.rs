@@ -1,0 +1,58 @@
+//! A write or a request that belongs to something else must not be counted for what happens now.
+
+use paxoskv_core::wire::{Op, Outcome};
+use paxoskv_core::{Epoch, NextRoster};
+
+use crate::rules::needs;
+use crate::stepped::{World, key, put};
+
+/// Lets seat 1's slow disk confirm writes until it has begun the one that says it votes in this epoch.
+fn until_writing_vote(world: &mut World, epoch: u64) {
+    let is_writing = (0..100).any(|_| {
+        world.pass_milliseconds(20);
+        world.voted_in(1) == Some(Epoch(epoch))
+    });
+    assert!(is_writing);
+}
+
+/// If the removed seats left earlier, a crash of seat 1 would leave nobody to take over from.
+#[test]
+fn removed_seats_stay_until_the_vote_in_the_latest_epoch_is_durable() {
+    needs!(OwnStateByEpoch, |world| {
+        let mut world = world.begin();
+        world.slow_disk = Some(1);
+        for (size, epoch) in [(3, 1), (1, 2)] {
+            let next = NextRoster::resized(&world.status(2), size);
+            let change = world.propose_roster(2, &next);
+            assert!(world.has_value(change));
+            until_writing_vote(&mut world, epoch);
+        }
+        let stayed = world.refused.is_empty();
+        world.pass(2);
+        assert_eq!(world.refused, [2, 3]);
+        stayed
+    });
+}
+
+#[test]
+fn a_closed_session_ends_although_a_clients_request_to_end_it_times_out() {
+    needs!(OwnEndsAreSeparate, |world| {
+        let mut world = world.begin();
+        world.open_session(1);
+        let session = world.session.unwrap();
+        let held = world.call(1, put(&key("lock"), "holder", vec![session.lease()]), None);
+        assert!(world.has_value(held));
+
+        world.kill(2);
+        world.kill(3);
+        let steal = world.call(1, Op::End { lease: session.lease() }, Some(1));
+        world.close_session(1, session);
+        world.pass(2);
+        assert!(matches!(world.outcome(steal), Some(Outcome::Failed { .. })));
+
+        world.start(2);
+        world.link(1, 2);
+        world.pass(10);
+        !world.knows(1, &key("lock"))
+    });
+}
