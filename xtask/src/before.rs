@@ -1,94 +1,142 @@
-//! The program as it was before the latest version of the protocol, and before rosters, for tests of clusters that are upgraded.
+//! Earlier releases, built from the project's history, for upgrade tests.
 
-use std::path::PathBuf;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use crate::run::{cargo_command, command, run, target};
+use crate::run::{cargo_command, command, git, run, target};
 use crate::setup::{self, WASM};
 use crate::tools::WASM_BINDGEN;
 use crate::web;
 
-/// The last state of the project that speaks version 6 of the protocol, and none above.
-const STATE: &str = "2b876408e7cc1630c2fe099695dd16d5c4536872";
+/// The previous release. It speaks protocol versions 6 and 7.
+pub const PREVIOUS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
 
-/// The last state of the project without rosters. It speaks version 2.
-const BEFORE_ROSTERS: &str = "27bc9309f2b86cabdae3aa7af92db796be02aca2";
+/// The last commit that speaks only version 6. Its tabs do not use the lock queue.
+pub const BEFORE_QUEUE: &str = "2b876408e7cc1630c2fe099695dd16d5c4536872";
 
-/// Builds the program, if it is not there already, and returns where it is. It links over WebSocket alone.
+/// The last commit without rosters. It speaks version 2.
+pub const BEFORE_ROSTERS: &str = "27bc9309f2b86cabdae3aa7af92db796be02aca2";
+
+/// Builds the binary of the previous release, with WebSocket links only, unless it exists. Returns its path.
 ///
 /// # Errors
 ///
-/// That the project's history is not here, or that something does not compile.
+/// The commit is not in this clone, or does not compile.
 pub fn program() -> Result<PathBuf, String> {
-    program_of(STATE)
+    program_of(PREVIOUS)
 }
 
-/// The same, for the program from before rosters.
+/// Like [`program`], for the last binary without rosters.
 ///
 /// # Errors
 ///
-/// As for [the other one](program).
+/// As for [`program`].
 pub fn program_before_rosters() -> Result<PathBuf, String> {
     program_of(BEFORE_ROSTERS)
 }
 
-fn program_of(state: &str) -> Result<PathBuf, String> {
-    let program = folder_of(state).join("demo/paxoskv");
+/// Where the binary of a commit is once it has been built.
+pub(crate) fn program_path(commit: &str) -> PathBuf {
+    folder().join(commit).join("paxoskv")
+}
+
+fn program_of(commit: &str) -> Result<PathBuf, String> {
+    let program = program_path(commit);
     if !program.exists() {
-        build(state, &["build", "--package", "paxoskv", "--no-default-features", "--features", "cli"])?;
+        let build = ["build", "--package", "paxoskv", "--no-default-features", "--features", "cli"];
+        run(&mut cargo_in(&check_out(commit)?, &build))?;
+        // A copy keeps Cargo's own file, and the rename never exposes half a binary.
+        let copy = program.with_extension("part");
+        fs::copy(shared_target().join("demo/paxoskv"), &copy).map_err(web::failed(&copy))?;
+        fs::rename(&copy, &program).map_err(web::failed(&program))?;
     }
     Ok(program)
 }
 
-/// Where the npm package is as it was, with the build for tabs alone.
-pub fn package_folder() -> PathBuf {
-    folder().join("pkg")
+/// Where the npm package of a commit is once it has been built. It has only the entry for tabs.
+pub fn package_folder(commit: &str) -> PathBuf {
+    folder().join(commit).join("pkg")
 }
 
-/// Builds that package, if it is not there already.
+/// Builds the npm packages of [`PREVIOUS`] and [`BEFORE_QUEUE`], unless they exist.
 ///
 /// # Errors
 ///
-/// As for [the program](program).
-pub fn package() -> Result<(), String> {
-    let package = package_folder();
-    if package.exists() {
-        return Ok(());
-    }
+/// As for [`program`].
+pub fn packages() -> Result<(), String> {
+    let is_missing = |commit: &&str| !package_folder(commit).join("paxoskv_bg.wasm").exists();
+    [PREVIOUS, BEFORE_QUEUE]
+        .into_iter()
+        .filter(is_missing)
+        .try_for_each(|commit| package_from(&check_out(commit)?, &package_folder(commit)))
+}
+
+/// Builds the entry for tabs from a copy of the project.
+pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> {
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
-    let crate_alone = ["rustc", "--package", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
-    build(STATE, &[&crate_alone[..], &["--no-default-features", "--target", WASM]].concat())?;
-    let made = folder().join("made");
-    web::bind(&folder().join(WASM).join("demo/paxoskv_web.wasm"), &made)?;
-    web::copy_all(&folder().join("source/web/js"), &package)?;
-    web::lay_out_glue(&made, &package)
+    let build = ["rustc", "--package", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
+    run(cargo_in(source, &build).args(["--no-default-features", "--target", WASM]))?;
+    let made = package.with_file_name("made");
+    web::bind(&shared_target().join(WASM).join("demo/paxoskv_web.wasm"), &made)?;
+    web::copy_all(&source.join("web/js"), package)?;
+    web::lay_out_glue(&made, package)
 }
 
 pub(crate) fn folder() -> PathBuf {
-    folder_of(STATE)
+    target().join("before")
 }
 
-fn folder_of(state: &str) -> PathBuf {
-    target().join("before").join(state)
+/// The target directory of all other releases, which so share their dependencies.
+fn shared_target() -> PathBuf {
+    folder().join("target")
 }
 
-/// Has Cargo build something of a state of the project.
-fn build(state: &str, what: &[&str]) -> Result<(), String> {
-    let folder = folder_of(state);
-    let (source, archive) = (folder.join("source"), folder.join("source.tar"));
-    std::fs::create_dir_all(&source).map_err(|error| format!("{}: {error}", source.display()))?;
-    // The folder may belong to another user, which Git would not have here.
-    run(command("git").args(["-c", "safe.directory=*", "archive", "--output"]).arg(&archive).arg(state))
-        .map_err(|error| {
-            format!("{error}; the project's whole history is needed here, which `git fetch --unshallow` gets")
-        })?;
+/// Adds build metadata to the workspace's version. Without it, Cargo would take the crates of one release for those
+/// of another in [`shared_target`].
+pub(crate) fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
+    let start = "\nversion = \"";
+    let (head, rest) = manifest.split_once(start).ok_or("Cargo.toml has no workspace version")?;
+    Ok(format!("{head}{start}{}", rest.replacen('"', &format!("+{tag}\""), 1)))
+}
+
+/// Extracts the files of a commit, and returns their directory.
+fn check_out(commit: &str) -> Result<PathBuf, String> {
+    let [source, archive] = ["source", "source.tar"].map(|name| folder().join(commit).join(name));
+    fs::create_dir_all(&source).map_err(web::failed(&source))?;
+    run(git().args(["archive", "--output"]).arg(&archive).arg(commit))
+        .map_err(|error| format!("{error}; `git fetch --unshallow` fetches the history that this needs"))?;
     run(command("tar").arg("-xf").arg(&archive).arg("-C").arg(&source))?;
-    // In a folder of its own: in that of today's program Cargo would take the one's crates for the other's.
-    run(cargo_command()
-        .args(what)
-        // Not all states have this profile.
+    let manifest = source.join("Cargo.toml");
+    let text = fs::read_to_string(&manifest).map_err(web::failed(&manifest))?;
+    fs::write(&manifest, tag_version(&text, &commit[..7])?).map_err(web::failed(&manifest))?;
+    Ok(source)
+}
+
+/// A Cargo command for a copy of the project. Its lock file still pins the dependencies, but `--locked` would
+/// reject the tagged version.
+fn cargo_in(source: &Path, arguments: &[&str]) -> Command {
+    let mut command = cargo_command();
+    command
+        .args(arguments)
+        // Not every commit has this profile.
         .args(["--config", "profile.demo.inherits='dev'", "--config", "profile.demo.debug=false"])
-        .args(["--locked", "--profile", "demo", "--target-dir"])
-        .arg(&folder)
-        .current_dir(&source))
+        .args(["--profile", "demo", "--target-dir"])
+        .arg(shared_target())
+        .current_dir(source);
+    command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_workspace_version_is_tagged() {
+        let manifest = "[workspace.package]\nversion = \"0.1.0\"\na = { version = \"0.1.0\" }\n";
+        let tagged = "[workspace.package]\nversion = \"0.1.0+abc\"\na = { version = \"0.1.0\" }\n";
+        assert_eq!(tag_version(manifest, "abc").as_deref(), Ok(tagged));
+        assert!(tag_version("[workspace]\n", "abc").is_err());
+    }
 }

@@ -4,17 +4,13 @@
 //! all native tests are built by commands that name the whole workspace: libp2p and everything under it is compiled once,
 //! for the tests and for the program that they start. The binaries are then run directly.
 
-use std::collections::VecDeque;
-use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus, Stdio};
-use std::sync::Mutex;
-use std::thread;
+use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use serde_json::Value as Json;
 
-use crate::run::{cargo_command, run, shown, took};
+use crate::run::{cargo_for_tests, shown, took};
 
 /// What a binary is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,17 +52,7 @@ impl Binary {
     }
 }
 
-/// Builds everything that `cargo test` builds for the whole workspace.
-///
-/// # Errors
-///
-/// That it does not compile.
-pub fn build_all() -> Result<Vec<Binary>, String> {
-    build(&[])
-}
-
-/// Builds some targets of the workspace: what `flags` of Cargo name, such as `--test three_nodes`. The program comes
-/// with the tests of its own package.
+/// Builds the workspace's tests that Cargo's `flags` select, such as `--test cluster`; without flags, all of them.
 ///
 /// # Errors
 ///
@@ -85,14 +71,14 @@ pub fn build_example(name: &str) -> Result<Vec<Binary>, String> {
 }
 
 fn build_with(subcommand: &[&str], flags: &[&str]) -> Result<Vec<Binary>, String> {
-    let mut command = cargo_command();
+    let mut command = cargo_for_tests();
     command.args(subcommand).args(flags);
     println!("$ {}", shown(&command));
     // Errors and warnings are shown as always; what was built is told in JSON.
     let command = command.arg("--message-format=json-render-diagnostics").stderr(Stdio::inherit());
     let begun = Instant::now();
     let output = command.output().map_err(|error| format!("Cargo did not start: {error}"))?;
-    took("building", begun);
+    took("building the tests", begun);
     if !output.status.success() {
         return Err(format!("the tests do not compile: Cargo ended with {}", output.status));
     }
@@ -127,57 +113,6 @@ pub fn program(binaries: &[Binary]) -> Result<&Path, String> {
         .ok_or_else(|| "Cargo did not build the program paxoskv".into())
 }
 
-/// Runs commands, so many at a time. Each one's output is shown whole, and all are run even if some fail.
-///
-/// # Errors
-///
-/// Which of them failed.
-pub fn run_all(commands: Vec<Command>, at_a_time: usize) -> Result<(), String> {
-    let mut failed = Vec::new();
-    if at_a_time <= 1 {
-        for mut command in commands {
-            failed.extend(run(&mut command).err());
-        }
-    } else {
-        let queue = Mutex::new(VecDeque::from(commands));
-        let failures = Mutex::new(&mut failed);
-        thread::scope(|scope| {
-            for _ in 0..at_a_time {
-                scope.spawn(|| {
-                    // The lock is not held while the command runs.
-                    while let Some(mut command) = queue.lock().ok().and_then(|mut queue| queue.pop_front()) {
-                        if let (Err(fault), Ok(mut failures)) = (run_captured(&mut command), failures.lock())
-                        {
-                            failures.push(fault);
-                        }
-                    }
-                });
-            }
-        });
-    }
-    if failed.is_empty() { Ok(()) } else { Err(failed.join("\n")) }
-}
-
-/// Runs a command, and shows its output when it has ended.
-pub(crate) fn run_captured(command: &mut Command) -> Result<(), String> {
-    let (name, begun) = (shown(command), Instant::now());
-    let output =
-        command.stdin(Stdio::null()).output().map_err(|error| format!("`{name}` did not start: {error}"))?;
-    let mut text = format!("$ {name}\n").into_bytes();
-    text.extend_from_slice(&output.stdout);
-    text.extend_from_slice(&output.stderr);
-    std::io::stdout()
-        .lock()
-        .write_all(&text)
-        .map_err(|error| format!("standard output is closed: {error}"))?;
-    took(&name, begun);
-    ended(&name, output.status)
-}
-
-fn ended(name: &str, status: ExitStatus) -> Result<(), String> {
-    if status.success() { Ok(()) } else { Err(format!("`{name}` ended with {status}")) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -198,18 +133,5 @@ mod tests {
         assert_eq!(kind("custom-build", false), None);
         assert_eq!(built(&message("lib", false, "null")), None);
         assert_eq!(built(&message("test", true, "\"/w/target/x\"")).unwrap().package(), "node");
-    }
-
-    #[test]
-    fn all_commands_are_run_and_failures_are_named() {
-        for at_a_time in [1, 3] {
-            let commands = ["true", "false", "true", "no-such-program"].map(Command::new);
-            let fault = run_all(commands.into(), at_a_time).unwrap_err();
-            assert_eq!(fault.lines().count(), 2, "{fault}");
-            assert!(
-                fault.contains("`false` ended with") && fault.contains("`no-such-program` did not start")
-            );
-            assert_eq!(run_all(vec![Command::new("true")], at_a_time), Ok(()));
-        }
     }
 }

@@ -1,10 +1,12 @@
 //! What CI checks before the tests.
 
 use crate::fuzz;
-use crate::run::{cargo, cargo_command, run};
+use crate::needs::{self, Need};
+use crate::run::{all_errors, cargo, cargo_command, command, run};
 use crate::setup::{self, WASM};
 use crate::structure;
-use crate::tools::PROTOC;
+use crate::summary::Summary;
+use crate::tools::CARGO_DENY;
 use crate::versions;
 
 /// The crates that others can depend on.
@@ -17,48 +19,97 @@ pub(crate) const PUBLIC: [&str; 6] = [
     "paxoskv",
 ];
 
-/// Checks the structure, formatting, lints and documentation.
+/// A check: one line of the summary.
+struct Check {
+    name: &'static str,
+    needs: &'static [Need],
+    run: fn() -> Result<(), String>,
+}
+
+const CHECKS: &[Check] = &[
+    Check { name: "structure", needs: &[], run: structure::check_all },
+    Check { name: "formatting", needs: &[], run: formatting },
+    Check { name: "versions", needs: &[], run: versions::check },
+    Check { name: "dependencies", needs: &[Need::Tools(&[CARGO_DENY])], run: dependencies },
+    Check { name: "clippy", needs: &[], run: || clippy(&["--workspace", "--all-targets"]) },
+    Check { name: "clippy-demo", needs: &[], run: clippy_demo },
+    Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },
+    Check { name: "documentation", needs: &[], run: || documentation(&[]) },
+    Check { name: "packages", needs: &[], run: packages },
+];
+
+/// Runs the checks of these names, or all if there are none, each to its end.
 ///
 /// # Errors
 ///
-/// That something is wrong.
-pub fn check() -> Result<(), String> {
-    structure::check_all()?;
-    versions::check()?;
-    setup::target()?;
-    setup::tools(&[PROTOC])?;
-    cargo(&["fmt", "--all", "--check"])?;
-    // The clients of other systems are compiled nowhere else but for benchmarks.
-    let others = ["--features", "paxoskv-bench/others"];
-    let clippy = ["clippy", "--locked", "--workspace", "--all-targets"];
-    cargo(&[clippy.as_slice(), &others, &["--", "-D", "warnings"]].concat())?;
-    // The program as `cargo demo` builds it.
-    let demo = ["-p", "paxoskv", "--no-default-features", "--features", "cli"];
-    cargo(&[&["clippy", "--locked"], &demo[..], &["--", "-D", "warnings"]].concat())?;
-    // Of the WebSockets' tests only these are for browsers.
+/// A name is unknown. Failed checks are in the summary.
+pub fn check(names: &[String]) -> Result<Summary, String> {
+    let known: Vec<&str> = CHECKS.iter().map(|check| check.name).collect();
+    if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
+        return Err(format!("there is no check {name:?}; the checks are: {}", known.join(", ")));
+    }
+    let is_wanted = |check: &&Check| names.is_empty() || names.iter().any(|name| name == check.name);
+    let checks: Vec<&Check> = CHECKS.iter().filter(is_wanted).collect();
+    let mut summary = Summary::from_env();
+    let ready = needs::provide(&checks.iter().map(|check| check.needs).collect::<Vec<_>>());
+    for (check, ready) in checks.into_iter().zip(ready) {
+        summary.run(check.name, ready, check.run);
+    }
+    Ok(summary)
+}
+
+/// Checks the dependencies against the RustSec database, which it downloads.
+///
+/// # Errors
+///
+/// A dependency has an advisory, or the database is unreachable.
+pub fn advisories() -> Result<(), String> {
+    setup::tools(&[CARGO_DENY])?;
+    run(command(CARGO_DENY.need()?).args(["--locked", "check", "advisories"]))
+}
+
+/// Lints the clients of other systems, which only the benchmarks compile.
+pub(crate) fn benchmark_peers() -> Result<(), String> {
+    let others = "--features=paxoskv-bench/others";
+    all_errors([clippy(&["--workspace", "--all-targets", others]), documentation(&[others])])
+}
+
+fn formatting() -> Result<(), String> {
+    all_errors([cargo(&["fmt", "--all", "--check"]), fuzz::check()])
+}
+
+/// Checks licences, bans and sources by `deny.toml`.
+fn dependencies() -> Result<(), String> {
+    cargo(&["fetch", "--locked", "--quiet"])?;
+    run(command(CARGO_DENY.need()?).args(["--locked", "--offline", "check", "licenses", "bans", "sources"]))
+}
+
+fn clippy(what: &[&str]) -> Result<(), String> {
+    cargo(&[&["clippy", "--locked", "--keep-going"], what, &["--", "-D", "warnings"]].concat())
+}
+
+/// The binary as `cargo demo` builds it.
+fn clippy_demo() -> Result<(), String> {
+    clippy(&["-p", "paxoskv", "--no-default-features", "--features", "cli"])
+}
+
+fn clippy_wasm() -> Result<(), String> {
     let everything: &[&str] = &["-p", "paxoskv-core", "-p", "paxoskv-web", "--tests"];
+    // The other tests of WebSockets are native.
     let sockets: &[&str] = &["-p", "paxoskv-transport-ws", "--lib", "--test", "browser"];
     let libp2p: &[&str] =
         &["-p", "paxoskv-transport-libp2p", "-p", "paxoskv-web", "--features", "libp2p", "--lib"];
-    for wasm in [everything, sockets, libp2p] {
-        cargo(&[&["clippy", "--locked", "--target", WASM], wasm, &["--", "-D", "warnings"]].concat())?;
-    }
-    // With the examples, dependencies have the features that they had for the lints, and are not checked anew.
+    all_errors([everything, sockets, libp2p].map(|what| clippy(&[&["--target", WASM], what].concat())))
+}
+
+fn documentation(features: &[&str]) -> Result<(), String> {
+    // With the examples, dependencies have the same features as for clippy, and are not checked again.
+    let targets = ["--lib", "--examples", "--bin", "paxoskv-bench"];
     run(cargo_command()
-        .args([
-            "doc",
-            "--locked",
-            "--workspace",
-            "--no-deps",
-            "--lib",
-            "--examples",
-            "--bin",
-            "paxoskv-bench",
-        ])
-        .args(others)
-        .env("RUSTDOCFLAGS", "-D warnings"))?;
-    fuzz::check()?;
-    packages()
+        .args(["doc", "--locked", "--workspace", "--no-deps", "--keep-going"])
+        .args(targets)
+        .args(features)
+        .env("RUSTDOCFLAGS", "-D warnings"))
 }
 
 /// Checks that each public crate can be packaged: that it needs nothing beside its folder but other packages.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread;
 
-use crate::run::{cargo_command, output, root, run, target};
+use crate::run::{all_errors, cargo_command, output, root, run, rust_files, target};
 
 /// What the compiler does for coverage, as cargo-fuzz has it.
 const COVERAGE: &str = "--cfg fuzzing -C passes=sancov-module -C codegen-units=1 \
@@ -45,7 +45,7 @@ pub struct Plan {
 ///
 /// What failed, and how to run it again.
 pub fn fuzz(plan: &Plan) -> Result<(), String> {
-    let all = targets()?;
+    let all = rust_files("fuzz/targets")?;
     let chosen: Vec<&String> =
         all.iter().filter(|name| plan.target.as_ref().is_none_or(|target| target == *name)).collect();
     if chosen.is_empty() {
@@ -60,14 +60,19 @@ pub fn fuzz(plan: &Plan) -> Result<(), String> {
     }
     // Each takes one processor.
     let at_a_time = thread::available_parallelism().map_or(1, usize::from);
-    chosen.chunks(at_a_time).try_for_each(|names| {
+    all_errors(chosen.chunks(at_a_time).map(|names| {
         thread::scope(|scope| {
             let explore = |name: &&String| explore(&folder, name, plan);
             let running: Vec<_> = names.iter().map(|name| scope.spawn(move || explore(name))).collect();
             let panicked = |_| Err("the search has panicked".to_owned());
-            running.into_iter().try_for_each(|running| running.join().unwrap_or_else(panicked))
+            all_errors(running.into_iter().map(|running| running.join().unwrap_or_else(panicked)))
         })
-    })
+    }))
+}
+
+/// Runs each target for [`SECONDS`], with the same inputs every time.
+pub(crate) fn briefly() -> Result<(), String> {
+    fuzz(&Plan { seconds: SECONDS, seed: SEED, ..Plan::default() })
 }
 
 /// Checks formatting and lints of the targets, which are a workspace of their own.
@@ -80,18 +85,8 @@ pub fn check() -> Result<(), String> {
     run(cargo_command().current_dir(root()).arg("fmt").args(manifest).args(["--", "--check"]))
 }
 
-/// The names of all targets.
-fn targets() -> Result<Vec<String>, String> {
-    let folder = root().join("fuzz/targets");
-    let files = fs::read_dir(&folder).map_err(|e| format!("{}: {e}", folder.display()))?;
-    let names = files.filter_map(|file| file.ok()?.path().file_stem()?.to_str().map(str::to_owned));
-    let mut names: Vec<String> = names.collect();
-    names.sort();
-    Ok(names)
-}
-
 /// Builds targets; where they are.
-fn build(only: Option<&str>) -> Result<PathBuf, String> {
+pub(crate) fn build(only: Option<&str>) -> Result<PathBuf, String> {
     let version = output(Command::new("rustc").arg("-vV")).ok_or("rustc does not say what it is")?;
     let host = version.lines().find_map(|line| line.strip_prefix("host: ")).ok_or("rustc has no host")?;
     let folder = target().join("fuzz");

@@ -1,23 +1,23 @@
-//! The npm package as a later release may be, for tests of tabs that have been open since today: it speaks none of today's versions of
-//! the protocol, and has another version of the store.
+//! The npm package of an imagined later release, for tests of outdated tabs. It shares no protocol version with this
+//! release, and has a newer store.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::run::{cargo_command, command, output, root, run};
-use crate::setup::WASM;
-use crate::{before, web};
+use crate::before;
+use crate::run::{git, output, root};
 
-/// In which file what is replaced by what.
-const CHANGES: [(&str, &str, &str); 4] = [
-    // By the version Cargo tells these crates from those of the state before. So the two can share all others.
-    ("Cargo.toml", concat!("version = \"", env!("CARGO_PKG_VERSION"), "\""), "version = \"99.0.0\""),
-    ("core/src/wire/mod.rs", "const PROTOCOL: u32 = ", "const PROTOCOL: u32 = 2 + "),
-    ("core/src/wire/mod.rs", "const OLDEST_PROTOCOL: u32 = ", "const OLDEST_PROTOCOL: u32 = 2 + "),
-    ("web/js/lib/indexed_db.js", "const VERSION = ", "const VERSION = 1 + "),
+/// How far both ends of the range of protocol versions move. It must exceed the width of the range.
+const VERSIONS_AHEAD: u32 = 10;
+
+/// The constants that are raised: file, name with type, and increase.
+const RAISED: [(&str, &str, u32); 3] = [
+    ("core/src/wire/mod.rs", "PROTOCOL: u32", VERSIONS_AHEAD),
+    ("core/src/wire/mod.rs", "OLDEST_PROTOCOL: u32", VERSIONS_AHEAD),
+    ("web/js/lib/indexed_db.js", "VERSION", 1),
 ];
 
-/// Where that package is, with the build for tabs alone.
+/// Where the package is once it has been built. It has only the entry for tabs.
 pub fn package_folder() -> PathBuf {
     folder().join("pkg")
 }
@@ -26,49 +26,66 @@ fn folder() -> PathBuf {
     before::folder().join("later")
 }
 
-/// Builds that package, after [the one from before](before::package).
+/// Builds the package from a modified copy of the working tree.
 ///
 /// # Errors
 ///
-/// That a file has not what is to be replaced, or that something does not compile.
+/// A constant is missing, or the copy does not compile.
 pub fn package() -> Result<(), String> {
-    let (source, made) = (folder().join("source"), folder().join("made"));
-    let list = ["-c", "safe.directory=*", "ls-files", "--cached", "--others", "--exclude-standard"];
-    let files = output(command("git").args(list)).ok_or("Git does not list the project's files")?;
+    let source = folder().join("source");
+    let list = ["ls-files", "--cached", "--others", "--exclude-standard"];
+    let files = output(git().args(list)).ok_or("`git ls-files` failed")?;
     for file in files.lines().filter(|file| root().join(file).is_file()) {
         copy(file, &source)?;
     }
-    run(cargo_command()
-        .args([
-            "rustc",
-            "--package",
-            "paxoskv-web",
-            "--lib",
-            "--crate-type",
-            "cdylib",
-            "--no-default-features",
-        ])
-        .args(["--target", WASM, "--profile", "demo", "--target-dir"])
-        .arg(before::folder())
-        .current_dir(&source))?;
-    web::bind(&before::folder().join(WASM).join("demo/paxoskv_web.wasm"), &made)?;
-    web::copy_all(&source.join("web/js"), &package_folder())?;
-    web::lay_out_glue(&made, &package_folder())
+    before::package_from(&source, &package_folder())
 }
 
-/// Copies a file of the project, with its changes. One that is there already is left alone, or Cargo would compile it again.
-fn copy(file: &str, folder: &Path) -> Result<(), String> {
-    let (failed, to) = (|error| format!("{file}: {error}"), folder.join(file));
-    let mut bytes = fs::read(root().join(file)).map_err(failed)?;
-    for (_, old, new) in CHANGES.iter().filter(|(changed, ..)| *changed == file) {
-        let text = String::from_utf8_lossy(&bytes);
-        if !text.contains(old) {
-            return Err(format!("{file} has no `{old}` any more: see xtask/src/later.rs"));
-        }
-        bytes = text.replace(old, new).into_bytes();
+/// A file of the project, as the later release has it.
+fn modified(file: &str) -> Result<Vec<u8>, String> {
+    let mut bytes = fs::read(root().join(file)).map_err(|error| format!("{file}: {error}"))?;
+    if file == "Cargo.toml" {
+        bytes = before::tag_version(&String::from_utf8_lossy(&bytes), "later")?.into_bytes();
     }
+    for (_, constant, increase) in RAISED.iter().filter(|(raised, ..)| *raised == file) {
+        let (text, start) = (String::from_utf8_lossy(&bytes), format!("const {constant} = "));
+        if !text.contains(&start) {
+            return Err(format!("{file} has no `{start}`: update xtask/src/later.rs"));
+        }
+        bytes = text.replace(&start, &format!("{start}{increase} + ")).into_bytes();
+    }
+    Ok(bytes)
+}
+
+/// Leaves an identical copy alone, or Cargo would compile it again.
+fn copy(file: &str, folder: &Path) -> Result<(), String> {
+    let (bytes, to) = (modified(file)?, folder.join(file));
     if fs::read(&to).is_ok_and(|there| there == bytes) {
         return Ok(());
     }
-    fs::create_dir_all(to.parent().unwrap_or(folder)).and_then(|()| fs::write(&to, bytes)).map_err(failed)
+    fs::create_dir_all(to.parent().unwrap_or(folder))
+        .and_then(|()| fs::write(&to, bytes))
+        .map_err(|error| format!("{}: {error}", to.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The value of a constant that is a sum of numbers.
+    fn value(source: &[u8], constant: &str) -> u32 {
+        let text = String::from_utf8_lossy(source);
+        let (_, rest) = text.split_once(&format!("const {constant} = ")).unwrap();
+        rest.split(';').next().unwrap().split(" + ").map(|term| term.parse::<u32>().unwrap()).sum()
+    }
+
+    #[test]
+    fn the_later_release_shares_no_version_with_this_one() {
+        let [(wire, newest, _), (_, oldest, _), (store, version, _)] = RAISED;
+        let today = |file| fs::read(root().join(file)).unwrap();
+        let later = |file| modified(file).unwrap();
+        assert!(value(&later(wire), oldest) > value(&today(wire), newest));
+        assert!(value(&later(wire), newest) >= value(&later(wire), oldest));
+        assert!(value(&later(store), version) > value(&today(store), version));
+    }
 }

@@ -4,8 +4,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use xtask::parts::{self, Part};
+use xtask::parts::{self, Build};
 use xtask::run::cargo;
+use xtask::summary::Summary;
 use xtask::{before, bench, check, fuzz, release, serve, setup, structure, web, windows};
 
 /// PaxosKV's own commands.
@@ -18,13 +19,25 @@ struct Args {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Run the tests: all of them, or one part.
+    /// Run the tests, and print a summary. With `CI=true`, a part that cannot run here is a failure.
+    #[command(after_help = format!("Parts:\n{}", parts::names()))]
     Test {
-        /// The part to run.
-        part: Option<Part>,
+        /// Parts, or groups of them: native, cluster, network, wasm, browser [default: all]
+        parts: Vec<String>,
+        /// Include the long tier.
+        #[arg(long)]
+        long: bool,
     },
-    /// Check what CI checks before the tests: structure, formatting, lints, documentation.
-    Check,
+    /// Check structure, formatting, dependencies, lints and documentation, and print a summary.
+    Check {
+        /// The checks to run [default: all]
+        checks: Vec<String>,
+    },
+    /// Check the dependencies for security advisories; needs the network.
+    Advisories,
+    /// Run one of the builds that `test` runs in the background.
+    #[command(hide = true)]
+    Build { build: Build },
     /// Check that the crates compile as others will have them: from their packages, with all features, on other systems.
     Release,
     /// Run tests for Windows under Wine, which `release` does, too
@@ -34,7 +47,7 @@ enum Task {
         /// The folders of the crates to check [default: those that CI checks]
         crates: Vec<String>,
     },
-    /// Build the program as it was before the latest version of the protocol, and print where it is.
+    /// Build the binary of the previous release, and print its path.
     Before {
         /// The program from before rosters instead.
         #[arg(long)]
@@ -103,8 +116,10 @@ enum Task {
 
 fn main() -> ExitCode {
     let done = match Args::parse().task {
-        Task::Test { part } => parts::test(part),
-        Task::Check => check::check(),
+        Task::Test { parts, long } => return report(parts::test(&parts, long)),
+        Task::Check { checks } => return report(check::check(&checks)),
+        Task::Advisories => check::advisories(),
+        Task::Build { build } => build.run(),
         Task::Release => release::check(),
         Task::Windows => windows::check(),
         Task::Structure { crates } if crates.is_empty() => structure::check_all(),
@@ -149,11 +164,18 @@ fn main() -> ExitCode {
             &format!("--minutes={minutes}"),
         ]),
     };
-    match done {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("error: {why}");
-            ExitCode::FAILURE
-        }
-    }
+    done.map_or_else(fail, |()| ExitCode::SUCCESS)
+}
+
+/// Prints a summary as the last output.
+fn report(summary: Result<Summary, String>) -> ExitCode {
+    summary.map_or_else(fail, |summary| {
+        println!("\n{summary}");
+        if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    })
+}
+
+fn fail(error: String) -> ExitCode {
+    eprintln!("error: {error}");
+    ExitCode::FAILURE
 }

@@ -1,12 +1,19 @@
 //! Other programs: run and shown.
 
+use std::collections::VecDeque;
 use std::ffi::OsStr;
+use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::Mutex;
+use std::thread;
 use std::time::Instant;
 
-/// So many seconds are long.
-const LONG: u64 = 10;
+/// Steps that take this many seconds have their duration printed.
+const LONG: u64 = 5;
+
+/// Variables that tell otherwise equal commands apart.
+const SHOWN_VARIABLES: [&str; 3] = ["PAXOSKV_TEST_OVER", "CHROMEDRIVER", "GECKODRIVER"];
 
 /// The project's root.
 pub fn root() -> &'static Path {
@@ -36,6 +43,32 @@ pub fn cargo_command() -> Command {
     command
 }
 
+/// Like [`cargo_command`], but it leaves tests unoptimised that take longer to optimise than to run.
+pub(crate) fn cargo_for_tests() -> Command {
+    let mut command = cargo_command();
+    if cfg!(unix) && std::env::var_os("RUSTC_WRAPPER").is_none() {
+        command.env("RUSTC_WRAPPER", root().join(".ci/rustc"));
+    }
+    command
+}
+
+/// Git, also for a clone that belongs to another user.
+pub(crate) fn git() -> Command {
+    let mut git = command("git");
+    git.args(["-c", "safe.directory=*"]);
+    git
+}
+
+/// The sorted names, without extension, of the Rust files in a directory of the project.
+pub(crate) fn rust_files(directory: &str) -> Result<Vec<String>, String> {
+    let files = std::fs::read_dir(root().join(directory)).map_err(|error| format!("{directory}: {error}"))?;
+    let names =
+        files.filter_map(|file| Some(file.ok()?.file_name().to_str()?.strip_suffix(".rs")?.to_owned()));
+    let mut names: Vec<String> = names.collect();
+    names.sort();
+    Ok(names)
+}
+
 /// A command in the project's root.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
@@ -63,11 +96,57 @@ pub fn run(command: &mut Command) -> Result<(), String> {
     let begun = Instant::now();
     let ended = command.status();
     took(&shown, begun);
-    match ended {
+    check_status(&shown, ended)
+}
+
+/// Like [`run`], but prints the output in one piece when the command has exited.
+pub(crate) fn run_captured(command: &mut Command) -> Result<(), String> {
+    let (shown, begun) = (shown(command), Instant::now());
+    let output = command.stdin(Stdio::null()).output();
+    if let Ok(output) = &output {
+        let text = [format!("$ {shown}\n").as_bytes(), &output.stdout, &output.stderr].concat();
+        std::io::stdout().write_all(&text).map_err(|error| format!("standard output is closed: {error}"))?;
+    }
+    took(&shown, begun);
+    check_status(&shown, output.map(|output| output.status))
+}
+
+fn check_status(shown: &str, status: std::io::Result<ExitStatus>) -> Result<(), String> {
+    match status {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("`{shown}` ended with {status}")),
         Err(error) => Err(format!("`{shown}` did not start: {error}")),
     }
+}
+
+/// Runs all commands, `at_a_time` at once. The error names each one that failed.
+pub(crate) fn run_all(commands: Vec<Command>, at_a_time: usize) -> Result<(), String> {
+    let run = if at_a_time > 1 { run_captured } else { run };
+    let queue = Mutex::new(VecDeque::from(commands));
+    let next = || queue.lock().ok()?.pop_front();
+    let work = || std::iter::from_fn(next).map(|mut command| run(&mut command)).collect::<Vec<_>>();
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..at_a_time).map(|_| scope.spawn(work)).collect();
+        all_errors(workers.into_iter().flat_map(join))
+    })
+}
+
+/// Consumes all results, and joins their errors.
+pub(crate) fn all_errors(results: impl IntoIterator<Item = Result<(), String>>) -> Result<(), String> {
+    let errors: Vec<String> = results.into_iter().filter_map(Result::err).collect();
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
+}
+
+/// Does two things at once.
+pub(crate) fn both<A, B: Send>(one: impl FnOnce() -> A, other: impl FnOnce() -> B + Send) -> (A, B) {
+    thread::scope(|scope| {
+        let other = scope.spawn(other);
+        (one(), join(other))
+    })
+}
+
+fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 /// Prints how long a command took, if that was long.
@@ -86,6 +165,27 @@ pub fn output(command: &mut Command) -> Option<String> {
 
 /// A command, as people type it.
 pub fn shown(command: &Command) -> String {
+    let variables = command.get_envs().filter(|(name, _)| SHOWN_VARIABLES.iter().any(|shown| name == shown));
+    let variables =
+        variables.filter_map(|(name, value)| Some(format!("{}={}", name.display(), value?.display())));
     let words = std::iter::once(command.get_program()).chain(command.get_args());
-    words.map(|word| word.to_string_lossy().into_owned()).collect::<Vec<_>>().join(" ")
+    variables.chain(words.map(|word| word.display().to_string())).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_commands_run_and_failures_are_named() {
+        for at_a_time in [1, 3] {
+            let commands = ["true", "false", "true", "no-such-program"].map(Command::new);
+            let error = run_all(commands.into(), at_a_time).unwrap_err();
+            assert_eq!(error.lines().count(), 2, "{error}");
+            assert!(
+                error.contains("`false` ended with") && error.contains("`no-such-program` did not start")
+            );
+            assert_eq!(run_all(vec![Command::new("true")], at_a_time), Ok(()));
+        }
+    }
 }

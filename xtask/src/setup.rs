@@ -1,8 +1,9 @@
 //! Installs what building and testing need beyond Rust itself, and prints what it does.
 
+use std::collections::BTreeSet;
 use std::process::Command;
 
-use crate::run::{cargo_command, command, output, run};
+use crate::run::{cargo_command, command, output, run, run_captured};
 use crate::tools::{self, Source, Tool};
 
 /// The target that everything for browsers is built for.
@@ -54,13 +55,7 @@ pub fn add_target(target: &str) -> Result<(), String> {
 /// What is missing and could not be installed, and the command that would.
 pub fn tools(wanted: &[Tool]) -> Result<(), String> {
     let missing = || wanted.iter().filter(|tool| tool.find().is_none());
-    let packages: Vec<&str> = missing()
-        .filter_map(|tool| match tool.source {
-            Source::Debian(packages) => Some(packages.split(' ')),
-            Source::Crate(..) | Source::Python(_) => None,
-        })
-        .flatten()
-        .collect();
+    let packages = missing_packages(wanted);
     if !packages.is_empty() {
         debian(&packages)?;
     }
@@ -78,29 +73,34 @@ pub fn tools(wanted: &[Tool]) -> Result<(), String> {
     }
 }
 
+/// The Debian packages of those tools that are missing.
+pub(crate) fn missing_packages(wanted: &[Tool]) -> Vec<&'static str> {
+    let packages = wanted.iter().filter_map(|tool| match tool.source {
+        Source::Debian(packages) if tool.find().is_none() => Some(packages.split(' ')),
+        _ => None,
+    });
+    packages.flatten().collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Tells the user how to install Debian packages.
+pub(crate) fn how_to_install(packages: &[&str]) -> String {
+    format!("needs system packages: on Debian, run `sudo apt-get install {}`", packages.join(" "))
+}
+
+/// Installs packages if this process is root. It never calls sudo: that is the user's decision.
 fn debian(packages: &[&str]) -> Result<(), String> {
-    // A machine that has just started may install its own updates.
-    let waits = ["--option", "DPkg::Lock::Timeout=600"];
-    let words = ["apt-get", "install", "--yes", "--no-install-recommends"];
-    let by_hand = format!("{} {}", words.join(" "), packages.join(" "));
-    let works = |command: &mut Command| output(command).is_some();
-    if !works(Command::new("apt-get").arg("--version")) {
-        return Err(format!("{} missing, and there is no apt-get to install them", packages.join(", ")));
+    let is_root = output(Command::new("id").arg("-u")).is_some_and(|id| id.trim() == "0");
+    if !is_root || output(Command::new("apt-get").arg("--version")).is_none() {
+        return Err(how_to_install(packages));
     }
-    let before: &[&str] = if output(Command::new("id").arg("-u")).is_some_and(|id| id.trim() == "0") {
-        &[]
-    } else if works(Command::new("sudo").args(["-n", "true"])) {
-        &["sudo", "-n"]
-    } else {
-        return Err(format!("{} missing; as root, run `{by_hand}`", packages.join(", ")));
-    };
     let apt = |args: &[&str]| {
-        let all = [before, &["env", "DEBIAN_FRONTEND=noninteractive"], args].concat();
-        run(command(all[0]).args(&all[1..]))
+        // A machine that has just started may be installing its own updates.
+        let options = ["--quiet", "--option", "DPkg::Lock::Timeout=600"];
+        run_captured(command("apt-get").args(options).args(args).env("DEBIAN_FRONTEND", "noninteractive"))
     };
     println!("installing {}", packages.join(", "));
-    apt(&["apt-get", "update", "--quiet"])?;
-    apt(&[&words[..], &waits, packages].concat())
+    apt(&["update"])?;
+    apt(&[&["install", "--yes", "--no-install-recommends"], packages].concat())
 }
 
 /// Installs a crate's programs: as conda-forge has compiled them, where it has that version and there is micromamba. Else they are

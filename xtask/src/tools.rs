@@ -58,9 +58,11 @@ pub const WASM_BINDGEN: Tool =
 /// Runs tests in wasm; a part of the same crate.
 pub const WASM_TEST_RUNNER: Tool =
     Tool { program: "wasm-bindgen-test-runner", source: Source::Crate("wasm-bindgen-cli", LOCKED_BINDGEN) };
-/// Makes npm packages, and runs a crate's tests in browsers.
-pub const WASM_PACK: Tool =
-    Tool { program: "wasm-pack", source: Source::Crate("wasm-pack", Version::Exactly("0.14.0")) };
+/// Checks the licences and sources of dependencies.
+pub const CARGO_DENY: Tool =
+    Tool { program: "cargo-deny", source: Source::Crate("cargo-deny", Version::Exactly("0.19.0")) };
+/// Compiles the fuzzing engine.
+pub const CXX: Tool = Tool { program: "c++", source: Source::Debian("g++") };
 
 /// Checks crates with all combinations of their features.
 pub const CARGO_HACK: Tool =
@@ -115,7 +117,8 @@ pub const ALL: &[Tool] = &[
     XVFB,
     WASM_BINDGEN,
     WASM_TEST_RUNNER,
-    WASM_PACK,
+    CARGO_DENY,
+    CXX,
     GECKODRIVER,
     CURL,
     PYTHON,
@@ -186,8 +189,11 @@ impl Tool {
     }
 }
 
-/// What tests and benchmarks of browsers need.
-pub const BROWSERS: &[Tool] = &[CHROMIUM, CHROMEDRIVER, FIREFOX, GECKODRIVER, WEBKIT_DRIVER, XVFB];
+/// Chromium and Firefox, with their drivers.
+pub const BROWSERS: &[Tool] = &[CHROMIUM, CHROMEDRIVER, FIREFOX, GECKODRIVER];
+
+/// What tests in WebKit need.
+pub const WEBKIT: &[Tool] = &[WEBKIT_DRIVER, XVFB];
 
 /// Where [`setup`](crate::setup) installs programs from crates.
 pub fn installed() -> PathBuf {

@@ -49,12 +49,23 @@ pub fn folder() -> PathBuf {
 ///
 /// A step failed, or a build is too large.
 pub fn build() -> Result<(), String> {
+    assemble()?;
+    check_sizes()
+}
+
+/// Builds the package, whatever its size.
+pub(crate) fn assemble() -> Result<(), String> {
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
     let package = folder().join("pkg");
     let made =
         BUILDS.iter().map(|build| Ok((build.folder, compile(build)?))).collect::<Result<Vec<_>, String>>()?;
-    lay_out(&made, &folder().join("js"), &package)?;
+    lay_out(&made, &folder().join("js"), &package)
+}
+
+/// Prints the sizes of the package's builds, and fails if one is over its limit.
+pub(crate) fn check_sizes() -> Result<(), String> {
+    let package = folder().join("pkg");
     let mut too_large = Vec::new();
     for Build { folder, largest, .. } in BUILDS {
         let file = Path::new(folder).join("paxoskv_bg.wasm");
@@ -124,7 +135,7 @@ pub(crate) fn lay_out_entry(package: &Path, folder: &str) -> Result<(), String> 
     Ok(())
 }
 
-fn failed(path: &Path) -> impl Fn(std::io::Error) -> String {
+pub(crate) fn failed(path: &Path) -> impl Fn(std::io::Error) -> String {
     let path = path.display().to_string();
     move |e| format!("{path}: {e}")
 }

@@ -34,7 +34,11 @@ impl Site {
             let page = bare.replace("/pkg/", &format!("/pkg/{entry}/"));
             std::fs::write(folder.path().join(format!("{entry}.html")), page).unwrap();
         }
-        for (name, release) in [("before", before::package_folder()), ("later", later::package_folder())] {
+        for (name, release) in [
+            ("before", before::package_folder(before::PREVIOUS)),
+            ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
+            ("later", later::package_folder()),
+        ] {
             let page = bare.replace("/pkg/", &format!("/{name}/"));
             std::fs::write(folder.path().join(format!("{name}.html")), page).unwrap();
             std::os::unix::fs::symlink(release, folder.path().join(name)).unwrap();
@@ -85,9 +89,14 @@ impl Site {
         format!("{}libp2p.html", self.url())
     }
 
-    /// The address of the bare page with the package as it was before the latest version of the protocol.
+    /// The address of the bare page with the package of the previous release.
     pub fn before_url(&self) -> String {
         format!("{}before.html", self.url())
+    }
+
+    /// The address of the bare page with a package whose tabs do not use the lock queue.
+    pub fn before_queue_url(&self) -> String {
+        format!("{}before-queue.html", self.url())
     }
 
     /// The address of the bare page with a package that has later versions of the protocol and of the store.

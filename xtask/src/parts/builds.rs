@@ -1,0 +1,118 @@
+//! Builds that only some parts need. They run at the lowest priority, in the CPU time that earlier parts leave idle.
+
+use std::path::Path;
+use std::sync::OnceLock;
+use std::thread::Scope;
+use std::time::Instant;
+
+use clap::ValueEnum;
+
+use super::wasm;
+use crate::run::{command, run_captured, took};
+use crate::{before, fuzz, later, web};
+
+/// A build, in the order in which the parts need them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Build {
+    /// The binary of the previous release.
+    Previous,
+    /// The last binary without rosters.
+    BeforeRosters,
+    /// The npm package.
+    Package,
+    /// The tests for wasm32.
+    WasmTests,
+    /// The npm packages of other releases.
+    OtherPackages,
+    /// The fuzz targets.
+    Fuzz,
+}
+
+impl Build {
+    /// Builds it in this process.
+    ///
+    /// # Errors
+    ///
+    /// The build failed.
+    pub fn run(self) -> Result<(), String> {
+        match self {
+            Self::Previous => before::program().map(drop),
+            Self::BeforeRosters => before::program_before_rosters().map(drop),
+            Self::Package => web::assemble(),
+            Self::WasmTests => wasm::build(),
+            Self::OtherPackages => before::packages().and_then(|()| later::package()),
+            Self::Fuzz => fuzz::build(None).map(drop),
+        }
+    }
+
+    /// Builds it in a process of `xtask` at the lowest priority.
+    pub(super) fn run_in_background(self, xtask: &Path) -> Result<(), String> {
+        let name = self.to_possible_value().ok_or("the build has no name")?;
+        let mut process = command(if cfg!(unix) { Path::new("nice") } else { xtask });
+        if cfg!(unix) {
+            process.args(["-n", "19"]).arg(xtask);
+        }
+        run_captured(process.args(["build", name.get_name()]))
+    }
+}
+
+/// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
+/// are in the same queue.
+const QUEUES: [&[Build]; 2] = [
+    &[Build::Previous, Build::BeforeRosters, Build::WasmTests, Build::OtherPackages],
+    &[Build::Package, Build::Fuzz],
+];
+
+/// The builds of one test run, each with its result once it has finished.
+pub(super) struct Builds(Vec<(Build, OnceLock<Result<(), String>>)>);
+
+impl Builds {
+    pub(super) fn new(wanted: &[Build]) -> Self {
+        let queued = QUEUES.into_iter().flatten().filter(|build| wanted.contains(build));
+        Self(queued.map(|build| (*build, OnceLock::new())).collect())
+    }
+
+    /// Starts to work through the queues.
+    pub(super) fn start<'scope>(
+        &'scope self,
+        scope: &'scope Scope<'scope, '_>,
+        run: &'scope (impl Fn(Build) -> Result<(), String> + Sync),
+    ) {
+        for queue in QUEUES {
+            scope.spawn(move || {
+                for (build, result) in self.0.iter().filter(|(build, _)| queue.contains(build)) {
+                    result.get_or_init(|| run(*build));
+                }
+            });
+        }
+    }
+
+    /// Waits until these builds have succeeded, or one has failed.
+    pub(super) fn wait(&self, builds: &[Build]) -> Result<(), String> {
+        builds.iter().try_for_each(|wanted| {
+            let found = self.0.iter().find(|(build, _)| build == wanted);
+            let (_, result) = found.ok_or_else(|| format!("{wanted:?} is in no queue"))?;
+            let started = Instant::now();
+            let result = result.wait().clone();
+            took(&format!("waiting for the build {wanted:?}"), started);
+            result
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_build_stops_no_other() {
+        let all = Build::value_variants();
+        let builds = Builds::new(all);
+        let run = |build| if build == Build::Previous { Err("it broke".to_owned()) } else { Ok(()) };
+        std::thread::scope(|scope| {
+            builds.start(scope, &run);
+            assert_eq!(builds.wait(&all[1..]), Ok(()));
+            assert_eq!(builds.wait(all), Err("it broke".to_owned()));
+        });
+    }
+}

@@ -1,0 +1,117 @@
+//! The parts of the tests, with what each one needs.
+
+use super::builds::Build;
+use super::native::{self, BROWSER, CLUSTER, INSTRUCTIONS, NETWORK};
+use super::wasm;
+use crate::before::{BEFORE_QUEUE, BEFORE_ROSTERS, PREVIOUS};
+use crate::binaries::Binary;
+use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
+use crate::tools::{
+    BROWSERS, CURL, CXX, IP, NFT, NODE, NPM, PROMETHEUS, PROTOC, PYTHON, SCHEMATHESIS, VALGRIND,
+    WASM_BINDGEN, WASM_TEST_RUNNER, WEBKIT,
+};
+use crate::{check, fuzz, web};
+
+/// The native test binaries that a part runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Binaries {
+    None,
+    /// This one of `tests/tests`, and `paxoskv`.
+    One(&'static str),
+    All,
+}
+
+/// A part of the tests: one line of the summary.
+pub(super) struct Part {
+    /// `group/name`.
+    pub(super) name: &'static str,
+    /// Whether it is in the long tier.
+    pub(super) long: bool,
+    pub(super) needs: &'static [Need],
+    pub(super) builds: &'static [Build],
+    pub(super) binaries: Binaries,
+    pub(super) run: fn(&[Binary]) -> Result<(), String>,
+}
+
+impl Part {
+    const fn new(name: &'static str, binaries: Binaries, run: fn(&[Binary]) -> Result<(), String>) -> Self {
+        Self { name, long: false, needs: &[], builds: &[], binaries, run }
+    }
+
+    const fn needs(self, needs: &'static [Need]) -> Self {
+        Self { needs, ..self }
+    }
+
+    const fn after(self, builds: &'static [Build]) -> Self {
+        Self { builds, ..self }
+    }
+
+    const fn long(self) -> Self {
+        Self { long: true, ..self }
+    }
+}
+
+const NAMESPACES: Need = Tools(&[IP, NFT]);
+const BINDGEN: Need = Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER]);
+const PAGES: Need = Tools(&[NODE, NPM, CURL, PYTHON]);
+
+/// All parts, in the order in which they run. Those that mostly wait come first, which leaves time for the builds
+/// of the later ones.
+pub(super) const PARTS: &[Part] = &[
+    Part::new("cluster/processes", Binaries::One(CLUSTER), native::cluster),
+    Part::new("cluster/transports", Binaries::One(CLUSTER), native::transports),
+    Part::new("cluster/more-transports", Binaries::One(CLUSTER), native::more_transports).long(),
+    Part::new("cluster/integrations", Binaries::One(CLUSTER), native::integrations).needs(&[Tools(&[
+        CURL,
+        PYTHON,
+        PROMETHEUS,
+        SCHEMATHESIS,
+    ])]),
+    Part::new("network/partitions", Binaries::One(NETWORK), native::partitions).needs(&[Root, NAMESPACES]),
+    Part::new("native/tests", Binaries::All, native::tests),
+    Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)
+        .needs(&[Tools(&[VALGRIND])]),
+    Part::new("cluster/upgrade", Binaries::One(CLUSTER), native::upgrade)
+        .needs(&[Commit(PREVIOUS)])
+        .after(&[Build::Previous]),
+    Part::new("cluster/before-rosters", Binaries::One(CLUSTER), native::before_rosters)
+        .needs(&[Commit(BEFORE_ROSTERS)])
+        .after(&[Build::BeforeRosters])
+        .long(),
+    Part::new("network/nemesis", Binaries::One(NETWORK), native::nemesis)
+        .needs(&[Root, NAMESPACES, Commit(PREVIOUS)])
+        .after(&[Build::Previous]),
+    Part::new("native/documentation", Binaries::None, native::documentation),
+    Part::new("wasm/core", Binaries::None, wasm::under_node)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE])])
+        .after(&[Build::WasmTests]),
+    Part::new("wasm/sockets", Binaries::None, wasm::sockets)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
+        .after(&[Build::WasmTests]),
+    Part::new("wasm/bindings", Binaries::None, wasm::bindings)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
+        .after(&[Build::WasmTests]),
+    Part::new("browser/sizes", Binaries::None, |_| web::check_sizes())
+        .needs(&[Wasm, BINDGEN])
+        .after(&[Build::Package]),
+    Part::new("browser/tabs", Binaries::One(BROWSER), native::tabs)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
+        .after(&[Build::Package]),
+    Part::new("browser/versions", Binaries::One(BROWSER), native::versions)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
+        .after(&[Build::Package, Build::OtherPackages]),
+    Part::new("browser/busy-minute", Binaries::One(BROWSER), native::busy_minute)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
+        .after(&[Build::Package])
+        .long(),
+    Part::new("browser/webkit", Binaries::One(BROWSER), native::webkit)
+        .needs(&[Wasm, BINDGEN, Tools(WEBKIT), PAGES, Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
+        .after(&[Build::Package, Build::OtherPackages])
+        .long(),
+    Part::new("native/fuzz", Binaries::None, |_| fuzz::briefly())
+        .needs(&[Tools(&[CXX])])
+        .after(&[Build::Fuzz]),
+    Part::new("native/benchmark-peers", Binaries::None, |_| check::benchmark_peers())
+        .needs(&[Tools(&[PROTOC])])
+        .long(),
+];

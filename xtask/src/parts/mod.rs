@@ -1,0 +1,128 @@
+//! `cargo xtask test`: runs the parts of the tests, each to its end, and sums them up.
+
+mod builds;
+mod list;
+mod native;
+mod wasm;
+
+use std::time::Instant;
+
+pub use builds::Build;
+use builds::Builds;
+use list::{Binaries, PARTS, Part};
+
+use crate::binaries::{self, Binary};
+use crate::needs;
+use crate::run::{both, took};
+use crate::summary::Summary;
+
+/// Runs the parts or groups of these names, or all if there are none. `long` includes the long tier.
+///
+/// # Errors
+///
+/// A name is unknown. Failed tests are in the summary.
+pub fn test(names: &[String], long: bool) -> Result<Summary, String> {
+    let parts = select(names, long)?;
+    let xtask = std::env::current_exe().map_err(|error| format!("cannot locate xtask: {error}"))?;
+    let mut summary = Summary::from_env();
+    let (binaries, ready) = both(
+        || build(&parts),
+        || {
+            let started = Instant::now();
+            let ready = needs::provide(&parts.iter().map(|part| part.needs).collect::<Vec<_>>());
+            took("installing tools", started);
+            ready
+        },
+    );
+    let runnable = parts.iter().zip(&ready).filter(|(_, ready)| ready.is_ok());
+    let builds = Builds::new(&runnable.flat_map(|(part, _)| part.builds).copied().collect::<Vec<_>>());
+    let in_background = |build: Build| build.run_in_background(&xtask);
+    std::thread::scope(|scope| {
+        builds.start(scope, &in_background);
+        for (part, ready) in parts.iter().zip(ready) {
+            summary.run(part.name, ready, || {
+                builds.wait(part.builds)?;
+                match &binaries {
+                    Ok(binaries) => (part.run)(binaries),
+                    Err(_) if part.binaries == Binaries::None => (part.run)(&[]),
+                    Err(error) => Err(error.clone()),
+                }
+            });
+        }
+    });
+    Ok(summary)
+}
+
+/// The names of all parts, one per line.
+pub fn names() -> String {
+    let line = |part: &Part| format!("  {}{}", part.name, if part.long { " (--long)" } else { "" });
+    let mut lines: Vec<String> = PARTS.iter().map(line).collect();
+    lines.sort();
+    lines.join("\n")
+}
+
+/// A part of the long tier also runs without `long` if it is named in full.
+fn select(wanted: &[String], long: bool) -> Result<Vec<&'static Part>, String> {
+    let in_tier = |part: &Part| long || !part.long;
+    let matches = |part: &Part, name: &String| {
+        part.name == name || (in_tier(part) && part.name.split('/').next() == Some(name.as_str()))
+    };
+    if let Some(name) = wanted.iter().find(|name| !PARTS.iter().any(|part| matches(part, name))) {
+        return Err(format!("there is no part or group {name:?}; the parts are:\n{}", names()));
+    }
+    let is_wanted = |part: &&Part| {
+        if wanted.is_empty() { in_tier(part) } else { wanted.iter().any(|name| matches(part, name)) }
+    };
+    Ok(PARTS.iter().filter(is_wanted).collect())
+}
+
+/// Builds the native test binaries of these parts with one call of Cargo.
+fn build(parts: &[&Part]) -> Result<Vec<Binary>, String> {
+    let mut tests = Vec::new();
+    for part in parts {
+        match part.binaries {
+            Binaries::None => {}
+            // Cargo builds `paxoskv` for the tests of its own package.
+            Binaries::One(test) => tests.extend([test, "program"]),
+            Binaries::All => return binaries::build(&[]),
+        }
+    }
+    tests.sort_unstable();
+    tests.dedup();
+    let flags: Vec<&str> = tests.into_iter().flat_map(|test| ["--test", test]).collect();
+    if flags.is_empty() { Ok(Vec::new()) } else { binaries::build(&flags) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn selected(names: &[&str], long: bool) -> Result<Vec<&'static str>, String> {
+        let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+        Ok(select(&names, long)?.iter().map(|part| part.name).collect())
+    }
+
+    #[test]
+    fn the_five_groups_are_all_parts() {
+        for long in [false, true] {
+            assert_eq!(
+                selected(&["native", "cluster", "network", "wasm", "browser"], long),
+                selected(&[], long)
+            );
+        }
+        assert_eq!(selected(&[], true).unwrap().len(), PARTS.len());
+    }
+
+    #[test]
+    fn a_long_part_runs_only_on_request() {
+        let has_webkit = |names, long| selected(names, long).unwrap().contains(&"browser/webkit");
+        assert!(!has_webkit(&[], false) && !has_webkit(&["browser"], false));
+        assert!(has_webkit(&["browser"], true) && has_webkit(&["browser/webkit"], false));
+    }
+
+    #[test]
+    fn an_unknown_name_lists_the_parts() {
+        let error = selected(&["native", "clust"], false).unwrap_err();
+        assert!(error.contains("\"clust\"") && error.contains("cluster/upgrade"), "{error}");
+    }
+}

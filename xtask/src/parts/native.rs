@@ -1,0 +1,210 @@
+//! Runs the native test binaries, including those that start clusters and browsers.
+
+use std::process::Command;
+
+use crate::binaries::{self, Binary, Kind};
+use crate::run::{all_errors, both, cargo_command, run, run_all, rust_files};
+use crate::{before, tools, web};
+
+/// The test binary whose tests start processes of `paxoskv`. It has one module per subject.
+pub(super) const CLUSTER: &str = "cluster";
+/// The one that starts them in network namespaces.
+pub(super) const NETWORK: &str = "network";
+/// The one that starts browsers.
+pub(super) const BROWSER: &str = "browser";
+/// The one that runs under valgrind.
+pub(super) const INSTRUCTIONS: &str = "instructions";
+
+/// Cluster subjects that need third-party programs.
+const INTEGRATIONS: &[&str] = &["guide", "openapi", "prometheus"];
+/// Cluster subjects that need the previous release.
+const UPGRADE: &[&str] = &["upgrading"];
+/// Cluster subjects that need the last binary without rosters.
+const BEFORE_ROSTERS: &[&str] = &["before_rosters"];
+/// Cluster subjects that also run over libp2p, and over a mix of transports.
+const TRANSPORTS: &[&str] = &["goodbye", "refusals", "three_nodes", "tickets"];
+/// Those that do so in the long tier only.
+const MORE_TRANSPORTS: &[&str] = &["ephemeral", "kill", "leases_cli", "locks", "quorum"];
+
+/// How many cluster subjects run at once. Their processes mostly wait for one another.
+const CLUSTERS_AT_A_TIME: usize = 2;
+
+/// Filter for the network test that needs the previous release.
+const NEMESIS: &str = "nemesis::";
+/// Filter for the browser tests that mostly wait.
+const HANGING: &str = "hanging::";
+/// Filter for the browser tests that need other releases.
+const VERSIONS: &str = "versions::";
+/// Filter for the tests in WebKit.
+const WEBKIT: &str = "::webkit::";
+/// A browser test that occupies a core for a minute.
+const BUSY_MINUTE: &str = "pages_that_stand_still_for_a_minute_keep_their_locks";
+
+/// Examples that serve until they are killed. All others are run, and must succeed.
+const SERVERS: &[&str] = &["echo"];
+
+/// Unit tests, integration tests that have no part of their own, and examples.
+pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
+    let is_native = |binary: &&Binary| match binary.kind {
+        Kind::Unit => true,
+        Kind::Test => ![CLUSTER, NETWORK, BROWSER, INSTRUCTIONS].iter().any(|name| is_named(binary, name)),
+        Kind::Example => !SERVERS.contains(&binary.name.as_str()),
+        Kind::Program => false,
+    };
+    let commands = binaries.iter().filter(is_native).map(|binary| command_of(binaries, binary));
+    run_all(commands.collect::<Result<_, _>>()?, 1)
+}
+
+pub(super) fn documentation(_: &[Binary]) -> Result<(), String> {
+    run(cargo_command().args(["test", "--locked", "--workspace", "--doc", "--no-fail-fast"]))
+}
+
+pub(super) fn instructions(binaries: &[Binary]) -> Result<(), String> {
+    run(&mut test(binaries, INSTRUCTIONS)?)
+}
+
+pub(super) fn cluster(binaries: &[Binary]) -> Result<(), String> {
+    let elsewhere = [&["main"], INTEGRATIONS, UPGRADE, BEFORE_ROSTERS].concat();
+    let subjects = rust_files("tests/tests/cluster")?;
+    let subjects: Vec<&str> =
+        subjects.iter().map(String::as_str).filter(|name| !elsewhere.contains(name)).collect();
+    clusters(binaries, &subjects, &["ws"])
+}
+
+pub(super) fn transports(binaries: &[Binary]) -> Result<(), String> {
+    clusters(binaries, TRANSPORTS, &["libp2p", "mix"])
+}
+
+pub(super) fn more_transports(binaries: &[Binary]) -> Result<(), String> {
+    clusters(binaries, MORE_TRANSPORTS, &["libp2p", "mix"])
+}
+
+pub(super) fn integrations(binaries: &[Binary]) -> Result<(), String> {
+    clusters(binaries, INTEGRATIONS, &["ws"])
+}
+
+pub(super) fn upgrade(binaries: &[Binary]) -> Result<(), String> {
+    clusters(binaries, UPGRADE, &["ws"])
+}
+
+pub(super) fn before_rosters(binaries: &[Binary]) -> Result<(), String> {
+    clusters(binaries, BEFORE_ROSTERS, &["ws"])
+}
+
+pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").args(["--skip", NEMESIS]))
+}
+
+pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
+}
+
+/// Chromium and Firefox. The tests that mostly wait run beside the others.
+pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
+    let examples = web::examples_of_package();
+    let (mut waiting, mut others) = (test(binaries, BROWSER)?, test(binaries, BROWSER)?);
+    let threads = std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2));
+    waiting.args([HANGING, "--skip", WEBKIT, "--skip", BUSY_MINUTE, "--format=terse"]);
+    waiting.arg(format!("--test-threads={threads}"));
+    others.args(["--skip", HANGING, "--skip", WEBKIT, "--skip", VERSIONS]);
+    let (others, waiting) = both(|| run(&mut others), || run(&mut waiting));
+    all_errors([examples, others, waiting])
+}
+
+pub(super) fn versions(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.args([VERSIONS, "--skip", WEBKIT]))
+}
+
+pub(super) fn webkit(binaries: &[Binary]) -> Result<(), String> {
+    web::examples_of_package()?;
+    run(test(binaries, BROWSER)?.arg(WEBKIT))
+}
+
+pub(super) fn busy_minute(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.arg(BUSY_MINUTE))
+}
+
+/// Runs each subject over each transport, in a process of its own.
+fn clusters(binaries: &[Binary], subjects: &[&str], transports: &[&str]) -> Result<(), String> {
+    let mut commands = Vec::new();
+    for transport in transports {
+        for subject in subjects {
+            let mut command = test(binaries, CLUSTER)?;
+            command.env("PAXOSKV_TEST_OVER", transport).arg(format!("{subject}::"));
+            commands.push(command);
+        }
+    }
+    run_all(commands, CLUSTERS_AT_A_TIME)
+}
+
+fn is_named(binary: &Binary, name: &str) -> bool {
+    binary.kind == Kind::Test && binary.package() == "tests" && binary.name == name
+}
+
+/// The command for a test binary of `tests/tests`.
+fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
+    let binary = binaries.iter().find(|binary| is_named(binary, name));
+    command_of(binaries, binary.ok_or_else(|| format!("Cargo did not build the test {name}"))?)
+}
+
+/// The command for a test binary, told where the tools and the releases of `paxoskv` are.
+fn command_of(binaries: &[Binary], binary: &Binary) -> Result<Command, String> {
+    let mut command = binary.command();
+    command.env("PATH", tools::path()?);
+    if binary.package() == "tests" {
+        command
+            .env("PAXOSKV_TEST_PROGRAM", binaries::program(binaries)?)
+            .env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::PREVIOUS))
+            .env("PAXOSKV_TEST_PROGRAM_BEFORE_ROSTERS", before::program_path(before::BEFORE_ROSTERS));
+    }
+    Ok(command)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::root;
+
+    fn source(file: &str) -> String {
+        std::fs::read_to_string(root().join("tests/tests").join(file)).unwrap()
+    }
+
+    #[test]
+    fn every_subject_is_compiled() {
+        for test in [CLUSTER, BROWSER] {
+            let main = source(&format!("{test}/main.rs"));
+            for subject in rust_files(&format!("tests/tests/{test}")).unwrap() {
+                assert!(
+                    subject == "main" || main.contains(&format!("\nmod {subject};")),
+                    "{test}: {subject}"
+                );
+            }
+        }
+    }
+
+    /// A filter that matches nothing would pass silently.
+    #[test]
+    fn every_filter_names_something() {
+        for subject in [INTEGRATIONS, UPGRADE, BEFORE_ROSTERS, TRANSPORTS, MORE_TRANSPORTS].concat() {
+            assert!(source("cluster/main.rs").contains(&format!("\nmod {subject};")), "{subject}");
+        }
+        for (test, filter) in [(NETWORK, NEMESIS), (BROWSER, HANGING), (BROWSER, VERSIONS)] {
+            let module = format!("\nmod {};", filter.trim_end_matches(':'));
+            assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
+        }
+        assert!(source("browser/hanging.rs").contains(&format!("fn {BUSY_MINUTE}(")));
+    }
+
+    #[test]
+    fn subjects_that_need_an_old_release_are_in_a_part_that_builds_it() {
+        for subject in rust_files("tests/tests/cluster").unwrap() {
+            let text = source(&format!("cluster/{subject}.rs"));
+            assert_eq!(text.contains("program_before()"), UPGRADE.contains(&&*subject), "{subject}");
+            assert_eq!(
+                text.contains("program_before_rosters()"),
+                BEFORE_ROSTERS.contains(&&*subject),
+                "{subject}"
+            );
+        }
+    }
+}
