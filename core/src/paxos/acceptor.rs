@@ -70,6 +70,7 @@ impl Acceptor {
             Some(promised) if promised > ballot && rules.keep_promises() => Answer::Rejected(promised),
             _ => {
                 self.promised = self.promised.max(Some(ballot));
+                debug_assert!(self.promised == Some(ballot) || !rules.keep_promises());
                 Answer::Promise(self.state.clone())
             }
         }
@@ -98,6 +99,8 @@ impl Acceptor {
         match self.promised {
             Some(promised) if promised > ballot && rules.keep_promises() => Answer::Rejected(promised),
             _ => {
+                debug_assert!(self.promised <= Some(ballot) || !rules.keep_promises());
+                debug_assert!(self.generation == generation || !rules.stale_generations());
                 self.promised = Some(ballot);
                 self.state = AcceptorState::Accepted { ballot, entry };
                 Answer::Accepted
@@ -144,6 +147,7 @@ impl Acceptor {
         if self.enter(rules, generation).is_err() || matches!(self.state, AcceptorState::Learned { .. }) {
             return false;
         }
+        debug_assert!(self.generation == generation || !rules.stale_generations());
         self.state = AcceptorState::Learned { entry };
         // Nobody is promised anything any more where the outcome is known.
         self.promised = None;

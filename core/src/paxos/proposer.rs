@@ -3,7 +3,7 @@
 use crate::paxos::{AcceptorState, Learner, Tally};
 use crate::rules::Rules;
 use crate::sorted::Gather;
-use crate::types::{Ballot, Entry, Lease, Seat, Seats};
+use crate::types::{Ballot, Entry, Lease, Round, Seat, Seats};
 
 /// One ballot for one register. A new try is a new proposer with a higher ballot.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,12 +44,14 @@ pub enum Step {
 impl Proposer {
     /// Starts at phase 1, with a ballot never used before.
     pub fn new(ballot: Ballot, quorum: usize, own: Option<Entry>) -> Self {
+        debug_assert!(quorum > 0 && ballot.round > Round(0), "round 0 has no phase 1");
         let phase = Phase::Preparing { promised: Seats::default(), highest: None, ended: Vec::new() };
         Self { ballot, quorum, own, phase, refused: Seats::default() }
     }
 
     /// Starts at phase 2, as the home seat may in round 0.
     pub fn home(ballot: Ballot, quorum: usize, entry: Entry) -> Self {
+        debug_assert!(quorum > 0 && ballot.round == Round(0), "only round 0 may skip phase 1");
         Self { ballot, quorum, own: None, phase: Phase::accepting(entry), refused: Seats::default() }
     }
 

@@ -46,6 +46,7 @@ pub enum LeaseCheck {
 impl Reader {
     /// A new query. `known` is what is known to be chosen already; the query then names its leases.
     pub fn new(quorum: usize, epoch: Epoch, known: Option<Entry>) -> Self {
+        debug_assert!(quorum > 0);
         Self { quorum, epoch, known, answers: Vec::new() }
     }
 
@@ -105,6 +106,7 @@ impl Reader {
     /// entry when it replied, or was asked for the leases by name after the entry was known to be chosen. An acceptor
     /// that does not know the entry says nothing about its leases.
     pub fn check_leases(&self, rules: Rules, entry: &Entry) -> LeaseCheck {
+        debug_assert!(self.answers.len() >= self.quorum, "leases are checked by a quorum");
         let flagged = self.flagged(&entry.leases);
         if !flagged.is_empty() {
             return LeaseCheck::Flagged(flagged);

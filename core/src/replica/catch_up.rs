@@ -151,6 +151,7 @@ impl CatchUp {
     /// Goes on to the next page, once all of this one is here.
     fn go_on(&mut self, cx: &mut Context, store: &mut Store, link: LinkId) {
         let Some(pull) = self.pulls.get(&link).filter(|pull| pull.fetched.is_empty()) else { return };
+        debug_assert!(pull.wanted.is_empty(), "a page counts as seen only once all of it is known");
         store.see(cx.now, pull.store, pull.upto);
         if pull.more {
             cx.outbox.send(&[link], &Message::Pull { after: pull.upto });

@@ -86,6 +86,7 @@ impl Membership {
 
     /// This store votes under the latest roster.
     pub(super) fn take_over(&mut self) {
+        debug_assert!(self.is_sealed(), "a store takes over once in each epoch");
         self.voted_in = self.roster.epoch;
     }
 

@@ -267,6 +267,7 @@ impl Replica {
         self.ring();
         self.settle();
         self.publish();
+        debug_assert!(self.cx.events.is_empty(), "events never outlive the input that caused them");
     }
 
     fn take_in(&mut self, input: Input) {

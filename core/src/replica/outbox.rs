@@ -221,6 +221,7 @@ impl Outbox {
 
     /// Holds back this seat's word to this node until it is durable.
     pub(super) fn hold(&mut self, message: Message) {
+        debug_assert!(self.is_bound(&message));
         self.bound_to_self.push(message);
     }
 
@@ -269,6 +270,7 @@ impl Outbox {
 
     /// Starts a batch. All words so far wait for it.
     pub(super) fn persist(&mut self, batch: Batch) {
+        debug_assert!(self.under_way.is_none(), "one batch is under way at a time");
         self.outputs.push_back(Output::Persist(batch));
         let mut frames = Vec::new();
         if !self.open {

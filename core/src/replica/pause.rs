@@ -155,6 +155,7 @@ impl Pause {
                 continue;
             }
             if asked.step == BIND {
+                debug_assert!(!registers.has_undecided(), "a seat is frozen only once it has drained");
                 self.bound.get_or_insert(cx.now);
                 store.bind(epoch);
             }
