@@ -15,6 +15,11 @@ const PER_ITEM: usize = 80;
 /// Upper bound, in bytes, of an encoded lease.
 const PER_LEASE: usize = 40;
 
+/// How many leases a query may name. Its reply can repeat them all beside the largest entry. At least 51.
+pub(super) fn leases_per_query(settings: &Settings) -> usize {
+    settings.max_frame.saturating_sub(settings.max_key + settings.max_value + 2_048) / PER_LEASE
+}
+
 /// The room that is left on a page.
 pub(super) struct Page {
     /// In bytes.

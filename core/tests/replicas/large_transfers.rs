@@ -100,6 +100,24 @@ fn pages_of_listings_and_watches_fit_in_small_frames() {
 }
 
 #[test]
+fn a_query_for_many_puts_of_one_key_fits_in_a_small_frame() {
+    let mut world = World::with(small_frames());
+    world.unlink(1, 2);
+    world.unlink(1, 3);
+    let erasable = |n: u128| {
+        let request = RequestId(n.to_be_bytes());
+        let entry =
+            Entry { value: Value::new(&n).unwrap(), leases: vec![Lease::own_latch(request)], request };
+        Op::Put { id: key("contended"), entry, within: None, turn: None }
+    };
+    let puts: Vec<_> = (1..=500).map(|n| world.call(1, erasable(n), None)).collect();
+    world.link_all(&[1, 2, 3]);
+    world.pass(1);
+    assert_eq!(world.closed, []);
+    assert!(puts.iter().all(|put| world.has_value(*put)));
+}
+
+#[test]
 fn large_messages_wait_for_room_on_a_link() {
     const BYTES_PER_MILLISECOND: u64 = 20_000;
     let mut world = World::new();

@@ -206,6 +206,7 @@ impl Attempt {
 
     /// Goes on in a newer generation.
     pub(super) fn move_to(&mut self, generation: Generation) {
+        debug_assert!(generation >= self.generation, "an attempt never returns to an earlier generation");
         self.generation = generation;
         self.stage = Stage::Idle;
         self.forwarded = false;
@@ -216,6 +217,7 @@ impl Attempt {
 
     /// All that are pending wait for the end of the entry in force: the first goes on waiting, and the others queue behind.
     pub(super) fn queue(&mut self) {
+        debug_assert!(self.pending.iter().all(Pending::waits), "only puts that wait their turn are queued");
         let others: Vec<Pending> = self.pending.drain(1..).gather();
         for pending in others {
             let place = if pending.goes_first() { self.first() } else { self.queued.len() };
@@ -273,11 +275,31 @@ impl Attempt {
         }
     }
 
-    /// The leases of the entries that are to be put, and of one more: queries name them.
-    pub(super) fn leases_with(&self, entry: Option<&Entry>) -> Vec<Lease> {
-        let mut leases = Set::new();
-        for entry in self.pending.iter().filter_map(Pending::entry).chain(entry) {
-            leases.extend(entry.leases.iter().cloned());
+    /// The leases of the pending puts and of `entry`.
+    pub(super) fn leases_with(&self, entry: &Entry) -> Set<Lease> {
+        let entries = self.pending.iter().filter_map(Pending::entry).chain([entry]);
+        entries.flat_map(|entry| entry.leases.iter().cloned()).collect()
+    }
+
+    /// The leases that the current query names: those of `entry`, and those of pending puts until there are `most`. The
+    /// replies say nothing about a put that is left out, so it waits for the next query.
+    pub(super) fn name_leases(&mut self, entry: Option<&Entry>, most: usize) -> Vec<Lease> {
+        let mut leases: Set<Lease> =
+            entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
+        // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve others.
+        let in_force = if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { 0 };
+        for is_told in [false, true] {
+            for pending in &mut self.pending {
+                let Some(own) = pending.entry().filter(|own| !own.is_permanent()) else { continue };
+                if is_told != (pending.waits() && pending.joined < in_force) {
+                    continue;
+                }
+                if leases.len() < most {
+                    leases.extend(own.leases.iter().cloned());
+                } else if !is_told {
+                    pending.joined = self.query;
+                }
+            }
         }
         leases.into_iter().gather()
     }

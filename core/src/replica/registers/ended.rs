@@ -116,9 +116,9 @@ impl Registers {
         if !self.is_vacated(slot) {
             return;
         }
-        let Some(record) = self.record(slot) else { return };
+        let Some(record) = self.opened(slot) else { return };
         let next = Held::Vacant(self.next(&record.id, record.held.generation()));
-        let Some(record) = self.record_mut(slot) else { return };
+        let Some(record) = self.opened_mut(slot) else { return };
         let before = std::mem::replace(&mut record.held, next);
         let leases = before.entry().map(|entry| entry.leases.clone());
         self.bind(slot, &leases.unwrap_or_default());
@@ -130,7 +130,7 @@ impl Registers {
 
     fn write_page(&mut self, page: &KeyId, ended: Value) {
         let slot = self.open(page);
-        if let Some(record) = self.record_mut(slot) {
+        if let Some(record) = self.opened_mut(slot) {
             let entry = Entry { value: ended, ..Entry::of_end() };
             record.held = Held::Learned { generation: Generation(0), entry };
         }

@@ -44,7 +44,7 @@ impl Registers {
         for lease in leases {
             let Some(end) = self.find(&lease.end()) else { continue };
             let held = self.record(slot).and_then(|record| record.held.entry()).cloned();
-            let Some(attempt) = self.attempt_mut(slot) else { return };
+            let Some(attempt) = self.running_mut(slot) else { return };
             let all = attempt.pending.iter().chain(&attempt.queued).filter_map(Pending::entry).chain(&held);
             if !all.into_iter().any(|entry| entry.leases.contains(lease)) {
                 attempt.ends.retain(|other| *other != end);
@@ -66,18 +66,18 @@ impl Registers {
 
     pub(super) fn await_end(&mut self, slot: Slot, end: &KeyId) {
         let end = self.open(end);
-        let Some(attempt) = self.attempt_mut(slot).filter(|attempt| !attempt.ends.contains(&end)) else {
+        let Some(attempt) = self.running_mut(slot).filter(|attempt| !attempt.ends.contains(&end)) else {
             return self.close(end);
         };
         attempt.ends.push(end);
-        if let Some(record) = self.record_mut(end) {
+        if let Some(record) = self.opened_mut(end) {
             record.interest.get_or_insert_default().dependents.push(slot);
         }
     }
 
     /// Waits until the entry in force has ended, and checks again from time to time, should that be missed.
     pub(super) fn wait_for_end(&mut self, cx: &mut Context, slot: Slot, entry: &Entry) {
-        let Some((_, _, leases)) = self.asked(slot, Some(entry)) else { return };
+        let Some(leases) = self.running(slot).map(|attempt| attempt.leases_with(entry)) else { return };
         self.start(cx, slot, Stage::Waiting, CHECK_AGAIN);
         for lease in leases {
             if !self.has_ended(&lease) {

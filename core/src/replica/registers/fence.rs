@@ -101,6 +101,7 @@ impl Registers {
         if is_decided {
             // What was learned up to here is to be in the batch that the reply waits for.
             self.is_urgent = true;
+            debug_assert_eq!(self.fences.from.get(&from.seat).copied().unwrap_or_default(), query.opening);
             let learned = self.changes.last();
             from.reply(cx, Message::Fenced { query, learned });
         }

@@ -17,6 +17,7 @@
 //! | `due` | which attempts are tried again, and when |
 //! | `forget` | names that are forgotten |
 //! | `settle` | which pending requests have their answer, and what to try next |
+//! | `invariants` | what must hold of records and attempts, asserted in debug builds |
 //! | `transfer` | what is handed on when the roster changes |
 
 mod attempt;
@@ -28,6 +29,7 @@ mod fence;
 mod forget;
 mod held;
 mod index;
+mod invariants;
 mod leases;
 mod propose;
 mod replies;
@@ -399,7 +401,7 @@ impl Registers {
 
     /// Has a request told once a key's state is later than this.
     pub(super) fn watch(&mut self, slot: Slot, origin: Origin, after: Version) {
-        if let Some(record) = self.record_mut(slot) {
+        if let Some(record) = self.opened_mut(slot) {
             record.interest.get_or_insert_default().watchers.push((origin, after));
         }
     }

@@ -8,9 +8,11 @@ use std::time::Duration;
 use super::super::context::{Context, Event};
 use super::super::names::{Origin, Slot};
 use super::super::outbox::time_for;
+use super::super::page::leases_per_query;
 use super::super::peers::Electorate;
 use super::Registers;
 use super::attempt::{Attempt, Goal, Pending, Stage, patience};
+use super::invariants::expected;
 use crate::paxos::{Proposer, QueryId, Reader};
 use crate::sorted::Gather;
 use crate::transport::LinkId;
@@ -33,7 +35,7 @@ impl Registers {
         goal: Goal,
     ) {
         let place = self.attempting.len();
-        let Some(record) = self.record_mut(slot) else { return };
+        let Some(record) = self.opened_mut(slot) else { return };
         let is_new = record.attempt.is_none();
         let attempt = record.attempt.get_or_insert_with(|| Box::new(Attempt::new(generation, place)));
         if generation > attempt.generation {
@@ -72,7 +74,7 @@ impl Registers {
             self.due.cancel(slot, attempt.due);
             self.attempting.swap_remove(attempt.place);
             if let Some(moved) = self.attempting.get(attempt.place).copied()
-                && let Some(other) = self.attempt_mut(moved)
+                && let Some(other) = self.running_mut(moved)
             {
                 other.place = attempt.place;
             }
@@ -82,7 +84,7 @@ impl Registers {
 
     /// Starts a stage, and sets when to try again should it come to nothing.
     pub(super) fn start(&mut self, cx: &Context, slot: Slot, stage: Stage, after: Duration) {
-        if let Some(attempt) = self.attempt_mut(slot) {
+        if let Some(attempt) = self.running_mut(slot) {
             (attempt.stage, attempt.since) = (stage, cx.now);
             self.set_due(slot, cx.after(after));
         }
@@ -92,7 +94,7 @@ impl Registers {
     fn next_query(&mut self, cx: &mut Context, slot: Slot) -> QueryId {
         let query = cx.next_query();
         let before =
-            self.attempt_mut(slot).map(|attempt| std::mem::replace(&mut attempt.query, query.number));
+            self.running_mut(slot).map(|attempt| std::mem::replace(&mut attempt.query, query.number));
         if let Some(before) = before
             && cx.rules.match_queries()
             && cx.rules.count_by_ballot()
@@ -109,12 +111,15 @@ impl Registers {
         after + cx.jitter(after / 4)
     }
 
-    /// The register of a key's attempt, the highest round seen there, and the leases that a query has to name.
-    pub(super) fn asked(&self, slot: Slot, with: Option<&Entry>) -> Option<(Register, Round, Vec<Lease>)> {
-        let record = self.record(slot)?;
-        let attempt = record.attempt.as_ref()?;
-        let register = Register { id: record.id.clone(), generation: attempt.generation };
-        Some((register, attempt.seen, attempt.leases_with(with)))
+    /// The register that a key's attempt is about.
+    pub(super) fn attempted_register(&self, slot: Slot) -> Option<Register> {
+        Some(Register { id: self.opened(slot)?.id.clone(), generation: self.running(slot)?.generation })
+    }
+
+    /// The leases for the query that a key's attempt has just begun.
+    fn name_leases(&mut self, cx: &Context, slot: Slot, with: Option<&Entry>) -> Vec<Lease> {
+        let most = leases_per_query(&cx.settings);
+        self.running_mut(slot).map(|attempt| attempt.name_leases(with, most)).unwrap_or_default()
     }
 
     /// Asks all seats what they have accepted.
@@ -125,9 +130,10 @@ impl Registers {
         slot: Slot,
         known: Option<Entry>,
     ) {
-        let Some((register, _, asked)) = self.asked(slot, known.as_ref()) else { return };
+        let Some(register) = self.attempted_register(slot) else { return };
         cx.counters.quorum_reads += 1;
         let query = self.next_query(cx, slot);
+        let asked = self.name_leases(cx, slot, known.as_ref());
         let reader = Reader::new(electorate.quorum(), electorate.epoch(), known);
         let epoch = electorate.epoch();
         ask_all(cx, electorate, Message::Read { query, epoch, register, asked: asked.clone() });
@@ -143,12 +149,14 @@ impl Registers {
         slot: Slot,
         own: Option<Entry>,
     ) {
-        let Some(seat) = electorate.own() else { return };
-        let Some((register, seen, asked)) = self.asked(slot, own.as_ref()) else { return };
+        let Some(seat) = expected(electorate.own()) else { return };
+        let Some(register) = self.attempted_register(slot) else { return };
+        let seen = self.running(slot).map_or(Round(0), |attempt| attempt.seen);
         cx.counters.ballots += 1;
         let (epoch, round) = (electorate.epoch(), cx.next_round(seen));
         let ballot = Ballot { epoch, round, seat, opening: cx.me.opening };
         let query = self.next_query(cx, slot);
+        let asked = self.name_leases(cx, slot, own.as_ref());
         ask_all(cx, electorate, Message::Prepare { query, register, ballot, asked: asked.clone() });
         let proposer = Proposer::new(ballot, electorate.quorum(), own);
         let patience = self.patience(cx, slot);
@@ -164,8 +172,9 @@ impl Registers {
         slot: Slot,
         entry: Entry,
     ) {
-        let Some(seat) = electorate.own() else { return };
-        let Some((register, ..)) = self.asked(slot, None) else { return };
+        let Some(seat) = expected(electorate.own()) else { return };
+        let Some(register) = self.attempted_register(slot) else { return };
+        debug_assert!(self.may_skip_phase_1 && electorate.may_vote() && !self.is_paused);
         cx.counters.proposed_at_home += 1;
         let (epoch, round) = (electorate.epoch(), Round(0));
         let ballot = Ballot { epoch, round, seat, opening: cx.me.opening };
@@ -178,11 +187,11 @@ impl Registers {
 
     /// Asks the key's home seat to propose.
     pub(super) fn forward(&mut self, cx: &mut Context, slot: Slot, home: LinkId, entry: Entry) {
-        let Some((register, ..)) = self.asked(slot, None) else { return };
+        let Some(register) = self.attempted_register(slot) else { return };
         cx.counters.forwarded += 1;
         let length = entry.value.cbor().len();
         cx.outbox.send(&[home], &Message::Forward { register, entry });
-        if let Some(attempt) = self.attempt_mut(slot) {
+        if let Some(attempt) = self.running_mut(slot) {
             attempt.forwarded = true;
         }
         let patience = cx.settings.forward_timeout;
@@ -193,7 +202,7 @@ impl Registers {
     /// replies to what they were asked first count all the same.
     pub(in crate::replica) fn try_again(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
         let again = self.question(cx, slot);
-        let Some(attempt) = self.attempt_mut(slot) else { return };
+        let Some(attempt) = self.running_mut(slot) else { return };
         let since = attempt.since;
         let is_over = match &attempt.stage {
             Stage::Reading { reader, .. } if reader.answered() >= electorate.quorum() => {
@@ -236,7 +245,7 @@ impl Registers {
     /// The home seat that was asked is down, or has dropped that: nobody waits for it.
     pub(in crate::replica) fn home_lost(&mut self, seat: Seat) {
         for slot in self.all_attempting() {
-            let Some(record) = self.record_mut(slot).filter(|record| record.home == seat) else { continue };
+            let Some(record) = self.opened_mut(slot).filter(|record| record.home == seat) else { continue };
             if let Some(attempt) = &mut record.attempt
                 && matches!(attempt.stage, Stage::Forwarded { .. })
             {

@@ -5,6 +5,7 @@ use super::super::names::Slot;
 use super::super::peers::Electorate;
 use super::Registers;
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::invariants::expected;
 use super::propose::ask_all;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::types::{Ballot, Entry, Generation, Lease, Register, Seat};
@@ -33,25 +34,32 @@ impl Registers {
             Step::Wait => {}
             Step::Accept(entry) => {
                 let ballot = proposer.ballot();
-                if let Some(id) = self.id(slot).cloned() {
-                    let (register, query) = (Register { id, generation }, QueryId { number, ..query });
+                if let Some(register) = self.attempted_register(slot) {
+                    let query = QueryId { number, ..query };
                     ask_all(cx, electorate, Message::Accept { query, register, ballot, entry });
                 }
             }
             Step::Chosen(entry) => self.learn(cx, slot, generation, entry),
             Step::Nothing => {
+                let ballot = proposer.ballot();
                 self.answer_absent(cx, slot, number);
-                if let Some(id) = self.id(slot).cloned() {
-                    self.fences.record_nothing(rules, &Register { id, generation });
-                }
-                if let Some(attempt) = self.attempt_mut(slot) {
-                    // There is nothing to finish either: what one seat accepted here cannot have been chosen.
-                    retain(&mut attempt.pending, &mut |pending| !pending.finishes());
-                    attempt.stage = Stage::Idle;
-                    attempt.unsure = 0;
-                }
+                self.found_nothing(cx, slot, ballot);
             }
             Step::OwnEnded(leases) => self.end_leases(cx, slot, leases),
+        }
+    }
+
+    /// A quorum has promised `ballot` and had accepted nothing, so no lower ballot can be chosen in the attempt's register.
+    fn found_nothing(&mut self, cx: &Context, slot: Slot, ballot: Ballot) {
+        let Some(register) = self.attempted_register(slot) else { return };
+        self.fences.record_nothing(cx.rules, &register);
+        // A vote for a higher ballot can have come since, and still has to be finished.
+        let vote = self.opened(slot).and_then(|record| record.held.accepted());
+        let has_later_vote = vote.is_some_and(|(voted, _)| voted > ballot);
+        if let Some(attempt) = self.running_mut(slot) {
+            retain(&mut attempt.pending, &mut |pending| has_later_vote || !pending.finishes());
+            attempt.stage = Stage::Idle;
+            attempt.unsure = 0;
         }
     }
 
@@ -70,7 +78,8 @@ impl Registers {
         let Stage::Proposing { proposer, .. } = &mut attempt.stage else { return };
         let Tally::Chosen { in_force } = proposer.vote(seat, flagged) else { return };
         let ballot = proposer.ballot();
-        let (Some(entry), Some(id)) = (proposer.proposed().cloned(), self.id(slot).cloned()) else { return };
+        let Some(entry) = expected(proposer.proposed().cloned()) else { return };
+        let Some(id) = self.opened(slot).map(|record| record.id.clone()) else { return };
         cx.outbox.send(
             electorate.others(&id),
             &Message::Decided { register: Register { id, generation }, ballot, in_force },
@@ -78,7 +87,7 @@ impl Registers {
         if in_force {
             self.record_in_force(slot, generation, &entry);
             // Those that wait for its end need not ask whether it is in force.
-            if let Some(attempt) = self.attempt_mut(slot) {
+            if let Some(attempt) = self.running_mut(slot) {
                 attempt.in_force = query.number;
             }
         }
@@ -109,7 +118,7 @@ impl Registers {
 
     /// Keeps still for a random time that grows, so that duelling proposers part.
     pub(super) fn back_off(&mut self, cx: &mut Context, slot: Slot) {
-        let Some(attempt) = self.attempt_mut(slot) else { return };
+        let Some(attempt) = self.running_mut(slot) else { return };
         let most = cx.settings.backoff.saturating_mul(2u32.pow(attempt.tries.min(6)));
         attempt.tries += 1;
         let pause = cx.jitter(most);
@@ -160,7 +169,7 @@ impl Registers {
             }
             Verdict::Absent => {
                 self.answer_absent(cx, slot, asked);
-                if let Some(attempt) = self.attempt_mut(slot) {
+                if let Some(attempt) = self.running_mut(slot) {
                     attempt.stage = Stage::Idle;
                     // A request that finishes something here has seen that there is something.
                     attempt.unsure = if attempt.pending.iter().any(Pending::finishes) { 2 } else { 0 };
@@ -174,7 +183,7 @@ impl Registers {
     /// A put that is under way looks like this. So the attempt waits a moment before it takes the round from whoever is
     /// at it.
     fn unsure(&mut self, cx: &mut Context, slot: Slot) {
-        let Some(attempt) = self.attempt_mut(slot) else { return };
+        let Some(attempt) = self.running_mut(slot) else { return };
         attempt.unsure += 1;
         if attempt.unsure > 1 {
             attempt.stage = Stage::Idle;
@@ -186,7 +195,7 @@ impl Registers {
     /// Answers the gets that came before the query that found nothing.
     pub(super) fn answer_absent(&mut self, cx: &mut Context, slot: Slot, asked: u64) {
         let rules = cx.rules;
-        let Some(attempt) = self.attempt_mut(slot) else { return };
+        let Some(attempt) = self.running_mut(slot) else { return };
         let generation = attempt.generation;
         retain(&mut attempt.pending, &mut |pending| {
             let outcome = match &pending.goal {

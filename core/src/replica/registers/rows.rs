@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::super::names::Slot;
 use super::super::page::Page;
 use super::super::versions::unify_end;
+use super::invariants::expected;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::{Wire, Writer, encode, wire_struct};
 use crate::paxos::Acceptor;
@@ -107,11 +108,20 @@ impl Registers {
         slot: Slot,
         act: impl FnOnce(&mut Acceptor) -> R,
     ) -> Option<R> {
-        let record = self.record_mut(slot)?;
+        let record = self.opened_mut(slot)?;
         let leases = leases_of(record);
         let (before, promised) = (place(&record.held), record.held.promised());
+        let was_learned = record.held.newest_learned().is_some();
         let result = record.held.change(act);
+        if record.held.generation() == before.0 {
+            debug_assert_eq!(record.held.newest_learned().is_some(), was_learned, "voting never unlearns");
+            debug_assert!(
+                record.held.promised() >= promised || !rules.keep_promises(),
+                "a promise never falls"
+            );
+        }
         let (after, promised) = (place(&record.held), promised != record.held.promised());
+        debug_assert!(after.0 >= before.0, "a key's generation never falls");
         if before.0 != after.0 {
             // Other seats have to hear that the earlier generation is over.
             self.record_change(slot);
@@ -135,7 +145,7 @@ impl Registers {
 
     /// Numbers a change of a key's state.
     pub(super) fn record_change(&mut self, slot: Slot) {
-        let Some(before) = self.record(slot).map(|record| record.change) else { return };
+        let Some(before) = self.opened(slot).map(|record| record.change) else { return };
         let records = &self.records;
         let number = self.changes.add(slot, before, |(number, slot)| {
             records.get(slot.place()).and_then(Option::as_ref).is_some_and(|record| record.change == *number)
@@ -156,7 +166,7 @@ impl Registers {
         generation: Generation,
         entry: Entry,
     ) -> bool {
-        let Some(record) = self.records.get_mut(slot.place()).and_then(Option::as_deref_mut) else {
+        let Some(record) = expected(self.records.get_mut(slot.place()).and_then(Option::as_deref_mut)) else {
             return false;
         };
         if !permits(&self.cluster, &record.id, &entry) {
@@ -178,7 +188,7 @@ impl Registers {
 
     pub(super) fn mark(&mut self, slot: Slot, dirty: Dirty) {
         self.is_urgent |= dirty == Dirty::Urgent;
-        let Some(record) = self.record_mut(slot) else { return };
+        let Some(record) = self.opened_mut(slot) else { return };
         if record.dirty == Dirty::Clean {
             record.dirty = dirty;
             self.dirty.push(slot);
@@ -407,7 +417,8 @@ impl Registers {
         for slot in std::mem::take(&mut self.dirty) {
             self.drop_value(slot);
             let keeps_ends = self.keeps_rows_of_ends();
-            let Some(record) = self.record_mut(slot) else { continue };
+            let Some(record) = self.opened_mut(slot) else { continue };
+            debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
             record.dirty = Dirty::Clean;
             if record.is_end_learned() && !keeps_ends {
                 removes.push(encode(&record.id));

@@ -34,6 +34,7 @@ impl Registers {
         } else if is_idle {
             self.try_next(cx, electorate, slot);
         }
+        self.check_attempt(slot);
     }
 
     /// Answers every request that can be answered by what this store has learned.
@@ -60,7 +61,7 @@ impl Registers {
                 None => true,
             });
             let ended = learned.as_ref().map(|entry| self.is_over(entry));
-            let Some(attempt) = self.attempt_mut(slot) else { return };
+            let Some(attempt) = self.running_mut(slot) else { return };
             attempt.pending = pending;
             let Some(ended) = ended else { return };
             if matches!(attempt.stage, Stage::BackingOff | Stage::Forwarded { .. } | Stage::Proposing { .. })
@@ -127,9 +128,9 @@ impl Registers {
         entry: &Entry,
     ) {
         let rules = cx.rules;
-        let Some(generation) = self.attempt(slot).map(|attempt| attempt.generation) else { return };
+        let Some(generation) = self.running(slot).map(|attempt| attempt.generation) else { return };
         let next = self.id(slot).map_or(generation, |id| self.next(id, generation));
-        let Some(attempt) = self.attempt_mut(slot) else { return };
+        let Some(attempt) = self.running_mut(slot) else { return };
         attempt.stage = Stage::Idle;
         let check = match entry.is_permanent() {
             true => LeaseCheck::InForce,
@@ -176,8 +177,7 @@ impl Registers {
 
     /// The next thing to try for the requests that are still pending.
     fn try_next(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
-        let Some(record) = self.record(slot) else { return };
-        let Some(attempt) = record.attempt.as_deref() else { return };
+        let Some((record, attempt)) = self.opened(slot).zip(self.running(slot)) else { return };
         let (generation, home) = (attempt.generation, record.home);
         let bootstrap = Bootstrap::decides(&record.id);
         let ready = match bootstrap {

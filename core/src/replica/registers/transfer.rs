@@ -97,7 +97,7 @@ impl Registers {
     /// The roster has changed: what was asked under the one before is asked anew.
     pub(in crate::replica) fn begin_anew(&mut self) {
         for slot in self.all_attempting() {
-            let Some(attempt) = self.attempt_mut(slot) else { continue };
+            let Some(attempt) = self.running_mut(slot) else { continue };
             if !matches!(attempt.stage, Stage::Waiting | Stage::Ending) {
                 attempt.stage = Stage::Idle;
             }

@@ -87,7 +87,7 @@ impl Registers {
         entry: Entry,
     ) {
         let rules = cx.rules;
-        let Some(record) = self.record(slot) else { return };
+        let Some(record) = self.opened(slot) else { return };
         if !permits(&self.cluster, &register.id, &entry) || self.is_fenced_off(cx, ballot) {
             return;
         }
@@ -98,6 +98,7 @@ impl Registers {
             self.vote(rules, slot, |acceptor| acceptor.accept(rules, generation, ballot, entry, from_home));
         match answer {
             Some(Answer::Accepted) => {
+                debug_assert!(self.is_voted_for(slot, generation, ballot) || !rules.stale_generations());
                 self.unlearned.push_back((cx.after(cx.settings.finish_after), slot, patience));
                 let flagged = !self.ended(rules, &leases).is_empty();
                 from.reply(cx, Message::Accepted { query, flagged });
@@ -165,7 +166,7 @@ impl Registers {
         (register, ballot): (Register, Ballot),
         in_force: bool,
     ) {
-        let Some(held) = self.record(slot).map(|record| &record.held) else { return };
+        let Some(held) = self.opened(slot).map(|record| &record.held) else { return };
         let generation = register.generation;
         if held.generation() > generation || held.learned(generation).is_some() {
             return;
@@ -217,10 +218,8 @@ impl Registers {
                 continue;
             };
             let generation = record.held.generation();
-            // An attempt that is at it already may be given up and leave it unfinished.
-            let tried = record.attempt.is_some();
             let mut full = || *finishing.get_or_insert_with(|| self.finishing()) >= FINISHING;
-            if patience > 0 || tried || !electorate.has_quorum() || full() {
+            if patience > 0 || !electorate.has_quorum() || full() {
                 let patience = patience.saturating_sub(1);
                 self.unlearned.push_back((cx.after(cx.settings.finish_after), slot, patience));
                 continue;
