@@ -20,6 +20,7 @@ impl Replica {
                 self.waiting.consider(&mut self.cx, &self.membership, &self.peers);
                 self.takeover.ask(&mut self.cx, &self.membership, &self.peers);
                 self.snapshots.expire(&self.cx);
+                self.mailboxes.pacing.tick(&mut self.cx);
                 self.round_zero.ask(&mut self.cx, self.peers.electorate());
                 self.peers.check_refusal(&mut self.cx, &self.membership);
                 self.backups.tick(&mut self.cx, self.peers.electorate(), &self.requests);

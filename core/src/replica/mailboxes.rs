@@ -13,6 +13,7 @@ use super::Replica;
 use super::client::{respond, timer_of};
 use super::context::Context;
 use super::names::Origin;
+use super::pacing::Pacing;
 use super::peers::Peers;
 use super::sessions::Sessions;
 use super::timers::Timer;
@@ -27,12 +28,11 @@ const MESSAGES: usize = 1_000;
 /// All mailboxes of a node together are full with so many bytes.
 const BYTES: usize = 16 << 20;
 
+/// The most bytes of answers that wait for room on one link. The sender of a further one is told that its outcome is unknown.
+const HELD_ANSWERS: usize = 64 << 20;
+
 /// The most bytes that a message takes beside its value.
 const OVERHEAD: usize = 128;
-
-/// The most bytes of unanswered messages on one link. Further ones wait: a link's queue drops what exceeds 16 MiB, and a
-/// message is never sent twice.
-const UNANSWERED: usize = 12 << 20;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -45,8 +45,7 @@ pub(super) struct Mailboxes {
     sent: Map<Origin, Sent>,
     /// The senders, by the number that their messages were passed on or received with.
     by_number: Map<u64, Origin>,
-    /// Bytes of the messages in `sent` that were passed on, by link.
-    unanswered: Map<LinkId, usize>,
+    pub(super) pacing: Pacing,
 }
 
 #[derive(Clone, Default)]
@@ -73,21 +72,6 @@ struct Sent {
     tried: Vec<LinkId>,
     /// The call that it was given to.
     receiver: Option<Origin>,
-}
-
-impl Sent {
-    fn bytes(&self) -> usize {
-        self.mail.value.cbor().len() + OVERHEAD
-    }
-
-    /// The message no longer counts against the link that it was passed on.
-    fn release(&self, unanswered: &mut Map<LinkId, usize>) {
-        let Some(link) = self.link else { return };
-        let rest = unanswered.remove(&link).unwrap_or(0).saturating_sub(self.bytes());
-        if rest > 0 {
-            unanswered.insert(link, rest);
-        }
-    }
 }
 
 impl Received {
@@ -165,22 +149,18 @@ impl Mailboxes {
         let Some(sent) = self.sent.get_mut(&origin) else { return };
         let direct = peers.link_of(sent.mail.to.incarnation);
         let seats = if sent.mail.relay { peers.electorate().claimant_links() } else { &[] };
-        sent.release(&mut self.unanswered);
-        let has_room =
-            |link| self.unanswered.get(link).is_none_or(|bytes| bytes + sent.bytes() <= UNANSWERED);
-        let next =
-            direct.iter().chain(seats).find(|link| !sent.tried.contains(link) && has_room(*link)).copied();
+        let next = direct.iter().chain(seats).find(|link| !sent.tried.contains(link)).copied();
         sent.link = next;
         match (next, origin) {
             (Some(link), _) => {
                 sent.tried.push(link);
-                *self.unanswered.entry(link).or_default() += sent.bytes();
                 sent.number = cx.next_query().number;
                 self.by_number.insert(sent.number, origin);
                 // A seat that is asked by a node without one may ask the others in its turn.
                 let relay = direct != Some(link) && sent.mail.relay && cx.me.seat.is_none();
                 let op = Op::Send { mail: Mail { relay, ..sent.mail.clone() } };
-                cx.outbox.send(&[link], &Message::Request { number: sent.number, op, patience: None });
+                let request = Message::Request { number: sent.number, op, patience: None };
+                self.pacing.send(cx, link, sent.mail.value.cbor().len() + OVERHEAD, request);
             }
             // Its node may be on its way back, or the cluster on its way to agree that it is gone.
             (None, Origin::Own(call)) => {
@@ -262,15 +242,26 @@ impl Mailboxes {
 
     /// A sender hears what came of its message.
     fn finish(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
-        if self.forget(cx, origin).is_some() {
-            respond(cx, origin, outcome);
+        if self.forget(cx, origin).is_none() {
+            return;
+        }
+        match (origin, &outcome) {
+            (Origin::Observer(link, _), Outcome::Answered { value: Some(_) })
+                if self.pacing.held(link) >= HELD_ANSWERS =>
+            {
+                respond(cx, origin, failed(Error::Timeout { effect: Effect::Unknown }));
+            }
+            (Origin::Observer(link, number), Outcome::Answered { value: Some(value) }) => {
+                let bytes = value.cbor().len() + OVERHEAD;
+                self.pacing.send(cx, link, bytes, Message::Response { number, outcome });
+            }
+            _ => respond(cx, origin, outcome),
         }
     }
 
     fn forget(&mut self, cx: &mut Context, origin: Origin) -> Option<Sent> {
         let sent = self.sent.remove(&origin)?;
         self.by_number.remove(&sent.number);
-        sent.release(&mut self.unanswered);
         if let Some(timer) = timer_of(origin) {
             cx.timers.cancel(timer);
         }
@@ -293,6 +284,7 @@ impl Mailboxes {
         }
         let Some(sent) = self.forget(cx, origin) else { return false };
         if let Some(link) = sent.link {
+            self.pacing.cancel(link, sent.number);
             cx.outbox.send(&[link], &Message::Cancel { number: sent.number });
         } else if let Some(mailbox) = self.open.get_mut(&sent.mail.to.n) {
             // An answer would find nobody.
@@ -313,6 +305,7 @@ impl Mailboxes {
 
     /// A link is down: what was passed on there may have been taken.
     pub(super) fn link_lost(&mut self, cx: &mut Context, link: LinkId) {
+        self.pacing.link_lost(link);
         let origins: Vec<Origin> = self.sent.keys().copied().gather();
         for origin in origins {
             if matches!(origin, Origin::Observer(from, _) if from == link) {

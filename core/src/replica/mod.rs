@@ -40,7 +40,7 @@
 //! | `watches` | who is notified of changes |
 //! | `catch_up` | learning what was missed |
 //! | `failure_detector` | which nodes are suspected, and how their sessions end; deadlines |
-//! | `sessions`, `mailboxes` | the node's own sessions; messages to them, and to those of others |
+//! | `sessions`, `mailboxes`, `pacing` | the node's own sessions; messages to them and to those of others; flow control |
 //! | `pause`, `backup` | a moment in which nothing is decided, and what all keys hold then |
 //! | `compaction` | when the names of vacant keys can be forgotten |
 //! | `store`, `outbox`, `timers` | batches; what may leave when; what is due when |
@@ -65,6 +65,7 @@ mod mailboxes;
 mod membership;
 mod names;
 mod outbox;
+mod pacing;
 mod page;
 mod parts;
 mod pause;

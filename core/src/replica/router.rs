@@ -149,7 +149,10 @@ impl Replica {
             Message::Copying {} if asks_seats => self.remote.ask_quicker(cx, &self.peers, link),
             Message::Part { of, length, at, bytes } => self.handle_part(link, (of, length, at), &bytes),
             // A peer may say any number, and harms nobody but itself.
-            Message::Pong { number } => self.peers.record_answer(cx, link, Duration::from_millis(number)),
+            Message::Pong { number } => {
+                self.peers.record_answer(cx, link, Duration::from_millis(number));
+                self.mailboxes.pacing.handle_pong(cx, link);
+            }
             Message::Hello { .. } | Message::Refuse { .. } | Message::Removed { .. } => {}
             message => {
                 // Before there is a roster stores speak for the seats that they claim, and of the bootstrap alone.

@@ -117,18 +117,50 @@ fn a_query_for_many_puts_of_one_key_fits_in_a_small_frame() {
     assert!(puts.iter().all(|put| world.has_value(*put)));
 }
 
-#[test]
-fn large_messages_wait_for_room_on_a_link() {
-    const BYTES_PER_MILLISECOND: u64 = 20_000;
+const BYTES_PER_MILLISECOND: u64 = 20_000;
+
+/// Seat 1 sends 20 messages with this value to a session of seat 2, over a slow link.
+fn send_twenty(value: Value, asks: bool) -> (World, Vec<CallId>) {
     let mut world = World::new();
     world.open_session(2);
     let to = world.session.unwrap();
     world.slow = Some((1, BYTES_PER_MILLISECOND));
-    let value = Value::new(&"x".repeat(1_000_000)).unwrap();
-    let mail = Mail { to, from: to, value, asks: false, relay: false };
-    let sends: Vec<_> = (0..20).map(|_| world.call(1, Op::Send { mail: mail.clone() }, None)).collect();
-    world.pass(5);
+    let mail = Mail { to, from: to, value, asks, relay: false };
+    let sends = (0..20).map(|_| world.call(1, Op::Send { mail: mail.clone() }, None)).collect();
+    (world, sends)
+}
+
+/// Whether a link has ever held more than a transport's queue, which would have dropped the rest.
+fn has_overflowed(world: &World) -> bool {
+    world.longest >= Duration::from_millis((16 << 20) / BYTES_PER_MILLISECOND)
+}
+
+fn megabyte() -> Value {
+    Value::new(&"x".repeat(1_000_000)).unwrap()
+}
+
+#[test]
+fn large_messages_wait_for_room_on_a_link() {
+    let (mut world, sends) = send_twenty(megabyte(), false);
+    world.pass(2);
     assert!(sends.iter().all(|send| world.outcome(*send).is_some()));
-    let full_queue = Duration::from_millis((16 << 20) / BYTES_PER_MILLISECOND);
-    assert!(world.longest < full_queue, "a transport drops what exceeds its queue");
+    assert!(!has_overflowed(&world));
+}
+
+#[test]
+fn large_answers_wait_for_room_on_a_link() {
+    let (mut world, sends) = send_twenty(Value::new(&()).unwrap(), true);
+    world.pass(1);
+    for _ in &sends {
+        let receive = world.call(2, Op::Receive { n: world.session.unwrap().n }, None);
+        let Some(Outcome::Received { number: Some(number), .. }) = world.outcome(receive) else {
+            panic!("no request")
+        };
+        world.call(2, Op::Answer { number: *number, value: Some(megabyte()) }, None);
+    }
+    world.pass(2);
+    assert!(
+        sends.iter().all(|send| matches!(world.outcome(*send), Some(Outcome::Answered { value: Some(_) })))
+    );
+    assert!(!has_overflowed(&world));
 }
