@@ -107,6 +107,7 @@ impl Replica {
         let cx = &mut self.cx;
         if let Message::Copying {} = message {
             cx.record_copying(link);
+            self.peers.record_copying(cx, link);
         }
         match message {
             Message::Goodbye {} => {

@@ -56,3 +56,15 @@ fn a_routine_reconfiguration_does_not_show_as_a_lost_quorum() {
     reconfigure(&mut world);
     assert_eq!(world.without_quorum, []);
 }
+
+#[test]
+fn a_report_does_not_expire_while_its_repeats_are_delayed() {
+    let mut world = World::new();
+    world.arrives = Some(|_, _, message| !matches!(message, Message::State { .. }));
+    reconfigure(&mut world);
+    world.pass(1);
+    // Like a link on which long parts keep the peer alive, and everything else waits behind them.
+    world.arrives = Some(|_, _, message| matches!(message, Message::Ping { .. }));
+    world.pass(10);
+    assert!(!world.status(1).quorum);
+}

@@ -59,10 +59,18 @@ impl Peers {
         self.changed |= abstained.is_some() == votes;
     }
 
-    /// Repeats this seat's report and expires those of others, because any message can be lost.
+    /// A seat has said that it catches up. In version 7 that is its only way to say that it cannot vote.
+    pub(in crate::replica) fn record_copying(&mut self, cx: &Context, link: LinkId) {
+        if !self.speaks(link, SAYS_VOTING) {
+            self.record_voting(cx, link, false);
+        }
+    }
+
+    /// Repeats this seat's report and expires those of others, because any message can be lost. A report expires only
+    /// when a later ping has been answered: on a slow link its repeats may still be queued.
     pub(super) fn refresh_voting(&mut self, cx: &mut Context) {
         let before = self.voting.abstaining.len();
-        self.voting.abstaining.retain(|_, until| cx.now < *until);
+        self.voting.abstaining.retain(|link, until| !cx.outbox.has_arrived(*link, *until));
         self.changed |= self.voting.abstaining.len() != before;
         self.say_abstaining(cx, &self.greeted_links());
     }
