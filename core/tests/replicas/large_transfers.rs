@@ -1,9 +1,10 @@
 //! Transfers that are larger than a queue or a frame.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use paxoskv_core::replica::Replica;
-use paxoskv_core::wire::{Mail, Message, Op, Outcome, PROTOCOL};
+use paxoskv_core::wire::{Mail, Message, Op, Outcome, PROTOCOL, write_frame};
 use paxoskv_core::{Bucket, CallId, Entry, Lease, NextRoster, RequestId, Rule, Rules, Settings, Value};
 
 use crate::rules::{greet, needs, sent_by};
@@ -163,4 +164,30 @@ fn large_answers_wait_for_room_on_a_link() {
         sends.iter().all(|send| matches!(world.outcome(*send), Some(Outcome::Answered { value: Some(_) })))
     );
     assert!(!has_overflowed(&world));
+}
+
+#[test]
+fn a_slow_peer_is_asked_again_although_another_one_answers_quickly() {
+    let mut world = World::with(small_frames());
+    world.start_spare(4);
+    world.link(1, 4);
+    // Seat 2's state is lost, and its answers to pings take 3 s.
+    world.arrives = Some(|from, _, message| {
+        from != 2 || !matches!(message, Message::State { .. } | Message::Pong { .. })
+    });
+    let mut delayed = VecDeque::from([vec![], vec![], vec![]]);
+    replace_with_undecided(&mut world, 1, 10);
+    let asked = (0..20).any(|second| {
+        world.log = Some(Vec::new());
+        world.pass(1);
+        let log = world.log.take().unwrap();
+        let of_seat_2 = log.iter().filter(|(from, _)| *from == 2).map(|(_, message)| message);
+        delayed.push_back(
+            of_seat_2.clone().filter(|message| matches!(message, Message::Pong { .. })).cloned().collect(),
+        );
+        world.frame(2, 1, write_frame(&delayed.pop_front().unwrap()));
+        // Seat 2 sends its state only when it is asked.
+        second > 10 && of_seat_2.into_iter().any(|message| matches!(message, Message::State { .. }))
+    });
+    assert!(asked);
 }

@@ -38,8 +38,8 @@ pub(super) struct Takeover {
     is_sealed: bool,
     /// Seats whose vote in this epoch is durable.
     voters: Seats,
-    /// When other seats were asked last.
-    asked: Duration,
+    /// When the seat on each link was last asked by the timer.
+    asked: Map<LinkId, Duration>,
 }
 
 /// What one store has sent of its state.
@@ -79,13 +79,7 @@ pub(super) struct Head {
 
 impl Takeover {
     fn new(epoch: Epoch) -> Self {
-        Self {
-            epoch,
-            transfers: Map::new(),
-            is_sealed: false,
-            voters: Seats::default(),
-            asked: Duration::ZERO,
-        }
+        Self { epoch, transfers: Map::new(), is_sealed: false, voters: Seats::default(), asked: Map::new() }
     }
 
     /// Of a store that has been opened: what it remembers is durable.
@@ -107,6 +101,7 @@ impl Takeover {
     /// A link is down. The transfer starts again on the next one.
     pub(super) fn link_lost(&mut self, link: LinkId) {
         self.transfers.remove(&link);
+        self.asked.remove(&link);
     }
 
     /// Records a part of another store's state. Returns whether its undecided votes are to be taken over.
@@ -146,14 +141,18 @@ impl Takeover {
     /// Asks the other seats what they know, while a quorum is not known to vote under the latest roster. On a slow link the answer
     /// takes its time, and to ask again would make it slower.
     pub(super) fn ask(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
-        let is_due = cx.now >= self.asked.saturating_add(cx.settings.retry_after.saturating_mul(4));
-        if !is_due || membership.previous().is_none() || !membership.is_member(&cx.me) {
+        if membership.previous().is_none() || !membership.is_member(&cx.me) {
             return;
         }
-        let mut links = peers.seat_links();
-        links.retain(|link| cx.outbox.has_arrived(*link, self.asked));
-        for link in links {
-            self.asked = cx.now;
+        let interval = cx.settings.retry_after.saturating_mul(4);
+        for link in peers.seat_links() {
+            let is_pending = |asked: &Duration| {
+                cx.now < asked.saturating_add(interval) || !cx.outbox.has_arrived(link, *asked)
+            };
+            if self.asked.get(&link).is_some_and(is_pending) {
+                continue;
+            }
+            self.asked.insert(link, cx.now);
             let request = self.next_part(cx, peers, link).unwrap_or(Message::AskState {});
             cx.outbox.send(&[link], &request);
         }
