@@ -1,7 +1,7 @@
 //! A write or a request that belongs to something else must not be counted for what happens now.
 
-use paxoskv_core::wire::{Op, Outcome};
-use paxoskv_core::{Epoch, NextRoster};
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
+use paxoskv_core::{Epoch, Generation, Lease, NextRoster, Register};
 
 use crate::rules::needs;
 use crate::stepped::{World, key, put};
@@ -55,4 +55,21 @@ fn a_closed_session_ends_although_a_clients_request_to_end_it_times_out() {
         world.pass(10);
         !world.knows(1, &key("lock"))
     });
+}
+
+/// Only a faulty peer can name this generation. It has no successor to move on to.
+#[test]
+fn an_ended_entry_in_the_last_generation_does_not_hang_the_node() {
+    let mut world = World::new();
+    let latch = Lease::Latch { nonce: [1; 16] };
+    world.call(1, Op::End { lease: latch.clone() }, None);
+    let Op::Put { id, entry, .. } = put(&key("last"), "value", vec![latch]) else { unreachable!() };
+    let register = Register { id, generation: Generation(u64::MAX) };
+    let messages = [
+        Message::Chosen { register, entry },
+        Message::Request { number: 1, op: Op::Get { id: key("last") }, patience: Some(100) },
+    ];
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Read { .. }));
+    world.frame(2, 1, write_frame(&messages));
+    assert!(world.status(1).quorum);
 }

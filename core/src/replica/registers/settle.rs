@@ -68,12 +68,12 @@ impl Registers {
             {
                 attempt.stage = Stage::Idle;
             }
-            if !ended {
+            let next = self.opened(slot).map_or(generation, |record| self.next(&record.id, generation));
+            // Only a faulty peer can name the last generation, which has no next one.
+            if !ended || next == generation {
                 return;
             }
-            if let Some(next) = self.id(slot).map(|id| self.next(id, generation))
-                && let Some(attempt) = self.attempt_mut(slot)
-            {
+            if let Some(attempt) = self.running_mut(slot) {
                 attempt.move_to(next);
             }
         }
