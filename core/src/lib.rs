@@ -10,6 +10,7 @@
 //! Each names only those below it; those on one line do not name one another.
 //!
 //! ```text
+//! deprecated
 //! recipes
 //! api
 //! driver
@@ -26,6 +27,7 @@
 //!
 //! | layer | what it is |
 //! |---|---|
+//! | `deprecated` | aliases for the names of earlier releases; any module may re-export its own |
 //! | [`recipes`] | locks, elections, barriers, names |
 //! | `api` | [`Cluster`], which callers hold, and its calls |
 //! | `driver` | the future between the replica and the world: group commit |
@@ -57,6 +59,7 @@
 
 mod api;
 pub mod codec;
+mod deprecated;
 mod driver;
 pub mod memory;
 pub mod paxos;
@@ -86,6 +89,7 @@ pub use api::{
     Received, SendMessage, Session, State, StatusCall, Statuses, Watch, WatchPrefix,
 };
 pub use codec::Malformed;
+pub use deprecated::root::*;
 #[cfg(feature = "broken-rules")]
 pub use rules::{Rule, Rules};
 pub use settings::Settings;

@@ -52,6 +52,18 @@ pub trait Timer {
     /// A function that gives the same time as [`now`](Self::now), wherever it is called: the handles of a node call it on
     /// their own, on any thread, when a call begins and when somebody asks whether a lock is still held. The timer itself
     /// belongs to the driver and need not be `Send`.
+    ///
+    /// On native targets the default continues from `now` with [`std::time::Instant`]. A timer whose time runs at
+    /// another rate, such as a simulated one, must override it.
+    #[cfg(not(target_family = "wasm"))]
+    fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {
+        // In this order the clock is never behind `now`, so a lock never appears to be held for too long.
+        let (start, base) = (std::time::Instant::now(), self.now());
+        move || base.saturating_add(start.elapsed())
+    }
+
+    /// A function that gives the same time as [`now`](Self::now). This target has no system clock for a default.
+    #[cfg(target_family = "wasm")]
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static;
 
     /// Resolves once [`now`](Self::now) is past that moment, which may be further off than the machine's own timers

@@ -6,6 +6,7 @@
 
 use std::task::{Context, Poll};
 
+pub use crate::deprecated::transport::*;
 use crate::types::Incarnation;
 
 /// A link between two nodes, named by the transport; never used again for another link.

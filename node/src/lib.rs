@@ -33,6 +33,7 @@
 mod addresses;
 #[cfg(feature = "disk")]
 pub mod backup;
+mod deprecated;
 #[cfg(feature = "ws")]
 mod folder;
 #[cfg(feature = "http")]
@@ -58,6 +59,7 @@ mod timer;
 pub use addresses::FIRST_LIBP2P_PORT;
 #[cfg(feature = "ws")]
 pub use addresses::{FIRST_PORT, loopback_seats};
+pub use deprecated::root::*;
 #[cfg(feature = "ws")]
 pub use folder::data_folder;
 #[cfg(feature = "ws")]

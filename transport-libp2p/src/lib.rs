@@ -40,6 +40,7 @@
 //! ```
 
 pub mod address;
+mod deprecated;
 pub mod frames;
 mod identity;
 mod members;
@@ -48,6 +49,7 @@ mod proofs;
 mod streams;
 mod swarm;
 
+pub use deprecated::*;
 pub use identity::{BadIdentity, Identity};
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};
 pub use swarm::{Libp2pConfig, Libp2pTransport, SetupError};

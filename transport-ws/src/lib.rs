@@ -37,6 +37,7 @@
 //! ```
 
 pub mod address;
+mod deprecated;
 pub mod handshake;
 pub mod noise;
 pub mod relay;
@@ -48,6 +49,7 @@ mod native;
 
 #[cfg(target_family = "wasm")]
 pub use browser::WebSockets;
+pub use deprecated::*;
 #[cfg(not(target_family = "wasm"))]
 pub use native::{Connection, Guard, SetupError, WsConfig, WsTransport, serve};
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::types::{Error, Key, Value};
 
-mod sealed {
+pub(super) mod sealed {
     pub trait Sealed {}
 }
 

@@ -19,7 +19,7 @@ impl Found {
         Self { entry, generation }
     }
 
-    pub(super) fn entry(&self) -> &Entry {
+    pub(crate) fn entry(&self) -> &Entry {
         &self.entry
     }
 

@@ -38,6 +38,7 @@ use crate::random::Random;
 use crate::settings::Settings;
 use crate::types::{Bucket, Counters, Error, RequestId, SessionId};
 
+pub(crate) use argument::sealed::Sealed;
 pub use argument::{IntoKey, IntoValue};
 pub use backup::Backup;
 pub use bucket::{BucketKind, CreateBucket, DropBucket};

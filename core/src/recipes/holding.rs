@@ -85,7 +85,7 @@ macro_rules! holding {
         $(#[$doc])*
         #[derive(Debug)]
         #[must_use = "what is dropped is not held"]
-        pub struct $name(pub(super) $crate::recipes::Holding);
+        pub struct $name(pub(crate) $crate::recipes::Holding);
 
         impl $name {
             #[doc = concat!("The fencing token: higher for each holder of ", $what, ".")]

@@ -27,6 +27,7 @@ mod tests;
 #[cfg(doc)]
 use crate::Cluster;
 
+pub use crate::deprecated::recipes::*;
 pub use barrier::{Barrier, BarrierWait};
 pub use election::{CallLeader, Campaign, Election, Leadership};
 pub use holding::Holding;

@@ -1,12 +1,13 @@
 //! Stores of earlier versions, which were redb files. One is read once, and becomes a snapshot.
 
 use std::io;
-use std::panic::catch_unwind;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use paxoskv_core::Opening;
 use paxoskv_core::storage::{Record, StorageError};
-use redb::{Builder, Database, ReadableDatabase, ReadableTable, TableDefinition};
+use redb::backends::InMemoryBackend;
+use redb::{Builder, Database, ReadableDatabase, ReadableTable, StorageBackend, TableDefinition};
 
 use super::OLD;
 use super::disk::Disk;
@@ -24,6 +25,32 @@ pub(super) fn convert(disk: &dyn Disk, folder: &Path) -> Result<(), StorageError
     if !path.try_exists().map_err(|error| failed("look for", &place, &error))? {
         return Ok(());
     }
+    let (from, records) = load(disk, folder, |builder| Ok(builder.open(&path)?))?;
+    snapshot::write_records(disk, from, &records)?;
+    tracing::info!(store = place, records = records.len(), "the store has been converted to a log");
+    let removed = disk.remove(OLD).and_then(|()| disk.sync_names());
+    removed.map_err(|error| failed("remove", &place, &error))
+}
+
+/// Reads the redb file and leaves it unchanged. redb repairs a file after a crash, so it is given a copy in memory.
+pub(super) fn read_old(disk: &dyn Disk, folder: &Path) -> Result<Vec<Record>, StorageError> {
+    let bytes = std::fs::read(folder.join(OLD)).map_err(|error| failed("read", &disk.place(OLD), &error))?;
+    let open = |builder: &Builder| {
+        let copy = InMemoryBackend::new();
+        copy.set_len(bytes.len() as u64)?;
+        copy.write(0, &bytes)?;
+        Ok(builder.create_with_backend(copy)?)
+    };
+    load(disk, folder, open).map(|(_, records)| records)
+}
+
+/// The redb file's place in the log and its records, unless other files in the folder supersede it.
+fn load(
+    disk: &dyn Disk,
+    folder: &Path,
+    open: impl FnOnce(&Builder) -> Result<Database, redb::Error>,
+) -> Result<(Place, Vec<Record>), StorageError> {
+    let place = disk.place(OLD);
     let names = disk.names().map_err(|error| failed("read", &folder.display().to_string(), &error))?;
     let files = Files::of(&names);
     if !files.segments.is_empty() {
@@ -31,20 +58,20 @@ pub(super) fn convert(disk: &dyn Disk, folder: &Path) -> Result<(), StorageError
         return Err(damaged(&place, why));
     }
     // Some kinds of damage make redb panic.
-    let read = catch_unwind(|| read(&path)).unwrap_or_else(|_| Err("reading it failed".into()));
+    let read =
+        catch_unwind(AssertUnwindSafe(|| read(open))).unwrap_or_else(|_| Err("reading it failed".into()));
     let (opening, records) = read.map_err(|why| damaged(&place, &why))?;
     let from = Place { opening, index: 0 };
     // If there is a snapshot, it was converted, and then the machine stopped; or an older program has used it again.
     if files.snapshot.is_some_and(|snapshot| snapshot > from) {
         return Err(damaged(&place, "there is a later snapshot beside it"));
     }
-    snapshot::write_records(disk, from, &records)?;
-    tracing::info!(store = place, records = records.len(), "the store has been converted to a log");
-    let removed = disk.remove(OLD).and_then(|()| disk.sync_names());
-    removed.map_err(|error| failed("remove", &place, &error))
+    Ok((from, records))
 }
 
-fn read(path: &Path) -> Result<(Opening, Vec<Record>), String> {
+fn read(
+    open: impl FnOnce(&Builder) -> Result<Database, redb::Error>,
+) -> Result<(Opening, Vec<Record>), String> {
     let text = |error: redb::Error| match error {
         redb::Error::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
             "it is cut short".to_owned()
@@ -53,7 +80,7 @@ fn read(path: &Path) -> Result<(Opening, Vec<Record>), String> {
     };
     let mut builder: Builder = Database::builder();
     builder.set_check_integrity_on_open(true);
-    let db = builder.open(path).map_err(|error| text(error.into()))?;
+    let db = open(&builder).map_err(text)?;
     let transaction = db.begin_read().map_err(|error| text(error.into()))?;
     let meta = transaction.open_table(META).map_err(|error| text(error.into()))?;
     let number = |key: &str| -> Result<u64, String> {

@@ -38,6 +38,7 @@ use std::path::Path;
 use futures::channel::oneshot;
 use worker::{Job, Worker};
 
+pub use crate::deprecated::storage::*;
 pub use aside::Aside;
 pub use paxoskv_core::storage::*;
 
@@ -130,6 +131,12 @@ impl LogStorage {
         let folder = disk::Folder::open_to_read(dir)?;
         let names = disk::Disk::names(&folder)
             .map_err(|error| read::failed("read", &dir.display().to_string(), &error))?;
+        if names.iter().any(|name| name == OLD) {
+            #[cfg(feature = "redb")]
+            return convert::read_old(&folder, dir);
+            #[cfg(not(feature = "redb"))]
+            return Err(needs_redb(&folder));
+        }
         read::read_records(&folder, &names::Files::of(&names)).map(|(records, _)| records)
     }
 
@@ -161,6 +168,15 @@ impl LogStorage {
 
 /// The store of an earlier version.
 const OLD: &str = "store.redb";
+
+#[cfg(not(feature = "redb"))]
+fn needs_redb(folder: &disk::Folder) -> StorageError {
+    StorageError::Failed(format!(
+        "{} is from an earlier release, and this build cannot read it: use a build with the feature `redb`, such as \
+         the one from `cargo install --locked --path node`",
+        disk::Disk::place(folder, OLD)
+    ))
+}
 
 impl paxoskv_core::Storage for LogStorage {
     async fn open(&mut self) -> Result<Loaded, StorageError> {

@@ -69,9 +69,7 @@ fn convert(folder: &Folder, path: &Path) -> Result<(), StorageError> {
     let names =
         folder.names().map_err(|error| super::read::failed("read", &path.display().to_string(), &error))?;
     if names.iter().any(|name| name == super::OLD) {
-        let place = folder.place(super::OLD);
-        let why = format!("{place} is of an earlier version: a program with the feature `redb` converts it");
-        return Err(StorageError::Failed(why));
+        return Err(super::needs_redb(folder));
     }
     Ok(())
 }

@@ -6,7 +6,7 @@
 //!   The table of the layers is that section: a block of text, the highest layer first, one a line.
 //! * No source file is longer than `LONGEST` lines.
 //!
-//! Code that is for tests only may name everything.
+//! Code that is for tests only may name everything. Any module may re-export its aliases from `deprecated`.
 
 mod modules;
 mod order;
@@ -99,7 +99,8 @@ fn check_files(name: &str, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<Stri
     };
     for file in texts.keys().filter(|file| is_root(file)) {
         let modules = Modules::read(file, &|file| texts.get(file).cloned())?;
-        let edges = modules.edges();
+        let mut edges = modules.edges();
+        edges.retain(|edge| edge.to.first().is_none_or(|module| module != "deprecated"));
         faults.extend(order::circles(&edges));
         if file.ends_with("lib.rs") {
             match order::layers(&texts[file]) {
