@@ -1,0 +1,114 @@
+//! The frozen lists of commands, options, settings, routes and Cargo features.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::process::{Command, Output, Stdio};
+
+macro_rules! list {
+    ($path:literal) => {
+        include_str!(concat!("../../../tests/frozen/", $path)).lines()
+    };
+}
+
+fn paxoskv(arguments: &[&str], input: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_paxoskv"));
+    command.env_clear().args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+    child.wait_with_output().unwrap()
+}
+
+fn succeeds(arguments: &[&str], input: &str) -> String {
+    let output = paxoskv(arguments, input);
+    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// A line is `COMMAND: --OPTION=VARIABLE …`.
+#[test]
+fn commands_options_and_variables_remain() {
+    for line in list!("c282ff8/commands.txt").chain(list!("32a7b04/commands.txt")) {
+        let (command, options) = line.split_once(':').unwrap();
+        let arguments: Vec<&str> = command.split(' ').chain(["--help"]).collect();
+        let help = succeeds(&arguments, "");
+        let entries: Vec<String> = help
+            .split("\n      --")
+            .map(|entry| entry.split_whitespace().collect::<Vec<_>>().join(" "))
+            .collect();
+        for option in options.split_whitespace() {
+            let (name, variable) = option.split_once('=').unwrap();
+            // The positional arguments come before the first option.
+            let entry = match name.strip_prefix("--") {
+                Some(name) => entries.iter().find(|entry| entry.split(' ').next() == Some(name)),
+                None => entries.first(),
+            };
+            let entry = entry.unwrap_or_else(|| panic!("`{command}` has lost {name}"));
+            assert!(entry.contains(&format!("[env: {variable}")), "`{command} {name}` has lost {variable}");
+        }
+    }
+}
+
+#[test]
+fn shell_commands_remain() {
+    let commands: Vec<&str> = list!("c282ff8/shell.txt").chain(list!("32a7b04/shell.txt")).collect();
+    let help = succeeds(&["demo", "--cluster-size", "1"], "help\n");
+    for command in commands {
+        let is_listed = help.lines().any(|line| line.split_whitespace().next() == Some(command));
+        assert!(is_listed, "the shell has lost `{command}`:\n{help}");
+    }
+}
+
+/// Every command rejects a file with an unknown key, and ignores the keys of other commands.
+#[test]
+fn configuration_keys_remain() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("options.toml");
+    let is_known = |key: &str| {
+        std::fs::write(&file, format!("{key} = []\n")).unwrap();
+        paxoskv(&["completions", "bash", "--config", file.to_str().unwrap()], "").status.success()
+    };
+    assert!(!is_known("no-such-option"));
+    for key in list!("32a7b04/config.txt") {
+        assert!(is_known(key), "a file can no longer set {key}");
+    }
+}
+
+#[test]
+fn http_routes_remain() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let builder = paxoskv::native("routes").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").http();
+    let node = runtime.block_on(builder.start()).unwrap();
+    let address = node.address().unwrap();
+    let is_routed = |route: &str| {
+        let mut stream = TcpStream::connect(address).unwrap();
+        let route = route.replace(['{', '}'], "");
+        write!(
+            stream,
+            "{route} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
+        )
+        .unwrap();
+        let mut start = [0; 12];
+        stream.read_exact(&mut start).unwrap();
+        // A handler answers 404 too, for a vacant key; only the router's answer points to the list of routes.
+        let mut rest = String::new();
+        if start.ends_with(b"404") {
+            stream.read_to_string(&mut rest).unwrap();
+        }
+        !start.ends_with(b"405") && !rest.contains("/openapi.json")
+    };
+    assert!(!is_routed("GET /v1/nothing") && !is_routed("DELETE /v1/status"));
+    for route in list!("32a7b04/routes.txt") {
+        assert!(is_routed(route), "{route} is gone");
+    }
+}
+
+/// Reads the manifest, because other packages of the workspace can enable features for a test build.
+#[test]
+fn default_features_include_the_redb_conversion_and_quic() {
+    let manifest: toml::Table = include_str!("../../Cargo.toml").parse().unwrap();
+    let default = manifest["features"]["default"].as_array().unwrap();
+    for feature in ["ws", "libp2p", "quic", "disk", "redb", "http", "cli"] {
+        assert!(default.contains(&feature.into()), "{feature} is off by default");
+    }
+    assert!(manifest["features"].get("axum").is_some());
+}
