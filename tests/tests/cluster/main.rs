@@ -23,6 +23,7 @@ mod prometheus;
 mod quorum;
 mod refusals;
 mod relays;
+mod released;
 mod replacing;
 mod resizing;
 mod shell;
