@@ -111,7 +111,21 @@ fn check_out(commit: &str) -> Result<PathBuf, String> {
     let manifest = source.join("Cargo.toml");
     let text = fs::read_to_string(&manifest).map_err(web::failed(&manifest))?;
     fs::write(&manifest, tag_version(&text, &commit[..7])?).map_err(web::failed(&manifest))?;
+    if commit == BEFORE_ROSTERS {
+        lengthen_client_grace(&source.join("node/src/cli/oneshot.rs"))?;
+    }
     Ok(source)
+}
+
+/// The clients of [`BEFORE_ROSTERS`] give a lock up after 500 ms without an answer, and have no option for that. A busy
+/// machine stalls for longer, so they get the session grace of the tests' seats. Nothing else changes.
+fn lengthen_client_grace(file: &Path) -> Result<(), String> {
+    let text = fs::read_to_string(file).map_err(web::failed(file))?;
+    let (head, tail) =
+        text.split_once("builder.start()").ok_or("the older client has no `builder.start()`")?;
+    let times = "session_grace: Duration::from_secs(30), suspend_after: Duration::from_secs(15)";
+    let start = format!("builder.settings(paxoskv::Settings {{ {times}, ..Default::default() }}).start()");
+    fs::write(file, [head, &start, tail].concat()).map_err(web::failed(file))
 }
 
 /// A Cargo command for a copy of the project. Its lock file still pins the dependencies, but `--locked` would

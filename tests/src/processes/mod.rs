@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod cluster;
+mod holder;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
@@ -18,6 +19,7 @@ use nix::unistd::Pid;
 use serde_json::Value as Json;
 
 pub use cluster::{Arguments, Cluster, Over, free_port};
+pub use holder::Holder;
 pub use nix::sys::signal::Signal;
 
 /// Nothing here takes this long unless it is broken.

@@ -1,11 +1,10 @@
 //! A cluster of the last release without rosters is upgraded seat by seat.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use paxoskv_tests::history::judge;
 use paxoskv_tests::processes::{
-    Cluster, Process, Shell, Signal, instead, program, program_before_rosters, run, until,
+    Cluster, Holder, Process, Signal, instead, program, program_before_rosters, run, until,
 };
 
 use crate::kill::{length, load_by};
@@ -38,16 +37,6 @@ fn ask_older(cluster: &Cluster, seat: u8, arguments: &[&str]) -> String {
     Process::start_by(&instead(&program_before_rosters()), &arguments, b"").end().done().text()
 }
 
-/// The older program takes the lock `door`, prints its token, and has it until its input ends.
-fn older_holder(cluster: &Cluster) -> Shell {
-    let at = [1, 2, 3].map(|seat| cluster.address(seat)).join(",");
-    let script = "echo token $PAXOSKV_FENCING_TOKEN; exec cat";
-    Shell::start_by(
-        &instead(&program_before_rosters()),
-        &["lock", "door", "--at", &at, "--", "sh", "-c", script],
-    )
-}
-
 fn grows(history: &Path) {
     let so_far = length(history);
     until("load", || (length(history) > so_far).then_some(()));
@@ -62,15 +51,14 @@ fn seats_go_back_and_forth_under_load_until_the_last_step() {
     let histories = ["older", "newer"].map(|name| cluster.folder().join(name));
     let addresses = [1, 2, 3].map(|seat| cluster.address(seat));
     let older_load = load_by(&instead(old), &addresses, &histories[0], LOAD);
-    let mut older_holder = older_holder(&cluster);
-    assert_eq!(older_holder.prints(0), "token 0");
+    // This client has no `--session-grace`: `cargo xtask before` builds it with that of `GRACE`.
+    let mut older_holder = Holder::start(&cluster, old, "door", &[]);
     grows(&histories[0]);
 
     let (kill, stop) = (Signal::SIGKILL, Signal::SIGTERM);
     let mut change = |steps: &[(u8, Signal, &Path)], histories: &[PathBuf]| {
         for &(seat, signal, program) in steps {
-            restart(&mut cluster, seat, signal, program);
-            cluster.complete();
+            older_holder.restart(&mut cluster, seat, signal, program);
             assert!(ask_older(&cluster, seat, &["status"]).contains("3 of 3"));
             histories.iter().for_each(|history| grows(history));
         }
@@ -80,12 +68,11 @@ fn seats_go_back_and_forth_under_load_until_the_last_step() {
     change(&[(2, kill, new), (2, stop, old), (3, stop, new), (3, kill, old), (3, kill, new)], &histories);
     let mut newer_holder = cluster.lock(&[1, 2, 3], "door");
     // The last step waits for clients, too.
-    restart(&mut cluster, 2, kill, new);
-    cluster.complete();
-    cluster.node(2).stays(Duration::from_secs(2));
-    assert_eq!(older_holder.ask("still here"), "still here");
+    older_holder.restart(&mut cluster, 2, kill, new);
+    older_holder.assert_outlasts_grace(&cluster);
+    assert!((1..=3).all(|seat| !cluster.node(seat).printed().err.concat().contains(UPGRADED)));
     assert!(newer_holder.printed().out.is_empty(), "one lock has one holder");
-    older_holder.close().done();
+    older_holder.release();
     assert_eq!(newer_holder.prints(0), "token 1");
     grows(&histories[0]);
     older_load.signal(Signal::SIGINT);
@@ -155,4 +142,17 @@ fn the_roster_changes_once_no_older_seat_is_there() {
     cluster.start(3);
     cluster.unharmed();
     assert_eq!(cluster.json(3, &["get", "before"])["value"], 1);
+}
+
+/// A restored store has a floor, as has each store of a cluster that has compacted.
+#[test]
+fn the_older_binary_refuses_a_store_with_a_floor() {
+    let mut cluster = Cluster::up(&[]);
+    let file = cluster.folder().join("backup").display().to_string();
+    cluster.run(1, &["backup", &file]).done();
+    (1..=3).for_each(|seat| cluster.kill(seat));
+    std::fs::remove_dir_all(cluster.data(1)).unwrap();
+    run(&["restore", &file, "--data", &cluster.data(1).display().to_string()]).done();
+    let ended = cluster.start_program(1, &program_before_rosters()).end();
+    assert!(ended.ended_by_error().contains("format 5"), "{ended:?}");
 }

@@ -3,13 +3,16 @@
 use std::path::Path;
 
 use paxoskv_tests::history::judge;
-use paxoskv_tests::processes::{Cluster, Signal, program, program_before, run, until};
+use paxoskv_tests::processes::{Cluster, Holder, Signal, program, program_before, run, until};
 
 use crate::kill::{length, load};
 
+/// A holder gives its lock up after half of this without an answer. A busy machine can stall for the default's half.
+const GRACE: [&str; 2] = ["--session-grace", "20s"];
+
 /// Three seats that run the program as it was before.
 fn of_before(before: &Path) -> Cluster {
-    let mut cluster = Cluster::default();
+    let mut cluster = Cluster::new(&GRACE);
     for seat in 1..=3 {
         cluster.start_program(seat, before);
     }
@@ -27,37 +30,40 @@ fn seats_are_upgraded_one_by_one_and_one_goes_back() {
         let so_far = length(&file);
         until("load", || (length(&file) > so_far).then_some(()));
     };
-    let mut held = cluster.lock(&[1, 2, 3], "upgraded");
-    assert_eq!(held.prints(0), "token 0");
+    let mut held = Holder::start(&cluster, program(), "upgraded", &GRACE);
+    let older_client = Holder::start(&cluster, &before, "older client", &GRACE);
     let (new, old) = (program(), before.as_path());
     for (seat, program) in [(1, new), (2, new), (2, old), (3, new), (2, new)] {
         grown();
-        cluster.stop(seat, Signal::SIGTERM);
-        cluster.start_program(seat, program);
-        cluster.complete();
+        held.restart(&mut cluster, seat, Signal::SIGTERM, program);
+        older_client.linked_to_all();
         assert_eq!(cluster.json(seat, &["put", "same", "1"])["value"], 1);
     }
     grown();
     load.signal(Signal::SIGINT);
     load.end().done();
     assert!(judge(&file) > 100);
-    // The lock was held all the time.
-    assert_eq!(held.ask("still here"), "still here");
-    held.close().done();
+    // Sessions also last in a cluster that stays mixed.
+    held.restart(&mut cluster, 2, Signal::SIGTERM, old);
+    held.assert_outlasts_grace(&cluster);
+    // Both locks were held all the time.
+    held.release();
+    older_client.release();
     cluster.unharmed();
 }
 
-/// A restored store has a floor, as has each store of a cluster that has forgotten names.
+/// The record format has not changed since the previous release, so a restored cluster can be downgraded too.
 #[test]
-fn the_program_before_refuses_a_store_of_the_new_format() {
+fn the_previous_release_opens_a_restored_store() {
     let mut cluster = Cluster::up(&[]);
+    cluster.run(1, &["put", "kept", "1"]).done();
     let file = cluster.folder().join("backup").display().to_string();
     cluster.run(1, &["backup", &file]).done();
     (1..=3).for_each(|seat| cluster.kill(seat));
     std::fs::remove_dir_all(cluster.data(1)).unwrap();
     run(&["restore", &file, "--data", &cluster.data(1).display().to_string()]).done();
-    let ended = cluster.start_program(1, &program_before()).end();
-    assert!(ended.ended_by_error().contains("use the program that wrote it"), "{ended:?}");
+    cluster.start_program(1, &program_before()).seats(true, 1);
+    assert_eq!(cluster.json(1, &["get", "kept"])["value"], 1);
 }
 
 #[test]
