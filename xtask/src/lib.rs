@@ -5,6 +5,7 @@ pub mod bench;
 pub mod binaries;
 pub mod check;
 pub mod fuzz;
+pub mod javascript;
 pub mod later;
 pub mod needs;
 pub mod parts;

@@ -1,0 +1,21 @@
+// Paths are relative to the project's root, where ESLint is run with `--config`.
+
+import js from "@eslint/js";
+import globals from "globals";
+
+import { EXEMPT } from "./exempt.js";
+
+const NODE_SCRIPTS = ["**/*.mjs", "web/lint/*.js", "web/examples/members/*.js"];
+
+export default [
+  { ignores: [...EXEMPT, "**/target/", "web/pkg/", "tests/frozen/"] },
+  js.configs.recommended,
+  {
+    files: ["**/*.{js,mjs,cjs,jsx}"],
+    linterOptions: { reportUnusedDisableDirectives: "error" },
+    rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error", "max-lines-per-function": ["error", 70] },
+  },
+  { files: ["**/*.jsx"], languageOptions: { parserOptions: { ecmaFeatures: { jsx: true } } } },
+  { ignores: NODE_SCRIPTS, languageOptions: { globals: globals.browser } },
+  { files: NODE_SCRIPTS, languageOptions: { globals: globals.nodeBuiltin } },
+];

@@ -1,0 +1,16 @@
+// Checks the size of "paxoskv/lite" as a page downloads it: bundled, minified and gzipped.
+
+import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
+
+import { buildSync } from "esbuild";
+
+/** In bytes. */
+const LIMIT = 7000;
+
+const entry = fileURLToPath(new URL("../js/lite.js", import.meta.url));
+const { outputFiles } = buildSync({ entryPoints: [entry], bundle: true, minify: true, format: "esm", write: false });
+const size = gzipSync(outputFiles[0].contents, { level: 9 }).length;
+
+console.log(`paxoskv/lite: ${size} bytes, bundled and gzipped; ${LIMIT} are allowed`);
+if (size > LIMIT) process.exitCode = 1;
