@@ -1,0 +1,138 @@
+// Writes and checks the data of the fixtures in `tests/fixtures`. It has no imports, so a test can hand it to a page.
+
+/** JSON for the values that the fixtures hold. Other values than JSON's become `{ $: type, content }`. */
+export function toJson(value) {
+  const tagged = ($, content) => ({ $, content });
+  if (value === undefined) return tagged("undefined", null);
+  if (typeof value === "bigint") return tagged("bigint", String(value));
+  if (value === null || typeof value !== "object") return value;
+  if (value instanceof Uint8Array) return tagged("bytes", btoa(String.fromCharCode(...value)));
+  if (value instanceof Date) return tagged("date", value.getTime());
+  if (value instanceof Map) return tagged("map", toJson([...value]));
+  if (value instanceof Set) return tagged("set", toJson([...value]));
+  if (Array.isArray(value)) return value.map(toJson);
+  if (Object.getPrototypeOf(value) !== Object.prototype) throw new Error(`a fixture cannot hold ${value}`);
+  return mapValues(value, toJson);
+}
+
+const READERS = {
+  undefined: () => undefined,
+  bigint: BigInt,
+  bytes: (text) => Uint8Array.from(atob(text), (char) => char.charCodeAt(0)),
+  date: (time) => new Date(time),
+  map: (entries) => new Map(fromJson(entries)),
+  set: (items) => new Set(fromJson(items)),
+};
+
+export function fromJson(json) {
+  if (json === null || typeof json !== "object") return json;
+  if (Array.isArray(json)) return json.map(fromJson);
+  return json.$ ? READERS[json.$](json.content) : mapValues(json, fromJson);
+}
+
+const mapValues = (object, map) => Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value)]));
+
+const VALUES = [
+  ["text", "grüße"],
+  ["object", { name: "anna", since: new Date(1_700_000_000_000), tags: new Set(["a", "b"]) }],
+  ["numbers", [0, -1, 1.5, 2 ** 53 - 1, 2n ** 70n]],
+  ["map", new Map([[1, null]])],
+  ["bytes", Uint8Array.from({ length: 1500 }, (_, at) => at % 251)],
+  [7, undefined],
+  [["compound", 1], true],
+];
+
+/** Fills a cluster, and resolves to what `check` expects of it. "paxoskv/lite" has no buckets. */
+export async function fill(cluster) {
+  const keys = VALUES.map(([key]) => ({ key }));
+  for (const [key, value] of VALUES) await cluster.put(key, value);
+  for (const key of ["erased", "put again"]) {
+    await cluster.put(key, "first", { erasable: true });
+    await cluster.erase(key);
+    keys.push({ key });
+  }
+  await cluster.put("put again", "second", { erasable: true });
+  if (cluster.createBucket) {
+    for (const bucket of ["kept", "dropped"]) {
+      await cluster.createBucket(bucket, { droppable: true });
+      await cluster.put("text", `in ${bucket}`, { bucket });
+      keys.push({ key: "text", bucket });
+    }
+    await cluster.dropBucket("dropped");
+  }
+  let lock;
+  for (let n = 0; n < 5; n++) lock = await cluster.lock("job", (held) => held.fencingToken);
+  const election = cluster.election("chair");
+  const { fencingToken: office } = await election.campaign("anna");
+  await election.resign();
+  for (const entry of keys) entry.found = await cluster.get(entry.key, { bucket: entry.bucket });
+  return toJson({ keys, lock, office });
+}
+
+/** Resolves to the differences between a cluster and what `fill` returned. */
+export async function check(cluster, expected) {
+  const { keys, lock, office } = fromJson(expected);
+  const differences = [];
+  const show = (value) => JSON.stringify(toJson(value), (_, part) => sorted(part));
+  for (const { key, bucket, found } of keys) {
+    const now = await cluster.get(key, { bucket });
+    if (show(now) !== show(found)) differences.push(`${show(key)} is ${show(now)}, and was ${show(found)}`);
+  }
+  if ((await cluster.put("text", "another")).won) differences.push("a key was written twice");
+  const election = cluster.election("chair");
+  const tokens = [
+    ["the erased key", (await cluster.put("erased", "second")).generation, 0],
+    ["the lock", await cluster.lock("job", (held) => held.fencingToken), lock],
+    ["the election", (await election.campaign("bert")).fencingToken, office],
+  ];
+  await election.resign();
+  for (const [what, now, before] of tokens) {
+    if (!(now > before)) differences.push(`the token of ${what} is ${now}, and was ${before}`);
+  }
+  return differences;
+}
+
+const sorted = (part) => (part?.constructor === Object ? Object.fromEntries(Object.entries(part).sort()) : part);
+
+const result = (request) =>
+  new Promise((resolve, reject) => {
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+
+/** The schema and the contents of this origin's databases whose names have a prefix. */
+export async function dump(prefix) {
+  const names = (await indexedDB.databases()).map(({ name }) => name).filter((name) => name.startsWith(prefix));
+  const dumpStore = async (store) => {
+    const indexes = [...store.indexNames]
+      .map((name) => store.index(name))
+      .map(({ name, keyPath, unique, multiEntry }) => ({ name, keyPath, unique, multiEntry }));
+    const [keys, values] = await Promise.all([store.getAllKeys(), store.getAll()].map(result));
+    const { name, keyPath, autoIncrement } = store;
+    return { name, keyPath, autoIncrement, indexes, records: keys.map((key, at) => toJson([key, values[at]])) };
+  };
+  const dumpDatabase = async (name) => {
+    const database = await result(indexedDB.open(name));
+    const all = [...database.objectStoreNames];
+    const transaction = database.transaction(all);
+    const stores = await Promise.all(all.map((store) => dumpStore(transaction.objectStore(store))));
+    database.close();
+    return { name, version: database.version, stores };
+  };
+  return Promise.all(names.sort().map(dumpDatabase));
+}
+
+/** Creates the databases of a dump. */
+export async function restore(databases) {
+  for (const { name, version, stores } of databases) {
+    const request = indexedDB.open(name, version);
+    request.onupgradeneeded = () => {
+      for (const { name, keyPath, autoIncrement, indexes, records } of stores) {
+        const store = request.result.createObjectStore(name, { keyPath, autoIncrement });
+        for (const index of indexes) store.createIndex(index.name, index.keyPath, index);
+        for (const [key, value] of fromJson(records)) store.put(value, keyPath === null ? key : undefined);
+      }
+    };
+    (await result(request)).close();
+  }
+}
