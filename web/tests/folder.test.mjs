@@ -40,7 +40,9 @@ test("a log that was written whole, and is cut, is damaged", async () => {
 test("a record that a crash has cut off is left out", async () => {
   await put("torn", 1);
   for (const tail of [[7, 7, 7], [7, 7, 7, ...new Uint8Array(200)]]) {
-    fs.appendFileSync(logOf("torn"), Uint8Array.from(tail));
+    const bytes = fs.readFileSync(logOf("torn"));
+    bytes.set(tail, bytes.findLastIndex(Boolean) + 1);
+    fs.writeFileSync(logOf("torn"), bytes);
     assert.equal(await put("torn", 2), 1);
   }
 });
