@@ -14,6 +14,7 @@
 // the cluster refuses it in that seat.
 
 import { Database, result } from "./database.js";
+import { skipOldTokens } from "./old_lock_tokens.js";
 import { damaged, sealsBy, takenOver, toBytes, toNumber } from "./seal.js";
 
 /** The version of what this code writes and reads. Releases with version 2 know no queue of locks, and must not get a seat again. */
@@ -36,6 +37,7 @@ export class IndexedDb {
   /** Is called with the reason, when it cannot be used any more. */
   onend;
 
+  #cluster;
   #name;
   #seals;
   #opening = 0;
@@ -43,6 +45,7 @@ export class IndexedDb {
   #next = 1;
 
   constructor(cluster, seat, checksum) {
+    this.#cluster = cluster;
     this.#name = `paxoskv/${cluster}/${seat}`;
     this.#seals = sealsBy(checksum);
     this.database.onend = () => this.onend?.(`this seat's store is closed: ${this.database.end}`);
@@ -50,8 +53,21 @@ export class IndexedDb {
 
   async open() {
     await this.database.open(this.#name, VERSION, make);
-    await this.database.transact("readwrite", async ({ meta, log, turn }, commit) => {
-      const before = this.#readOpening(await result(meta.get("opening")));
+    const oldEntries = await this.#takeOver(false);
+    if (oldEntries) {
+      await skipOldTokens(this.#cluster, oldEntries);
+      await this.#takeOver(true);
+    }
+    return this.#opening;
+  }
+
+  /** Writes the next opening. A store of version 1 has no turn: unless `evenIfOld`, it is left alone, and this resolves to its last entry's number. */
+  #takeOver(evenIfOld) {
+    return this.database.transact("readwrite", async ({ meta, log, turn }, commit) => {
+      const [stored, now] = await Promise.all([meta.get("opening"), turn.get("now")].map(result));
+      const before = this.#readOpening(stored);
+      const last = before && !now && !evenIfOld && (await result(log.openKeyCursor(null, "prev")))?.key;
+      if (Number.isInteger(last) && last > 0) return last;
       if (!before && (await result(log.count())) > 0) throw damaged("it has records, but has lost the number of its opening");
       this.#opening = before + 1;
       meta.put(this.#seals.seal("opening", toBytes(this.#opening)), "opening");
@@ -59,7 +75,6 @@ export class IndexedDb {
       if (before) turn.put(before, before);
       commit();
     });
-    return this.#opening;
   }
 
   /** The opening that is stored; 0 where there is none. */

@@ -31,6 +31,10 @@ function make(database) {
   database.createObjectStore("meta").put(randomHex(8), "id");
 }
 
+const nameOf = (cluster) => `paxoskv/${cluster}/queue`;
+
+export const openQueue = (database, cluster) => database.open(nameOf(cluster), 1, make);
+
 export class Rows {
   /** Is called when this ends. Until it returns, no tab uses a database that was made anew. */
   onend;
@@ -65,15 +69,15 @@ export class Rows {
 
   /** `firstUnused` resolves to a number that is above all tokens that have been used. */
   constructor(cluster, firstUnused) {
-    const name = `paxoskv/${cluster}/queue`;
-    this.#channel = new Channel(name, (ids) => Array.isArray(ids) && this.#heed(ids));
+    this.#channel = new Channel(nameOf(cluster), (ids) => Array.isArray(ids) && this.#heed(ids));
     this.#turns.port1.onmessage = () => (this.#writeSoon(), this.onidle?.());
     this.#database.onend = () => this.close();
-    this.#opened = this.#open(name, firstUnused).catch((error) => this.#fail(error));
+    this.#opened = this.#open(cluster, firstUnused).catch((error) => this.#fail(error));
   }
 
-  async #open(name, firstUnused) {
-    await this.#database.open(name, 1, make);
+  async #open(cluster, firstUnused) {
+    const name = nameOf(cluster);
+    await openQueue(this.#database, cluster);
     const [id] = await this.#transact("readonly", ({ meta }) => [meta.get("id")]);
     // A database can be deleted by force under a holder that is busy. So all tabs that have one open say which, and wait for those of others.
     const own = await acquire(`${name}/${id}`, { mode: "shared", signal: this.ended });
