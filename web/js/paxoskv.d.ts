@@ -1,3 +1,4 @@
 export * from "./types/cluster.js";
+export * from "./types/deprecated.js";
 export * from "./types/join.js";
-export { default, initSync } from "./types/init.js";
+export { type InitInput, default, initSync } from "./types/init.js";

@@ -1,12 +1,13 @@
 // The modules "paxoskv", "paxoskv/ws" and "paxoskv/libp2p". They differ in the WebAssembly that is beside them.
 
+import { loadMissingBuild } from "./deprecated.js";
 import * as wasm from "./glue.js";
 import { joinWith } from "./lib/join.js";
 
 export { default, initSync } from "./glue.js";
 export { PaxosError } from "./lib/errors.js";
 
-export const join = joinWith(wasm, locate);
+export const join = joinWith(wasm, locate, loadMissingBuild);
 
 /** Bundlers find the file by expressions of just these forms. */
 function locate() {

@@ -91,6 +91,12 @@ fn vite_serves_a_package_that_is_linked_to_a_folder() {
 
 #[track_caller]
 fn works_with_vite(project: &Path) {
+    let (_vite, url) = vite(project);
+    works(&url);
+}
+
+/// Starts Vite's development server, and returns it with its address.
+pub(crate) fn vite(project: &Path) -> (Process, String) {
     let mut vite = Command::new("node");
     vite.arg(example().join("node_modules/vite/bin/vite.js")).arg("--host=127.0.0.1").current_dir(project);
     // With `CI` set, Vite colours the address, although nobody looks.
@@ -99,6 +105,5 @@ fn works_with_vite(project: &Path) {
         let (_, port) = line.split_once("127.0.0.1:")?;
         Some(format!("http://127.0.0.1:{port}"))
     };
-    let (_vite, url) = Process::start(vite, address);
-    works(&url);
+    Process::start(vite, address)
 }

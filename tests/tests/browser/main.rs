@@ -6,6 +6,7 @@
 
 mod bundlers;
 mod crash;
+mod frozen;
 mod guide;
 mod hanging;
 mod libp2p;
@@ -18,6 +19,7 @@ mod queue;
 mod react;
 mod recipes;
 mod refused;
+mod released_data;
 mod runtimes;
 mod spares;
 mod stores;

@@ -207,13 +207,6 @@ fn tabs_hold_seats_and_reach_each_other_through_a_node(kind: Kind) {
         json!({ "ws": format!("ws://{}", cluster.address(1)), "secret": "another" }),
     );
     assert_eq!(refused.as_deref(), Some("Refused"));
-    // The build for tabs alone names the one that can do this.
-    let alone = here.tab(&site);
-    for options in [json!({ "ws": "ws://127.0.0.1:1" }), json!({ "secret": "a" })] {
-        let thrown = alone.attempt("await paxos.join('any', given)", options).unwrap_err();
-        assert_eq!(thrown.code.as_deref(), Some("InvalidArgument"), "{thrown}");
-        assert!(thrown.message.contains("import \"paxoskv/ws\""), "{thrown}");
-    }
     // The node that carried their link ends, and with it the link.
     cluster.kill(1);
     two.up(1);

@@ -85,8 +85,10 @@ fn a_seat_remembers_in_a_folder() {
         assert_eq!(cluster.json(knows, &["put", runtime[0], "1"])["won"], true);
         cluster.kill(knows);
         drop(running);
-        let written = std::fs::read(log(&data)).unwrap();
-        std::fs::write(log(&data), [&written[..], &[7; 9]].concat()).unwrap();
+        let mut written = std::fs::read(log(&data)).unwrap();
+        let end = written.iter().rposition(|byte| *byte != 0).unwrap() + 1;
+        written[end..end + 9].fill(7);
+        std::fs::write(log(&data), written).unwrap();
         cluster.start(does_not);
         running = up(seat(runtime, &cluster, &data));
         assert_eq!(cluster.json(does_not, &["get", runtime[0]])["value"], 1, "{runtime:?}");
@@ -114,9 +116,14 @@ fn a_folder_has_one_process_and_damage_is_refused() {
     assert!(String::from_utf8_lossy(&refused.stderr).contains("store is damaged"), "{refused:?}");
 }
 
+/// Runs every `web/tests/*.test.mjs`.
 #[test]
-fn folders_that_are_deleted_cut_or_opened_in_vain() {
-    let output = example(&["node", "--test"], "../../tests/folder.test.mjs").output().unwrap();
+fn node_tests_pass() {
+    let files =
+        std::fs::read_dir(crate::frozen::root().join("web/tests")).unwrap().map(|file| file.unwrap().path());
+    let files: Vec<PathBuf> = files.filter(|file| file.to_string_lossy().ends_with(".test.mjs")).collect();
+    assert!(!files.is_empty());
+    let output = Command::new("node").arg("--test").args(files).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
 

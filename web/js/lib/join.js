@@ -5,7 +5,7 @@ import { Cluster } from "./cluster.js";
 import { PaxosError, ignore } from "./errors.js";
 import { joinFreeSeat } from "./free_seat.js";
 import { endAbandoned } from "./held.js";
-import { load } from "./load.js";
+import { load, loadOnce } from "./load.js";
 import { read, text } from "./options.js";
 import { findAdvice } from "./origin.js";
 import { OPTIONS, makePlan } from "./plan.js";
@@ -17,8 +17,8 @@ import { onAbort, unlessAborted } from "./waiting.js";
 let hasAskedToPersist = false;
 
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
-export function joinWith(wasm, locate) {
-  let loading;
+export function joinWith(imported, locate, loadMissingBuild) {
+  const loadImported = loadOnce(() => load(imported, locate));
   return async function join(name, given) {
     // A ticket has the name.
     if (typeof name === "object" && name?.ticket !== undefined) [name, given] = ["", name];
@@ -30,12 +30,11 @@ export function joinWith(wasm, locate) {
     const isFree = given?.seat === "free";
     const options = read("join", isFree ? { ...given, seat: [] } : given, OPTIONS);
     text(name, "name");
-    // A load that failed, as without a network, may be tried again.
-    loading ??= load(wasm, locate).catch((error) => Promise.reject(((loading = undefined), error)));
+    const loading = loadMissingBuild?.(imported, options) ?? loadImported();
     const late = () => new PaxosError("Timeout", "timed out: a longer timeout waits longer");
     return clock.within(options.timeout, late, async (timeout) => {
       const signals = [options.signal, timeout];
-      await unlessAborted(loading, ...signals);
+      const wasm = await unlessAborted(loading, ...signals);
       const plan = makePlan(wasm, name, options);
       if (isFree) return joinFreeSeat((more) => join(name, { ...given, ...more }), plan, options.signal);
       return new Cluster(await unlessAborted(start(plan, signals), ...signals));

@@ -3,19 +3,28 @@
 import { ignore, refused } from "./errors.js";
 import { buildOf } from "./plan.js";
 
+/** The dev server of Vite before version 8 moves the package's modules, but not the file at `path` in the package. */
+export function outsideViteDeps(url, path) {
+  const at = url.href.indexOf("/.vite/deps/");
+  return at < 0 ? url : new URL(`${url.href.slice(0, at)}/paxoskv/${path}`);
+}
+
+/** Shares one load among all callers. A load that failed, as without a network, is tried again by the next caller. */
+export function loadOnce(begin) {
+  let loading;
+  return () => (loading ??= begin().catch((error) => Promise.reject(((loading = undefined), error))));
+}
+
 /** Loads it from the address that `locate` returns, unless the page has called `init` before. */
 export async function load(wasm, locate) {
   let url;
   try {
-    url = locate();
-    if (url.pathname.includes("/.vite/deps/")) {
-      // The dev server of Vite before version 8 moves this module, but not the files beside it.
-      url = new URL(["..", "..", "paxoskv", buildOf(wasm), "paxoskv_bg.wasm"].filter(Boolean).join("/"), url);
-    }
+    url = outsideViteDeps(locate(), [buildOf(wasm), "paxoskv_bg.wasm"].filter(Boolean).join("/"));
     // Node's fetch reads no files.
     const bytes = url.protocol === "file:" && globalThis["process"].getBuiltinModule("node:fs/promises").readFile(url);
     if (bytes) bytes.catch(ignore);
     await wasm.default({ module_or_path: bytes || url });
+    return wasm;
   } catch (cause) {
     throw refused(`the WebAssembly was not loaded from ${url}: serve the package's paxoskv_bg.wasm there, or call init before`, cause);
   }

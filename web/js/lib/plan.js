@@ -23,18 +23,10 @@ const REPLACE_IN_MEMORY = 2_000;
 export const seatsUpTo = (size) => Array.from({ length: size }, (_, at) => at + 1);
 
 /** Links to native nodes are a good part of the download, so there are three builds. Each refuses what it cannot do, and names the one that can. */
-function checkBuild(wasm, { ws = [], libp2p = [], secret, ticket }) {
-  const needs = [
-    ["ws", ws.length > 0, "ws"],
-    ["secret", secret, "ws"],
-    ["libp2p", libp2p.length > 0, "libp2p"],
-    ["ticket", ticket !== undefined, "libp2p"],
-  ];
-  const builds = ["", "ws", "libp2p"];
-  for (const [option, isGiven, build] of needs) {
-    if (isGiven && builds.indexOf(build) > builds.indexOf(buildOf(wasm))) {
-      throw invalid(`options.${option}: this build of the package does not take it; import "paxoskv/${build}" instead`);
-    }
+function checkBuild(wasm, { libp2p = [], ticket }) {
+  const option = libp2p.length > 0 ? "libp2p" : ticket !== undefined && "ticket";
+  if (option && buildOf(wasm) !== "libp2p") {
+    throw invalid(`options.${option}: this build of the package does not take it; import "paxoskv/libp2p" instead`);
   }
 }
 

@@ -1,0 +1,41 @@
+// Deprecated uses of the package, kept for programs that were written against earlier releases.
+//
+// `join(name, { ws })` and `join(name, { secret })` from "paxoskv" load the build "paxoskv/ws" on demand. Its bindings
+// are named as a file, not as a module: a bundler that does not split code would otherwise add them to every page.
+
+import { refused } from "./lib/errors.js";
+import { load, loadOnce, outsideViteDeps } from "./lib/load.js";
+import { buildOf } from "./lib/plan.js";
+
+const loadWsBuild = loadOnce(async () => {
+  const { glue, wasm } = locate();
+  try {
+    const url = outsideViteDeps(glue, "ws/glue.js").href;
+    return await load(await import(/* @vite-ignore */ /* webpackIgnore: true */ url), () => wasm);
+  } catch (cause) {
+    const advice = `import "paxoskv/ws" instead, or serve the package's directory ws at ${new URL(".", wasm)}`;
+    throw refused(`the build with WebSocket was not loaded: ${advice}`, cause);
+  }
+});
+
+/**
+ * Loads the bindings that these options of `join` need, if the imported build lacks them.
+ *
+ * @param {object} imported The bindings of the imported build.
+ * @param {{ ws?: string[], secret?: Uint8Array }} options
+ * @returns {Promise<object> | undefined}
+ */
+export function loadMissingBuild(imported, { ws = [], secret }) {
+  return buildOf(imported) === "" && (ws.length > 0 || secret) ? loadWsBuild() : undefined;
+}
+
+/** Bundlers find the files by expressions of exactly these forms. */
+function locate() {
+  try {
+    // @ts-expect-error Vite adds these. Of a linked package, its development server serves only what is imported.
+    if (import.meta.hot) import.meta.glob("./ws/{glue.js,paxoskv_bg.wasm}", { query: "?url", eager: true });
+  } catch {
+    // Other development servers have no such function.
+  }
+  return { glue: new URL("ws/glue.js", import.meta.url), wasm: new URL("ws/paxoskv_bg.wasm", import.meta.url) };
+}

@@ -1,0 +1,52 @@
+// Today's package against the TypeScript examples and the API lists of each release in `tests/frozen`.
+// `tests/tests/browser/frozen.rs` runs the other examples, and checks members and options in browsers.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { test } from "node:test";
+import { fileURLToPath, pathToFileURL } from "node:url";
+
+const FROZEN = fileURLToPath(new URL("../../tests/frozen", import.meta.url));
+/** It has a copy of today's package, React and TypeScript. */
+const MODULES = fileURLToPath(new URL("../examples/typescript/node_modules", import.meta.url));
+
+/** TypeScript that compiles only if each entry has the listed values, types and members. */
+function programOf(entries) {
+  const lines = entries.flatMap(([name, { values, types }], at) => [
+    `import type * as entry${at} from "${name}";`,
+    `export type Values${at} = Pick<typeof entry${at}, ${union(values)}>;`,
+    ...Object.entries(types).map(([type, members], n) => {
+      return `export type Type${at}_${n} = Pick<entry${at}.${type}, ${union(members)}>;`;
+    }),
+  ]);
+  return lines.join("\n");
+}
+
+const union = (names) => names.map((name) => JSON.stringify(name)).join(" | ") || "never";
+
+for (const release of ["c282ff8", "32a7b04"]) {
+  const api = JSON.parse(fs.readFileSync(`${FROZEN}/${release}/javascript/api.json`));
+  const entries = Object.entries(api.entries).map(([name, entry]) => [name, api.entries[entry.sameAs] ?? entry]);
+
+  test(`the TypeScript examples and the types of ${release} compile`, (t) => {
+    const project = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
+    t.after(() => fs.rmSync(project, { recursive: true }));
+    fs.cpSync(`${FROZEN}/${release}/javascript/typescript`, project, { recursive: true });
+    fs.symlinkSync(MODULES, `${project}/node_modules`);
+    fs.writeFileSync(`${project}/src/api.ts`, programOf(entries));
+    const tsc = spawnSync(process.execPath, [`${MODULES}/typescript/bin/tsc`], { cwd: project, encoding: "utf8" });
+    assert.equal(tsc.status, 0, tsc.stdout + tsc.stderr);
+  });
+
+  test(`each entry has the exports of ${release}`, async () => {
+    const { resolve } = createRequire(MODULES);
+    for (const file of api.files) assert.ok(fs.existsSync(resolve(file)), file);
+    for (const [name, { values }] of entries) {
+      const entry = await import(pathToFileURL(resolve(name)));
+      assert.deepEqual(values.filter((value) => typeof entry[value] !== "function"), [], name);
+    }
+  });
+}

@@ -1,0 +1,74 @@
+// Checks the members and options of a frozen `api.json` on live objects. It has no imports, so a test can hand it to a
+// page.
+
+const CANCELLED = new Error("cancelled");
+
+/** A valid value of each option. */
+const SAMPLES = {
+  ...{ signal: AbortSignal.abort(CANCELLED), timeout: 1000, bucket: "b", session: "s", until: 1, expiresIn: 1 },
+  ...{ erasable: true, boundTo: "k", boundToBucket: "b", local: true, wait: true, from: 1, droppable: true, with: 4 },
+  ...{ mode: "shared", ifAvailable: true, steal: true, by: "anna", clusterSize: 3, transport: "tabs", seat: 1 },
+  ...{ ws: "ws://127.0.0.1:1", libp2p: "/ip4/127.0.0.1/tcp/1/ws", ticket: "PAXOSKV:", secret: "s", spare: true },
+  ...{ autoReplace: 100, memory: true, data: "d", persist: false, sessionSilence: 100, sessionGrace: 100 },
+  ...{ suspendAfter: 100, peerTimeout: 100, heartbeat: 100, maxKey: 100, maxValue: 100 },
+};
+
+/** The arguments before the options, where they are not just one name. */
+const ARGUMENTS = {
+  ...{ "Cluster.put": ["k", 1], "Cluster.register": ["k", 1], "Cluster.barrier": ["k", 1], "Cluster.resize": [3] },
+  ...{ "Cluster.send": ["s", 1], "Cluster.call": ["s", 1], "Cluster.replace": [3] },
+};
+const WITHOUT_ARGUMENTS = /\.(locks|query|openSession|messages|status|statuses|states|leader|observe)$/;
+
+/** An object of each type that has methods or that a call returns. */
+async function objectsOf(cluster) {
+  const election = cluster.election("chair");
+  const held = await election.campaign("anna");
+  const inbox = cluster.messages();
+  await cluster.send(await cluster.session, "hello");
+  const objects = { Cluster: cluster, Election: election, Held: held, "Iteration<unknown>": inbox };
+  objects.Message = (await inbox.next()).value;
+  objects.Chosen = await cluster.put("key", 1);
+  objects.Found = await cluster.get("key");
+  objects.State = (await cluster.watch("key").next()).value;
+  if (!cluster.status) return objects;
+  objects.Session = await cluster.session;
+  objects.Status = await cluster.status();
+  objects.Listed = (await cluster.keys().next()).value;
+  objects.KeyState = (await cluster.watchPrefix().next()).value;
+  await cluster.lock("door", async (lock) => {
+    objects.HeldLock = lock;
+    [objects.LockInfo] = (await cluster.query()).held;
+  });
+  return objects;
+}
+
+/** The listed members that these objects lack. */
+export function missingMembers(objects, { types }) {
+  return Object.entries(objects).flatMap(([type, object]) =>
+    (types[type] ?? []).filter((member) => !(member in object)).map((member) => `${type}.${member}`),
+  );
+}
+
+/** Resolves to the listed members and options that an entry lacks, and to the number of options that were tried. */
+export async function check({ join }, name, listed) {
+  const objects = await objectsOf(await join(name));
+  const missing = missingMembers(objects, listed);
+  let tried = 0;
+  for (const [call, options] of Object.entries(listed.options)) {
+    const [type, method] = call.split(".");
+    const target = call === "join" ? join : objects[type][method].bind(objects[type]);
+    const before = ARGUMENTS[call] ?? (WITHOUT_ARGUMENTS.test(call) ? [] : ["k"]);
+    // `http` goes with a pass only, which `tests/tests/browser/node.rs` tests.
+    for (const option of options.filter((option) => option !== "http")) {
+      if (!(option in SAMPLES)) throw new Error(`there is no sample of the option ${option}`);
+      try {
+        await target(...before, { [option]: SAMPLES[option], signal: SAMPLES.signal }, () => {});
+      } catch (error) {
+        if (error !== CANCELLED) missing.push(`${call}({ ${option} }): ${error.message}`);
+      }
+      tried += 1;
+    }
+  }
+  return { missing, tried };
+}
