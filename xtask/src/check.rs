@@ -1,12 +1,13 @@
 //! What CI checks before the tests.
 
 use crate::fuzz;
+use crate::javascript;
 use crate::needs::{self, Need};
 use crate::run::{all_errors, cargo, cargo_command, command, run};
 use crate::setup::{self, WASM};
 use crate::structure;
 use crate::summary::Summary;
-use crate::tools::CARGO_DENY;
+use crate::tools::{CARGO_DENY, NODE, NPM};
 use crate::versions;
 
 /// The crates that others can depend on.
@@ -30,6 +31,7 @@ const CHECKS: &[Check] = &[
     Check { name: "structure", needs: &[], run: structure::check_all },
     Check { name: "formatting", needs: &[], run: formatting },
     Check { name: "versions", needs: &[], run: versions::check },
+    Check { name: "javascript", needs: &[Need::Tools(&[NODE, NPM])], run: javascript::check },
     Check { name: "dependencies", needs: &[Need::Tools(&[CARGO_DENY])], run: dependencies },
     Check { name: "clippy", needs: &[], run: || clippy(&["--workspace", "--all-targets"]) },
     Check { name: "clippy-demo", needs: &[], run: clippy_demo },

@@ -1,7 +1,6 @@
 //! Static checks of the JavaScript. Their scripts and pinned tools are in `web/lint`.
 
-use crate::run::{command, run};
-use crate::setup;
+use crate::run::{all_errors, command, run};
 use crate::tools::{NODE, NPM};
 
 /// The arguments of Node for each check: ESLint, strict `tsc`, and the size of `paxoskv/lite`.
@@ -17,11 +16,8 @@ const CHECKS: [&[&str]; 3] = [
 ///
 /// The tools could not be installed, or the checks that failed.
 pub fn check() -> Result<(), String> {
-    setup::tools(&[NODE, NPM])?;
     let install = ["--prefix=web/lint", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
     run(command(NPM.need()?).args(install))?;
     let node = NODE.need()?;
-    let failures: Vec<String> =
-        CHECKS.iter().filter_map(|args| run(command(&node).args(*args)).err()).collect();
-    if failures.is_empty() { Ok(()) } else { Err(failures.join("\n")) }
+    all_errors(CHECKS.map(|args| run(command(&node).args(args))))
 }
