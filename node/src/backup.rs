@@ -6,9 +6,10 @@
 
 use std::io::{self, BufRead, Read, Write};
 use std::path::Path;
+use std::time::UNIX_EPOCH;
 
 use crc32fast::Hasher;
-use paxoskv_core::replica::new_store;
+use paxoskv_core::replica::new_store_at;
 use paxoskv_core::wire::{Message, Outcome, read_frame, write_frame};
 use paxoskv_core::{SavedKey, Status};
 
@@ -189,6 +190,8 @@ fn damaged(why: &str) -> io::Error {
 ///
 /// The folder may be there already, as a mounted volume is, and may have other files. If this is interrupted, it can be done again.
 ///
+/// Fencing tokens continue from the system clock, above those of every earlier restore: see [`new_store_at`].
+///
 /// # Errors
 /// [`StorageError::Failed`] where there is a store in the folder, or it cannot be written;
 /// [`StorageError::InUse`] where another process is making one.
@@ -200,7 +203,8 @@ pub async fn restore(
     let mut entropy = [0; 32];
     getrandom::fill(&mut entropy)
         .map_err(|error| StorageError::Failed(format!("the system gives no random numbers: {error}")))?;
-    LogStorage::create(folder, new_store(cluster, entropy, keys)).await
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    LogStorage::create(folder, new_store_at(cluster, entropy, now, keys)).await
 }
 
 #[cfg(test)]

@@ -1,6 +1,11 @@
 //! Stores, looked at from outside while no node has them open: for tools, for backups, and for a cluster that has lost its quorum.
 //! And a store that is made of saved keys.
 
+use std::ops::Range;
+use std::time::Duration;
+
+use tracing::warn;
+
 use super::membership::Membership;
 use super::registers::Row;
 use super::store::{Meta, Store, epoch_record, stored_acceptor};
@@ -18,13 +23,16 @@ use crate::types::{
 /// The contents of one store, or of several of one cluster together.
 ///
 /// ```
-/// use paxoskv_core::replica::{Contents, new_store};
+/// use std::time::UNIX_EPOCH;
+///
+/// use paxoskv_core::replica::{Contents, new_store_at};
 /// use paxoskv_core::{Bucket, Entry, Generation, Key, KeyId, RequestId, SavedKey, Value};
 ///
 /// let id = KeyId::new(Bucket::default(), Key::new("leader")?);
 /// let entry = Entry { value: Value::new("me")?, leases: vec![], request: RequestId([1; 16]) };
 /// let key = SavedKey { id, generation: Generation(3), entry: Some(entry) };
-/// let records: Vec<_> = new_store("demo", [7; 32], [key.clone()]).collect();
+/// let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+/// let records: Vec<_> = new_store_at("demo", [7; 32], now, [key.clone()]).collect();
 ///
 /// let contents = Contents::read(records)?;
 /// assert_eq!(contents.cluster, "demo");
@@ -174,17 +182,52 @@ fn age(acceptor: &Acceptor) -> impl Ord + use<> {
     (acceptor.generation, state)
 }
 
-/// So many tokens may have been given for a key since it was saved, and are not given again: a thousand a second for 34 years. After
-/// 8,000 restores in a row a token is still exact as a number of JavaScript.
+/// The bucket of locks.
+const LOCKS: &str = "$lock";
+
+/// How far tokens jump in a restore that has no usable clock: 1,000 tokens a second for 34 years.
 const SKIPPED: u64 = 1 << 40;
 
-/// The records of a store in seat 1, the only one of a new cluster that has these keys. The last record says whose store it is;
-/// without that the store cannot be opened. `entropy` is from a real random source.
+/// Plausible wall clock readings, in microseconds since 1970: from 2005 to 2219. Tokens that start there stay below
+/// 2^53, so JavaScript numbers hold them exactly.
+const PLAUSIBLE: Range<u64> = 1 << 50..7 << 50;
+
+const WRONG_CLOCK: &str = "the clock is wrong or behind the saved fencing tokens, so restoring these keys twice can \
+    repeat tokens: set the clock and restore again";
+
+/// The first token of a cluster that is restored at wall clock time `unix`; `highest` is the backup's highest token.
 ///
-/// The next token of each key is 2^40 or more above all that were saved.
+/// Tokens grow by less than one a microsecond, so the clock is ahead of every token that any cluster has handed out,
+/// including clusters restored earlier. Adding to the clock would break that for the next restore.
+fn first_token(unix: Duration, highest: u64) -> Generation {
+    Generation(clock_above(unix, highest).unwrap_or(highest.saturating_add(SKIPPED)))
+}
+
+/// The wall clock in microseconds, if it is plausible and above this token.
+fn clock_above(unix: Duration, token: u64) -> Option<u64> {
+    u64::try_from(unix.as_micros()).ok().filter(|clock| PLAUSIBLE.contains(clock) && *clock > token)
+}
+
+/// Like [`new_store_at`] without a clock: tokens continue 2^40 above the saved ones.
+#[deprecated(note = "restoring the same keys twice repeats fencing tokens: use `new_store_at`")]
 pub fn new_store(
     cluster: &str,
     entropy: [u8; 32],
+    keys: impl IntoIterator<Item = SavedKey>,
+) -> impl Iterator<Item = Record> {
+    new_store_at(cluster, entropy, Duration::ZERO, keys)
+}
+
+/// The records of the store in seat 1 of a new one-seat cluster that has these keys. The last record identifies the
+/// store, which cannot be opened without it. `entropy` must come from a real random source.
+///
+/// `unix` is the wall clock time since 1970. Fencing tokens continue from that time in microseconds, so they are above
+/// those of the original cluster and of every earlier restore. If `unix` is implausible or behind the saved tokens,
+/// they continue 2^40 above the saved ones, and a warning is logged.
+pub fn new_store_at(
+    cluster: &str,
+    entropy: [u8; 32],
+    unix: Duration,
     keys: impl IntoIterator<Item = SavedKey>,
 ) -> impl Iterator<Item = Record> {
     let mut random = Random::new(entropy, 0);
@@ -196,27 +239,36 @@ pub fn new_store(
         row(SavedKey { id, generation, entry: Some(entry) }, change)
     };
     let first = learned(Bootstrap::register(), Generation(0), Value::from_wire(&bootstrap), 1);
-    let (mut change, mut newest, mut keys) = (1, 0, keys.into_iter());
-    let mut last = Some(NextRoster {
-        cluster_size: 1,
-        seats: bootstrap.seats,
-        removed: Vec::new(),
-        floor: Generation(SKIPPED),
-    });
+    let (mut change, mut keys) = (1, keys.into_iter());
+    // The token of a shared lock is the generation of its key, plus one, plus the generation of its gate.
+    let (mut newest, mut newest_gate) = (0_u64, 0_u64);
+    let mut seats = Some(bootstrap.seats);
     let rows = std::iter::from_fn(move || {
         change += 1;
         for mut key in keys.by_ref() {
+            if key.id.is_in(LOCKS) {
+                // Nobody holds a lock after a restore. Without its rows each lock starts again at the floor, whether or
+                // not it was ever shared.
+                let newest = if key.id.is_forgettable() { &mut newest } else { &mut newest_gate };
+                *newest = key.generation.0.max(*newest);
+                continue;
+            }
             newest = newest.max(key.generation.0);
             // Vacant keys are at the floor.
             if key.entry.is_some() || !key.id.is_forgettable() && !Bootstrap::decides_seats(&key.id) {
                 if key.entry.is_none() {
-                    key.generation.0 = key.generation.0.saturating_add(SKIPPED);
+                    key.generation = first_token(unix, key.generation.0);
                 }
                 return Some(row(key, change));
             }
         }
-        let mut next = last.take()?;
-        next.floor.0 = next.floor.0.saturating_add(newest);
+        let seats = seats.take()?;
+        let highest = newest.saturating_add(newest_gate).saturating_add(1);
+        if clock_above(unix, highest).is_none() {
+            warn!("{WRONG_CLOCK}");
+        }
+        let floor = first_token(unix, highest);
+        let next = NextRoster { cluster_size: 1, seats, removed: Vec::new(), floor };
         Some(learned(NextRoster::register(Epoch(0)), Generation(0), next.to_value(), change))
     });
     let about = [epoch_record(Epoch(1)), Meta::of_new(cluster, store, node).to_record()];

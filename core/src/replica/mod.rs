@@ -100,7 +100,8 @@ use bootstrap::Gathering;
 use catch_up::CatchUp;
 use client::{Remote, Requests};
 use compaction::Compaction;
-pub use contents::{Contents, new_store};
+#[allow(deprecated)]
+pub use contents::{Contents, new_store, new_store_at};
 use context::{Context, Event};
 use failure_detector::FailureDetector;
 pub use io::{Input, Output, Setup};

@@ -13,4 +13,5 @@ mod fairness;
 mod leases;
 mod messages;
 mod recipes;
+mod restore;
 mod timeouts;

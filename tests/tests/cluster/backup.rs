@@ -89,6 +89,33 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
     cluster.unharmed();
 }
 
+#[test]
+fn a_second_restore_hands_out_higher_tokens_than_the_first() {
+    let mut cluster = Cluster::up(&[]);
+    let folder = cluster.folder().to_owned();
+    let path = |name: &str| folder.join(name).display().to_string();
+    let at = cluster.address(1);
+    let shared_token = || -> u64 {
+        let lock = ["lock", "door", "--shared", "--at", &at, "--", "sh", "-c", "echo $PAXOSKV_FENCING_TOKEN"];
+        run(&lock).done().line().parse().unwrap()
+    };
+    let mut highest = shared_token();
+    cluster.run(1, &["backup", &path("backup")]).done();
+    (1..=3).for_each(|seat| cluster.kill(seat));
+    let (backup, store) = (path("backup"), cluster.data(1).display().to_string());
+    let sources = [&[&*backup][..], &[&backup], &["--from-stores", &store], &["--from-stores", &store]];
+    for (n, source) in sources.into_iter().enumerate() {
+        let data = path(&format!("new-{n}"));
+        let restored = run(&[&["restore", "--data", &data], source].concat());
+        assert_eq!(restored.status, Some(0), "{restored:?}");
+        cluster.start_by(&cluster.arguments(1).with("--data", &data));
+        let tokens = [cluster.json(1, &["put", "new", "1"])["generation"].as_u64().unwrap(), shared_token()];
+        assert!(tokens.iter().all(|token| *token > highest && *token < 1 << 53), "{source:?}: {tokens:?}");
+        highest = tokens[0].max(tokens[1]);
+        cluster.kill(1);
+    }
+}
+
 /// The folder of a container is a volume, which can be neither removed nor renamed.
 #[test]
 fn a_backup_is_restored_into_a_folder_that_is_there() {
