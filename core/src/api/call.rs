@@ -135,10 +135,10 @@ impl Call {
             _ => Effect::None,
         };
         let call = shared.next_call();
-        let (reply, answer) = oneshot::channel();
+        let (reply, mut answer) = oneshot::channel();
         let span = span_of(&op);
         shared.send(Command::Call { call, op, due: self.due, reply })?;
-        match shared.answer(call, answer).instrument(span.clone()).await? {
+        match shared.answer(call, &mut answer).instrument(span.clone()).await? {
             Outcome::Failed { error } => {
                 span.in_scope(|| debug!(code = error.code(), "failed"));
                 Err(error.with_effect(effect))
@@ -234,7 +234,11 @@ impl super::Shared {
     }
 
     /// Waits for the answer to a call; where the future is dropped before, the call is cancelled.
-    pub(super) async fn answer<T>(&self, call: CallId, answer: oneshot::Receiver<T>) -> Result<T, Error> {
+    pub(super) async fn answer<T>(
+        &self,
+        call: CallId,
+        answer: &mut oneshot::Receiver<T>,
+    ) -> Result<T, Error> {
         let mut cancel = CancelOnDrop { shared: self, call, armed: true };
         let answer = answer.await;
         cancel.armed = false;

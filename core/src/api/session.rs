@@ -8,8 +8,8 @@ use std::task::Poll;
 use futures::channel::oneshot;
 use futures::{Stream, stream};
 
-use super::Cluster;
 use super::call::{BoxFuture, Call, Caller, due_method, timeout_method};
+use super::{Cluster, Shared};
 use crate::driver::{Command, Deadline, Topic, Waiting};
 use crate::types::{Effect, Error, SessionId, SessionState};
 
@@ -166,7 +166,9 @@ impl OpenSession {
         }
         let (id, (reply, answer)) = (shared.next_call(), oneshot::channel());
         shared.send(Command::OpenSession { call: id, due: call.due, reply })?;
-        let opened = shared.answer(id, answer).await?.map_err(|error| error.with_effect(Effect::None))?;
+        let mut answer = Opening { shared, answer };
+        let opened =
+            shared.answer(id, &mut answer.answer).await?.map_err(|error| error.with_effect(Effect::None))?;
         let mut opened = session(opened, true);
         if !self.own {
             return Ok(opened);
@@ -178,6 +180,22 @@ impl OpenSession {
                 opened.owned = false;
                 Ok(opened)
             }
+        }
+    }
+}
+
+/// Closes a session that was opened for a call whose future is dropped before it has taken the answer.
+struct Opening<'a> {
+    shared: &'a Shared,
+    answer: oneshot::Receiver<Result<SessionId, Error>>,
+}
+
+impl Drop for Opening<'_> {
+    fn drop(&mut self) {
+        // From here on the driver fails to send the answer, and closes the session itself.
+        self.answer.close();
+        if let Ok(Some(Ok(session))) = self.answer.try_recv() {
+            self.shared.send(Command::CloseSession { n: session.n }).ok();
         }
     }
 }
@@ -218,6 +236,11 @@ impl Cluster {
     pub fn end_session(&self, session: SessionId) -> impl Future<Output = Result<(), Error>> + Send + use<> {
         let call = self.caller().begin();
         async move { call.end(session.lease()).await }
+    }
+
+    /// Whether this session of the node was dropped or has ended.
+    pub(crate) fn has_dropped(&self, n: u64) -> bool {
+        self.shared.published.session(n).ended
     }
 
     /// The [numbers](SessionId::n) of the sessions that this node has opened and not dropped, but for [its own](Self::session). Each lock has

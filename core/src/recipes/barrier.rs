@@ -6,10 +6,10 @@ use std::pin::pin;
 use futures::StreamExt;
 use futures::future::{Either, select};
 
-use crate::api::call::{BoxFuture, Caller, timeout_method};
+use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
 use crate::api::{Cluster, Get, Put, Session};
 use crate::driver::Deadline;
-use crate::types::{Effect, Error, Generation, Grant, Key};
+use crate::types::{Effect, Error, Generation, Grant, Key, SessionId};
 
 /// How many parties a barrier can have.
 const PARTIES: u32 = 4_096;
@@ -137,6 +137,13 @@ impl Party {
                 self.get(&open).wait().await?;
                 return Ok(Some(chosen.generation()));
             }
+            if let Some(dropped) =
+                chosen.found().owner().filter(|owner| self.was_dropped_here(*owner, session))
+            {
+                // A wait that timed out and is repeated must not count as two parties.
+                Call { cluster: self.cluster.clone(), due: self.due }.end(dropped.lease()).await?;
+                return Ok(None);
+            }
             taken.push((Key::new(&place)?, chosen.generation()));
         }
         // A party may have to be replaced before the barrier opens: one that is lost later, or has been since it was
@@ -155,6 +162,11 @@ impl Party {
             Either::Left((opened, _)) => opened.map(|_| Some(Generation(0))),
             Either::Right(_) => Ok(None),
         }
+    }
+
+    /// Whether `owner` is a session of the same node as `own` that nobody uses any more. Its end may be undecided yet.
+    fn was_dropped_here(&self, owner: SessionId, own: &Session) -> bool {
+        owner.incarnation == own.id().incarnation && self.cluster.has_dropped(owner.n)
     }
 
     fn key(&self, of: impl std::fmt::Display) -> String {

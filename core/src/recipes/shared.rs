@@ -11,7 +11,7 @@ use futures::future::{Either, select};
 use super::holding::{Holding, Try, put_unless_lost};
 use super::taking::{BUCKET, Otherwise, take};
 use crate::api::call::Call;
-use crate::api::{Listed, Put, Session, State};
+use crate::api::{Chosen, Listed, Put, Session, State};
 use crate::codec::{Reader, Writer};
 use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, Value};
 use crate::wire::{Op, Turn, Version};
@@ -63,7 +63,7 @@ impl Shareable<'_> {
             let latch = gate.found().leases().iter().find(|lease| matches!(lease, Lease::Latch { .. }));
             match latch {
                 None => return Ok(None),
-                Some(latch) if !gate.won() => self.call.ended(latch).await?,
+                Some(_) if !gate.won() => self.wait_for_gate(&gate).await?,
                 Some(latch) => {
                     let token = self.token(gate.generation());
                     let is_there = self.take_place(&session, grant, token).await?;
@@ -75,6 +75,14 @@ impl Shareable<'_> {
                 }
             }
         }
+    }
+
+    /// Waits until another sharer's entry has left the gate. Its latch alone does not tell: a sharer that is cancelled
+    /// or lost never opens the latch, and leaves when its session ends.
+    async fn wait_for_gate(&self, taken: &Chosen) -> Result<(), Error> {
+        let id = KeyId::new(Bucket::system(BUCKET), self.gate()?);
+        let after = Version { generation: taken.generation(), valued: true };
+        self.call.state(Op::Watch { id, after }).await.map(drop)
     }
 
     fn token(&self, gate: Generation) -> Generation {

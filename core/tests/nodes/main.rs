@@ -7,6 +7,7 @@ mod harness;
 #[path = "../virtual_time/mod.rs"]
 mod virtual_time;
 
+mod cancellation;
 mod cluster;
 mod contention;
 mod fairness;
