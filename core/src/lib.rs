@@ -94,7 +94,7 @@ pub use deprecated::root::*;
 pub use rules::{Rule, Rules};
 pub use settings::Settings;
 pub use storage::Storage;
-pub use timer::{Moment, Timer};
+pub use timer::{Moment, Timer, WallClock};
 pub use transport::Transport;
 pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,

@@ -69,7 +69,8 @@ pub use paxoskv_core::{
     Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key, Keys, Lease,
     Listed, Loss, Monitor, NodeId, OpenSession, Opening, Owner, Put, RequestId, SavedKey, Seat, SeatState,
     SeatStatus, Session, SessionId, SessionState, Settings, State, Status, StatusCall, Statuses, Storage,
-    Timer, Transport, Value, Watch, WatchPrefix, codec, memory, recipes, replica::Contents, transport,
+    Timer, Transport, Value, WallClock, Watch, WatchPrefix, codec, memory, recipes, replica::Contents,
+    transport,
 };
 #[cfg(feature = "ws")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};

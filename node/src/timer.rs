@@ -3,10 +3,11 @@
 use std::future::Future;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use paxoskv_core::Timer;
+use paxoskv_core::{Timer, WallClock};
 use tokio::time::{Instant, sleep_until};
 
-/// Tokio's clock. A test that pauses it pauses the node, too.
+/// Tokio's clock. A test that pauses it pauses the node, too, but not the wall clock: real time that passes
+/// meanwhile counts as time that the machine slept.
 #[derive(Clone, Copy, Debug)]
 pub struct TokioTimer {
     start: Instant,
@@ -37,6 +38,11 @@ impl Timer for TokioTimer {
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {
         let start = self.start;
         move || start.elapsed()
+    }
+
+    fn wall_clock(&self) -> Option<WallClock> {
+        let timer = *self;
+        Some(Box::new(move || timer.unix()))
     }
 
     fn sleep_until(&self, at: Duration) -> impl Future<Output = ()> {

@@ -153,7 +153,7 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         plan.settings.check_bounds().map_err(Error::invalid)?;
         // Two streams of one seed: one for the handle, one for the replica.
         let random = Random::new(entropy, 1);
-        let published = Arc::new(Published::new(Arc::new(timer.clock())));
+        let published = Arc::new(Published::new(Arc::new(timer.clock()), timer.wall_clock()));
         published.set_clocks(Moment { steady: timer.now(), unix: timer.unix() });
         let name = plan.cluster.clone().unwrap_or_default();
         let settings = plan.settings;

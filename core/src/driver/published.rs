@@ -3,6 +3,7 @@
 //! Each future that waits has a slot of its own, which it gives back when it is done or dropped: so a task that polls
 //! a thousand futures and drops them leaves nothing behind. A change wakes those that wait for a change of that kind.
 
+use std::cell::Cell;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,8 +12,8 @@ use std::time::Duration;
 
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
-use crate::timer::Moment;
-use crate::types::{Counters, Effect, Error, SessionState, Status};
+use crate::timer::{Moment, WallClock};
+use crate::types::{Counters, Effect, Error, Liveness, SessionState, Status};
 
 /// Tells the time of the node's timer, on any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;
@@ -31,6 +32,7 @@ pub(crate) enum Topic {
 /// The state that the driver publishes.
 pub(crate) struct Published {
     clock: Clock,
+    wall_clock: Option<WallClock>,
     /// How many milliseconds the clock that counts from 1970 is ahead of the other one.
     ahead: AtomicU64,
     state: Mutex<State>,
@@ -44,8 +46,11 @@ pub(crate) struct State {
     refused: Option<Error>,
     closed: bool,
     sessions: Map<u64, SessionState>,
-    /// Until when the node's sessions are not suspended, by the clock, if nothing more is heard.
-    answered_until: Option<Duration>,
+    liveness: Liveness,
+    /// Whether a handle has seen the deadline of `liveness` pass. Remembered because the wall clock may be set back.
+    overdue: Cell<bool>,
+    /// Suspensions that a handle saw and the replica did not. They count all the same, since a loss is final.
+    missed_suspensions: u64,
     counters: Counters,
     /// Those that wait: each in its slot.
     waiting: Map<(Topic, u64), Waker>,
@@ -68,11 +73,19 @@ impl State {
 
     /// How a session of this node is: one that is not published has ended, and with the node all have. The clock is
     /// asked here, since a driver that was not run, on a busy thread, has published no suspension.
-    fn session(&self, n: u64, now: Duration) -> SessionState {
-        let over = SessionState { suspended: true, suspensions: 0, ended: true };
-        let state = self.sessions.get(&n).copied().unwrap_or(over);
-        let unanswered = self.answered_until.is_none_or(|until| now >= until);
-        SessionState { suspended: state.suspended || unanswered, ended: state.ended || self.closed, ..state }
+    fn session(&self, n: u64, now: Moment) -> SessionState {
+        let Some(state) = self.sessions.get(&n) else {
+            return SessionState { suspended: true, suspensions: 0, ended: true };
+        };
+        let Liveness { deadline, suspensions } = self.liveness;
+        if deadline.is_some_and(|deadline| !now.is_before(deadline)) {
+            self.overdue.set(true);
+        }
+        SessionState {
+            suspended: state.suspended || deadline.is_none() || self.overdue.get(),
+            suspensions: suspensions + self.missed_suspensions,
+            ended: state.ended || self.closed,
+        }
     }
 
     /// Takes those that wait for a topic, or for anything, out of their slots.
@@ -87,8 +100,8 @@ impl State {
 }
 
 impl Published {
-    pub(crate) fn new(clock: Clock) -> Self {
-        Self { clock, ahead: AtomicU64::new(0), state: Mutex::default() }
+    pub(crate) fn new(clock: Clock, wall_clock: Option<WallClock>) -> Self {
+        Self { clock, wall_clock, ahead: AtomicU64::new(0), state: Mutex::default() }
     }
 
     /// Notes how the machine's two clocks differ.
@@ -106,13 +119,17 @@ impl Published {
         (self.clock)()
     }
 
+    /// Both clocks. Without a wall clock only the steady one can reach a deadline.
+    fn moment(&self) -> Moment {
+        Moment { steady: self.now(), unix: self.wall_clock.as_ref().map_or(Duration::ZERO, |read| read()) }
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn session(&self, n: u64) -> SessionState {
-        let now = self.now();
-        self.state().session(n, now)
+        self.state().session(n, self.moment())
     }
 
     /// The numbers of the sessions that are published.
@@ -132,9 +149,16 @@ impl Published {
         });
     }
 
-    /// Sets until when the node's sessions are not suspended. Wakes nobody: what ends then is published then.
-    pub(super) fn set_answered_until(&self, until: Option<Duration>) {
-        self.state().answered_until = until;
+    /// Wakes waiters only for a suspension that the replica missed: it publishes the others itself.
+    pub(super) fn set_liveness(&self, liveness: Liveness) {
+        let mut state = self.state();
+        let missed = state.overdue.take() && liveness.suspensions == state.liveness.suspensions;
+        state.missed_suspensions += u64::from(missed);
+        state.liveness = liveness;
+        drop(state);
+        if missed {
+            self.change(None, |_| {});
+        }
     }
 
     pub(super) fn set_counters(&self, counters: Counters) {
@@ -224,8 +248,9 @@ impl Waiting {
         cx: &mut Context<'_>,
         check: impl FnOnce(SessionState) -> Option<R>,
     ) -> Poll<R> {
-        let (Topic::Session(n), now) = (self.topic, self.published.now()) else { return Poll::Pending };
-        self.poll(cx, |state| check(state.session(n, now)))
+        let Topic::Session(n) = self.topic else { return Poll::Pending };
+        let published = self.published.clone();
+        self.poll(cx, |state| check(state.session(n, published.moment())))
     }
 }
 
@@ -254,7 +279,7 @@ mod tests {
     }
 
     fn published() -> Arc<Published> {
-        Arc::new(Published::new(Arc::new(|| Duration::ZERO)))
+        Arc::new(Published::new(Arc::new(|| Duration::ZERO), None))
     }
 
     fn wait(published: &Arc<Published>, topic: Topic, wakes: &Arc<Wakes>) -> Waiting {
@@ -312,9 +337,10 @@ mod tests {
     fn a_session_is_suspended_by_the_clock_that_was_given() {
         let clock = Arc::new(Mutex::new(Duration::ZERO));
         let time = clock.clone();
-        let published = Published::new(Arc::new(move || *time.lock().unwrap()));
+        let published = Published::new(Arc::new(move || *time.lock().unwrap()), None);
         published.set_session(1, SessionState::default());
-        published.set_answered_until(Some(Duration::from_secs(5)));
+        let deadline = Some(Moment::default().after(Duration::from_secs(5)));
+        published.set_liveness(Liveness { deadline, suspensions: 0 });
         assert!(!published.session(1).suspended);
         *clock.lock().unwrap() = Duration::from_secs(5);
         assert!(published.session(1).suspended);

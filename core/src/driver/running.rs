@@ -15,7 +15,7 @@ use crate::replica::{Input, Output, Replica};
 use crate::storage::{Batch, StorageError};
 use crate::timer::{Moment, Timer};
 use crate::transport::{Event, Transport};
-use crate::types::{Counters, Error, Status};
+use crate::types::{Counters, Error, Liveness, Status};
 
 /// Something that has happened.
 pub(super) enum Ready {
@@ -41,7 +41,8 @@ pub(super) struct Running<'a, T, C> {
     leaving: Vec<oneshot::Sender<()>>,
     is_leaving: bool,
     failed: Option<Error>,
-    answered_until: Option<Duration>,
+    /// As it was published last.
+    liveness: Liveness,
     /// When the batch that is under way was begun.
     persisting_since: Duration,
     /// How many batches were made durable, and how long that took.
@@ -62,7 +63,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             leaving: Vec::new(),
             is_leaving: false,
             failed: None,
-            answered_until: None,
+            liveness: Liveness::default(),
             persisting_since: Duration::ZERO,
             persisted: (0, Duration::ZERO),
             logged: String::new(),
@@ -193,9 +194,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
 
     fn carry_out_all(&mut self) -> Option<Batch> {
         self.replica.end_turn();
-        if self.answered_until != self.replica.answered_until() {
-            self.answered_until = self.replica.answered_until();
-            self.published.set_answered_until(self.answered_until);
+        if self.liveness != self.replica.liveness() {
+            self.liveness = self.replica.liveness();
+            self.published.set_liveness(self.liveness);
         }
         let (batches, batch_time) = self.persisted;
         self.published.set_counters(Counters { batches, batch_time, ..self.replica.counters() });

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::timer::Timer;
+use crate::timer::{Timer, WallClock};
 
 /// The longest sleep in one piece: the system has no name for moments that are very far off.
 const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
@@ -38,6 +38,11 @@ impl Timer for SystemTimer {
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {
         let start = self.start;
         move || start.elapsed()
+    }
+
+    fn wall_clock(&self) -> Option<WallClock> {
+        let timer = *self;
+        Some(Box::new(move || timer.unix()))
     }
 
     async fn sleep_until(&self, at: Duration) {

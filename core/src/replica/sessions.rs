@@ -5,16 +5,20 @@
 //! within that time has been acknowledged by a quorum: from then on the seats may come to agree that it is over, and not
 //! before. So a holder that stops at that moment has stopped before any other node can start, as long as clocks run at
 //! about one rate.
+//!
+//! A steady clock may stop while the machine sleeps, so the age of a heartbeat is measured on the wall clock too, and
+//! the greater age counts.
 
 use std::time::Duration;
 
-use super::Output;
 use super::context::{Context, Event};
 use super::peers::Electorate;
 use super::registers::Registers;
 use super::timers::Timer;
+use super::{Output, Replica};
 use crate::sorted::{Gather, Map, Set};
-use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
+use crate::timer::Moment;
+use crate::types::{CallId, Epoch, Error, Liveness, Seat, Seats, SessionId, SessionState};
 use crate::wire::{Message, Terms};
 
 /// How many heartbeats there are in the time after which a session is suspended.
@@ -41,7 +45,7 @@ pub(super) struct Sessions {
     number: u64,
     heartbeats: Vec<(u64, Heartbeat)>,
     /// When the last heartbeat was sent that a quorum has acknowledged.
-    acknowledged: Option<Duration>,
+    acknowledged: Option<Moment>,
     suspend_after: Duration,
     suspended: bool,
     suspensions: u64,
@@ -56,7 +60,7 @@ struct Open {
 
 #[derive(Clone)]
 struct Heartbeat {
-    sent: Duration,
+    sent: Moment,
     /// Those that have acknowledged it, in the latest epoch that any of them votes in: a quorum is one of seats under one
     /// roster.
     seats: Seats,
@@ -115,9 +119,9 @@ impl Sessions {
     /// There are sessions again. What a quorum has heard lately counts for them, too, unless the next heartbeat is overdue: the
     /// sessions could be suspended before that is answered.
     fn begin(&mut self, cx: &mut Context, electorate: &Electorate) {
-        let due = self.acknowledged.map(|sent| sent.saturating_add(self.every()));
-        if let Some(due) = due.filter(|due| cx.now < *due) {
-            cx.timers.set(due, Timer::Heartbeat);
+        let due = self.acknowledged.map(|sent| sent.after(self.every()));
+        if let Some(due) = due.filter(|due| moment(cx).is_before(*due)) {
+            cx.timers.set(due.steady, Timer::Heartbeat);
             return self.plan_suspension(cx);
         }
         (self.acknowledged, self.suspended) = (None, true);
@@ -217,8 +221,9 @@ impl Sessions {
             true => oldest,
             false => oldest.saturating_sub(REMEMBERED),
         };
-        self.heartbeats.retain(|(_, heartbeat)| heartbeat.sent >= kept);
-        self.heartbeats.push((number, Heartbeat { sent: cx.now, seats: Seats::default(), epoch: Epoch(0) }));
+        self.heartbeats.retain(|(_, heartbeat)| heartbeat.sent.steady >= kept);
+        self.heartbeats
+            .push((number, Heartbeat { sent: moment(cx), seats: Seats::default(), epoch: Epoch(0) }));
         // Seats without a link, or with one that is dead and does not say so, are told by the others.
         let before =
             self.heartbeats.iter().find(|(of, _)| *of == number - 1).map(|(_, heartbeat)| heartbeat.seats);
@@ -267,8 +272,10 @@ impl Sessions {
         if (heartbeat.seats.count() as u64) < quorum {
             return;
         }
-        let since = if cx.rules.heartbeats_from_sending() { heartbeat.sent } else { cx.now };
-        self.acknowledged = self.acknowledged.max(Some(since));
+        let since = if cx.rules.heartbeats_from_sending() { heartbeat.sent } else { moment(cx) };
+        if self.acknowledged.is_none_or(|last| (last.steady, last.unix) < (since.steady, since.unix)) {
+            self.acknowledged = Some(since);
+        }
         if self.is_answered(cx) {
             self.set_suspended(false);
             self.answer_openers(cx);
@@ -278,11 +285,15 @@ impl Sessions {
 
     /// Until when the sessions are not suspended, if nothing more is heard: a quorum has acknowledged a heartbeat lately.
     pub(super) fn answered_until(&self) -> Option<Duration> {
-        self.acknowledged.map(|sent| sent.saturating_add(self.suspend_after))
+        self.deadline().map(|deadline| deadline.steady)
+    }
+
+    fn deadline(&self) -> Option<Moment> {
+        self.acknowledged.map(|sent| sent.after(self.suspend_after))
     }
 
     fn is_answered(&self, cx: &Context) -> bool {
-        self.answered_until().is_some_and(|until| cx.now < until)
+        self.deadline().is_some_and(|deadline| moment(cx).is_before(deadline))
     }
 
     /// Suspends the sessions, if it is time to. Comes before all else that a node does at a moment.
@@ -336,6 +347,18 @@ impl Sessions {
                 self.open.remove(&n);
             }
         }
+    }
+}
+
+fn moment(cx: &Context) -> Moment {
+    Moment { steady: cx.now, unix: cx.unix }
+}
+
+impl Replica {
+    /// What handles need to tell by the clock whether this node's sessions are suspended.
+    pub(crate) fn liveness(&self) -> Liveness {
+        let Sessions { suspended, suspensions, .. } = self.sessions;
+        Liveness { deadline: self.sessions.deadline().filter(|_| !suspended), suspensions }
     }
 }
 

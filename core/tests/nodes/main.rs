@@ -15,4 +15,5 @@ mod leases;
 mod messages;
 mod recipes;
 mod restore;
+mod sleep;
 mod timeouts;

@@ -15,7 +15,7 @@ use futures::executor::{LocalPool, LocalSpawner};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
-use paxoskv_core::{Cluster, Error, Settings, Storage, Timer};
+use paxoskv_core::{Cluster, Error, Settings, Storage, Timer, WallClock};
 
 /// The attribute of a test: these run natively, and in wasm under Node.
 #[cfg(not(target_family = "wasm"))]
@@ -30,6 +30,8 @@ pub struct VirtualTimer(Arc<Mutex<Time>>);
 #[derive(Default)]
 struct Time {
     now: Duration,
+    /// The sum of the wall clock's steps, in milliseconds.
+    stepped: i64,
     sleepers: BTreeMap<(Duration, u64), Waker>,
     last: u64,
 }
@@ -53,6 +55,11 @@ impl VirtualTimer {
     pub fn jump(&self, time: Duration) {
         self.0.lock().unwrap().now += time;
     }
+
+    /// Moves the wall clock alone, forward as after a sleep, or back.
+    pub fn step_wall_clock(&self, milliseconds: i64) {
+        self.0.lock().unwrap().stepped += milliseconds;
+    }
 }
 
 impl Timer for VirtualTimer {
@@ -61,7 +68,13 @@ impl Timer for VirtualTimer {
     }
 
     fn unix(&self) -> Duration {
-        Duration::from_secs(1_750_000_000) + self.now()
+        let time = self.0.lock().unwrap();
+        Duration::from_millis(1_750_000_000_000_u64.saturating_add_signed(time.stepped)) + time.now
+    }
+
+    fn wall_clock(&self) -> Option<WallClock> {
+        let timer = self.clone();
+        Some(Box::new(move || timer.unix()))
     }
 
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {

@@ -5,7 +5,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use js_sys::Date;
-use paxoskv_core::Timer;
+use paxoskv_core::{Timer, WallClock};
 use wasm_bindgen::prelude::*;
 
 use super::Wake;
@@ -53,6 +53,10 @@ impl Timer for Clock {
 
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {
         || duration(now())
+    }
+
+    fn wall_clock(&self) -> Option<WallClock> {
+        Some(Box::new(|| duration(Date::now())))
     }
 
     fn sleep_until(&self, at: Duration) -> impl Future<Output = ()> {

@@ -3,7 +3,7 @@
 mod command;
 mod signals;
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use paxoskv::recipes::LockGuard;
 use paxoskv::{Error, Loss, NativeNode, Settings};
@@ -106,7 +106,7 @@ async fn attend(
     to_end: Duration,
 ) -> Result<std::io::Result<i32>, (Loss, Duration)> {
     // While this process is stopped, or the machine sleeps, that time goes by.
-    let (mut last_tick, tick) = (Instant::now(), TICK.min(to_end / 3));
+    let (mut last_tick, tick) = (Tick::now(), TICK.min(to_end / 3));
     loop {
         tokio::select! {
             // The loss comes first: the command must not go on without the lock.
@@ -117,8 +117,24 @@ async fn attend(
             }
             ended = command.ended() => return Ok(ended),
             signal = signals.next() => command.pass_on(signal),
-            () = tokio::time::sleep_until(last_tick + tick) => last_tick = Instant::now(),
+            () = tokio::time::sleep_until(last_tick.steady + tick) => last_tick = Tick::now(),
         }
+    }
+}
+
+/// A moment on both clocks, since the steady one stops while the machine sleeps.
+struct Tick {
+    steady: Instant,
+    wall: SystemTime,
+}
+
+impl Tick {
+    fn now() -> Self {
+        Self { steady: Instant::now(), wall: SystemTime::now() }
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.steady.elapsed().max(self.wall.elapsed().unwrap_or_default())
     }
 }
 
@@ -155,6 +171,13 @@ fn lost(loss: Loss, args: &LockArgs) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sleep_uses_up_the_time_that_a_command_has_to_end() {
+        let hour = Duration::from_secs(3600);
+        let before_sleep = Tick { wall: SystemTime::now() - 2 * hour, ..Tick::now() };
+        assert!(before_sleep.elapsed() > hour);
+    }
 
     #[test]
     fn a_command_has_less_time_than_the_next_holder_has_to_wait() {
