@@ -9,7 +9,8 @@ use serde::de::DeserializeOwned;
 
 use super::{Error, Generation};
 use crate::codec::{
-    Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, encode, is_canonical, wire_struct,
+    Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, deserialize, encode, is_canonical,
+    wire_struct,
 };
 
 /// A key, in RFC 8949 §4.2.1 core deterministic encoding.
@@ -57,12 +58,12 @@ impl Key {
         &self.0
     }
 
-    /// The key as a value of a serde type.
+    /// The key as a value of a serde type. Numbers convert as in [`Value::decode`](super::Value::decode).
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] where the key is of another type.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        ciborium::from_reader(self.cbor())
+        deserialize(self.cbor())
             .map_err(|e| Error::invalid(format!("this key is not of the type asked for: {e}")))
     }
 }

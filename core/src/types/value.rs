@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{Error, Lease, RequestId};
-use crate::codec::{Malformed, Reader, Wire, Writer, well_formed, wire_struct};
+use crate::codec::{Malformed, Reader, Wire, Writer, deserialize, well_formed, wire_struct};
 
 /// Any CBOR data item. It is encoded once, by the caller; nobody on the way decodes it.
 ///
@@ -46,12 +46,13 @@ impl Value {
         &self.0
     }
 
-    /// The value as a serde type.
+    /// The value as a serde type. Integers decode into floats, and whole floats into integers, because JSON and
+    /// JavaScript do not tell them apart.
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] where the value is of another type.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        ciborium::from_reader(self.cbor())
+        deserialize(self.cbor())
             .map_err(|e| Error::invalid(format!("this value is not of the type asked for: {e}")))
     }
 

@@ -13,6 +13,7 @@ mod contention;
 mod fairness;
 mod leases;
 mod messages;
+mod numbers;
 mod recipes;
 mod restore;
 mod sleep;
