@@ -1,6 +1,8 @@
 // The module "paxoskv/http": the cluster by way of one node's HTTP, for pages and scripts that are no members of it. It is small,
 // and has no WebAssembly.
 
+import { isAlteredByJson, warnIfAmbiguous } from "./lib/ambiguous_keys.js";
+
 export class PaxosError extends Error {
   name = "PaxosError";
 
@@ -17,6 +19,7 @@ export function connect(address, options) {
 
 // Keys are JSON where they are JSON, else text.
 function written(key) {
+  warnIfAmbiguous(key, isAlteredByJson);
   if (typeof key !== "string" || key === "") return encodeURIComponent(JSON.stringify(key));
   try {
     JSON.parse(key);

@@ -1,6 +1,7 @@
 // The module "paxoskv/lite": the tabs of one browser agree without WebAssembly. They share one disk, on which the browser orders
 // their transactions. So IndexedDB decides, and Web Locks say who holds what, and which tabs are alive.
 
+import { warnIfAmbiguous } from "./lib/ambiguous_keys.js";
 import { Hold } from "./lite_lock.js";
 import { PaxosError, Tab, aborted, copied, iterate, sleep, unless } from "./lite_tab.js";
 
@@ -60,6 +61,7 @@ function idOf(key) {
   } catch {
     throw invalid("key: expected a string, a number, a Date, bytes, or an array of such");
   }
+  warnIfAmbiguous(key);
   return ["key", copied(key)];
 }
 

@@ -192,6 +192,7 @@ impl Call {
     pub(super) fn key_id(&self, target: Target) -> Result<KeyId, Error> {
         let id = KeyId::new(target.bucket?, target.key?);
         check_size("key", id.key().len(), self.cluster.shared.settings.max_key)?;
+        self.cluster.shared.key_warnings.check(id.key());
         Ok(id)
     }
 }

@@ -5,9 +5,11 @@
 //! | `builder` | how a node is put together from its ports |
 //! | `call` | a call on its way: its timeout, its steps, what it asks of the driver |
 //! | `known` | values that never change, and need not be asked for again |
+//! | `ambiguous_keys` | warnings about keys that another language would encode differently |
 //! | `argument` | what can be given for a key and for a value |
 //! | `put`, `get`, `erase`, `bucket`, `session`, `message`, `status`, `keys`, `watch`, `backup` | one kind of call each |
 
+mod ambiguous_keys;
 mod argument;
 mod backup;
 mod bucket;
@@ -38,6 +40,7 @@ use crate::random::Random;
 use crate::settings::Settings;
 use crate::types::{Bucket, Counters, Error, RequestId, SessionId};
 
+use ambiguous_keys::KeyWarnings;
 pub(crate) use argument::sealed::Sealed;
 pub use argument::{IntoKey, IntoValue};
 pub use backup::Backup;
@@ -114,6 +117,7 @@ pub(crate) struct Shared {
     published: Arc<Published>,
     own_session: OwnSession,
     known: Known,
+    key_warnings: KeyWarnings,
 }
 
 impl fmt::Debug for Cluster {
@@ -142,6 +146,7 @@ impl Cluster {
             published,
             own_session: OwnSession::default(),
             known: Known::default(),
+            key_warnings: KeyWarnings::default(),
         };
         (Self { shared: Arc::new(shared) }, inbox)
     }

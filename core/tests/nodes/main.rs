@@ -11,6 +11,8 @@ mod cancellation;
 mod cluster;
 mod contention;
 mod fairness;
+#[cfg(not(target_family = "wasm"))]
+mod keys;
 mod leases;
 mod messages;
 mod numbers;

@@ -13,6 +13,7 @@ mod goodbye;
 mod guide;
 mod hostile;
 mod http;
+mod keys;
 mod kill;
 mod leases_cli;
 mod limits;

@@ -3,6 +3,7 @@
 // Each method reads its arguments at once, so that a caller may change them afterwards. Garbage collection ends nothing: the tab owns its nodes,
 // its sessions and its locks, which end when a method ends them.
 
+import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { Iteration } from "./calls.js";
 import { clock } from "./clock.js";
 import { encode } from "./encode.js";
@@ -24,7 +25,11 @@ const FOR_EVER = { timeout: Infinity, signal: undefined };
 const COPYING = 10_000;
 const LOOK = 50;
 
-const keyOf = (key) => encode(key, "key");
+function keyOf(key) {
+  const bytes = encode(key, "key");
+  warnIfAmbiguous(key);
+  return bytes;
+}
 
 /** @implements {Promised} */
 export class Cluster {

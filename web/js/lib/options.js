@@ -1,5 +1,6 @@
 // Reads arguments and options. An option that its method does not have is refused: a wrong spelling must not count as missing.
 
+import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { encode, isBroken } from "./encode.js";
 import { invalid } from "./errors.js";
 
@@ -39,7 +40,14 @@ const KINDS = {
   },
   expiresIn: TIME,
   erasable: FLAG,
-  boundTo: { expected: "a key", read: (value) => encode(value, "options.boundTo") },
+  boundTo: {
+    expected: "a key",
+    read(value) {
+      const bytes = encode(value, "options.boundTo");
+      warnIfAmbiguous(value);
+      return bytes;
+    },
+  },
   boundToBucket: TEXT,
   local: FLAG,
   wait: FLAG,

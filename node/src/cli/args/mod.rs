@@ -135,9 +135,10 @@ impl Command {
             Self::Node(NodeArgs { shell: false, .. })
             | Self::Bootstrap(BootstrapArgs { shell: false, .. }) => "warn,paxoskv=info",
             Self::Node(_) | Self::Bootstrap(_) | Self::Demo(_) => "warn",
-            // The last line says what went wrong. Programs read it as JSON; people are warned of a weak secret, too.
+            Self::Restore(_) if !as_json => "warn",
+            // The last line says what went wrong. Programs read it as JSON; people also get warnings about secrets and keys.
             _ if as_json => "error",
-            _ => "error,paxoskv::cli::secret=warn",
+            _ => "error,paxoskv::cli::secret=warn,paxoskv::keys=warn",
         }
     }
 }
