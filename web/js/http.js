@@ -2,6 +2,7 @@
 // and has no WebAssembly.
 
 import { isAlteredByJson, warnIfAmbiguous } from "./lib/ambiguous_keys.js";
+import { Expiry, now } from "./lib/expiry.js";
 
 export class PaxosError extends Error {
   name = "PaxosError";
@@ -132,26 +133,23 @@ class Client {
     const path = `/v1/locks/${encodeURIComponent(name)}`;
     const taken = await this.#ask("POST", path + query({ ttl: time(ttl), wait: time(wait), by }), { signal });
     const { token, session } = await taken.json();
-    const held = new AbortController();
-    const lose = () => held.abort(new PaxosError({ code: "LeaseEnded", detail: `the lock ${name} is lost` }));
-    let expiry;
-    // The node counts from when a renewal comes, and this page from when it goes out: so the page knows first.
+    const expiry = new Expiry(ttl, new PaxosError({ code: "LeaseEnded", detail: `the lock ${name} is lost` }));
     const renew = async () => {
-      const until = performance.now() + ttl;
+      const sent = now();
       await this.#ask("PUT", `/v1/sessions/${session}`);
-      clearTimeout(expiry);
-      expiry = setTimeout(lose, until - performance.now());
+      expiry.renewed(sent);
     };
     let renewing;
     try {
       await renew();
-      renewing = setInterval(() => renew().catch((error) => error.status === 404 && lose()), ttl / 4);
-      const done = await task({ fencingToken: token, session, signal: held.signal });
-      held.signal.throwIfAborted();
+      expiry.signal.throwIfAborted();
+      renewing = setInterval(() => renew().catch((error) => error.status === 404 && expiry.expire()), ttl / 4);
+      const done = await task({ fencingToken: token, session, signal: expiry.signal });
+      expiry.signal.throwIfAborted();
       return done;
     } finally {
       clearInterval(renewing);
-      clearTimeout(expiry);
+      expiry.stop();
       await this.#ask("DELETE", `${path}?session=${session}`).catch(() => {});
     }
   }

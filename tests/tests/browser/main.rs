@@ -21,6 +21,7 @@ mod recipes;
 mod refused;
 mod released_data;
 mod runtimes;
+mod sleep;
 mod spares;
 mod stores;
 mod tabs;

@@ -2,6 +2,7 @@
 
 import { Iteration } from "./calls.js";
 import { Channel, once } from "./channel.js";
+import { checkOnRead } from "./checked_signal.js";
 import { decode } from "./decode.js";
 import { PaxosError, ignore } from "./errors.js";
 import { read } from "./options.js";
@@ -97,7 +98,7 @@ export class Owner {
     /** What callers get. */
     this.held = {
       fencingToken: holding.token(),
-      signal: this.#lost.signal,
+      signal: checkOnRead(this.#lost.signal, () => this.#holding?.isHeld() === false && this.lose("suspended")),
       get session() {
         return useSession();
       },
@@ -120,9 +121,8 @@ export class Owner {
     this.release();
   }
 
-  /** Throws if it was lost. While the thread was busy, the signal could not be aborted. */
+  /** Throws if it was lost. */
   check() {
-    if (this.#holding?.isHeld() === false) this.lose("suspended");
     this.#lost.signal.throwIfAborted();
   }
 
