@@ -8,6 +8,7 @@ in_all_browsers!(
     tabs_of_the_release_before_make_way_for_the_queue,
     a_busy_holder_of_the_release_before_is_waited_for,
     tabs_of_two_releases_are_one_cluster_in_memory,
+    tabs_of_two_releases_share_stores_and_the_lock_queue,
 );
 
 /// Takes the lock `door` until `end` is called or it is lost.
@@ -106,4 +107,24 @@ fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
         assert_eq!(other.run(TRY), false);
         assert_eq!(one.run("end(); return outcome"), "released");
     }
+}
+
+fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
+    new.gets_a_seat();
+    let mut last = None;
+    for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
+        assert_eq!(one.put(key, json!(1))["won"], true);
+        assert_eq!(other.get(key)["value"], 1);
+        one.run(HOLD);
+        assert_eq!(other.run(TRY), false);
+        assert_eq!(one.run("end(); return outcome"), "released");
+        let token = other.run("return cluster.lock('door', (held) => held.fencingToken)").as_u64();
+        assert!(token > last, "{token:?} after {last:?}");
+        last = token;
+    }
+    old.close();
+    new.up(3);
+    assert_eq!(new.get("older")["value"], 1);
 }
