@@ -156,12 +156,18 @@ impl Outbox {
         length > LONG && !self.has_arrived(link, sent)
     }
 
-    /// Sends a message once more that was sent at that moment, except where it may still be on its way. Returns whether it
-    /// was sent on all links.
-    pub(super) fn send_again(&mut self, links: &[LinkId], message: &Message, sent: Duration) -> bool {
+    /// Sends a message once more that was sent at that moment, except where it, or a reply of `reply` bytes, may still be on
+    /// its way. Returns whether it was sent on all links.
+    pub(super) fn send_again(
+        &mut self,
+        links: &[LinkId],
+        message: &Message,
+        reply: usize,
+        sent: Duration,
+    ) -> bool {
         self.scratch.clear();
         message.write(&mut self.scratch);
-        let length = self.scratch.written().len();
+        let length = self.scratch.written().len().max(reply);
         let again: Vec<LinkId> =
             links.iter().filter(|link| !self.may_be_under_way(**link, length, sent)).copied().gather();
         self.send(&again, message);

@@ -191,3 +191,29 @@ fn a_slow_peer_is_asked_again_although_another_one_answers_quickly() {
     });
     assert!(asked);
 }
+
+#[test]
+fn large_undecided_values_are_finished_a_few_at_a_time() {
+    let mut world = World::new();
+    world.kill(3);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Accepted { .. }));
+    let keys: Vec<_> = (0..20).map(|n| key(&n.to_string())).collect();
+    for id in &keys {
+        world.call(1, put(id, &"x".repeat(1_000_000), vec![]), None);
+    }
+    world.arrives = None;
+    world.start(1);
+    world.start(2);
+    world.slow = Some((1, 1_000));
+    world.link(1, 2);
+    let finished = (0..200).any(|_| {
+        world.pass(1);
+        keys.iter().all(|id| world.knows(1, id))
+    });
+    assert!(finished);
+    assert!(
+        world.longest < Duration::from_secs(16),
+        "{:?} at 1 MB/s is more than a queue holds",
+        world.longest
+    );
+}

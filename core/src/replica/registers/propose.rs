@@ -202,6 +202,9 @@ impl Registers {
     /// replies to what they were asked first count all the same.
     pub(in crate::replica) fn try_again(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
         let again = self.question(cx, slot);
+        // Other acceptors probably hold the same entry, and send it in each reply.
+        let held = self.opened(slot).and_then(|record| record.held.entry());
+        let reply = held.map_or(0, |entry| entry.value.cbor().len());
         let Some(attempt) = self.running_mut(slot) else { return };
         let since = attempt.since;
         let is_over = match &attempt.stage {
@@ -223,7 +226,7 @@ impl Registers {
             Some(message) if !is_over && !attempt.pending.is_empty() => {
                 attempt.tries += 1;
                 let others = message.register().map_or(&[][..], |register| electorate.others(&register.id));
-                if cx.outbox.send_again(others, &message, since) {
+                if cx.outbox.send_again(others, &message, reply, since) {
                     attempt.since = cx.now;
                 }
                 // This seat's own acceptor has answered, unless it refuses a roster for a while.
@@ -285,10 +288,17 @@ impl Registers {
         })
     }
 
-    /// How many keys are being finished in the background.
+    /// The total [weight](Self::weight) of the keys that are being finished in the background.
     pub(super) fn finishing(&self) -> usize {
-        let attempts = self.attempting.iter().filter_map(|slot| self.attempt(*slot));
-        attempts.filter(|attempt| attempt.pending.iter().any(Pending::finishes)).count()
+        let finishes = |attempt: &Attempt| attempt.pending.iter().any(Pending::finishes);
+        let slots = self.attempting.iter().filter(|slot| self.attempt(**slot).is_some_and(finishes));
+        slots.map(|slot| self.weight(*slot)).sum()
+    }
+
+    /// The cost of a ballot for a key: 1, and 1 more for each 64 KiB of the accepted value that promises carry.
+    pub(super) fn weight(&self, slot: Slot) -> usize {
+        let accepted = self.record(slot).and_then(|record| record.held.accepted());
+        1 + accepted.map_or(0, |(_, entry)| entry.value.cbor().len() >> 16)
     }
 }
 

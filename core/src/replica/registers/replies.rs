@@ -118,8 +118,14 @@ impl Registers {
 
     /// Keeps still for a random time that grows, so that duelling proposers part.
     pub(super) fn back_off(&mut self, cx: &mut Context, slot: Slot) {
+        let is_long = self.weight(slot) > 1;
         let Some(attempt) = self.running_mut(slot) else { return };
-        let most = cx.settings.backoff.saturating_mul(2u32.pow(attempt.tries.min(6)));
+        let mut most = cx.settings.backoff.saturating_mul(2u32.pow(attempt.tries.min(6)));
+        if is_long {
+            // The rival's ballot takes about as long as this one did, which on a slow link is seconds.
+            let took = cx.now.saturating_sub(attempt.since);
+            most = most.max(took.min(cx.settings.retry_after.saturating_mul(8)).saturating_mul(4));
+        }
         attempt.tries += 1;
         let pause = cx.jitter(most);
         self.start(cx, slot, Stage::BackingOff, pause);

@@ -13,7 +13,7 @@ use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Seat};
 use crate::wire::Message;
 
-/// How many keys are finished in the background at a time.
+/// How many keys are finished in the background at a time. A long value counts as several.
 const FINISHING: usize = 64;
 
 /// How many times as long the proposer of a long entry is given to finish it, at most.
@@ -224,7 +224,7 @@ impl Registers {
                 self.unlearned.push_back((cx.after(cx.settings.finish_after), slot, patience));
                 continue;
             }
-            finishing = finishing.map(|count| count + 1);
+            finishing = finishing.map(|count| count + self.weight(slot));
             self.want_in(cx, slot, generation, Origin::Cluster, Goal::Finish(generation));
         }
     }
