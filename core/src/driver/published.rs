@@ -10,10 +10,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use crate::replica::Liveness;
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
-use crate::types::{Counters, Effect, Error, Liveness, SessionState, Status};
+use crate::types::{Counters, Effect, Error, SessionState, Status};
 
 /// Tells the time of the node's timer, on any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;

@@ -11,11 +11,11 @@ use tracing::{debug, error, info};
 use super::command::Command;
 use super::pending::{Pending, Reply};
 use super::published::Published;
-use crate::replica::{Input, Output, Replica};
+use crate::replica::{Input, Liveness, Output, Replica};
 use crate::storage::{Batch, StorageError};
 use crate::timer::{Moment, Timer};
 use crate::transport::{Event, Transport};
-use crate::types::{Counters, Error, Liveness, Status};
+use crate::types::{Counters, Error, Status};
 
 /// Something that has happened.
 pub(super) enum Ready {

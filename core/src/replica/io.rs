@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::settings::Settings;
 use crate::storage::Batch;
+use crate::timer::Moment;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{CallId, Error, Incarnation, Seat, SessionId, SessionState, Status};
 use crate::wire::{Op, Outcome};
@@ -152,4 +153,13 @@ pub struct Setup {
     pub settings: Settings,
     /// Where all randomness comes from; must differ for each start of each node.
     pub entropy: [u8; 32],
+}
+
+/// The state that all sessions of a node share.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Liveness {
+    /// When the sessions become suspended unless another heartbeat is acknowledged; `None` while they are suspended.
+    pub(crate) deadline: Option<Moment>,
+    /// How often they were suspended.
+    pub(crate) suspensions: u64,
 }

@@ -104,6 +104,7 @@ use compaction::Compaction;
 pub use contents::{Contents, new_store, new_store_at};
 use context::{Context, Event};
 use failure_detector::FailureDetector;
+pub(crate) use io::Liveness;
 pub use io::{Input, Output, Setup};
 use mailboxes::Mailboxes;
 use membership::Membership;

@@ -15,10 +15,10 @@ use super::context::{Context, Event};
 use super::peers::Electorate;
 use super::registers::Registers;
 use super::timers::Timer;
-use super::{Output, Replica};
+use super::{Liveness, Output, Replica};
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
-use crate::types::{CallId, Epoch, Error, Liveness, Seat, Seats, SessionId, SessionState};
+use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
 use crate::wire::{Message, Terms};
 
 /// How many heartbeats there are in the time after which a session is suspended.

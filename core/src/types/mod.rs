@@ -26,7 +26,6 @@ pub use lease::{Lease, SessionId};
 pub(crate) use roster::home_of;
 pub use roster::{Bootstrap, NextRoster, Roster, Seated};
 pub use saved::SavedKey;
-pub(crate) use session::Liveness;
 pub use session::{Grant, Loss, SessionState};
 pub use status::{SeatState, SeatStatus, Status};
 pub use value::{Entry, Value};

@@ -1,16 +1,5 @@
 //! How a node's own session is, and what is granted on the strength of it.
 
-use crate::timer::Moment;
-
-/// The state that all sessions of a node share.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Liveness {
-    /// When the sessions become suspended unless another heartbeat is acknowledged; `None` while they are suspended.
-    pub(crate) deadline: Option<Moment>,
-    /// How often they were suspended.
-    pub(crate) suspensions: u64,
-}
-
 /// How a session is, as its own node sees it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SessionState {
