@@ -147,6 +147,8 @@ impl Terminal {
         bash.args(["--noprofile", "--norc"]).env("HOME", home.path()).env("PATH", path);
         // A busy machine may take longer than people would wait.
         bash.env("PAXOSKV_AT", ports.at()).env("PAXOSKV_TIMEOUT", "60s");
+        // With the default grace, a process that gets no CPU for half a second loses its locks.
+        bash.env("PAXOSKV_SESSION_GRACE", "4s");
         std::fs::create_dir(home.path().join("work")).unwrap();
         bash.current_dir(home.path().join("work")).process_group(0);
         let mut shell =

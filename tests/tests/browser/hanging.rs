@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, in_both_browsers, in_webkit};
+use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -35,18 +35,33 @@ const HOLD: &str = "
 /// Waits for that lock, for much less than the grace of sessions, and says whether its token is higher than the given one.
 const NEXT: &str = "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken > given)";
 
-/// Leaves the page no time for anything else, for so many seconds. That begins when the driver has heard of the end of this call.
-const BUSY: &str = "
-    const busy = () => {
-        const end = Date.now() + given * 1000;
-        while (Date.now() < end);
+/// Makes the page spin for `given` seconds once another tab asks. `done` resolves to the time at which that ended.
+const SPIN_ON_REQUEST: &str = "
+    localStorage.setItem('state', 'busy');
+    window.spin = new BroadcastChannel('spin');
+    window.done = new Promise((done) => (spin.onmessage = () => {
+        spin.postMessage('spinning');
+        for (const end = Date.now() + given * 1000; Date.now() < end; );
         localStorage.setItem('state', 'awake');
-    };
-    setTimeout(() => {
-        // Other tabs see it once this function has returned.
-        localStorage.setItem('state', 'busy');
-        setTimeout(busy, 100);
-    }, 1000)";
+        done(Date.now());
+    }))";
+
+/// Asks for that, and waits until it has started.
+const REQUEST_SPIN: &str = "
+    window.spin = new BroadcastChannel('spin');
+    await new Promise((spinning) => {
+        spin.onmessage = spinning;
+        spin.postMessage('start');
+    });
+    return localStorage.getItem('state')";
+
+/// Blocks the thread of `page`, and returns once it is blocked. `other` triggers it, since the driver would wait for `page`.
+#[track_caller]
+pub(crate) fn make_busy(page: &Tab, other: &Tab, seconds: u32) {
+    page.run_with(SPIN_ON_REQUEST, json!(seconds));
+    other.run_with(UNTIL, json!("busy"));
+    assert_eq!(other.run(REQUEST_SPIN), "busy");
+}
 
 /// In another tab: waits until that page is in this state.
 const UNTIL: &str = "
@@ -60,7 +75,7 @@ fn a_busy_page_keeps_its_lock(kind: Kind) {
     }
     three.up(3);
     one.run(HOLD);
-    one.run_with(BUSY, json!(12));
+    make_busy(&one, &two, 12);
     two.run_with(UNTIL, json!("awake"));
     assert_eq!(two.run("return cluster.lock('door', { ifAvailable: true }, (held) => held)"), json!(null));
     two.put("please", json!(1));
@@ -110,7 +125,8 @@ fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
     let [one, two] = [(); 2].map(|()| browser.open(&site.page_url("by-hand")));
     let how = "#seats [data-seat='1'] .how";
     two.shows(how, "connected");
-    one.run("setTimeout(() => alert('wait'), 1000)");
+    one.run("(window.prompts = new BroadcastChannel('alert')).onmessage = () => alert('wait')");
+    two.run("new BroadcastChannel('alert').postMessage(0)");
     two.shows(how, "no answer");
     two.shows(how, "this tab, by force");
     one.close_dialog();
@@ -175,10 +191,7 @@ fn a_browser_that_stands_still_keeps_its_locks(kind: Kind) {
     );
     // Links are closed after 21 s of silence.
     browser.stop_for(Duration::from_secs(30));
-    assert_eq!(
-        one.run("await new Promise((later) => setTimeout(later, 1000)); return longest > 25_000"),
-        true
-    );
+    one.run("while (longest <= 25_000) await new Promise((later) => setTimeout(later, 30))");
     assert_eq!(two.run("return cluster.lock('door', { ifAvailable: true }, (held) => held)"), json!(null));
     two.put("please", json!(1));
     assert_eq!(one.run("return window.held"), true);
@@ -192,11 +205,8 @@ fn a_tab_that_hangs_loses_its_seats_and_nothing_else(kind: Kind) {
     one.join("demo", options.clone());
     assert_eq!(one.put("before", json!(1))["won"], true);
     one.up(3);
-    one.run_with(BUSY, json!(25));
     two.join("demo", options);
-    two.run_with(UNTIL, json!("busy"));
-    // A timer of a hidden page may be a second late.
-    two.run("await new Promise((done) => setTimeout(done, 2000))");
+    make_busy(&one, &two, 25);
     assert_eq!(two.get("before")["value"], 1);
     assert_eq!(two.put("meanwhile", json!(2))["won"], true);
     assert_eq!(two.run("return localStorage.getItem('state')"), "busy");
@@ -250,8 +260,8 @@ fn the_requests_of_a_frozen_page_are_given_up() {
     one.run(
         "const doors = [...Array(20).keys()].map(String);
          await Promise.all(doors.map((door) => cluster.lock(door, () => {})));
-         for (const door of doors) setTimeout(async () => { for (;;) await cluster.lock(door, () => {}).catch(() => {}); }, 3 * door);
-         await new Promise((later) => setTimeout(later, 300))",
+         const loop = async (door, granted) => { for (;;) await cluster.lock(door, () => granted()).catch(() => {}); };
+         await Promise.all(doors.map((door) => new Promise((granted) => setTimeout(loop, 3 * door, door, granted))))",
     );
     one.freeze(true);
     two.join("demo", json!({}));
@@ -270,8 +280,7 @@ fn a_lock_passes_on_when_its_holder_hangs(kind: Kind) {
     }
     three.up(3);
     one.run(HOLD);
-    one.run_with(BUSY, json!(30));
-    two.run_with(UNTIL, json!("busy"));
+    make_busy(&one, &two, 30);
     let state = "return cluster.lock('door', () => localStorage.getItem('state'))";
     assert_eq!(two.run(state), "busy", "it has the lock before the holder is back");
     two.put("please", json!(1));

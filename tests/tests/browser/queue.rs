@@ -33,7 +33,7 @@ const HOLD: &str = "
 const TOKEN: &str = "return cluster.lock('door', { timeout: 30_000 }, (held) => held.fencingToken)";
 
 /// Waits until so many requests are pending.
-const PENDING: &str = "while ((await cluster.query()).pending.length !== given) await new Promise((later) => setTimeout(later, 20))";
+pub(crate) const PENDING: &str = "while ((await cluster.query()).pending.length !== given) await new Promise((later) => setTimeout(later, 20))";
 
 /// Makes `ask`, which runs a request in a database of the test's own. All tabs see these in one order.
 const DIARY: &str = "
@@ -237,16 +237,7 @@ fn a_busy_holder_is_waited_for_when_the_queue_is_deleted_by_force() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
     let [next, _two, _three, holder] = cluster::<4>(&browser, &site);
     holder.run(HOLD);
-    holder.run(
-        "window.stop = new BroadcastChannel('stop');
-         window.done = new Promise((done) => (stop.onmessage = () => {
-             for (const end = Date.now() + 4000; Date.now() < end; );
-             done(Date.now());
-         }))",
-    );
-    next.run(
-        "new BroadcastChannel('stop').postMessage(0); await new Promise((later) => setTimeout(later, 500))",
-    );
+    crate::hanging::make_busy(&holder, &next, 4);
     next.devtools(
         "IndexedDB.deleteDatabase",
         json!({ "securityOrigin": site.origin(), "databaseName": "paxoskv/demo/queue" }),

@@ -45,9 +45,8 @@ fn loading_can_be_aborted(kind: Kind) {
     let tab = browser.tab(&site);
     // The network does not answer.
     let tired = "
-        window.fetch = () => new Promise(() => {});
         const controller = new AbortController();
-        setTimeout(() => controller.abort(new Error('tired')), 50);
+        window.fetch = () => new Promise(() => setTimeout(() => controller.abort(new Error('tired'))));
         await paxos.join('demo', { signal: controller.signal })";
     assert_eq!(tab.throws(tired).message, "Error: tired");
 }

@@ -195,7 +195,7 @@ fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
     let calls: Vec<_> = (1..6)
         .map(|n| {
             let call = tabs[n].start(&take.replace("given", &n.to_string()));
-            std::thread::sleep(std::time::Duration::from_millis(300));
+            tabs[0].run_with(crate::queue::PENDING, json!(n));
             call
         })
         .collect();

@@ -5,8 +5,8 @@ use serde_json::{Value as Json, json};
 
 in_all_browsers!(
     a_release_that_speaks_no_version_of_today_takes_over,
-    tabs_of_the_release_before_make_way_for_the_queue,
-    a_busy_holder_of_the_release_before_is_waited_for,
+    tabs_without_the_queue_make_way_for_it,
+    a_busy_holder_without_the_queue_is_waited_for,
     tabs_of_two_releases_are_one_cluster_in_memory,
     tabs_of_two_releases_share_stores_and_the_lock_queue,
 );
@@ -54,9 +54,9 @@ fn a_release_that_speaks_no_version_of_today_takes_over(kind: Kind) {
 }
 
 /// They ask the cluster for locks, and know nothing of the queue. The fourth has no seat.
-fn tabs_of_the_release_before_make_way_for_the_queue(kind: Kind) {
+fn tabs_without_the_queue_make_way_for_it(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let older = [(); 4].map(|()| joined(&browser, &site.before_url(), json!({})));
+    let older = [(); 4].map(|()| joined(&browser, &site.before_queue_url(), json!({})));
     assert_eq!(older[0].put("before", json!(1))["won"], true);
     older[3].run(HOLD);
     let new = joined(&browser, &site.url(), json!({}));
@@ -74,24 +74,14 @@ fn tabs_of_the_release_before_make_way_for_the_queue(kind: Kind) {
 }
 
 /// It is too busy to hear that it is outdated, while the tab that has the seats makes way at once. It waits for no seat, which would hold up the newer tab anyway.
-fn a_busy_holder_of_the_release_before_is_waited_for(kind: Kind) {
+fn a_busy_holder_without_the_queue_is_waited_for(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [_seats, holder] =
-        [json!({}), json!({ "seat": [] })].map(|options| joined(&browser, &site.before_url(), options));
+        [json!({}), json!({ "seat": [] })].map(|options| joined(&browser, &site.before_queue_url(), options));
     let new = browser.tab(&site);
     holder.run(HOLD);
-    holder.run(
-        "window.stop = new BroadcastChannel('stop');
-             window.done = new Promise((done) => (stop.onmessage = () => {
-                 for (const end = Date.now() + 6000; Date.now() < end; );
-                 done(Date.now());
-             }))",
-    );
-    let granted = new.run(
-        "new BroadcastChannel('stop').postMessage(0);
-             await new Promise((later) => setTimeout(later, 500));
-             return (await paxos.join('demo')).lock('door', () => Date.now())",
-    );
+    crate::hanging::make_busy(&holder, &new, 6);
+    let granted = new.run("return (await paxos.join('demo')).lock('door', () => Date.now())");
     assert!(granted.as_u64() >= holder.run("return done").as_u64());
 }
 

@@ -3,7 +3,6 @@
 use std::os::unix::fs::symlink;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::Duration;
 
 use paxoskv_tests::processes::{Cluster, Process, run, until};
 
@@ -31,7 +30,8 @@ fn a_backup_has_all_that_was_put_before_anything_that_it_has() {
             }
         });
         for n in 0..6 {
-            std::thread::sleep(Duration::from_millis(500));
+            let so_far = count.load(Ordering::Relaxed);
+            until("more puts", || (count.load(Ordering::Relaxed) >= so_far + 3).then_some(()));
             let file = cluster.folder().join(format!("backup-{n}")).display().to_string();
             let before = count.load(Ordering::Relaxed);
             cluster.run([1, 2, 3][n % 3], &["backup", &file]).done();

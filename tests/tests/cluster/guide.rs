@@ -6,14 +6,7 @@ use std::path::PathBuf;
 use paxoskv_tests::guide::{Reader, folder};
 
 fn run(page: &str) {
-    let mut done = Reader::open(page).finish();
-    // A process that gets no time for half a second loses its locks, as it should.
-    for _ in 0..3 {
-        if done.as_ref().is_err_and(|error| error.contains("lost the lock")) {
-            done = Reader::open(page).finish();
-        }
-    }
-    done.unwrap_or_else(|error| panic!("{error}"));
+    Reader::open(page).finish().unwrap_or_else(|error| panic!("{error}"));
 }
 
 fn guide() -> PathBuf {
