@@ -1,9 +1,6 @@
 //! Frames come through both ways, whole and in order, with and without a secret.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_transport_ws::WsConfig;

@@ -1,8 +1,7 @@
 //! A link that was closed because the node has another one is not dialed again while that is up, and at once when it
 //! goes down; on whichever side that was decided.
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use std::time::Duration;
 

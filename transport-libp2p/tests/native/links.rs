@@ -1,8 +1,6 @@
 //! Links over TCP, QUIC and WebSocket carry frames, end with a reason, and come back.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use std::time::Duration;
 

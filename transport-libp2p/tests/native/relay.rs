@@ -1,8 +1,6 @@
 //! Two members that cannot reach one another meet at a third.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;

@@ -1,7 +1,6 @@
 //! Nodes that cannot listen reach one another through one that does, and that cannot read what it carries.
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use std::time::Duration;
 

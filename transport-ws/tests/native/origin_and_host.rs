@@ -1,9 +1,6 @@
 //! Web pages of others, and names that only seem to be this machine's, are turned away with a reason.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_transport_ws::WsConfig;
 use tokio::io::AsyncReadExt;

@@ -1,9 +1,6 @@
 //! `wss://` addresses are dialed by TLS, and only those whose certificate is trusted are talked to.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use std::sync::Arc;
 

@@ -1,5 +1,4 @@
 //! Nodes that cannot listen, and reach each other through one that can.
-#![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
@@ -53,7 +52,12 @@ impl Node {
             self.transport.send(*link, self.name.into());
         }
         let answered = poll_fn(|cx| {
-            while self.poll(cx).is_ready() {}
+            while let Poll::Ready(event) = self.poll(cx) {
+                // A link that replaces another does not take over its frames.
+                if let Event::Up { link, .. } = event {
+                    self.transport.send(link, self.name.into());
+                }
+            }
             match other.poll(cx) {
                 Poll::Ready(Event::Frame { bytes, .. }) if bytes == self.name.as_bytes() => Poll::Ready(()),
                 Poll::Ready(_) => {

@@ -1,9 +1,6 @@
 //! Bytes are not trusted: whatever an unauthenticated or a broken peer sends costs it the connection, never the node.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use futures::{SinkExt, StreamExt};
 use paxoskv_core::Transport;

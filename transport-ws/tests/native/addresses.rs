@@ -1,7 +1,6 @@
 //! The addresses of a node are those at which others can reach it, and a node does not dial itself.
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_transport_ws::WsConfig;

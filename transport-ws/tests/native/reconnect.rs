@@ -1,7 +1,6 @@
 //! An address is dialed until a node is there, and again when the link is down.
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::{CloseReason, Event};

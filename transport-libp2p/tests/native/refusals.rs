@@ -1,9 +1,7 @@
 //! Nodes with different secrets, of which only one has a secret, or of different clusters turn each other away; both
 //! sides get the reason.
-#![allow(clippy::unwrap_used, clippy::expect_used)]
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_transport_libp2p::{Libp2pConfig, Secret};

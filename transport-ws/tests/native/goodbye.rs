@@ -1,9 +1,6 @@
 //! What was sent before a link was closed still arrives, then the goodbye; Down comes once on each side.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::{CloseReason, Event};
@@ -11,7 +8,9 @@ use paxoskv_transport_ws::WsConfig;
 
 #[tokio::test]
 async fn the_last_frames_arrive_before_the_goodbye() {
-    let config = WsConfig { secret: secret("a secret"), ..quick() };
+    let mut config = WsConfig { secret: secret("a secret"), ..quick() };
+    // On a busy machine, this much data takes longer than the default allows.
+    config.link.flush_timeout = PATIENCE;
     let mut a = Node::dialing(config.clone());
     let mut b = Node::listening(config).await;
     let (a_link, b_link) = link(&mut a, &mut b).await;

@@ -1,5 +1,4 @@
 //! What the tests of the transport have in common: a node that listens on real sockets, and waiting for events.
-#![allow(dead_code, unused_imports, unreachable_pub, clippy::unwrap_used, clippy::expect_used)]
 
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;

@@ -1,8 +1,6 @@
 //! Peers without the secret learn that they need it, and nothing else, and cost no more than a bounded time and space.
-#![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used)]
 
-mod help;
-use help::*;
+use crate::help::*;
 
 use std::time::Duration;
 

@@ -1,9 +1,6 @@
 //! What is over a limit costs its sender the link or is dropped, and nothing waits without bounds.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use std::time::Duration;
 

@@ -1,9 +1,6 @@
 //! Nodes with different secrets, or of which only one has a secret, turn each other away; both sides get the reason.
 
-#![allow(clippy::unwrap_used, clippy::expect_used)]
-
-mod help;
-use help::*;
+use crate::help::*;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;

@@ -1,0 +1,9 @@
+//! Links over libp2p between native nodes: one module per subject, in one binary to save compile time.
+#![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used)]
+
+mod help;
+mod links;
+mod refusals;
+mod relay;
+mod relayed;
+mod unauthenticated;
