@@ -12,6 +12,9 @@
 //! | [`peers`] | the other seats, which answer truthfully |
 //! | [`rules`] | what must hold of what a node writes and sends |
 
+#[cfg(not(debug_assertions))]
+compile_error!("the fuzz targets need debug assertions: they check the invariants of the core");
+
 pub mod bytes;
 pub mod cbor;
 pub mod handshake;

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use paxoskv_core::codec::{Malformed, Reader};
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::{Batch, Loaded, Record};
 use paxoskv_core::transport::LinkId;
@@ -45,8 +44,6 @@ pub struct Node {
     /// Whether inputs are collected in one turn.
     pub collects: bool,
     links: BTreeSet<LinkId>,
-    /// Links whose peers may have said that they are of a newer release.
-    newer: BTreeSet<LinkId>,
     /// What it has sent since this was taken last, in order.
     pub sent: Vec<(LinkId, Message)>,
     calls: BTreeMap<CallId, Op>,
@@ -67,13 +64,6 @@ pub fn setup(seat: Option<Seat>, settings: &Settings, start: u8) -> Setup {
         settings: settings.clone(),
         entropy: [start; 32],
     }
-}
-
-/// Whether these bytes begin like a Hello that names a version above today's.
-fn is_newer_hello(bytes: &[u8]) -> Result<bool, Malformed> {
-    let mut r = Reader::new(bytes);
-    let (_, message, _, _oldest, newest) = (r.array()?, r.uint()?, r.array()?, r.uint()?, r.uint()?);
-    Ok(message == 0 && newest > PROTOCOL.into())
 }
 
 impl Node {
@@ -107,7 +97,6 @@ impl Node {
             writes_at_once: true,
             collects: false,
             links: BTreeSet::new(),
-            newer: BTreeSet::new(),
             sent: Vec::new(),
             calls: BTreeMap::new(),
             answered: BTreeSet::new(),
@@ -201,22 +190,21 @@ impl Node {
     }
 
     /// A frame comes in, if the link is up. It may take so much memory and no more, and where it is malformed it costs the
-    /// link, unless the peer is of a newer release.
+    /// link, unless the Hello that the node accepted there is of a newer release.
     pub fn frame(&mut self, link: LinkId, bytes: &[u8]) {
         if !self.links.contains(&link) {
             return;
         }
         self.received += bytes.len();
         let messages = read_frame(bytes);
-        if (0..bytes.len()).any(|at| is_newer_hello(&bytes[at..]) == Ok(true)) {
-            self.newer.insert(link);
-        }
-        let malformed = messages.is_err() && !self.newer.contains(&link);
         messages.iter().flatten().for_each(|message| self.watched.received(link, message));
         let input = Input::Frame { link, bytes: bytes.to_vec() };
         let moment = self.moment();
         let Some(replica) = &mut self.replica else { return };
         let ((), most) = heap::most(|| replica.handle(moment, input));
+        // Asked afterwards, since the Hello may be in this frame.
+        let is_newer = replica.accepted_hello(link).is_some_and(|hello| hello.newest > PROTOCOL);
+        let malformed = messages.is_err() && !is_newer;
         // An answer may hold what came before, which is counted as well.
         let limit = FRAME + FRAME_PER_BYTE * bytes.len() + FRAME_PER_BYTE * self.received;
         assert!(

@@ -163,8 +163,11 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
     }
     let change = format!("of {id:?}: {before:?}, and then {after:?}");
     assert!(after.generation >= before.generation, "a generation falls {change}");
-    // A key cannot go on from the last generation. Only forged input gets it there.
-    if after.generation > before.generation || after.generation == Generation(u64::MAX) {
+    // The last generation has no successor, so a learned entry that ends leaves the key vacant in it. Only forged input
+    // gets a key there.
+    let is_vacated = after.generation == Generation(u64::MAX)
+        && matches!((&before.state, &after.state), (AcceptorState::Learned { .. }, AcceptorState::Empty {}));
+    if after.generation > before.generation || is_vacated {
         return;
     }
     // Where the outcome is known no promise is needed any more.
@@ -177,8 +180,9 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
         }
         (AcceptorState::Accepted { .. }, AcceptorState::Learned { .. }) => {}
         (AcceptorState::Learned { entry }, AcceptorState::Learned { entry: same }) => {
-            // All entries of an end say the same, and those of older programs are written anew.
-            assert!(entry == same || id.bucket() == "$end", "another entry is learned {change}");
+            // An end that an older release wrote may be rewritten, but only to the one entry that ends have today.
+            let is_rewritten_end = id.bucket() == "$end" && *same == Entry::of_end();
+            assert!(entry == same || is_rewritten_end, "another entry is learned {change}");
         }
         _ => panic!("an acceptor forgets {change}"),
     }

@@ -7,6 +7,8 @@ use crate::bytes::Bytes;
 use crate::cbor::{Item, plain};
 use crate::records::{self, CLUSTER, SIZE};
 
+const FIRST_EPOCH: Item = Item::Unsigned(0);
+
 /// The Hello of the node that has the store of this seat; of an observer where there is no such seat.
 #[must_use]
 pub fn hello(seat: u8, boot: u64, cluster_id: Option<ClusterId>) -> Hello {
@@ -65,6 +67,12 @@ pub fn message(bytes: &mut Bytes<'_>) -> Option<Message> {
         1 => fields.push(Item::text("no")),
         3 => fields.extend([number(bytes), number(bytes)]),
         5 => fields.extend([claim(bytes), number(bytes), some(bytes, |_| Item::text("ws://h:1"))]),
+        6 => {
+            let hello = Hello { newest: PROTOCOL + 1, ..strange_hello(bytes) };
+            return Some(Message::Hello { hello });
+        }
+        8 => fields.push(boolean(bytes.flag())),
+        9 => return read(29, vec![number(bytes), number(bytes)]),
         10 => fields.extend([
             query(bytes),
             records::register(bytes),
@@ -81,18 +89,26 @@ pub fn message(bytes: &mut Bytes<'_>) -> Option<Message> {
         13 => fields.extend([query(bytes), boolean(bytes.flag())]),
         14 => fields.extend([query(bytes), records::ballot(bytes)]),
         15 => fields.extend([records::register(bytes), number(bytes)]),
-        16 => fields.extend([query(bytes), records::register(bytes), some(bytes, records::lease)]),
+        16 => {
+            fields.extend([query(bytes), FIRST_EPOCH, records::register(bytes), some(bytes, records::lease)])
+        }
         18 | 19 => fields.extend([records::register(bytes), records::entry(bytes)]),
         4 | 20 => fields.push(number(bytes)),
-        21 => fields.extend([number(bytes), number(bytes), boolean(bytes.flag()), some(bytes, decision)]),
+        21 => fields.extend([
+            number(bytes),
+            number(bytes),
+            boolean(bytes.flag()),
+            some(bytes, decision),
+            Item::Array(vec![]),
+        ]),
         22 => fields.push(some(bytes, records::register)),
         23 => fields.extend([records::register(bytes), records::ballot(bytes), boolean(bytes.flag())]),
         24 => return read(31, vec![number(bytes)]),
         25 => return read(32, vec![number(bytes), outcome(bytes)]),
         26 => return read(40, vec![number(bytes), some(bytes, seat)]),
-        27 => return read(41, vec![number(bytes), seat(bytes), number(bytes)]),
+        27 => return read(41, vec![number(bytes), seat(bytes), terms(bytes)]),
         28 => return read(42, vec![incarnation(bytes), number(bytes)]),
-        29 => return read(43, vec![incarnation(bytes), number(bytes), number(bytes)]),
+        29 => return read(43, vec![incarnation(bytes), number(bytes), terms(bytes)]),
         30 => return read(44, vec![incarnation(bytes)]),
         31 => return read(45, vec![query(bytes), incarnation(bytes)]),
         32 => return read(46, vec![query(bytes), number(bytes)]),
@@ -159,6 +175,10 @@ fn outcome(bytes: &mut Bytes<'_>) -> Item {
 
 fn boolean(yes: bool) -> Item {
     Item::Simple(if yes { 21 } else { 20 })
+}
+
+fn terms(bytes: &mut Bytes<'_>) -> Item {
+    Item::Array(vec![FIRST_EPOCH, Item::Unsigned(2), Item::Unsigned(bytes.number())])
 }
 
 fn seat(bytes: &mut Bytes<'_>) -> Item {

@@ -11,7 +11,9 @@ use super::Replica;
 use super::context::Context;
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::random::Random;
+use crate::transport::LinkId;
 use crate::types::{ClusterId, Generation, Incarnation, KeyId};
+use crate::wire::Hello;
 
 /// For checks from outside: the model check, the simulation, tools.
 impl Replica {
@@ -113,6 +115,11 @@ impl Replica {
     /// The identity of the cluster that it is in, as far as it knows.
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.membership.cluster_id()
+    }
+
+    /// The Hello that this node accepted on a link, if any.
+    pub fn accepted_hello(&self, link: LinkId) -> Option<&Hello> {
+        self.peers.hello(link)
     }
 
     /// What this seat's acceptor holds of a key, if anything.

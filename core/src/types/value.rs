@@ -99,7 +99,7 @@ wire_struct!(Entry { value, leases, request });
 impl Entry {
     /// The one entry that is ever proposed in the end register of a lease. So who knows that a lease has ended knows what was
     /// chosen there.
-    pub(crate) fn of_end() -> Self {
+    pub fn of_end() -> Self {
         Self { value: Value::yes(), leases: Vec::new(), request: RequestId([0; 16]) }
     }
 
