@@ -15,6 +15,7 @@ mod hostile;
 mod http;
 mod keys;
 mod kill;
+mod large_transfer;
 mod leases_cli;
 mod limits;
 mod locks;
