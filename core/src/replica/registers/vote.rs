@@ -219,7 +219,11 @@ impl Registers {
             };
             let generation = record.held.generation();
             let mut full = || *finishing.get_or_insert_with(|| self.finishing()) >= FINISHING;
-            if patience > 0 || !electorate.has_quorum() || full() {
+            // Joining an attempt moves it to this generation, which is a second guard against its late promises. The mutation
+            // removes both.
+            let is_left_behind = !cx.rules.nothing_by_generation()
+                && record.attempt.as_ref().is_some_and(|attempt| attempt.generation < generation);
+            if patience > 0 || is_left_behind || !electorate.has_quorum() || full() {
                 let patience = patience.saturating_sub(1);
                 self.unlearned.push_back((cx.after(cx.settings.finish_after), slot, patience));
                 continue;
