@@ -2,11 +2,11 @@
 //! needed, and the simulation would notice if it were lost.
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
-use paxoskv_core::Rule;
+use paxoskv_core::{Rule, Rules};
 use paxoskv_tests::model::broken::BROKEN;
 use paxoskv_tests::sim;
 use paxoskv_tests::sim::plan::{
-    BACKUPS, FORGETTING, LATE_ANSWERS, LEASES, LOCKS, LOST_DISKS, RESIZES, RESTARTS, TAKE_OVERS,
+    BACKLOGS, BACKUPS, CYCLES, FORGETTING, LATE_ANSWERS, LEASES, LOCKS, Plan, RESIZES, TAKE_OVERS,
 };
 
 #[global_allocator]
@@ -15,47 +15,12 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// How many schedules a broken rule may survive.
 const SEEDS: u64 = 20_000;
 
-/// Rules about leases, which runs with owners are for.
-const OF_LEASES: &[&str] = &[
-    "finish_ends",
-    "suspicion_of_quorum",
-    "relayed_heartbeats",
-    "later_boot_ends",
-    "check_owner_of_accepted",
-    "grace_from_quorum",
-    "suspended_is_final",
-];
-
-/// Rules about what a seat does after a restart.
-const OF_RESTARTS: &[&str] = &["fence_before_round_zero"];
-
-/// Rules about changes of the roster.
-const OF_ROSTERS: &[&str] = &[
-    "queries_end_with_epoch",
-    "sealed_seats_are_silent",
-    "take_over_from_quorum",
-    "take_over_undecided",
-    "take_over_learned",
-    "taken_over_is_no_vote",
-];
-
-/// Rules about forgetting.
-const OF_FORGETTING: &[&str] =
-    &["keep_entries_in_force", "floor_never_falls", "forget_at_floor", "persist_ends", "catch_up_with_ends"];
-
-/// Rules about backups.
-const OF_BACKUPS: &[&str] = &["pause_for_backup"];
-
 /// Rules that the model check finds missing at once, and this only after long, if at all.
 const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 
 /// And those that tests of the core show, which do one step after the other: in `core/tests/replicas`, and beside the
 /// machines in `core/src/replica`. The simulation finds them only by luck.
 const BY_STEPS: &[&str] = &[
-    "nothing_by_generation",
-    "pull_state_in_pages",
-    "own_state_by_epoch",
-    "own_ends_are_separate",
     "heartbeats_from_sending",
     "suspicion_is_fresh",
     "keep_fences",
@@ -81,33 +46,52 @@ const BY_STEPS: &[&str] = &[
     "refuse_newer_stores",
 ];
 
-/// Rules that a schedule seldom needs. The search for one begins a little before the first that does, so as not to take minutes.
-const SELDOM: &[(&str, u64)] =
-    &[("assert_with_answers", 6_850), ("fence_before_round_zero", 2_000), ("finish_ends", 16_700)];
+/// The first seed of the kind of run that exercises a rule.
+fn kind(rule: &str) -> u64 {
+    match rule {
+        "check_opening" | "assert_with_answers" => TAKE_OVERS,
+        "stale_generations" | "get_checks_flags" | "flag_when_accepted" | "own_leases_first" => LATE_ANSWERS,
+        "match_requests" | "bind_to_generation" | "erase_what_was_seen" => LATE_ANSWERS,
+        "highest_accepted_wins" | "put_checks_flags" | "read_after_end" => CYCLES,
+        "fence_before_round_zero" | "nothing_by_generation" => CYCLES,
+        "finish_ends" | "later_boot_ends" | "check_owner_of_accepted" | "own_ends_are_separate" => LEASES,
+        "relayed_heartbeats" | "grace_from_quorum" | "suspended_is_final" => LOCKS,
+        "queries_end_with_epoch" | "sealed_seats_are_silent" | "taken_over_is_no_vote" => RESIZES,
+        "take_over_from_quorum" | "take_over_undecided" | "take_over_learned" => RESIZES,
+        "pull_state_in_pages" | "own_state_by_epoch" => BACKLOGS,
+        "pause_for_backup" => BACKUPS,
+        "keep_entries_in_force" | "floor_never_falls" | "forget_at_floor" => FORGETTING,
+        "persist_ends" | "catch_up_with_ends" => FORGETTING,
+        _ => 0,
+    }
+}
 
-/// The first schedule that notices.
+/// Whether a run has the fault that a rule guards against. Skipping the others saves time.
+fn is_relevant(rule: &str, plan: &Plan) -> bool {
+    match rule {
+        "one_bootstrap" => plan.double_seat,
+        "suspicion_of_quorum" => plan.jump > 0 && plan.sessions > 0,
+        "grace_from_quorum" => plan.restart > 0,
+        "match_requests" => plan.swarm.always_erasable,
+        _ => true,
+    }
+}
+
+/// The first schedule that fails without the rule. It has to pass with it.
 fn first_find(rule: &str) -> Option<(u64, String)> {
     let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
-    // The kinds of runs that are about it, in turn.
-    let kinds: &[u64] = match rule {
-        rule if OF_LEASES.contains(&rule) => &[LEASES, LOCKS],
-        rule if OF_RESTARTS.contains(&rule) => &[RESTARTS],
-        rule if OF_BACKUPS.contains(&rule) => &[BACKUPS],
-        rule if OF_ROSTERS.contains(&rule) => &[LOST_DISKS, RESIZES],
-        rule if OF_FORGETTING.contains(&rule) => &[FORGETTING],
-        _ => &[0, LATE_ANSWERS, TAKE_OVERS],
-    };
-    let first = SELDOM.iter().find(|(seldom, _)| *seldom == rule).map_or(0, |(_, first)| *first);
-    let seeds = (first..first + SEEDS).flat_map(|seed| kinds.iter().map(move |kind| kind + seed));
-    seeds.into_iter().find_map(|seed| sim::run(seed, rules).err().map(|what| (seed, what)))
+    let mut seeds = (0..SEEDS).map(|n| kind(rule) + n).filter(|seed| is_relevant(rule, &Plan::new(*seed)));
+    let (seed, what) = seeds.find_map(|seed| sim::run(seed, rules).err().map(|what| (seed, what)))?;
+    sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("fails with all rules, too: {what}"));
+    Some((seed - kind(rule), what))
 }
 
 macro_rules! found {
     ($($rule:ident),* $(,)?) => {
         $(#[test]
         fn $rule() {
-            let (seed, what) = first_find(stringify!($rule)).expect("the simulation does not miss this rule");
-            println!("{}: seed {seed}: {}", stringify!($rule), what.lines().next().unwrap_or_default());
+            let (n, what) = first_find(stringify!($rule)).expect("the simulation passes without this rule");
+            println!("{}: schedule {n} of its kind: {}", stringify!($rule), what.lines().next().unwrap_or_default());
         })*
 
         #[test]
@@ -134,11 +118,14 @@ found!(
     home_once,
     home_only,
     fence_before_round_zero,
+    nothing_by_generation,
     queries_end_with_epoch,
     sealed_seats_are_silent,
     take_over_from_quorum,
     take_over_undecided,
     take_over_learned,
+    pull_state_in_pages,
+    own_state_by_epoch,
     taken_over_is_no_vote,
     pause_for_backup,
     keep_entries_in_force,
@@ -166,6 +153,7 @@ found!(
     later_boot_ends,
     check_owner_of_accepted,
     grace_from_quorum,
+    own_ends_are_separate,
     suspended_is_final,
     erase_what_was_seen,
 );

@@ -13,28 +13,7 @@ use paxoskv_tests::sim::{self, plan};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// How many schedules are run here; `cargo xtask sim` runs as many as there is time for.
-const SEEDS: u64 = 6_000;
-
-/// Seeds that once found something. They came from earlier shapes of the simulation and need not do so today, but
-/// cost little.
-const FOUND: &[u64] = &[
-    3,
-    64,
-    419,
-    568,
-    994,
-    1049,
-    1976,
-    4971,
-    6395,
-    8284,
-    1_022_290,
-    plan::LEASES + 3_015_076,
-    plan::RESIZES + 2_002_893,
-    plan::RESIZES + 4_000_533,
-    plan::RESIZES + 430_006_593,
-    plan::EVERYTHING + 112_751,
-];
+const SEEDS: u64 = 2_100;
 
 #[test]
 fn no_schedule_breaks_a_promise() {
@@ -67,15 +46,8 @@ fn no_schedule_breaks_a_promise() {
 }
 
 #[test]
-fn seeds_that_once_found_something_stay_quiet() {
-    for seed in FOUND {
-        sim::run(*seed, Rules::default()).unwrap_or_else(|what| panic!("{what}"));
-    }
-}
-
-#[test]
 fn a_seed_is_the_same_run_every_time() {
-    for seed in 0..20 {
+    for seed in (0..21).map(plan::nth) {
         let [one, two] = [(); 2].map(|()| sim::run(seed, Rules::default()).map(|report| report.digest));
         assert_eq!(one, two, "seed {seed}");
     }

@@ -8,19 +8,23 @@
 //!
 //! | module | subject |
 //! |---|---|
-//! | [`plan`] | what a seed makes of a run |
-//! | `world` | hosts, disks, and the queue of what happens next |
-//! | `world::links` | links between hosts, and what passes on them |
-//! | `world::faults` | what goes wrong |
-//! | `world::clients` | operations of clients, and their history |
-//! | `world::owners` | sessions of clients, and locks that they hold |
+//! | [`plan`] | what a seed makes of a run: its kind, faults and limits |
+//! | [`dice`] | randomness |
+//! | [`disk`] | a disk and its decoded rows |
+//! | `world` | hosts, links, faults, clients, and the queue of events |
+//! | [`recipes`] | whole nodes that take, share and steal a lock |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
+pub mod dice;
+pub mod disk;
 pub mod oracle;
 pub mod paths;
 pub mod plan;
+pub mod recipes;
 mod world;
+
+use std::panic::catch_unwind;
 
 use paxoskv_core::{Rule, Rules};
 
@@ -47,7 +51,7 @@ pub struct Report {
 /// Runs one seed with the rules given.
 ///
 /// # Errors
-/// What must never happen and did, for people.
+/// The invariant that was violated, or the message of a panic, with the seed.
 pub fn run(seed: u64, rules: Rules) -> Result<Report, String> {
     run_traced(seed, rules, false)
 }
@@ -57,11 +61,21 @@ pub fn run(seed: u64, rules: Rules) -> Result<Report, String> {
 /// # Errors
 /// As [`run`].
 pub fn run_traced(seed: u64, rules: Rules, trace: bool) -> Result<Report, String> {
-    let plan = Plan::new(seed);
-    let mut world = World::new(plan, rules);
-    world.trace = trace;
-    let result = world.run();
-    result.map_err(|what| format!("seed {seed}: {what}\nplan: {:?}", world.plan))
+    let plan = (seed < plan::RECIPES).then(|| Plan::new(seed));
+    let result = catch_unwind(|| match plan.clone() {
+        Some(plan) => {
+            let mut world = World::new(plan, rules);
+            world.trace = trace;
+            world.run()
+        }
+        None => recipes::run(seed, trace),
+    });
+    let result = result.unwrap_or_else(|panic| {
+        let message = panic.downcast_ref::<String>().map(String::as_str);
+        Err(format!("panic: {}", message.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message")))
+    });
+    let plan = || plan.as_ref().map(|plan| format!("\nplan: {plan:?}")).unwrap_or_default();
+    result.map_err(|what| format!("seed {seed}: {what}{}", plan()))
 }
 
 /// All rules but the one of that name.

@@ -1,21 +1,23 @@
 //! What goes wrong, and how it is made good again.
 
 use paxoskv_core::replica::Input;
+use paxoskv_core::wire::PROTOCOL;
 
 use super::{Event, Host, Mend, World};
-use crate::sim::oracle::Disk;
+use crate::sim::disk::Disk;
 
 impl World {
     /// Stops all faults: everything is mended, started, and of this release.
     pub(super) fn heal(&mut self) {
+        self.release(|_| true);
         self.faulty = false;
         self.cut.clear();
         for host in 0..self.hosts.len() {
             self.after(0, Event::Mend { what: Mend::Thaw(host) });
-            let Host { start, is_before, .. } = self.hosts[host];
+            let Host { start, version, .. } = self.hosts[host];
             match self.hosts[host].node {
                 None => drop(self.after(1_000, Event::Start { host })),
-                Some(_) if is_before => drop(self.after(1_000, Event::Restart { host, start })),
+                Some(_) if version < PROTOCOL => drop(self.after(1_000, Event::Restart { host, start })),
                 Some(_) => {}
             }
         }
@@ -42,6 +44,8 @@ impl World {
             plan.lose_disk,
             plan.resize,
             plan.backup,
+            plan.swarm.stall,
+            plan.swarm.slow_disk,
         ];
         let mut at = self.dice.below(weights.iter().sum());
         let kind = weights.iter().position(|weight| {
@@ -49,37 +53,66 @@ impl World {
             at = at.saturating_sub(*weight);
             here
         });
-        let host = usize::try_from(self.dice.below(self.hosts.len() as u64)).unwrap_or(0);
+        let host = self.dice.index(self.hosts.len());
         match kind {
-            Some(0) => self.crash_for_a_while(host),
-            Some(1) => {
-                self.partition(host);
-                Ok(())
-            }
-            Some(2) => {
-                self.freeze(host);
-                Ok(())
-            }
-            Some(3) => {
-                self.take_over(host);
-                Ok(())
-            }
-            Some(4) => self.swap_disk(host),
+            Some(0) => self.crash_for_a_while(host)?,
+            Some(1) => self.partition(host),
+            Some(2) => self.freeze(host),
+            Some(3) => self.take_over(host),
+            Some(4) => self.swap_disk(host)?,
             Some(5) => {
-                self.hosts[host].ahead += self.dice.between(10_000, 120_000_000);
-                Ok(())
+                let by = self.dice.between(10_000, 120_000_000);
+                self.move_clock(host, by);
             }
-            Some(7) => self.restart(&[host, host + 1]),
-            Some(8) => self.restart(&[host]),
-            Some(9) => self.lose_disk(host),
-            Some(10) => {
-                self.resize();
-                Ok(())
-            }
-            Some(11) => self.back_up(host),
-            Some(6) => (0..self.hosts.len()).try_for_each(|host| self.crash_for_a_while(host)),
-            _ => Ok(()),
+            Some(6) => (0..self.hosts.len()).try_for_each(|host| self.crash_for_a_while(host))?,
+            Some(7) => self.restart(&[host, host + 1])?,
+            Some(8) => self.restart(&[host])?,
+            Some(9) => self.lose_disk(host)?,
+            Some(10) => self.resize(),
+            Some(11) => self.back_up(host)?,
+            Some(12) => self.stall(host),
+            Some(13) => self.slow_down_disk(host),
+            _ => {}
         }
+        Ok(())
+    }
+
+    /// Holds back one direction between two hosts, while everything else runs. One at a time.
+    fn stall(&mut self, from: usize) {
+        self.stalls.retain(|_, until| *until > self.now);
+        if self.stalls.is_empty() {
+            let to = self.dice.index(self.hosts.len());
+            self.stalls.insert((from, to), self.now + self.dice.between(200_000, 4_000_000));
+        }
+    }
+
+    /// Makes one host's writes very slow for a while. One at a time, so that a quorum can run ahead of it.
+    fn slow_down_disk(&mut self, host: usize) {
+        // Seat 1 matters most: it stays through every resize, and leads compactions.
+        let host = if self.hosts[host].removed || self.dice.chance(300) { 0 } else { host };
+        if self.hosts.iter().all(|host| host.slow_until <= self.now || host.removed) {
+            self.hosts[host].slow_until = self.now + self.dice.between(200_000, 5_000_000);
+        }
+    }
+
+    /// A host has just sent a message of the class that crashes are aimed at. It may crash before its write is done.
+    pub(super) fn aim_crash(&mut self, host: usize) {
+        let Host { start, writing, .. } = self.hosts[host];
+        if let (Some((done, _)), Some((_, chance))) = (writing, self.plan.swarm.aimed_crash)
+            && self.faulty
+            && self.dice.chance(chance)
+        {
+            let at = self.dice.below(done - self.now);
+            self.after(at, Event::Crash { host, start });
+        }
+    }
+
+    /// Crashes a host and starts it again within milliseconds.
+    pub(super) fn restart_soon(&mut self, host: usize) -> Result<(), String> {
+        self.crash(host)?;
+        let down = self.dice.between(1_000, 40_000);
+        self.after(down, Event::Start { host });
+        Ok(())
     }
 
     fn crash_for_a_while(&mut self, host: usize) -> Result<(), String> {
@@ -93,13 +126,8 @@ impl World {
     }
 
     fn restart(&mut self, hosts: &[usize]) -> Result<(), String> {
-        for host in hosts {
-            let seat = host % usize::from(self.plan.seats);
-            self.crash(seat)?;
-            let down = self.dice.between(1_000, 40_000);
-            self.after(down, Event::Start { host: seat });
-        }
-        Ok(())
+        let seats = usize::from(self.plan.seats);
+        hosts.iter().try_for_each(|host| self.restart_soon(host % seats))
     }
 
     /// Cuts one host off from some of the others, in one direction or both.

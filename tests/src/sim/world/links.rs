@@ -2,15 +2,24 @@
 
 use paxoskv_core::replica::Input;
 use paxoskv_core::transport::LinkId;
-use paxoskv_core::wire::{Message, read_frame};
+use paxoskv_core::wire::{Message, read_frame, write_frame};
 
-use super::clients::LOCK;
-use super::{Event, World};
+use super::history::LOCK;
+use super::{Event, Micros, World};
+use crate::sim::oracle::Route;
 use crate::sim::paths::Meanwhile;
+use crate::sim::plan::{Class, Fate, Hazard};
 
 pub(super) struct Link {
     ends: [(usize, u64); 2],
     up: [bool; 2],
+}
+
+/// A message that waits to be overtaken by one of another class.
+pub(super) struct Held {
+    to: usize,
+    by: Class,
+    event: Event,
 }
 
 impl World {
@@ -26,7 +35,7 @@ impl World {
             .values()
             .any(|link| link.up != [false; 2] && link.ends.iter().all(|end| end.0 == a || end.0 == b));
         let both_there =
-            [a, b].iter().all(|host| self.hosts[*host].node.is_some() && self.hosts[*host].frozen.is_none());
+            [a, b].iter().all(|host| self.hosts[*host].runs() && self.hosts[*host].frozen.is_none());
         let cut = self.cut.contains(&(a, b)) || self.cut.contains(&(b, a));
         let duplicate = self.faulty && self.dice.chance(30);
         if !both_there || cut || linked && !duplicate {
@@ -55,7 +64,68 @@ impl World {
         Some(if one.0 == of { other.0 } else { one.0 })
     }
 
-    pub(super) fn send(&mut self, from: usize, link: LinkId, frame: Vec<u8>) {
+    /// A node sends a frame: the oracle reads it, and the network carries it.
+    pub(super) fn send(&mut self, from: usize, link: LinkId, frame: Vec<u8>) -> Result<(), String> {
+        let to = self.other_end(from, link);
+        let frame = self.translate(frame, from, to)?;
+        frame
+            .chunks(8)
+            .for_each(|word| self.hash(word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))));
+        let mut messages = read_frame(&frame).map_err(|e| format!("a node sent a malformed frame: {e}"))?;
+        if let Some(disk) = self.hosts[from].disk {
+            let (opening, to) = (self.hosts[from].opening, to.and_then(|to| self.hosts[to].disk));
+            for message in &messages {
+                self.record_path(disk, message);
+                self.oracle.record_sent(&self.disks, Route { from: disk, opening, to }, message)?;
+                self.is_aimed_at |=
+                    self.plan.swarm.aimed_crash.is_some_and(|aim| aim.0 == Class::of(message));
+            }
+        }
+        let count = messages.len();
+        if self.faulty && self.now >= self.plan.swarm.warm_up {
+            messages.retain(|message| self.escapes_hazards(from, link, to, message));
+        }
+        if messages.len() == count {
+            self.carry(from, link, frame, 0);
+        } else if !messages.is_empty() {
+            self.carry(from, link, write_frame(&messages), 0);
+        }
+        Ok(())
+    }
+
+    /// Whether a message stays in its frame. If not, it is lost or travels late in a frame of its own.
+    fn escapes_hazards(&mut self, from: usize, link: LinkId, to: Option<usize>, message: &Message) -> bool {
+        self.release(|held| Some(held.to) == to && held.by == Class::of(message));
+        let applies = |hazard: &&Hazard| {
+            let is_on_route =
+                hazard.from.is_none_or(|only| only == from) && (hazard.to.is_none() || hazard.to == to);
+            is_on_route && hazard.class == Class::of(message)
+        };
+        let hazard = self.plan.swarm.hazards.iter().find(applies).copied();
+        let Some(hazard) = hazard.filter(|hazard| self.dice.chance(hazard.chance)) else { return true };
+        let frame = write_frame(std::slice::from_ref(message));
+        match (hazard.fate, to) {
+            (Fate::Late(most), _) => {
+                let late = self.dice.below(most);
+                self.carry(from, link, frame, late);
+            }
+            (Fate::Overtaken(by), Some(to)) => {
+                let (start, input) = (self.hosts[to].start, Input::Frame { link, bytes: frame });
+                self.held.push(Held { to, by, event: Event::Input { host: to, start, input } });
+            }
+            _ => {}
+        }
+        false
+    }
+
+    /// Delivers held messages in their order, after a frame that is sent now.
+    pub(super) fn release(&mut self, is_due: impl Fn(&Held) -> bool) {
+        for held in self.held.extract_if(.., |held| is_due(held)).collect::<Vec<_>>() {
+            self.after(self.plan.delay + 1, held.event);
+        }
+    }
+
+    fn carry(&mut self, from: usize, link: LinkId, mut frame: Vec<u8>, late: Micros) {
         let Some(at) = self.links.get(&link.0) else { return };
         let side = usize::from(at.ends[1].0 == from && at.ends[1].1 == self.hosts[from].start);
         let (to, start) = at.ends[1 - side];
@@ -67,14 +137,19 @@ impl World {
             true if self.dice.chance(self.plan.repeat) => 2,
             _ => 1,
         };
-        for _ in 0..copies {
+        let stalled = self.stalls.get(&(from, to)).map_or(0, |until| until.saturating_sub(self.now));
+        for left in (0..copies).rev() {
             let delay = if self.faulty && self.dice.chance(self.plan.late) {
                 self.dice.between(1_000, 1_500_000)
             } else {
                 self.dice.between(50, self.plan.delay)
             };
-            let input = Input::Frame { link, bytes: frame.clone() };
-            self.after(delay, Event::Input { host: to, start, input });
+            let bytes = if left == 0 { std::mem::take(&mut frame) } else { frame.clone() };
+            // The frames of a stalled direction arrive together and in order, as on a TCP connection.
+            self.after(
+                stalled.max(delay + late),
+                Event::Input { host: to, start, input: Input::Frame { link, bytes } },
+            );
         }
     }
 
@@ -120,7 +195,7 @@ impl World {
     }
 
     /// Notes the rare path that a message shows, which the node with this disk sends.
-    pub(super) fn record_path(&mut self, disk: usize, message: &Message) {
+    fn record_path(&mut self, disk: usize, message: &Message) {
         let is_new = |other: usize| other != disk && !self.disks[other].has_voted();
         let meanwhile = || Meanwhile {
             lock_passes_on: self.clients.want(LOCK) && !self.owners.is_lock_held(),

@@ -3,29 +3,34 @@
 mod backups;
 mod clients;
 mod faults;
+mod history;
 mod links;
 mod owners;
+mod phases;
 mod roster;
 mod versions;
+mod watchers;
+mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
-use paxoskv_core::wire::{Outcome, read_frame};
-use paxoskv_core::{ClusterId, Moment, Rules, Seat, Status};
+use paxoskv_core::storage::Loaded;
+use paxoskv_core::wire::{Outcome, PROTOCOL};
+use paxoskv_core::{CallId, ClusterId, Error, Moment, Opening, Rules, Seat, Status};
 
-use super::Report;
-use super::oracle::{Disk, Oracle};
+use super::disk::Disk;
+use super::oracle::Oracle;
 use super::paths::Taken;
 use super::plan::{Dice, Plan};
 use backups::Backups;
-use clients::{Clients, LOCK};
-use links::Link;
+use history::{Clients, LOCK};
+use links::{Held, Link};
 use owners::Owners;
 use roster::Change;
+use watchers::Watcher;
+use writes::Write;
 
 /// A microsecond of virtual time.
 pub(super) type Micros = u64;
@@ -36,6 +41,8 @@ pub(super) struct Host {
     pub(super) disk: Option<usize>,
     /// Which start this is; what was meant for an earlier one is void.
     pub(super) start: u64,
+    /// The opening of its disk by this start.
+    opening: Opening,
     pub(super) node: Option<Replica>,
     pub(super) status: Option<Status>,
     /// What came while it stood still, if it does.
@@ -44,22 +51,39 @@ pub(super) struct Host {
     pub(super) ahead: Micros,
     /// The write that is under way, by its place in the queue.
     writing: Option<(Micros, u64)>,
+    /// When its timer fires next. Earlier `Wake` events for other times are void.
     woken_at: Option<Micros>,
+    /// Until when its writes are very slow.
+    slow_until: Micros,
     /// Not to be started again: another process has its store.
     pub(super) retired: bool,
     /// Its store has lost its seat, or is to.
     pub(super) removed: bool,
-    /// It is of the release before.
-    pub(super) is_before: bool,
+    /// The newest protocol version that it speaks.
+    version: u32,
+    /// Since when its status has claimed a quorum that cannot vote.
+    wrong_since: Option<Micros>,
     /// The size that it is told its cluster has; who is told none joins what is there.
     pub(super) size: Option<u8>,
+}
+
+impl Host {
+    /// Whether it has a node that has not stopped.
+    fn runs(&self) -> bool {
+        self.node.as_ref().is_some_and(|node| node.wake_at().is_some())
+    }
 }
 
 /// What happens.
 pub(super) enum Event {
     Input { host: usize, start: u64, input: Input },
-    Written { host: usize, start: u64, batch: Batch },
-    Wake { host: usize, start: u64 },
+    Written { host: usize, start: u64, write: Write },
+    Wake { host: usize, start: u64, at: Micros },
+    Crash { host: usize, start: u64 },
+    SetAside { host: usize, start: u64 },
+    Cancel { host: usize, start: u64, call: CallId },
+    ReadBackup { host: usize, start: u64, call: CallId },
+    Watch { watcher: usize },
     Connect { a: usize, b: usize },
     Start { host: usize },
     Restart { host: usize, start: u64 },
@@ -90,19 +114,29 @@ pub(super) struct World {
     pub(super) next_link: u64,
     /// From whom to whom nothing passes.
     pub(super) cut: BTreeSet<(usize, usize)>,
+    /// Until when frames from one host to another are held back.
+    stalls: BTreeMap<(usize, usize), Micros>,
+    /// Messages that wait to be overtaken.
+    held: Vec<Held>,
     /// Whether things still go wrong.
     pub(super) faulty: bool,
+    /// When the last frame, write or repair that a fault has delayed is due.
+    quiet_at: Micros,
+    /// Whether this turn has sent a message that crashes are aimed at.
+    is_aimed_at: bool,
     pub(super) oracle: Oracle,
     clients: Clients,
     owners: Owners,
     backups: Backups,
+    watchers: Vec<Watcher>,
     /// The change of the roster that is under way.
     change: Option<Change>,
     /// Whether to print what happens.
     pub(super) trace: bool,
     /// The host whose frame is being handled.
     sender: Option<usize>,
-    digest: DefaultHasher,
+    /// A hash of all steps and frames.
+    digest: u64,
     steps: u64,
 }
 
@@ -110,12 +144,13 @@ impl World {
     pub(super) fn new(plan: Plan, rules: Rules) -> Self {
         let mut world = Self {
             dice: Dice::new(!plan.seed),
-            oracle: Oracle::new(plan.seats),
+            oracle: Oracle::default(),
             clients: Clients::new(&plan),
             owners: Owners::default(),
-            backups: Backups::new(),
+            backups: Backups::default(),
+            watchers: Vec::new(),
             change: None,
-            rules,
+            rules: plan.swarm.max_waiting.map_or(rules, |bytes| rules.with_max_waiting(bytes)),
             now: 0,
             queue: BTreeMap::new(),
             paths: Taken::default(),
@@ -125,10 +160,14 @@ impl World {
             links: BTreeMap::new(),
             next_link: 0,
             cut: BTreeSet::new(),
+            stalls: BTreeMap::new(),
+            held: Vec::new(),
             faulty: true,
+            quiet_at: 0,
+            is_aimed_at: false,
             trace: false,
             sender: None,
-            digest: DefaultHasher::new(),
+            digest: 0,
             steps: 0,
             plan,
         };
@@ -156,15 +195,18 @@ impl World {
             seat,
             disk,
             start: 0,
+            opening: Opening(0),
             node: None,
             status: None,
             frozen: None,
             ahead: 0,
             writing: None,
             woken_at: None,
+            slow_until: 0,
             retired: false,
             removed: false,
-            is_before: false,
+            version: PROTOCOL,
+            wrong_since: None,
             size: Some(self.plan.seats),
         });
         for other in 0..host {
@@ -179,51 +221,11 @@ impl World {
     pub(super) fn after(&mut self, delay: Micros, event: Event) -> (Micros, u64) {
         self.next_event += 1;
         let place = (self.now + delay, self.next_event);
+        if self.faulty && matches!(event, Event::Input { .. } | Event::Written { .. } | Event::Mend { .. }) {
+            self.quiet_at = self.quiet_at.max(place.0);
+        }
         self.queue.insert(place, Box::new(event));
         place
-    }
-
-    /// The whole run.
-    pub(super) fn run(&mut self) -> Result<Report, String> {
-        for client in 0..self.plan.clients {
-            let at = self.dice.below(1_000_000);
-            self.after(at, Event::Client { client });
-        }
-        self.after(0, Event::Fault);
-        let faulty_until = self.plan.faulty;
-        self.run_until(faulty_until)?;
-        self.heal();
-        let deadline = self.now + self.plan.peace();
-        while self.now < deadline && !self.all_done() {
-            let at = self.now + 500_000;
-            self.run_until(at)?;
-        }
-        if let Some(stuck) = self.stuck() {
-            return Err(format!("not done long after the last fault: {stuck}"));
-        }
-        // And as long as it takes to notice which nodes have left. A node without a seat asks again up to 8 s after the last fault.
-        let asked_again = if self.plan.sessions > 0 { faulty_until + 10_000_000 } else { 0 };
-        self.run_until((self.now + 4_000_000).max(asked_again))?;
-        self.last_reads()?;
-        self.run_until(self.now + 8_000_000)?;
-        if let Some(stuck) = self.stuck() {
-            return Err(format!("the last reads are not done: {stuck}"));
-        }
-        self.check_catch_up()?;
-        let sessions = self.owners.all.iter().enumerate();
-        let mut ends: Vec<(u64, u64)> =
-            sessions.map(|(at, (_, since))| ((1 << 32) + at as u64, *since)).collect();
-        let numbers: BTreeSet<u64> = self.clients.leases.values().flatten().copied().collect();
-        ends.extend(numbers.range(1 << 33..).map(|deadline| (*deadline, 0)));
-        self.clients.check(&ends, |host| self.hosts[host].disk.is_none())?;
-        Ok(Report {
-            digest: self.digest.finish(),
-            steps: self.steps,
-            answered: self.clients.answered(),
-            operations: self.clients.operations(),
-            seconds: self.now / 1_000_000,
-            paths: self.paths,
-        })
     }
 
     fn run_until(&mut self, until: Micros) -> Result<(), String> {
@@ -243,7 +245,11 @@ impl World {
         let of_host = match &event {
             Event::Input { host, start, .. }
             | Event::Written { host, start, .. }
-            | Event::Wake { host, start }
+            | Event::Wake { host, start, .. }
+            | Event::Crash { host, start }
+            | Event::SetAside { host, start }
+            | Event::Cancel { host, start, .. }
+            | Event::ReadBackup { host, start, .. }
             | Event::Restart { host, start } => Some((*host, *start)),
             _ => None,
         };
@@ -261,11 +267,19 @@ impl World {
         }
         match event {
             Event::Input { host, input, .. } => self.input(host, input),
-            Event::Written { host, start, batch } => self.written(host, start, batch),
-            Event::Wake { host, .. } => {
-                self.hosts[host].woken_at = None;
-                self.input(host, Input::Tick)
+            Event::Written { host, start, write } => self.written(host, start, write),
+            Event::Wake { host, at, .. } => match self.hosts[host].woken_at.take_if(|set| *set == at) {
+                Some(_) => self.input(host, Input::Tick),
+                None => Ok(()),
+            },
+            Event::Crash { host, .. } => self.restart_soon(host),
+            Event::SetAside { host, .. } => {
+                self.hosts[host].retired = true;
+                self.crash(host)
             }
+            Event::Cancel { host, call, .. } => self.cancel(host, call),
+            Event::ReadBackup { host, call, .. } => self.read_backup(host, call),
+            Event::Watch { watcher } => self.watch(watcher),
             Event::Connect { a, b } => {
                 self.connect(a, b);
                 Ok(())
@@ -291,10 +305,12 @@ impl World {
             Some(disk) => disk.open(&self.rules),
             None => Loaded::default(),
         };
+        self.hosts[host].opening = loaded.opening;
+        self.move_clock(host, 0);
         let open = self.hosts[host].seat.is_none() && self.dice.chance(500);
         // An observer that is told of another size than the cluster has by now is not let in.
         let changes = self.hosts[host].seat.is_none() && self.plan.resize > 0;
-        let (settings, is_before) = self.choose_release();
+        let (settings, version) = self.choose_release();
         let setup = Setup {
             cluster: (!open).then(|| "simulated".to_owned()),
             cluster_size: self.hosts[host].size.filter(|_| !open && !changes),
@@ -308,8 +324,21 @@ impl World {
         at.start += 1;
         at.node = Some(node);
         at.status = None;
-        at.is_before = is_before;
+        at.version = version;
         self.input(host, Input::Tick)
+    }
+
+    fn hash(&mut self, word: u64) {
+        self.digest = (self.digest.rotate_left(5) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    }
+
+    /// Moves a host's clock ahead.
+    fn move_clock(&mut self, host: usize, by: Micros) {
+        let at = &mut self.hosts[host];
+        at.ahead += by;
+        if let Some(disk) = at.disk {
+            self.disks[disk].ahead = self.disks[disk].ahead.max(at.ahead);
+        }
     }
 
     fn clock(&self, host: usize) -> Moment {
@@ -320,6 +349,7 @@ impl World {
     /// Hands something to a node, and carries out what it wants.
     pub(super) fn input(&mut self, host: usize, input: Input) -> Result<(), String> {
         let now = self.clock(host);
+        self.hash(self.now ^ (host as u64) << 56);
         if self.trace {
             self.print(host, &input);
         }
@@ -329,11 +359,13 @@ impl World {
         };
         let Some(node) = &mut self.hosts[host].node else { return Ok(()) };
         self.steps += 1;
-        (self.now, host).hash(&mut self.digest);
         node.handle(now, input);
         node.end_turn();
         while let Some(output) = self.hosts[host].node.as_mut().and_then(Replica::next_output) {
             self.output(host, output)?;
+        }
+        if std::mem::take(&mut self.is_aimed_at) {
+            self.aim_crash(host);
         }
         let Some(at) = self.hosts[host].node.as_ref().and_then(Replica::wake_at) else { return Ok(()) };
         let at = u64::try_from(at.as_micros()).unwrap_or(u64::MAX).saturating_sub(self.hosts[host].ahead);
@@ -341,65 +373,17 @@ impl World {
         if self.hosts[host].woken_at.is_none_or(|set| at < set) {
             self.hosts[host].woken_at = Some(at);
             let start = self.hosts[host].start;
-            self.after(at - self.now, Event::Wake { host, start });
+            self.after(at - self.now, Event::Wake { host, start, at });
         }
         Ok(())
     }
 
     fn output(&mut self, host: usize, output: Output) -> Result<(), String> {
-        let start = self.hosts[host].start;
         match output {
-            Output::Persist(batch) => {
-                let delay = if self.faulty && self.dice.chance(self.plan.slow_write) {
-                    self.dice.between(1_000, 400_000)
-                } else {
-                    self.dice.between(20, self.plan.write)
-                };
-                if self.trace {
-                    println!("{:>9} host {host} writes {} records", self.now, batch.puts.len());
-                }
-                let place = self.after(delay, Event::Written { host, start, batch });
-                self.hosts[host].writing = Some(place);
-            }
-            Output::Send { link, frame } => {
-                let frame = self.translate(frame, host, self.other_end(host, link))?;
-                frame.hash(&mut self.digest);
-                if let Some(disk) = self.hosts[host].disk {
-                    let messages =
-                        read_frame(&frame).map_err(|e| format!("a node sent what is no frame: {e}"))?;
-                    let to = self.other_end(host, link).and_then(|to| self.hosts[to].disk);
-                    for message in messages {
-                        self.record_path(disk, &message);
-                        self.oracle.record_sent((disk, &self.disks[disk]), to, &message)?;
-                    }
-                }
-                self.send(host, link, frame);
-            }
+            Output::Persist(batch) => self.persist(host, batch),
+            Output::Send { link, frame } => self.send(host, link, frame)?,
             Output::Close { link, .. } => self.close(host, link),
-            Output::Dial(_) => {}
-            Output::Reply { call, outcome } => {
-                if self.trace {
-                    println!("{:>9} host {host} replies {call:?} {outcome:?}", self.now);
-                }
-                if let Some(asked) = self.backups.remove(&call) {
-                    return self.check_backup(host, asked, outcome);
-                }
-                self.record_changed(call, &outcome);
-                let cluster_id = self.cluster_id(host);
-                let of = self.clients.of_call(call);
-                if let Outcome::Value { entry, won, .. } = &outcome {
-                    match of {
-                        Some((None, _)) => self.check_owner(entry)?,
-                        Some((Some(client), LOCK)) if *won => self.granted(client)?,
-                        _ => {}
-                    }
-                }
-                let then = self.clients.reply(self.now, call, outcome, cluster_id, &mut self.oracle)?;
-                if let Some(client) = then {
-                    let pause = self.dice.below(self.plan.pause);
-                    self.after(pause, Event::Client { client });
-                }
-            }
+            Output::Reply { call, outcome } => self.replied(host, call, outcome)?,
             Output::Status(status) => {
                 self.check_given(host, &status);
                 self.hosts[host].status = Some(status);
@@ -407,7 +391,31 @@ impl World {
             Output::Opened { call, result } => self.opened(host, call, result.ok())?,
             Output::Session { n, state } => self.session(host, n, state)?,
             Output::Lost { session } => self.lost(host, session)?,
-            Output::Refused(_) => {}
+            Output::Refused(Error::Removed { .. }) => self.removed(host)?,
+            Output::Dial(_) | Output::Refused(_) => {}
+        }
+        Ok(())
+    }
+
+    fn replied(&mut self, host: usize, call: CallId, outcome: Outcome) -> Result<(), String> {
+        if self.trace {
+            println!("{:>9} host {host} replies {call:?} {outcome:?}", self.now);
+        }
+        if self.backups.awaits(call) {
+            return self.record_backup(host, call, outcome);
+        }
+        if let Some(watcher) = self.watchers.iter().position(|watcher| watcher.awaits(call)) {
+            return self.record_watched(watcher, host, outcome);
+        }
+        self.record_changed(call, &outcome);
+        if let (Outcome::Value { won: true, .. }, Some((Some(client), LOCK))) =
+            (&outcome, self.clients.of_call(call))
+        {
+            self.granted(client)?;
+        }
+        let cluster_id = self.cluster_id(host);
+        if let Some(client) = self.clients.reply(self.now, call, outcome, cluster_id, &self.oracle)? {
+            self.pause(client);
         }
         Ok(())
     }
@@ -427,46 +435,13 @@ impl World {
         of_one(&self.disks[disk]).or_else(|| if self.plan.double_seat { by_sender() } else { by_any() })
     }
 
-    /// A write has reached the disk.
-    fn written(&mut self, host: usize, start: u64, batch: Batch) -> Result<(), String> {
-        self.hosts[host].writing = None;
-        let input = match self.write(host, &batch)? {
-            Ok(()) => Input::Persisted,
-            Err(why) => Input::PersistFailed { why: why.to_string() },
-        };
-        match &mut self.hosts[host].frozen {
-            Some(waiting) => {
-                waiting.push(Event::Input { host, start, input });
-                Ok(())
-            }
-            None => {
-                let failed = matches!(input, Input::PersistFailed { .. });
-                self.input(host, input)?;
-                if failed {
-                    self.crash(host)?;
-                }
-                Ok(())
-            }
-        }
-    }
-
-    fn write(&mut self, host: usize, batch: &Batch) -> Result<Result<(), StorageError>, String> {
-        let Some(disk) = self.hosts[host].disk else { return Ok(Ok(())) };
-        let found = self.disks[disk].opening;
-        if found != batch.opening && self.rules.check_opening() {
-            return Ok(Err(StorageError::TakenOver { found, expected: batch.opening }));
-        }
-        self.oracle.write(disk, &mut self.disks[disk], batch)?;
-        Ok(Ok(()))
-    }
-
     /// Kills a process. A write that was under way may have reached the disk, or not.
     pub(super) fn crash(&mut self, host: usize) -> Result<(), String> {
         if let Some(place) = self.hosts[host].writing.take()
-            && let Some(Event::Written { batch, .. }) = self.queue.remove(&place).map(|event| *event)
+            && let Some(Event::Written { write, .. }) = self.queue.remove(&place).map(|event| *event)
             && self.dice.chance(500)
         {
-            self.write(host, &batch)?.ok();
+            self.write(host, write)?.ok();
         }
         let at = &mut self.hosts[host];
         if self.trace && at.node.is_some() {
@@ -486,8 +461,8 @@ impl World {
     /// Clients that waited for a host go elsewhere.
     pub(super) fn host_lost(&mut self, host: usize) {
         for client in self.clients.lost(host) {
-            let pause = self.dice.below(self.plan.pause);
-            self.after(pause, Event::Client { client });
+            self.pause(client);
         }
+        self.move_watchers(host);
     }
 }

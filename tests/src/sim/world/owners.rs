@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use paxoskv_core::replica::Input;
 use paxoskv_core::wire::{Op, Turn};
-use paxoskv_core::{CallId, Entry, Grant, Lease, SessionId, SessionState, Value};
+use paxoskv_core::{CallId, Entry, Grant, Lease, SessionId, SessionState};
 
-use super::clients::{LOCK, id, request};
-use super::{Event, Micros, World};
+use super::history::{LOCK, id};
+use super::{Micros, World};
 use crate::linear::Kind;
 
 /// How long the suspicion of a quorum may count here: the grace, until it is queried anew, and until that is checked.
@@ -43,6 +43,12 @@ pub(super) struct Owners {
     pub(super) all: Vec<(SessionId, u64)>,
     /// Those whose owners are there.
     open: BTreeSet<SessionId>,
+    /// Sessions that their owners have closed.
+    closed: Vec<Owned>,
+    /// Sessions that another client has tried to end.
+    stolen: BTreeSet<SessionId>,
+    /// Each deadline's lease and time, by its number for the checker.
+    pub(super) deadlines: BTreeMap<u64, (Lease, Micros)>,
 }
 
 impl Owners {
@@ -71,6 +77,9 @@ impl Owners {
 impl World {
     /// A client does something about what it owns; false where it has nothing to do.
     pub(super) fn own(&mut self, client: usize, host: usize) -> Result<bool, String> {
+        if self.dice.chance(self.plan.swarm.steal) && self.steal(client, host)? {
+            return Ok(true);
+        }
         let locker = self.plan.lockers && client.is_multiple_of(2);
         let Some(owned) = self.owners.of_client.get(&client).copied() else {
             if !locker && !self.dice.chance(self.plan.sessions) {
@@ -92,21 +101,34 @@ impl World {
             let lease = owned.id.lease();
             let numbers = vec![self.owners.number(&lease, entry)];
             self.clients.leases.insert(entry, numbers);
-            let value = Value::new(&entry).map_err(|e| e.to_string())?;
-            let entry_ = Entry { value, leases: vec![lease], request: request(entry) };
             let call = self.clients.ask(self.now, owned.host, LOCK, Kind::Put(entry), Some(client));
             let timeout = self.dice.chance(300).then(|| Duration::from_millis(self.dice.between(10, 2_000)));
-            let op = Op::Put { id: id(LOCK), entry: entry_, within: None, turn: Some(Turn::Last) };
-            self.call(owned.host, call, op, timeout)?;
+            let (entry, first) =
+                (self.clients.entry(entry, vec![lease]), self.dice.chance(self.plan.swarm.steal));
+            let turn = Some(if first { Turn::First } else { Turn::Last });
+            let op = Op::Put { id: id(LOCK), entry, within: None, turn };
+            self.submit(owned.host, call, op, timeout)?;
             return Ok(true);
         }
         if over || owned.tried || self.dice.chance(150) {
             self.give_up(client, owned, over)?;
-            let pause = self.dice.below(self.plan.pause);
-            self.after(pause, Event::Client { client });
+            self.pause(client);
             return Ok(true);
         }
         Ok(false)
+    }
+
+    /// A client ends another client's session; false if there is none.
+    fn steal(&mut self, client: usize, host: usize) -> Result<bool, String> {
+        let others = self.owners.of_client.iter().filter(|(other, _)| **other != client);
+        let sessions: Vec<SessionId> = others.map(|(_, owned)| owned.id).collect();
+        let Some(session) = self.dice.pick(&sessions) else { return Ok(false) };
+        self.owners.stolen.insert(session);
+        let lease = session.lease();
+        let call =
+            self.clients.ask(self.now, host, 0, Kind::End(self.owners.number(&lease, 0)), Some(client));
+        self.submit(host, call, Op::End { lease }, None)?;
+        Ok(true)
     }
 
     /// A client has nothing more to do: what it owns is for others.
@@ -128,16 +150,16 @@ impl World {
             let lease = owned.id.lease();
             let kind = Kind::End(self.owners.number(&lease, 0));
             let call = self.clients.ask(self.now, owned.host, 0, kind, None);
-            self.call(owned.host, call, Op::End { lease }, None)?;
+            self.submit(owned.host, call, Op::End { lease }, None)?;
         }
+        self.owners.closed.push(owned);
         self.input(owned.host, Input::CloseSession { n: owned.id.n })
     }
 
     /// A session is open, or could not be opened.
     pub(super) fn opened(&mut self, host: usize, call: CallId, id: Option<SessionId>) -> Result<(), String> {
         let Some((client, _)) = self.owners.opening.remove(&call) else { return Ok(()) };
-        let pause = self.dice.below(self.plan.pause);
-        self.after(pause, Event::Client { client });
+        self.pause(client);
         let Some(id) = id else { return Ok(()) };
         if self.owners.all.iter().any(|(known, _)| *known == id) {
             return Err(format!("two sessions have one name: {id}"));
@@ -171,7 +193,8 @@ impl World {
                     .grant
                     .is_some_and(|grant| grant.loss(SessionState { ended: false, ..state }).is_none());
                 let gone = self.hosts[host].retired || self.hosts[host].removed;
-                if same && self.plan.jump == 0 && !gone && !self.plan.double_seat {
+                let is_stolen = self.owners.stolen.contains(&owned.id);
+                if same && self.plan.jump == 0 && !gone && !is_stolen && !self.plan.double_seat {
                     return Err(format!(
                         "session {} ended, and was never suspended, at {}",
                         owned.id, self.now
@@ -196,8 +219,7 @@ impl World {
             self.owners.opening.values().filter(|(_, at)| *at == host).map(|(client, _)| *client).collect();
         self.owners.opening.retain(|_, (_, at)| *at != host);
         for client in waiting {
-            let pause = self.dice.below(self.plan.pause);
-            self.after(pause, Event::Client { client });
+            self.pause(client);
         }
     }
 
@@ -234,7 +256,7 @@ impl World {
         self.check_holders()
     }
 
-    /// No two hold the lock. A process that stands still cannot know; nor is there a promise where clocks jump.
+    /// No two hold the lock. A paused process or a robbed holder cannot know, and there is no promise where clocks jump.
     pub(super) fn check_holders(&self) -> Result<(), String> {
         if self.plan.jump > 0 || self.plan.double_seat {
             return Ok(());
@@ -246,7 +268,8 @@ impl World {
             .filter(|(_, owned)| {
                 let host = &self.hosts[owned.host];
                 let runs = host.start == owned.start && host.node.is_some();
-                runs && host.frozen.is_none() && !host.retired && self.owners.believes(owned)
+                let is_stolen = self.owners.stolen.contains(&owned.id);
+                runs && !is_stolen && host.frozen.is_none() && !host.retired && self.owners.believes(owned)
             })
             .collect();
         if believers.len() > 1 {
@@ -255,14 +278,37 @@ impl World {
         Ok(())
     }
 
-    /// In the end nothing is bound to a session whose owner has left.
-    pub(super) fn check_owner(&self, entry: &Entry) -> Result<(), String> {
-        match entry.leases.iter().filter_map(Lease::session).find(|id| !self.owners.open.contains(id)) {
-            Some(id) if !self.plan.double_seat => {
-                Err(format!("an entry is bound to session {id}, whose owner has left: {:?}", entry.request))
-            }
-            _ => Ok(()),
+    /// A lease that has to end once the faults are over, and has not: a closed session, or a deadline or abandoned session
+    /// of an entry in force.
+    pub(super) fn lingering_lease(&self) -> Option<String> {
+        let (_, ledger) = self.oracle.ledgers().next().filter(|_| !self.plan.double_seat)?;
+        let runs = |owned: &&Owned| self.hosts[owned.host].start == owned.start && self.is_usable(owned.host);
+        let mut closed = self.owners.closed.iter().filter(runs);
+        if let Some(Owned { host, id, .. }) = closed.find(|owned| !ledger.has_ended(&owned.id.lease())) {
+            return Some(format!("session {id}, which host {host} has closed, has not ended"));
         }
+        let must_end = |lease: &&Lease| match lease.session() {
+            Some(id) => !self.owners.open.contains(&id),
+            None => matches!(lease, Lease::Deadline { .. }),
+        };
+        let entries = ledger.newest().map(|(_, choice)| &choice.entry);
+        let mut in_force = entries.filter(|entry| ledger.is_in_force(entry, ledger.now()));
+        in_force.find_map(|Entry { leases, request, .. }| {
+            let lease = leases.iter().find(must_end)?;
+            Some(format!("{request:?} is still in force, although {lease:?} should have ended"))
+        })
+    }
+
+    /// No deadline ends before the clocks of a quorum are past it.
+    pub(super) fn check_deadlines(&self) -> Result<(), String> {
+        for (lease, at) in self.owners.deadlines.values().filter(|(_, at)| *at > self.now) {
+            for (_, ledger) in self.oracle.ledgers().filter(|(_, ledger)| ledger.has_ended(lease)) {
+                if !ledger.is_any_quorum(&self.disks, |disk| self.now + disk.ahead >= *at) {
+                    return Err(format!("{lease:?} has ended at {}, before a quorum's clocks", self.now));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The leases that a put is bound to, beside its own latch.
@@ -278,7 +324,10 @@ impl World {
         }
         if self.plan.sessions > 0 && self.dice.chance(100) {
             let unix_ms = (self.now + self.dice.below(2_000_000)) / 1_000;
-            leases.push(Lease::Deadline { unix_ms, nonce: self.dice.bytes() });
+            let lease = Lease::Deadline { unix_ms, nonce: self.dice.bytes() };
+            let number = self.owners.number(&lease, self.clients.next_entry());
+            self.owners.deadlines.insert(number, (lease.clone(), unix_ms * 1_000));
+            leases.push(lease);
         }
         leases
     }

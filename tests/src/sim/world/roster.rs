@@ -9,8 +9,9 @@ use paxoskv_core::{
     quorum,
 };
 
-use super::{Event, World};
-use crate::sim::oracle::Disk;
+use super::versions::SAYS_REMOVED;
+use super::{Event, Host, World};
+use crate::sim::disk::Disk;
 
 /// A change of the roster that the operator wants.
 #[derive(Clone, Copy, Debug)]
@@ -86,7 +87,7 @@ impl World {
         let is_safe = self.disks.iter().all(|disk| disk.cluster_id.is_some());
         // Seats that have crashed may have forgotten the roster that follows, though the operator was told of it.
         let following = NextRoster::register(first.epoch);
-        let is_latest = !self.oracle.newest().keys().any(|(_, id)| *id == following);
+        let is_latest = self.oracle.ledgers().all(|(_, ledger)| ledger.newest_of(&following).is_none());
         (all_vote && one_epoch && is_latest && is_safe && self.change.is_none()).then(|| first.clone())
     }
 
@@ -112,7 +113,8 @@ impl World {
     }
 
     fn begin_change(&mut self, goal: Goal, epoch: Epoch) {
-        let asked = self.dice.below(600_000);
+        let longest = self.dice.one_of([30_000, 600_000]);
+        let asked = self.dice.below(longest);
         self.after(asked, Event::ChangeRoster);
         self.change = Some(Change { goal, epoch, call: None });
     }
@@ -171,6 +173,26 @@ impl World {
         if self.dice.chance(300) && self.hosts.len() < 12 {
             let zombie = self.add_host(Some(seat.get()), Some(old));
             self.hosts[zombie].removed = true;
+        }
+        Ok(())
+    }
+
+    /// A node has ended because its store lost its seat. The binary then sets the store aside for good, unless it crashes
+    /// first. So a quorum must durably vote without that store.
+    pub(super) fn removed(&mut self, host: usize) -> Result<(), String> {
+        let Host { disk: Some(disk), start, removed, .. } = self.hosts[host] else { return Ok(()) };
+        if self.oldest_version() < SAYS_REMOVED {
+            return Ok(());
+        }
+        let Some(cluster_id) = self.disks[disk].cluster_id else { return Ok(()) };
+        if self.oracle.ledger(cluster_id)?.is_needed(&self.disks, &self.disks[disk]) {
+            return Err(format!(
+                "host {host} ends as removed at {}, before a quorum votes without it",
+                self.now
+            ));
+        }
+        if removed && self.dice.chance(700) {
+            self.after(1_000, Event::SetAside { host, start });
         }
         Ok(())
     }
@@ -244,7 +266,7 @@ mod tests {
             loss: 0,
             late: 0,
             slow_write: 0,
-            ..Plan::new(0)
+            ..Plan::basic(0)
         };
         let mut world = World::new(plan, Rules::default());
         let epoch = |world: &World| world.agreed().map(|status| status.epoch);

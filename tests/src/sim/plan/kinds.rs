@@ -1,202 +1,11 @@
-//! What a seed makes of a run: each run has some kinds of faults and not others, so that rare combinations come up.
+//! The basic kinds of runs. Each stresses one part of the protocol.
 
-use std::time::Duration;
-
-use paxoskv_core::Settings;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
-/// Random decisions, all of one seed.
-pub struct Dice(ChaCha8Rng);
-
-impl Dice {
-    /// Dice that fall the same way each time.
-    pub fn new(seed: u64) -> Self {
-        Self(ChaCha8Rng::seed_from_u64(seed))
-    }
-
-    /// A number below `n`, or 0.
-    pub fn below(&mut self, n: u64) -> u64 {
-        self.0.next_u64() % n.max(1)
-    }
-
-    /// A number from `low` to `high`.
-    pub fn between(&mut self, low: u64, high: u64) -> u64 {
-        low + self.below(high - low + 1)
-    }
-
-    /// True in `per_mille` of a thousand cases.
-    pub fn chance(&mut self, per_mille: u64) -> bool {
-        self.below(1000) < per_mille
-    }
-
-    /// One of several.
-    pub fn pick<T: Copy>(&mut self, of: &[T]) -> Option<T> {
-        let at = usize::try_from(self.below(of.len() as u64)).ok()?;
-        of.get(at).copied()
-    }
-
-    /// Random bytes.
-    pub fn bytes<const N: usize>(&mut self) -> [u8; N] {
-        let mut bytes = [0; N];
-        self.0.fill_bytes(&mut bytes);
-        bytes
-    }
-}
-
-/// Seeds from here on are runs of a kind of their own: see [`Plan::new`].
-pub const LATE_ANSWERS: u64 = 1 << 40;
-
-/// And from here on, of yet another kind.
-pub const TAKE_OVERS: u64 = 1 << 41;
-
-/// And from here on, runs in which keys are bound to sessions.
-pub const LEASES: u64 = 1 << 42;
-
-/// And from here on, runs in which clients wait for a lock.
-pub const LOCKS: u64 = 1 << 43;
-
-/// And from here on, runs in which seats restart within a moment, while keys are put for the first time.
-pub const RESTARTS: u64 = 1 << 44;
-
-/// And from here on, runs in which disks are lost for good, and their stores replaced.
-pub const LOST_DISKS: u64 = 1 << 45;
-
-/// And from here on, runs in which the cluster grows and shrinks as well.
-pub const RESIZES: u64 = 1 << 46;
-
-/// And from here on, runs in which backups are made.
-pub const BACKUPS: u64 = 1 << 47;
-
-/// And from here on, runs in which names of vacant keys are forgotten.
-pub const FORGETTING: u64 = 1 << 48;
-
-/// And from here on, runs in which all of that may happen together.
-pub const EVERYTHING: u64 = 1 << 49;
-
-/// The seed of the `n`th run where all kinds take turns. More than half are of the kinds above.
-pub const fn nth(n: u64) -> u64 {
-    match n % 10 {
-        1 => EVERYTHING + n,
-        8 => LATE_ANSWERS + n,
-        9 => TAKE_OVERS + n,
-        6 | 7 => LEASES + n,
-        5 => LOCKS + n,
-        4 => RESTARTS + n,
-        2 if n % 20 == 2 => BACKUPS + n,
-        2 => FORGETTING + n,
-        3 if n % 20 == 3 => LOST_DISKS + n,
-        3 => RESIZES + n,
-        _ => n,
-    }
-}
-
-/// A run's shape. Times are in microseconds, chances in thousandths.
-#[derive(Clone, Debug)]
-pub struct Plan {
-    /// All else follows from it.
-    pub seed: u64,
-    /// Seats of the cluster.
-    pub seats: u8,
-    /// Nodes without a seat.
-    pub observers: usize,
-    /// Whether seat 1 is given to two stores.
-    pub double_seat: bool,
-    /// Clients, each with one operation at a time.
-    pub clients: usize,
-    /// Keys they share.
-    pub keys: u64,
-    /// Whether all clients are at one key, and soon at the next one.
-    pub fresh_keys: bool,
-    /// Operations in all.
-    pub operations: usize,
-    /// Of a hundred operations, so many are gets, and so many erases.
-    pub gets: u64,
-    /// See `gets`.
-    pub erases: u64,
-    /// A client's longest pause between operations.
-    pub pause: u64,
-    /// How long faults go on.
-    pub faulty: u64,
-    /// Between two faults, on average.
-    pub fault_every: u64,
-    /// Frames lost.
-    pub loss: u64,
-    /// Frames repeated.
-    pub repeat: u64,
-    /// The usual delay of a frame, at most.
-    pub delay: u64,
-    /// Frames that take much longer.
-    pub late: u64,
-    /// The usual time of a write, at most.
-    pub write: u64,
-    /// Writes that take much longer.
-    pub slow_write: u64,
-    /// How long a seat leaves what it has not learned before it finishes it, in milliseconds.
-    pub finish_after: u64,
-    /// How often each kind of fault comes up, as weights.
-    pub crash: u64,
-    /// Links that break in one direction or both.
-    pub partition: u64,
-    /// Processes that stand still.
-    pub freeze: u64,
-    /// Stores opened by a second process while the first stands still.
-    pub take_over: u64,
-    /// Seats started with another disk.
-    pub swap_disk: u64,
-    /// Clocks that jump ahead.
-    pub jump: u64,
-    /// All seats crash at once.
-    pub blackout: u64,
-    /// Two seats that restart at the same time, in no time.
-    pub restart: u64,
-    /// A seat that restarts in no time.
-    pub restart_one: u64,
-    /// A seat whose disk is lost for good.
-    pub lose_disk: u64,
-    /// Another number of seats.
-    pub resize: u64,
-    /// A backup, which is no fault.
-    pub backup: u64,
-    /// How long names of vacant keys are kept, in milliseconds; 0 for ever.
-    pub forget: u64,
-    /// Whether seats whose stores are away get others by themselves.
-    pub auto_replace: bool,
-    /// How often a client that has none opens a session.
-    pub sessions: u64,
-    /// Whether half of the clients want a lock.
-    pub lockers: bool,
-    /// Whether processes may start as those of the release before.
-    pub upgrades: bool,
-    /// Whether transports know for certain that a process has died.
-    pub attested: bool,
-}
+use super::{
+    BACKUPS, Dice, EVERYTHING, FORGETTING, LATE_ANSWERS, LEASES, LOCKS, LOST_DISKS, Plan, RESIZES, RESTARTS,
+    Swarm, TAKE_OVERS,
+};
 
 impl Plan {
-    /// The settings of all nodes.
-    pub fn settings(&self) -> Settings {
-        let ms = Duration::from_millis;
-        Settings {
-            heartbeat: ms(200),
-            peer_timeout: ms(900),
-            forward_timeout: ms(100),
-            retry_after: ms(150),
-            finish_after: ms(self.finish_after),
-            session_grace: ms(400),
-            suspend_after: ms(200),
-            auto_replace: self.auto_replace.then_some(ms(1_500)),
-            keep_names: if self.forget > 0 { 0 } else { 10_000 },
-            keep_names_for: ms(self.forget.max(10)),
-            ..Settings::default()
-        }
-    }
-
-    /// How long everything has to complete after the last fault: a minute. A request for a lock that is lost on its way is sent again
-    /// after half a minute. Each jump of its node's clock doubles that, up to 16 minutes.
-    pub fn peace(&self) -> u64 {
-        if self.jump > 0 && self.lockers { 17 * 60_000_000 } else { 60_000_000 }
-    }
-
     /// A run with compactions, to which each other kind of fault and change is added by chance.
     fn everything(seed: u64) -> Self {
         let mut dice = Dice::new(seed.rotate_left(32));
@@ -212,16 +21,16 @@ impl Plan {
             backup: often(300, 1),
             upgrades: often(400, 1) > 0,
             auto_replace: often(300, 1) > 0,
-            ..Self::new(FORGETTING + dice.below(1 << 40))
+            ..Self::basic(FORGETTING + dice.below(1 << 40))
         }
     }
 
-    /// The run of a seed.
+    /// The run of a seed of the kinds up to [`EVERYTHING`], without a swarm.
     #[allow(
         clippy::too_many_lines,
         reason = "one draw for each setting, and seeds depend on the order of the draws"
     )]
-    pub fn new(seed: u64) -> Self {
+    pub(in crate::sim) fn basic(seed: u64) -> Self {
         let mut dice = Dice::new(seed);
         let dice = &mut dice;
         let mut often = |per_mille, weight| if dice.chance(per_mille) { weight } else { 0 };
@@ -267,6 +76,7 @@ impl Plan {
             backup: 0,
             forget: 0,
             auto_replace: false,
+            swarm: Swarm::default(),
         };
         let calm = Self {
             crash: 0,

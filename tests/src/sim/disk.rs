@@ -1,0 +1,130 @@
+//! A simulated disk, with its records decoded for the oracle.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use paxoskv_core::paxos::{Acceptor, AcceptorState};
+use paxoskv_core::replica::{Contents, stored_acceptor, stored_epoch, stored_key};
+use paxoskv_core::storage::{Batch, Loaded, Record};
+use paxoskv_core::wire::EndedLeases;
+use paxoskv_core::{
+    Bootstrap, ClusterId, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Opening, RequestId, Rules,
+    StoreId, Value,
+};
+
+/// A disk that several starts of a node share.
+#[derive(Clone, Debug, Default)]
+pub struct Disk {
+    /// How often it was opened.
+    pub opening: Opening,
+    /// The store on it, from the first write on.
+    pub store: Option<StoreId>,
+    /// The cluster it belongs to, once it knows.
+    pub cluster_id: Option<ClusterId>,
+    /// The last epoch in which its store has had a vote.
+    pub voted_in: Epoch,
+    /// The most that the clock of any host with this disk has been ahead, in microseconds.
+    pub ahead: u64,
+    records: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// Epochs in which its store votes no more.
+    sealed: BTreeSet<Epoch>,
+    rows: BTreeMap<KeyId, Acceptor>,
+    /// The floors that rosters name, by the epochs before.
+    floors: BTreeMap<Epoch, Generation>,
+}
+
+impl Disk {
+    /// Opens the store, as the contract of [`Storage`](paxoskv_core::Storage) has it.
+    pub fn open(&mut self, rules: &Rules) -> Loaded {
+        if rules.count_openings() || self.opening == Opening(0) {
+            self.opening = self.opening.next();
+        }
+        let records =
+            self.records.iter().map(|(key, value)| Record { key: key.clone(), value: value.clone() });
+        Loaded { opening: self.opening, records: records.collect() }
+    }
+
+    /// The durable acceptor state of a key.
+    pub fn row(&self, id: &KeyId) -> Option<&Acceptor> {
+        self.rows.get(id)
+    }
+
+    /// The durable acceptor state of all keys.
+    pub fn rows(&self) -> impl Iterator<Item = (&KeyId, &Acceptor)> {
+        self.rows.iter()
+    }
+
+    /// Whether the store has learned of the roster that follows `epoch`.
+    pub fn is_sealed(&self, epoch: Epoch) -> bool {
+        self.sealed.contains(&epoch)
+    }
+
+    /// The generation below which no key is vacant for this store.
+    pub fn floor(&self) -> Generation {
+        self.floors.range(..self.voted_in).map(|(_, floor)| *floor).max().unwrap_or(Generation(0))
+    }
+
+    /// Whether a page of ended leases on the disk has this lease.
+    pub fn has_ended(&self, lease: &Lease) -> bool {
+        self.rows.iter().filter_map(|(id, row)| ended_page(id, row)).any(|page| page.has(lease))
+    }
+
+    /// Whether its store has taken part in anything but the bootstrap: then it is seated.
+    pub fn has_voted(&self) -> bool {
+        self.rows.keys().any(|id| !id.bucket().starts_with('$'))
+    }
+
+    /// Applies a batch, and returns the rows that it changed.
+    pub(super) fn write(&mut self, batch: Batch) -> Vec<(KeyId, Acceptor)> {
+        if self.store.is_none() {
+            let contents = Contents::read(batch.puts.clone()).ok();
+            self.store = contents.and_then(|contents| contents.stores.first().copied());
+        }
+        let mut changed = Vec::new();
+        for record in batch.puts {
+            match stored_acceptor(&record) {
+                Some(row) => changed.push(row),
+                None => self.voted_in = stored_epoch(&record).unwrap_or(self.voted_in),
+            }
+            self.records.insert(record.key, record.value);
+        }
+        for (id, acceptor) in &changed {
+            self.store_row(id, acceptor);
+        }
+        for key in &batch.removes {
+            self.records.remove(key);
+            let Some(id) = stored_key(key) else { continue };
+            self.rows.remove(&id);
+            // A store removes the row of an end register once it has learned the end, and keeps one bit instead.
+            if let (Some(_), Ok(value)) = (Lease::of_end(&id), Value::new(&true)) {
+                let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
+                let learned = Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() };
+                self.store_row(&id, &learned);
+                changed.push((id, learned));
+            }
+        }
+        changed
+    }
+
+    fn store_row(&mut self, id: &KeyId, acceptor: &Acceptor) {
+        if let AcceptorState::Learned { entry } = &acceptor.state {
+            if is_bootstrap(id) {
+                self.cluster_id = Bootstrap::from_value(&entry.value).map(|bootstrap| bootstrap.id());
+            } else if let Some(epoch) = Bootstrap::ends_epoch(id) {
+                self.sealed.insert(epoch);
+                self.floors.extend(NextRoster::from_value(&entry.value).map(|next| (epoch, next.floor)));
+            }
+        }
+        self.rows.insert(id.clone(), acceptor.clone());
+    }
+}
+
+/// Whether this is the register that decides the bootstrap.
+pub(super) fn is_bootstrap(id: &KeyId) -> bool {
+    id.bucket() == "$founding"
+}
+
+/// The ended leases in a row, if the row is a page of them.
+pub(super) fn ended_page(id: &KeyId, row: &Acceptor) -> Option<EndedLeases> {
+    let entry = row.state.entry().filter(|_| id.bucket() == "$ended")?;
+    Some(EndedLeases { page: id.clone(), places: entry.value.clone() })
+}

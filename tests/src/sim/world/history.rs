@@ -1,0 +1,292 @@
+//! The history of the clients' operations, and its check for linearizability.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use paxoskv_core::codec::Writer;
+use paxoskv_core::wire::Outcome;
+use paxoskv_core::{Bucket, CallId, ClusterId, Entry, Error, Key, KeyId, Lease, Register, RequestId, Value};
+
+use super::Micros;
+use crate::linear::{self, Answer, Kind, Leases, Operation};
+use crate::sim::oracle::Oracle;
+use crate::sim::plan::Plan;
+
+/// An operation and where it was called.
+struct Asked {
+    key: u64,
+    cluster_id: Option<ClusterId>,
+    host: usize,
+    operation: Operation,
+}
+
+pub(super) struct Clients {
+    /// Operations that have not begun.
+    pub(super) left: usize,
+    /// The size of most values, in bytes.
+    value_bytes: usize,
+    asked: Vec<Asked>,
+    calls: BTreeMap<CallId, (usize, Option<usize>)>,
+    next_call: u64,
+    /// Where each client is.
+    pub(super) at: Vec<Option<usize>>,
+    /// Latches that clients have seen and may end: whose, and which.
+    pub(super) seen: Vec<Vec<(u64, u64, Lease)>>,
+    /// Which leases entries are bound to, by their numbers.
+    pub(super) leases: Leases,
+}
+
+/// The key that stands for the lock.
+pub(super) const LOCK: u64 = 1_000;
+
+impl Clients {
+    pub(super) fn new(plan: &Plan) -> Self {
+        Self {
+            left: plan.operations,
+            value_bytes: plan.swarm.value_bytes,
+            asked: Vec::new(),
+            calls: BTreeMap::new(),
+            next_call: 0,
+            at: vec![None; plan.clients],
+            seen: vec![Vec::new(); plan.clients],
+            leases: Leases::new(),
+        }
+    }
+
+    pub(super) fn next_call(&mut self) -> CallId {
+        self.next_call += 1;
+        CallId(self.next_call)
+    }
+
+    /// The number of the next entry.
+    pub(super) fn next_entry(&self) -> u64 {
+        self.asked.len() as u64 + 1
+    }
+
+    /// The entry with this number. Its value follows from the number, so that any reply can be checked.
+    pub(super) fn entry(&self, number: u64, leases: Vec<Lease>) -> Entry {
+        let mut bytes = number.to_be_bytes().to_vec();
+        bytes.resize(if number.is_multiple_of(8) { 8 } else { self.value_bytes.max(8) }, 0);
+        let mut cbor = Writer::new();
+        cbor.bytes(&bytes);
+        let value = Value::from_cbor(cbor.finish()).unwrap_or_else(|_| unreachable!("a byte string is CBOR"));
+        Entry { value, leases, request: request(number) }
+    }
+
+    /// An unanswered call at a host that satisfies `test`, described for an error message.
+    pub(super) fn pending(&self, test: impl Fn(usize) -> bool) -> Option<String> {
+        let open = self.calls.values().map(|(at, _)| &self.asked[*at]).find(|asked| test(asked.host))?;
+        Some(format!("host {} has not answered {:?}", open.host, open.operation))
+    }
+
+    /// The keys that operations have named.
+    pub(super) fn keys(&self) -> BTreeSet<u64> {
+        self.asked.iter().map(|asked| asked.key).collect()
+    }
+
+    /// No client waits for this call any more.
+    pub(super) fn abandon(&mut self, call: CallId) {
+        self.calls.remove(&call);
+    }
+
+    /// The client that asked, which the last reads have none of, and the key.
+    pub(super) fn of_call(&self, call: CallId) -> Option<(Option<usize>, u64)> {
+        self.calls.get(&call).map(|(at, client)| (*client, self.asked[*at].key))
+    }
+
+    /// Whether a client waits for an answer about this key.
+    pub(super) fn want(&self, key: u64) -> bool {
+        self.calls.values().any(|(at, client)| client.is_some() && self.asked[*at].key == key)
+    }
+
+    pub(super) fn ask(
+        &mut self,
+        now: Micros,
+        host: usize,
+        key: u64,
+        kind: Kind,
+        client: Option<usize>,
+    ) -> CallId {
+        let operation = Operation { key, kind, call: now, returned: None };
+        self.asked.push(Asked { key, cluster_id: None, host, operation });
+        let call = self.next_call();
+        self.calls.insert(call, (self.asked.len() - 1, client));
+        call
+    }
+
+    /// A host is down, and its calls will not be answered. Returns the clients that waited there.
+    pub(super) fn lost(&mut self, host: usize) -> Vec<usize> {
+        let (asked, mut clients) = (&self.asked, Vec::new());
+        self.calls.retain(|_, (at, client)| {
+            let gone = asked[*at].host == host;
+            if gone {
+                clients.extend(*client);
+            }
+            !gone
+        });
+        clients
+    }
+
+    /// The clients of one host go to another.
+    pub(super) fn move_on(&mut self, from: usize, to: usize) {
+        for at in self.at.iter_mut().filter(|at| **at == Some(from)) {
+            *at = Some(to);
+        }
+    }
+
+    /// Records an answer; returns the client that can go on.
+    pub(super) fn reply(
+        &mut self,
+        now: Micros,
+        call: CallId,
+        outcome: Outcome,
+        cluster_id: Option<ClusterId>,
+        oracle: &Oracle,
+    ) -> Result<Option<usize>, String> {
+        let Some((at, client)) = self.calls.remove(&call) else { return Ok(None) };
+        if let Outcome::Value { entry, .. } = &outcome
+            && entry.value != self.entry(number_of(entry), Vec::new()).value
+        {
+            return Err(format!("a value that nobody put: {entry:?}"));
+        }
+        let asked = &mut self.asked[at];
+        if let Some(cluster_id) = cluster_id {
+            check_state(oracle, cluster_id, id(asked.key), &outcome)?;
+        }
+        asked.cluster_id = cluster_id;
+        let answer = match outcome {
+            Outcome::Value { entry: found, generation, won } => {
+                let (leases, entry) = (&found.leases, number_of(&found));
+                if won != (asked.operation.kind == Kind::Put(entry)) {
+                    return Err(format!(
+                        "{:?} is answered that it won: {won}, with entry {entry}",
+                        asked.operation
+                    ));
+                }
+                let latch = Lease::own_latch(request(entry));
+                if let (Some(client), true) = (client, leases.contains(&latch)) {
+                    self.seen[client].push((asked.key, entry, latch));
+                }
+                Some(Answer::Entry(entry, generation.0))
+            }
+            Outcome::Absent { .. } => Some(Answer::Absent),
+            Outcome::Ended {} => Some(Answer::Ended),
+            // It may have been in force, and a lease of it has ended by now.
+            Outcome::Failed { error: Error::LeaseEnded } => {
+                let (key, host, call) = (asked.key, asked.host, asked.operation.call);
+                if let Kind::Put(entry) = asked.operation.kind {
+                    let returned = Some((now, Answer::Ended));
+                    let operation = Operation { key, kind: Kind::Over(entry), call, returned };
+                    self.asked.push(Asked { key, cluster_id, host, operation });
+                }
+                return Ok(client);
+            }
+            Outcome::Failed { error: Error::NoQuorum { .. } | Error::Timeout { .. } } => None,
+            Outcome::Failed {
+                error: Error::Storage { .. } | Error::Refused { .. } | Error::Removed { .. } | Error::Closed,
+            } => None,
+            other => return Err(format!("{:?} was answered {other:?}", asked.operation)),
+        };
+        asked.operation.returned = answer.map(|answer| (now, answer));
+        Ok(client)
+    }
+
+    pub(super) fn answered(&self) -> usize {
+        self.asked.iter().filter(|asked| asked.operation.returned.is_some()).count()
+    }
+
+    pub(super) fn operations(&self) -> usize {
+        self.asked.len()
+    }
+
+    /// Judges every key's history, each cluster's for itself.
+    ///
+    /// `ends` are leases that may have ended, and since when.
+    pub(super) fn check(
+        &self,
+        ends: &[(u64, u64)],
+        is_observer: impl Fn(usize) -> bool,
+    ) -> Result<(), String> {
+        let mut histories: BTreeMap<Option<ClusterId>, Vec<Operation>> = BTreeMap::new();
+        let clusters: BTreeSet<ClusterId> = self.asked.iter().filter_map(|asked| asked.cluster_id).collect();
+        for asked in &self.asked {
+            // A call that never returned may have happened in any of the clusters. So may a call of an observer: a seat may have taken
+            // the request before it was in a cluster. But only one cluster has answered.
+            let anywhere = match asked.cluster_id {
+                Some(_) => is_observer(asked.host),
+                None => asked.operation.returned.is_none(),
+            };
+            let of = if anywhere { clusters.clone() } else { asked.cluster_id.into_iter().collect() };
+            let mut of: Vec<Option<ClusterId>> = of.into_iter().map(Some).collect();
+            if of.is_empty() {
+                of.push(None);
+            }
+            for cluster_id in of {
+                let returned = asked.operation.returned.filter(|_| cluster_id == asked.cluster_id);
+                let operation = Operation { returned, ..asked.operation.clone() };
+                histories.entry(cluster_id).or_default().push(operation);
+            }
+        }
+        for history in histories.values_mut() {
+            history.extend(ends.iter().map(|(lease, call)| Operation {
+                key: 0,
+                kind: Kind::End(*lease),
+                call: *call,
+                returned: None,
+            }));
+            linear::check_leased(history, &self.leases)?;
+        }
+        Ok(())
+    }
+}
+
+/// Checks that the state of a key in a reply is real: the entry is chosen, or the key has reached that generation.
+pub(super) fn check_state(
+    oracle: &Oracle,
+    cluster: ClusterId,
+    id: KeyId,
+    reply: &Outcome,
+) -> Result<(), String> {
+    match *reply {
+        Outcome::Value { ref entry, generation, .. } => {
+            oracle.ledger(cluster)?.check_chosen(&Register { id, generation }, entry)
+        }
+        Outcome::Absent { generation } => oracle.ledger(cluster)?.check_begun(&Register { id, generation }),
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn id(key: u64) -> KeyId {
+    let mut cbor = Writer::new();
+    cbor.uint(key);
+    let key = Key::from_cbor(&cbor.finish()).unwrap_or_else(|_| unreachable!("a number is CBOR"));
+    KeyId::new(Bucket::default(), key)
+}
+
+fn number_of(entry: &Entry) -> u64 {
+    u64::try_from(u128::from_be_bytes(entry.request.0)).unwrap_or(0)
+}
+
+pub(super) fn request(entry: u64) -> RequestId {
+    RequestId(u128::from(entry).to_be_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_observers_put_may_be_done_in_another_cluster_than_the_one_that_answers() {
+        let [ours, other] = [1, 2].map(|n| Some(ClusterId([n; 16])));
+        let mut clients = Clients::new(&Plan::new(0));
+        let mut add = |host, cluster_id, kind, call, found| {
+            let returned = Some((call + 1, Answer::Entry(found, 0)));
+            let operation = Operation { key: 0, kind, call, returned };
+            clients.asked.push(Asked { key: 0, cluster_id, host, operation });
+        };
+        add(5, ours, Kind::Put(1), 0, 2);
+        add(0, ours, Kind::Put(2), 0, 2);
+        add(3, other, Kind::Get, 2, 1);
+        assert_eq!(clients.check(&[], |host| host == 5), Ok(()));
+        assert!(clients.check(&[], |_| false).is_err());
+    }
+}
