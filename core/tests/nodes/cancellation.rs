@@ -69,7 +69,7 @@ fn drop_at_every_step(first: Request, second: Request, was_shared: bool) {
     let nodes = [world.seat(1), world.seat(2), world.seat(3), world.observer()];
     for steps in 1..30 {
         let (name, case) = (steps.to_string(), format!("{first:?} dropped after {steps} steps, {second:?}"));
-        world.run(nodes[0].put(&name, &"wait for a quorum")).unwrap();
+        world.run(nodes[0].put(&name, "wait for a quorum")).unwrap();
         if was_shared {
             world.run(Shared.start(&nodes[0], &name)).unwrap();
             world.settle();
