@@ -52,13 +52,22 @@ impl Binary {
     }
 }
 
-/// Builds the workspace's tests that Cargo's `flags` select, such as `--test cluster`; without flags, all of them.
+/// Builds all tests of the workspace, including those that plain `cargo test` leaves out, and all examples.
+///
+/// # Errors
+///
+/// Something does not compile.
+pub fn build_all() -> Result<Vec<Binary>, String> {
+    Ok([build(&["--lib", "--bins", "--test", "*"])?, build_example("*")?].concat())
+}
+
+/// Builds the workspace's tests that Cargo's `flags` select, such as `--test cluster`.
 ///
 /// # Errors
 ///
 /// That something does not compile.
 pub fn build(flags: &[&str]) -> Result<Vec<Binary>, String> {
-    build_with(&["test", "--locked", "--workspace", "--no-run"], flags)
+    build_with(&["test", "--locked", "--workspace", "--no-run", "--profile", "dev"], flags)
 }
 
 /// Builds one example as the program that it is; `cargo test --example` would make a test of it.
@@ -67,7 +76,7 @@ pub fn build(flags: &[&str]) -> Result<Vec<Binary>, String> {
 ///
 /// That it does not compile.
 pub fn build_example(name: &str) -> Result<Vec<Binary>, String> {
-    build_with(&["build", "--locked", "--workspace", "--profile", "test"], &["--example", name])
+    build_with(&["build", "--locked", "--workspace"], &["--example", name])
 }
 
 fn build_with(subcommand: &[&str], flags: &[&str]) -> Result<Vec<Binary>, String> {

@@ -20,6 +20,9 @@ pub(crate) const PUBLIC: [&str; 6] = [
     "paxoskv",
 ];
 
+/// Unlike `--all-targets`, this includes the tests that plain `cargo test` leaves out. `--benches` adds the unit tests.
+const ALL_TARGETS: &[&str] = &["--workspace", "--lib", "--bins", "--examples", "--benches", "--test", "*"];
+
 /// A check: one line of the summary.
 struct Check {
     name: &'static str,
@@ -33,7 +36,7 @@ const CHECKS: &[Check] = &[
     Check { name: "versions", needs: &[], run: versions::check },
     Check { name: "javascript", needs: &[Need::Tools(&[NODE, NPM])], run: javascript::check },
     Check { name: "dependencies", needs: &[Need::Tools(&[CARGO_DENY])], run: dependencies },
-    Check { name: "clippy", needs: &[], run: || clippy(&["--workspace", "--all-targets"]) },
+    Check { name: "clippy", needs: &[], run: || clippy(ALL_TARGETS) },
     Check { name: "clippy-demo", needs: &[], run: clippy_demo },
     Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },
     Check { name: "documentation", needs: &[], run: || documentation(&[]) },
@@ -70,10 +73,20 @@ pub fn advisories() -> Result<(), String> {
     run(command(CARGO_DENY.need()?).args(["--locked", "check", "advisories"]))
 }
 
-/// Lints the clients of other systems, which only the benchmarks compile.
-pub(crate) fn benchmark_peers() -> Result<(), String> {
+/// The lints with many dependencies of their own: the benchmark clients of other systems, and libp2p for browsers.
+pub(crate) fn more_lints() -> Result<(), String> {
     let others = "--features=paxoskv-bench/others";
-    all_errors([clippy(&["--workspace", "--all-targets", others]), documentation(&[others])])
+    let libp2p = [
+        "--target",
+        WASM,
+        "-p",
+        "paxoskv-transport-libp2p",
+        "-p",
+        "paxoskv-web",
+        "--features=libp2p",
+        "--lib",
+    ];
+    all_errors([clippy(&[ALL_TARGETS, &[others]].concat()), documentation(&[others]), clippy(&libp2p)])
 }
 
 fn formatting() -> Result<(), String> {
@@ -97,11 +110,10 @@ fn clippy_demo() -> Result<(), String> {
 
 fn clippy_wasm() -> Result<(), String> {
     let everything: &[&str] = &["-p", "paxoskv-core", "-p", "paxoskv-web", "--tests"];
+    let nodes: &[&str] = &["-p", "paxoskv-core", "-p", "paxoskv-web", "--test", "nodes"];
     // The other tests of WebSockets are native.
     let sockets: &[&str] = &["-p", "paxoskv-transport-ws", "--lib", "--test", "browser"];
-    let libp2p: &[&str] =
-        &["-p", "paxoskv-transport-libp2p", "-p", "paxoskv-web", "--features", "libp2p", "--lib"];
-    all_errors([everything, sockets, libp2p].map(|what| clippy(&[&["--target", WASM], what].concat())))
+    all_errors([everything, nodes, sockets].map(|what| clippy(&[&["--target", WASM], what].concat())))
 }
 
 fn documentation(features: &[&str]) -> Result<(), String> {

@@ -33,9 +33,9 @@ pub fn check() -> Result<(), String> {
     let folder = target().join(WINDOWS).join("debug");
     random_numbers(&folder.join("deps")).map_err(|error| format!("{}: {error}", folder.display()))?;
     // Wine has a file system of its own, on which to cut and change a store at every single byte takes hours.
-    let which = ["--lib", "--test", "program", "--", "--skip", "storage::tests::bytes"];
+    let which = ["--lib", "--test", "program", "--", "--include-ignored", "--skip", "storage::tests::bytes"];
     run(cargo_command()
-        .args(["test", "--locked", "--target", WINDOWS])
+        .args(["test", "--locked", "--profile", "dev", "--target", WINDOWS])
         .args(TESTED)
         .args(which)
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", WINE.need()?)

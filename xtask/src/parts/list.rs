@@ -100,7 +100,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("browser/versions", Binaries::One(BROWSER), native::versions)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
         .after(&[Build::Package, Build::OtherPackages]),
-    Part::new("browser/busy-minute", Binaries::One(BROWSER), native::busy_minute)
+    Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
         .after(&[Build::Package])
         .long(),
@@ -111,7 +111,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/fuzz", Binaries::None, |_| fuzz::briefly())
         .needs(&[Tools(&[CXX])])
         .after(&[Build::Fuzz]),
-    Part::new("native/benchmark-peers", Binaries::None, |_| check::benchmark_peers())
-        .needs(&[Tools(&[PROTOC])])
+    Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
+        .needs(&[Wasm, Tools(&[PROTOC])])
         .long(),
 ];

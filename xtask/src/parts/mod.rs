@@ -84,7 +84,7 @@ fn build(parts: &[&Part]) -> Result<Vec<Binary>, String> {
             Binaries::None => {}
             // Cargo builds `paxoskv` for the tests of its own package.
             Binaries::One(test) => tests.extend([test, "program"]),
-            Binaries::All => return binaries::build(&[]),
+            Binaries::All => return binaries::build_all(),
         }
     }
     tests.sort_unstable();

@@ -37,8 +37,9 @@ const HANGING: &str = "hanging::";
 const VERSIONS: &str = "versions::";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
-/// A browser test that occupies a core for a minute.
-const BUSY_MINUTE: &str = "pages_that_stand_still_for_a_minute_keep_their_locks";
+/// Browser tests for the long tier. Each is an expensive variant of a test that CI runs.
+const SLOW: &[&str] =
+    &["pages_that_stand_still_for_a_minute_keep_their_locks", "four_devices_make_a_cluster_of_five"];
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
 const SERVERS: &[&str] = &["echo"];
@@ -56,7 +57,15 @@ pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn documentation(_: &[Binary]) -> Result<(), String> {
-    run(cargo_command().args(["test", "--locked", "--workspace", "--doc", "--no-fail-fast"]))
+    run(cargo_command().args([
+        "test",
+        "--locked",
+        "--workspace",
+        "--doc",
+        "--no-fail-fast",
+        "--profile",
+        "dev",
+    ]))
 }
 
 pub(super) fn instructions(binaries: &[Binary]) -> Result<(), String> {
@@ -104,9 +113,12 @@ pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
     let examples = web::examples_of_package();
     let (mut waiting, mut others) = (test(binaries, BROWSER)?, test(binaries, BROWSER)?);
     let threads = std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2));
-    waiting.args([HANGING, "--skip", WEBKIT, "--skip", BUSY_MINUTE, "--format=terse"]);
+    waiting.args([HANGING, "--skip", WEBKIT, "--format=terse"]);
     waiting.arg(format!("--test-threads={threads}"));
     others.args(["--skip", HANGING, "--skip", WEBKIT, "--skip", VERSIONS]);
+    for command in [&mut waiting, &mut others] {
+        command.args(SLOW.iter().flat_map(|test| ["--skip", test]));
+    }
     let (others, waiting) = both(|| run(&mut others), || run(&mut waiting));
     all_errors([examples, others, waiting])
 }
@@ -120,8 +132,8 @@ pub(super) fn webkit(binaries: &[Binary]) -> Result<(), String> {
     run(test(binaries, BROWSER)?.arg(WEBKIT))
 }
 
-pub(super) fn busy_minute(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.arg(BUSY_MINUTE))
+pub(super) fn slow_tabs(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.args(SLOW).args(["--skip", WEBKIT]))
 }
 
 /// Runs each subject over each transport, in a process of its own.
@@ -151,7 +163,11 @@ fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
 fn command_of(binaries: &[Binary], binary: &Binary) -> Result<Command, String> {
     let mut command = binary.command();
     command.env("PATH", tools::path()?);
-    if binary.package() == "tests" {
+    if binary.kind == Kind::Unit {
+        // Exhaustive unit tests are ignored for the sake of plain `cargo test`.
+        command.arg("--include-ignored");
+    }
+    if ["tests", "quick"].contains(&binary.package()) {
         command
             .env("PAXOSKV_TEST_PROGRAM", binaries::program(binaries)?)
             .env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::PREVIOUS))
@@ -192,7 +208,11 @@ mod tests {
             let module = format!("\nmod {};", filter.trim_end_matches(':'));
             assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
         }
-        assert!(source("browser/hanging.rs").contains(&format!("fn {BUSY_MINUTE}(")));
+        let subjects = rust_files("tests/tests/browser").unwrap();
+        let all: String = subjects.iter().map(|subject| source(&format!("browser/{subject}.rs"))).collect();
+        for test in SLOW {
+            assert!(all.contains(&format!("fn {test}(")), "{test}");
+        }
     }
 
     #[test]

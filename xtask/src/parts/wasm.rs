@@ -4,9 +4,10 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use crate::binaries::{self, Binary, Kind};
-use crate::run::{cargo_for_tests, run, run_all, rust_files};
+use crate::run::{cargo_for_tests, root, run, run_all, rust_files};
 use crate::setup::WASM;
 use crate::tools::{CHROMEDRIVER, GECKODRIVER, WASM_TEST_RUNNER};
+use crate::web;
 
 /// Every command names the same packages, so that their dependencies are compiled once.
 const PACKAGES: [&str; 6] = ["-p", "paxoskv-core", "-p", "paxoskv-transport-ws", "-p", "paxoskv-web"];
@@ -23,7 +24,7 @@ const TIMEOUT: &str = "180";
 fn cargo_test(tests: &[impl AsRef<str>]) -> Result<Command, String> {
     let mut command = cargo_for_tests();
     command
-        .args(["test", "--locked", "--no-fail-fast", "--target", WASM])
+        .args(["test", "--locked", "--no-fail-fast", "--profile", "dev", "--target", WASM])
         .args(PACKAGES)
         .args(tests.iter().flat_map(|test| ["--test", test.as_ref()]))
         .env("WASM_BINDGEN_TEST_TIMEOUT", TIMEOUT)
@@ -31,8 +32,20 @@ fn cargo_test(tests: &[impl AsRef<str>]) -> Result<Command, String> {
     Ok(command)
 }
 
+/// The tests in `web/tests` that are written for browsers.
+fn binding_tests() -> Result<Vec<String>, String> {
+    let mut tests = Vec::new();
+    for name in rust_files("web/tests")? {
+        let file = root().join(format!("web/tests/{name}.rs"));
+        if std::fs::read_to_string(&file).map_err(web::failed(&file))?.contains("wasm_bindgen_test") {
+            tests.push(name);
+        }
+    }
+    Ok(tests)
+}
+
 pub(super) fn build() -> Result<(), String> {
-    let mut tests = rust_files("web/tests")?;
+    let mut tests = binding_tests()?;
     tests.extend([CORE, SOCKETS].map(str::to_owned));
     run(cargo_test(&tests)?.arg("--no-run"))
 }
@@ -42,7 +55,7 @@ pub(super) fn under_node(_: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn bindings(_: &[Binary]) -> Result<(), String> {
-    in_browsers(&rust_files("web/tests")?, &[])
+    in_browsers(&binding_tests()?, &[])
 }
 
 fn in_browsers(tests: &[impl AsRef<str>], arguments: &[&str]) -> Result<(), String> {

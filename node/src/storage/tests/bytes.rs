@@ -43,6 +43,7 @@ fn is_refused(disk: &Faulty, expected: &Records, what: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn a_changed_byte_anywhere_is_an_error_or_does_not_matter() {
     let (disk, expected) = filled();
     let (mut refused, mut tried) = (0, 0);
@@ -66,6 +67,7 @@ fn a_changed_byte_anywhere_is_an_error_or_does_not_matter() {
 }
 
 #[test]
+#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn a_file_that_is_cut_or_grows_is_an_error() {
     let (disk, expected) = filled();
     for name in disk.list() {

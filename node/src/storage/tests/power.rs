@@ -66,18 +66,21 @@ fn runs(seed: u64, faults: &[Fault]) -> usize {
 }
 
 #[test]
+#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn what_was_acknowledged_survives_a_power_cut_at_any_step() {
     let acknowledged: usize = (0..2000).map(|seed| runs(seed, &[Fault::PowerCut])).sum();
     assert!(acknowledged > 10_000, "{acknowledged}");
 }
 
 #[test]
+#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn what_was_acknowledged_survives_a_full_disk_at_any_step() {
     let acknowledged: usize = (0..500).map(|seed| runs(seed, &[Fault::Full])).sum();
     assert!(acknowledged > 3000, "{acknowledged}");
 }
 
 #[test]
+#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn what_was_acknowledged_survives_all_faults_in_any_order() {
     let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
     let acknowledged: usize = (0..3000).map(|seed| runs(seed, &faults)).sum();

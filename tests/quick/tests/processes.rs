@@ -1,0 +1,6 @@
+//! A real cluster of three processes on loopback.
+#![cfg(unix)]
+#![allow(clippy::unwrap_used, clippy::expect_used)]
+
+#[path = "../../tests/cluster/three_nodes.rs"]
+mod three_nodes;

@@ -1,0 +1,28 @@
+//! As many simulated schedules as an unoptimised build runs quickly. `cargo xtask test` runs thousands.
+
+use paxoskv_core::Rules;
+use paxoskv_tests::sim::{self, plan};
+
+/// Enough to include each kind of schedule.
+const SCHEDULES: u64 = 42;
+
+/// Runs every second schedule, so that two tests share the work.
+fn run_half(first: u64) {
+    let mut answered = 0;
+    for n in (first..SCHEDULES).step_by(2) {
+        let report =
+            sim::run(plan::nth(n), Rules::default()).unwrap_or_else(|violation| panic!("{violation}"));
+        answered += report.answered;
+    }
+    assert!(answered > 0, "no operation was answered");
+}
+
+#[test]
+fn even_schedules_keep_every_guarantee() {
+    run_half(0);
+}
+
+#[test]
+fn odd_schedules_keep_every_guarantee() {
+    run_half(1);
+}
