@@ -18,7 +18,8 @@ const PAGE: &str = r#"import { join } from "paxoskv";
 /// Joins tabs alone, and returns how many downloads so far are WebAssembly, and how many have the WebSocket bindings.
 const DOWNLOADS: &str = r"
     await (await paxos.join('tabs')).put('key', 1);
-    const urls = performance.getEntriesByType('resource').map(({ name }) => name).filter((url) => !url.includes('@vite'));
+    const urls = performance.getEntriesByType('resource').map(({ name }) => name)
+        .filter((url) => !url.includes('@vite'));
     const texts = await Promise.all([...new Set(urls)].map(async (url) => (await fetch(url)).text()));
     return [/^\0asm/, /new WebSocket\(/].map((pattern) => texts.filter((text) => pattern.test(text)).length)";
 
