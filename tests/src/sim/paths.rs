@@ -1,5 +1,5 @@
-//! Rare paths, by the messages that show that a schedule has taken them. A simulation that never takes one would not find what is wrong
-//! there.
+//! Rare paths, by the messages that show that a schedule has taken them. A simulation that never takes one would not
+//! find what is wrong there.
 
 use std::ops::BitOrAssign;
 

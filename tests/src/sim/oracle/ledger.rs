@@ -195,7 +195,8 @@ impl Ledger {
     }
 }
 
-/// Invariant P2b of *Paxos Made Simple*, which implies agreement: every ballot above one with a quorum carries its entry.
+/// Invariant P2b of *Paxos Made Simple*, which implies agreement: every ballot above one with a quorum carries its
+/// entry.
 fn check_higher_ballots(register: &Register, proposals: &[Proposal]) -> Result<(), String> {
     let Some(first) = proposals.iter().filter(|one| one.has_quorum).min_by_key(|one| one.ballot) else {
         return Ok(());

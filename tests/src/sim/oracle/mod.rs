@@ -1,7 +1,7 @@
 //! Safety invariants, checked from outside at every write and every message.
 //!
-//! An entry is **chosen** when a quorum of the stores of one epoch has durably voted for it at one ballot of that epoch.
-//! The oracle counts those votes itself, so it knows of each choice before any node does.
+//! An entry is **chosen** when a quorum of the stores of one epoch has durably voted for it at one ballot of that
+//! epoch. The oracle counts those votes itself, so it knows of each choice before any node does.
 //!
 //! | module | invariants |
 //! |---|---|

@@ -42,8 +42,8 @@ pub(super) fn check_durable(reply: &Message, question: &Question, disk: &Disk) -
     Err(format!("a reply left before it was durable: {reply:?} about {register:?}, on disk: {row:?}"))
 }
 
-/// No `Fenced` reply leaves while its sender holds an undecided round-0 vote of the home seat's earlier openings that is
-/// chosen or can still be. The home seat would miss that entry when it catches up, and use round 0 again.
+/// No `Fenced` reply leaves while its sender holds an undecided round-0 vote of the home seat's earlier openings that
+/// is chosen or can still be. The home seat would miss that entry when it catches up, and use round 0 again.
 pub(super) fn check_fenced(
     ledger: &Ledger,
     disks: &[Disk],

@@ -157,7 +157,8 @@ impl Plan {
                     _ => 100,
                 },
                 keys: [3, 8, 20][(seed / 3 % 3) as usize],
-                // With sessions the histories of all keys have to be judged together, which takes long for many operations.
+                // With sessions the histories of all keys have to be judged together, which takes long for many
+                // operations.
                 sessions: [0, 200][usize::from(seed / 20 % 5 == 1)],
                 lockers: seed / 20 % 10 == 1,
                 clients: [6, 3][usize::from(seed / 20 % 5 == 1)],

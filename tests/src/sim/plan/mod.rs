@@ -182,8 +182,8 @@ impl Plan {
         }
     }
 
-    /// How long everything has to complete after the last fault: a minute. A request for a lock that is lost on its way is sent again
-    /// after half a minute. Each jump of its node's clock doubles that, up to 16 minutes.
+    /// How long everything has to complete after the last fault: a minute. A request for a lock that is lost on its way
+    /// is sent again after half a minute. Each jump of its node's clock doubles that, up to 16 minutes.
     pub fn peace(&self) -> u64 {
         if self.jump > 0 && self.lockers { 17 * 60_000_000 } else { 60_000_000 }
     }

@@ -1,7 +1,7 @@
 //! Whole nodes in virtual time, whose clients take, try, share and steal one lock.
 //!
-//! The recipes are above the replica, so these runs use the real handle and driver. Frames are lost and reordered, nodes
-//! are cut off or crash, and requests are cancelled or time out. The checks:
+//! The recipes are above the replica, so these runs use the real handle and driver. Frames are lost and reordered,
+//! nodes are cut off or crash, and requests are cancelled or time out. The checks:
 //!
 //! * Conflicting holders never hold the lock at the same time, unless a thief was at work.
 //! * Fencing tokens are unique and rise, also when the lock is stolen.
@@ -118,8 +118,8 @@ impl Run {
         self.spawner.spawn_local(driver.map(drop)).map_err(|e| e.to_string())
     }
 
-    /// Moves time on until all clients are done, and returns the number of steps. Every 100 ms, links come back and there
-    /// may be a fault.
+    /// Moves time on until all clients are done, and returns the number of steps. Every 100 ms, links come back and
+    /// there may be a fault.
     fn until_done(&self, pool: &mut LocalPool, dice: &mut Dice, fault_chance: u64) -> Result<u64, String> {
         let (mut tick, deadline, mut steps) = (self.clock.now(), self.clock.now() + DEADLINE, 0);
         while self.running.get() > 0 {

@@ -209,8 +209,8 @@ impl Clients {
         let mut histories: BTreeMap<Option<ClusterId>, Vec<Operation>> = BTreeMap::new();
         let clusters: BTreeSet<ClusterId> = self.asked.iter().filter_map(|asked| asked.cluster_id).collect();
         for asked in &self.asked {
-            // A call that never returned may have happened in any of the clusters. So may a call of an observer: a seat may have taken
-            // the request before it was in a cluster. But only one cluster has answered.
+            // A call that never returned may have happened in any of the clusters. So may a call of an observer: a seat
+            // may have taken the request before it was in a cluster. But only one cluster has answered.
             let anywhere = match asked.cluster_id {
                 Some(_) => is_observer(asked.host),
                 None => asked.operation.returned.is_none(),

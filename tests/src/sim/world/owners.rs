@@ -187,8 +187,8 @@ impl World {
             let here = |owned: &&Owned| owned.host == host && owned.start == start && owned.id.n == n;
             if let Some(owned) = self.owners.of_client.values().find(here).copied() {
                 self.owners.open.remove(&owned.id);
-                // Only its owner ends a session whose owner was answered by a quorum all the time; a node whose store was taken
-                // out of its seat does so when it stops.
+                // Only its owner ends a session whose owner was answered by a quorum all the time; a node whose store
+                // was taken out of its seat does so when it stops.
                 let same = owned
                     .grant
                     .is_some_and(|grant| grant.loss(SessionState { ended: false, ..state }).is_none());
@@ -223,10 +223,11 @@ impl World {
         }
     }
 
-    /// A seat proposes the end of a session, on the suspicion of a quorum. So its owner cannot have been back, and answered,
-    /// for longer than such a suspicion counts.
+    /// A seat proposes the end of a session, on the suspicion of a quorum. So its owner cannot have been back, and
+    /// answered, for longer than such a suspicion counts.
     pub(super) fn lost(&self, host: usize, id: SessionId) -> Result<(), String> {
-        // The only seat asks nobody. If its store was taken over, it learns so by its vote, and nothing comes of the proposal.
+        // The only seat asks nobody. If its store was taken over, it learns so by its vote, and nothing comes of the
+        // proposal.
         let by = &self.hosts[host];
         let is_in_vain = by.retired && by.status.as_ref().is_some_and(|status| status.cluster_size == 1);
         if self.plan.jump > 0 || self.plan.double_seat || is_in_vain {
@@ -256,7 +257,8 @@ impl World {
         self.check_holders()
     }
 
-    /// No two hold the lock. A paused process or a robbed holder cannot know, and there is no promise where clocks jump.
+    /// No two hold the lock. A paused process or a robbed holder cannot know, and there is no promise where clocks
+    /// jump.
     pub(super) fn check_holders(&self) -> Result<(), String> {
         if self.plan.jump > 0 || self.plan.double_seat {
             return Ok(());
@@ -278,8 +280,8 @@ impl World {
         Ok(())
     }
 
-    /// A lease that has to end once the faults are over, and has not: a closed session, or a deadline or abandoned session
-    /// of an entry in force.
+    /// A lease that has to end once the faults are over, and has not: a closed session, or a deadline or abandoned
+    /// session of an entry in force.
     pub(super) fn lingering_lease(&self) -> Option<String> {
         let (_, ledger) = self.oracle.ledgers().next().filter(|_| !self.plan.double_seat)?;
         let runs = |owned: &&Owned| self.hosts[owned.host].start == owned.start && self.is_usable(owned.host);

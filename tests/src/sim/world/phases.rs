@@ -75,8 +75,8 @@ impl World {
         self.check_statuses()
     }
 
-    /// No status claims a quorum for longer than a few pings while too few seats can vote. That takes links that deliver
-    /// promptly, and seats that report their vote.
+    /// No status claims a quorum for longer than a few pings while too few seats can vote. That takes links that
+    /// deliver promptly, and seats that report their vote.
     fn check_statuses(&mut self) -> Result<(), String> {
         let plan = &self.plan;
         if plan.loss + plan.late + plan.partition + plan.freeze + plan.take_over + plan.swarm.stall > 0

@@ -119,8 +119,8 @@ impl World {
         self.change = Some(Change { goal, epoch, call: None });
     }
 
-    /// A seat loses its disk, and comes back with an empty one. The lost one may turn up all the same, or was never lost: the
-    /// seat is to move.
+    /// A seat loses its disk, and comes back with an empty one. The lost one may turn up all the same, or was never
+    /// lost: the seat is to move.
     pub(super) fn lose_disk(&mut self, host: usize) -> Result<(), String> {
         let (Some(seat), Some(old)) = (self.hosts[host].seat.and_then(Seat::new), self.hosts[host].disk)
         else {
@@ -177,8 +177,8 @@ impl World {
         Ok(())
     }
 
-    /// A node has ended because its store lost its seat. The binary then sets the store aside for good, unless it crashes
-    /// first. So a quorum must durably vote without that store.
+    /// A node has ended because its store lost its seat. The binary then sets the store aside for good, unless it
+    /// crashes first. So a quorum must durably vote without that store.
     pub(super) fn removed(&mut self, host: usize) -> Result<(), String> {
         let Host { disk: Some(disk), start, removed, .. } = self.hosts[host] else { return Ok(()) };
         if self.oldest_version() < SAYS_REMOVED {

@@ -1,5 +1,5 @@
-//! Clients that watch one key or all keys. They must see only real states, one key's states in order, and in the end the
-//! final state.
+//! Clients that watch one key or all keys. They must see only real states, one key's states in order, and in the end
+//! the final state.
 
 use std::collections::BTreeMap;
 
