@@ -156,30 +156,30 @@ impl Replica {
             }
             Message::Hello { .. } | Message::Refuse { .. } | Message::Removed { .. } => {}
             message => {
-                // Before there is a roster stores speak for the seats that they claim, and of the bootstrap alone.
-                let asked = message.replies_to().and_then(|query| self.registers.queried(query.number));
-                let asked = asked.and_then(|slot| self.registers.id(slot));
-                let id = message.register().map(|register| &register.id).or(asked);
-                let about_roster = id.is_some_and(Bootstrap::decides_seats);
-                let seat = match id {
-                    Some(id) => self.peers.speaks_for(cx, &self.membership, link, id),
-                    None => self.peers.seated(cx, &self.membership, link),
-                };
-                let seat = match &message {
-                    Message::Chosen { .. } if about_roster => {
-                        seat.or_else(|| self.peers.knows_roster(&self.membership, link))
-                    }
-                    // A node that waits for a seat copies what is decided, so that it can vote at once.
-                    Message::Pull { .. } | Message::Fetch { .. } => {
-                        seat.or_else(|| self.peers.knows_roster(&self.membership, link))
-                    }
-                    _ => seat,
-                };
-                if let Some(seat) = seat {
+                if let Some(seat) = self.seat_behind(link, &message) {
                     self.handle_seat(Sender { seat, link: Some(link) }, message);
                 }
             }
         }
+    }
+
+    /// The seat for which a peer may send this message, if any.
+    fn seat_behind(&self, link: LinkId, message: &Message) -> Option<Seat> {
+        // Before there is a roster stores speak for the seats that they claim, and of the bootstrap alone.
+        let asked = message.replies_to().and_then(|query| self.registers.queried(query.number));
+        let asked = asked.and_then(|slot| self.registers.id(slot));
+        let id = message.register().map(|register| &register.id).or(asked);
+        let seat = match id {
+            Some(id) => self.peers.speaks_for(&self.cx, &self.membership, link, id),
+            None => self.peers.seated(&self.cx, &self.membership, link),
+        };
+        let needs_no_seat = match message {
+            Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
+            // A node that waits for a seat copies what is decided, so that it can vote at once.
+            Message::Pull { .. } | Message::Fetch { .. } => true,
+            _ => false,
+        };
+        seat.or_else(|| self.peers.knows_roster(&self.membership, link).filter(|_| needs_no_seat))
     }
 
     /// A peer has said how much it has learned.
