@@ -58,6 +58,9 @@ pub const WASM_BINDGEN: Tool =
 /// Runs tests in wasm; a part of the same crate.
 pub const WASM_TEST_RUNNER: Tool =
     Tool { program: "wasm-bindgen-test-runner", source: Source::Crate("wasm-bindgen-cli", LOCKED_BINDGEN) };
+/// Runs the tests of the bindings in browsers.
+pub const WASM_PACK: Tool =
+    Tool { program: "wasm-pack", source: Source::Crate("wasm-pack", Version::Exactly("0.14.0")) };
 /// Checks the licences and sources of dependencies.
 pub const CARGO_DENY: Tool =
     Tool { program: "cargo-deny", source: Source::Crate("cargo-deny", Version::Exactly("0.19.0")) };
@@ -117,6 +120,7 @@ pub const ALL: &[Tool] = &[
     XVFB,
     WASM_BINDGEN,
     WASM_TEST_RUNNER,
+    WASM_PACK,
     CARGO_DENY,
     CXX,
     GECKODRIVER,

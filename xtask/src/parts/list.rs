@@ -8,7 +8,7 @@ use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
     BROWSERS, CURL, CXX, IP, NFT, NODE, NPM, PROMETHEUS, PROTOC, PYTHON, SCHEMATHESIS, VALGRIND,
-    WASM_BINDGEN, WASM_TEST_RUNNER, WEBKIT,
+    WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
 use crate::{check, fuzz, web};
 
@@ -89,7 +89,7 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
         .after(&[Build::WasmTests]),
     Part::new("wasm/bindings", Binaries::None, wasm::bindings)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
+        .needs(&[Wasm, BINDGEN, Tools(&[WASM_PACK]), Tools(BROWSERS)])
         .after(&[Build::WasmTests]),
     Part::new("browser/sizes", Binaries::None, |_| web::check_sizes())
         .needs(&[Wasm, BINDGEN])

@@ -4,13 +4,15 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use crate::binaries::{self, Binary, Kind};
-use crate::run::{cargo_for_tests, root, run, run_all, rust_files};
+use crate::run::{cargo_command, command, run, run_all};
 use crate::setup::WASM;
-use crate::tools::{CHROMEDRIVER, GECKODRIVER, WASM_TEST_RUNNER};
-use crate::web;
+use crate::tools::{self, CHROMEDRIVER, GECKODRIVER, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER};
 
 /// Every command names the same packages, so that their dependencies are compiled once.
-const PACKAGES: [&str; 6] = ["-p", "paxoskv-core", "-p", "paxoskv-transport-ws", "-p", "paxoskv-web"];
+const PACKAGES: [&str; 4] = ["-p", "paxoskv-core", "-p", "paxoskv-transport-ws"];
+
+/// These tests take longer to optimise than to run.
+const UNOPTIMISED: [&str; 3] = ["--locked", "--profile", "test"];
 
 /// The core's tests that need nothing from their host.
 const CORE: &str = "nodes";
@@ -21,33 +23,22 @@ const SOCKETS: &str = "browser";
 /// The timeout for one test binary, in seconds. The runner's default of 20 is too short on a busy machine.
 const TIMEOUT: &str = "180";
 
-fn cargo_test(tests: &[impl AsRef<str>]) -> Result<Command, String> {
-    let mut command = cargo_for_tests();
+fn cargo_test(tests: &[&str]) -> Result<Command, String> {
+    let mut command = cargo_command();
     command
-        .args(["test", "--locked", "--no-fail-fast", "--profile", "dev", "--target", WASM])
+        .args(["test", "--no-fail-fast", "--target", WASM])
+        .args(UNOPTIMISED)
         .args(PACKAGES)
-        .args(tests.iter().flat_map(|test| ["--test", test.as_ref()]))
+        .args(tests.iter().flat_map(|test| ["--test", test]))
         .env("WASM_BINDGEN_TEST_TIMEOUT", TIMEOUT)
         .env("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_RUNNER", WASM_TEST_RUNNER.need()?);
     Ok(command)
 }
 
-/// The tests in `web/tests` that are written for browsers.
-fn binding_tests() -> Result<Vec<String>, String> {
-    let mut tests = Vec::new();
-    for name in rust_files("web/tests")? {
-        let file = root().join(format!("web/tests/{name}.rs"));
-        if std::fs::read_to_string(&file).map_err(web::failed(&file))?.contains("wasm_bindgen_test") {
-            tests.push(name);
-        }
-    }
-    Ok(tests)
-}
-
 pub(super) fn build() -> Result<(), String> {
-    let mut tests = binding_tests()?;
-    tests.extend([CORE, SOCKETS].map(str::to_owned));
-    run(cargo_test(&tests)?.arg("--no-run"))
+    run(cargo_test(&[CORE, SOCKETS])?.arg("--no-run"))?;
+    // What `wasm-pack test` is going to build.
+    run(cargo_command().args(["build", "--tests", "--target", WASM, "-p", "paxoskv-web"]).args(UNOPTIMISED))
 }
 
 pub(super) fn under_node(_: &[Binary]) -> Result<(), String> {
@@ -55,10 +46,19 @@ pub(super) fn under_node(_: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn bindings(_: &[Binary]) -> Result<(), String> {
-    in_browsers(&binding_tests()?, &[])
+    run(command(WASM_PACK.need()?)
+        .args(["test", "--mode", "no-install", "--headless", "--chrome", "--chromedriver"])
+        .arg(CHROMEDRIVER.need()?)
+        .args(["--firefox", "--geckodriver"])
+        .arg(GECKODRIVER.need()?)
+        .arg("web")
+        .args(UNOPTIMISED)
+        .env("WASM_BINDGEN_TEST_TIMEOUT", TIMEOUT)
+        // wasm-pack uses the tools that are on the path.
+        .env("PATH", tools::path_with(&[WASM_BINDGEN, WASM_TEST_RUNNER])?))
 }
 
-fn in_browsers(tests: &[impl AsRef<str>], arguments: &[&str]) -> Result<(), String> {
+fn in_browsers(tests: &[&str], arguments: &[&str]) -> Result<(), String> {
     let mut commands = Vec::new();
     for (variable, driver) in [("CHROMEDRIVER", CHROMEDRIVER), ("GECKODRIVER", GECKODRIVER)] {
         let mut command = cargo_test(tests)?;
