@@ -101,7 +101,7 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
         .after(&[Build::Package, Build::OtherPackages]),
     Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS)])
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package])
         .long(),
     Part::new("browser/webkit", Binaries::One(BROWSER), native::webkit)

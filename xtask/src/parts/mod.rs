@@ -3,6 +3,7 @@
 mod builds;
 mod list;
 mod native;
+mod slow_tabs;
 mod wasm;
 
 use std::time::Instant;

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use super::slow_tabs::SLOW;
 use crate::binaries::{self, Binary, Kind};
 use crate::run::{all_errors, both, cargo_command, run, run_all, rust_files};
 use crate::{before, tools, web};
@@ -37,9 +38,6 @@ const HANGING: &str = "hanging::";
 const VERSIONS: &str = "versions::";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
-/// Browser tests for the long tier. Each is an expensive variant of a test that CI runs.
-const SLOW: &[&str] =
-    &["pages_that_stand_still_for_a_minute_keep_their_locks", "four_devices_make_a_cluster_of_five"];
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
 const SERVERS: &[&str] = &["echo"];
@@ -208,10 +206,9 @@ mod tests {
             let module = format!("\nmod {};", filter.trim_end_matches(':'));
             assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
         }
-        let subjects = rust_files("tests/tests/browser").unwrap();
-        let all: String = subjects.iter().map(|subject| source(&format!("browser/{subject}.rs"))).collect();
         for test in SLOW {
-            assert!(all.contains(&format!("fn {test}(")), "{test}");
+            let (subject, name) = (test.split(':').next().unwrap(), test.rsplit(':').next().unwrap());
+            assert!(source(&format!("browser/{subject}.rs")).contains(&format!("fn {name}(")), "{test}");
         }
     }
 
