@@ -94,7 +94,7 @@ pub struct Plan {
     pub fresh_keys: bool,
     /// Operations in all.
     pub operations: usize,
-    /// Of a hundred operations, so many are gets, and so many erases.
+    /// Percentages of operations that are gets and erases.
     pub gets: u64,
     /// See `gets`.
     pub erases: u64,
@@ -150,7 +150,7 @@ pub struct Plan {
     pub sessions: u64,
     /// Whether half of the clients want a lock.
     pub lockers: bool,
-    /// Whether processes may start as those of the release before.
+    /// Whether processes may start as an earlier release.
     pub upgrades: bool,
     /// Whether transports know for certain that a process has died.
     pub attested: bool,
