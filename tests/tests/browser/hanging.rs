@@ -124,7 +124,9 @@ fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
     let [one, two] = [(); 2].map(|()| browser.open(&site.page_url("by-hand")));
     let how = "#seats [data-seat='1'] .how";
-    two.shows(how, "connected");
+    // Only a tab with a seat knows the roster. To any other tab, a silent seat looks free.
+    two.shows("#seats [data-seat='1'][title^='Store'] .how", "connected");
+    two.shows("#seats [data-state=self][title^='Store'] .how", "this tab");
     one.run("(window.prompts = new BroadcastChannel('alert')).onmessage = () => alert('wait')");
     two.run("new BroadcastChannel('alert').postMessage(0)");
     two.shows(how, "no answer");
