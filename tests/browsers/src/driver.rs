@@ -9,15 +9,40 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use tempfile::TempDir;
 use xtask::tools;
 
 use super::{Kind, PATIENCE};
 
 pub(super) struct Driver {
     port: u16,
+    /// Dropped first, while the process group still exists.
+    _reaper: Reaper,
     /// It ends before the screen does.
     process: Process,
     _screen: Option<Process>,
+}
+
+/// A shell that kills a driver's processes and removes their temporary files once its standard input closes. So that also
+/// happens for idle browsers, which are never dropped, and after Ctrl-C.
+struct Reaper(Child);
+
+impl Reaper {
+    #[track_caller]
+    fn of(process: &Process, files: TempDir) -> Self {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", r#"read _; kill -KILL "-$0"; rm -rf "$1" || { sleep 1; rm -rf "$1"; }"#]);
+        shell.arg(process.0.id().to_string()).arg(files.keep());
+        shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
+        Self(shell.spawn().expect("a shell"))
+    }
+}
+
+impl Drop for Reaper {
+    fn drop(&mut self) {
+        // This closes its standard input first.
+        self.0.wait().ok();
+    }
 }
 
 /// A process that ends with its handle, and all that it has started with it.
@@ -27,19 +52,20 @@ impl Driver {
     /// Starts it, and waits until it listens.
     #[track_caller]
     pub(super) fn start(kind: Kind, program: &Path) -> Self {
-        let mut command = Command::new(program);
+        let (mut command, files) = (Command::new(program), TempDir::new().unwrap());
+        command.env("TMPDIR", files.path());
         match kind {
             Kind::Chromium => command.arg("--port=0"),
             // With system access a test can find a tab's process.
             Kind::Firefox => command.args(["--port", "0", "--websocket-port", "0", "--allow-system-access"]),
-            Kind::WebKit => return Self::with_screen(command),
+            Kind::WebKit => return Self::with_screen(command, files),
         };
         let (process, port) = Process::start(command, port);
-        Self { port, process, _screen: None }
+        Self { port, _reaper: Reaper::of(&process, files), process, _screen: None }
     }
 
     /// Starts WebKit's driver. It says nothing, and its browser needs a screen.
-    fn with_screen(mut command: Command) -> Self {
+    fn with_screen(mut command: Command, files: TempDir) -> Self {
         let program = tools::XVFB.need().unwrap_or_else(|missing| panic!("{missing}"));
         let mut screen = Command::new(program);
         screen.args(["-displayfd", "1", "-screen", "0", "1024x768x24", "-nolisten", "tcp"]);
@@ -56,7 +82,7 @@ impl Driver {
             assert!(Instant::now() < deadline, "WebKit's driver does not listen");
             std::thread::sleep(Duration::from_millis(20));
         }
-        Self { port: address.port(), process, _screen: Some(screen) }
+        Self { port: address.port(), _reaper: Reaper::of(&process, files), process, _screen: Some(screen) }
     }
 
     /// Stops the driver and its browser for a while.

@@ -1,31 +1,26 @@
 //! Real headless browsers with several tabs, driven by WebDriver, and the files that they are served.
 //!
-//! A test gives each tab JavaScript to run, and waits for its result. Everything that a test starts ends with it.
+//! A test gives each tab JavaScript to run, and waits for its result. No process outlives the test binary.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod driver;
-mod profile;
+mod instance;
 mod site;
 mod tab;
 
-use std::cell::RefCell;
+use std::cell::{Cell, Ref, RefCell};
 use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value as Json, json};
-use tempfile::TempDir;
 use thirtyfour::common::command::FormatRequestData;
-use thirtyfour::{
-    Capabilities, RequestData, SessionId, TimeoutConfiguration, WebDriver, WebDriverBuilder, WindowHandle,
-};
-use tokio::runtime::Runtime;
-use xtask::tools;
+use thirtyfour::{RequestData, SessionId, WebDriver, WindowHandle};
 
-use driver::Driver;
 pub use driver::Process;
+use instance::Instance;
 pub use site::Site;
 pub use tab::{Call, Tab, Thrown};
 
@@ -87,36 +82,25 @@ pub enum Kind {
     WebKit,
 }
 
-/// A browser, with an empty profile of its own. Clones are the same browser.
+/// A browser that one test has to itself. Clones are the same browser.
 #[derive(Clone)]
 pub struct Browser(Rc<Inner>);
 
 struct Inner {
     kind: Kind,
-    runtime: Runtime,
-    session: RefCell<Option<WebDriver>>,
+    /// `None` once the browser has quit or was killed.
+    instance: RefCell<Option<Instance>>,
     /// The tab that commands go to.
     current: RefCell<Option<WindowHandle>>,
-    /// A tab that stays to the end, since a browser without tabs ends.
-    keeper: WindowHandle,
-    driver: Driver,
-    /// It is removed after the browser has ended.
-    _profile: Option<TempDir>,
+    /// Whether this test has done nothing that a later test in the same browser could notice.
+    is_reusable: Cell<bool>,
 }
 
 impl Browser {
-    /// Starts a browser.
+    /// A browser without tabs, and without data of any origin that the test will visit.
     #[track_caller]
     pub fn start(kind: Kind) -> Self {
-        if kind != Kind::Firefox {
-            return Self::with(kind, &[]);
-        }
-        let profile = profile::fresh(|folder| {
-            let _first = Self::in_profile(kind, folder.path());
-            std::thread::sleep(profile::CACHED);
-        });
-        let folder = profile.path().display().to_string();
-        Self::launch(kind, &["-profile", &folder], Some(profile))
+        Self::of(Instance::take(kind), kind != Kind::WebKit)
     }
 
     /// Starts a browser that keeps its data in a folder.
@@ -133,31 +117,26 @@ impl Browser {
     /// Starts a browser with further arguments.
     #[track_caller]
     pub fn with(kind: Kind, arguments: &[&str]) -> Self {
-        Self::launch(kind, arguments, None)
+        Self::of(Instance::launch(kind, arguments), false)
+    }
+
+    fn of(instance: Instance, is_reusable: bool) -> Self {
+        Self(Rc::new(Inner {
+            kind: instance.kind,
+            current: RefCell::new(Some(instance.keeper.clone())),
+            instance: RefCell::new(Some(instance)),
+            is_reusable: Cell::new(is_reusable),
+        }))
     }
 
     #[track_caller]
-    fn launch(kind: Kind, arguments: &[&str], profile: Option<TempDir>) -> Self {
-        let need = |tool: tools::Tool| tool.need().unwrap_or_else(|missing| panic!("{missing}"));
-        let (program, driver) = match kind {
-            Kind::Chromium => (tools::CHROMIUM, tools::CHROMEDRIVER),
-            Kind::Firefox => (tools::FIREFOX, tools::GECKODRIVER),
-            // It finds its browser by itself.
-            Kind::WebKit => (tools::WEBKIT_DRIVER, tools::WEBKIT_DRIVER),
-        };
-        let (program, driver) = (need(program), Driver::start(kind, &need(driver)));
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let capabilities = capabilities(kind, &program, arguments);
-        let (session, keeper) = runtime.block_on(async {
-            let builder: WebDriverBuilder = WebDriver::builder(driver.url(), capabilities);
-            let session = builder.request_timeout(PATIENCE * 2).await.expect("a session");
-            let timeouts = TimeoutConfiguration::new(Some(PATIENCE), Some(PATIENCE), Some(Duration::ZERO));
-            session.update_timeouts(timeouts).await.unwrap();
-            let keeper = session.window().await.unwrap();
-            (session, keeper)
-        });
-        let (session, current) = (RefCell::new(Some(session)), RefCell::new(Some(keeper.clone())));
-        Self(Rc::new(Inner { kind, runtime, session, current, keeper, driver, _profile: profile }))
+    fn instance(&self) -> Ref<'_, Instance> {
+        Ref::map(self.0.instance.borrow(), |instance| instance.as_ref().expect("the browser runs"))
+    }
+
+    /// Keeps later tests from using this browser.
+    fn use_up(&self) {
+        self.0.is_reusable.set(false);
     }
 
     /// Its kind.
@@ -191,15 +170,14 @@ impl Browser {
     /// Shows a tab without a page of ours, so that all others are hidden.
     #[track_caller]
     pub fn hide_all(&self) {
-        self.switch(&self.0.keeper);
+        self.switch(&self.instance().keeper);
     }
 
     /// Carries out a command of WebDriver.
     #[track_caller]
     fn drive<T>(&self, command: impl AsyncFnOnce(&WebDriver) -> thirtyfour::error::WebDriverResult<T>) -> T {
-        let session = self.0.session.borrow();
-        let done = self.0.runtime.block_on(command(session.as_ref().expect("the browser runs")));
-        match done {
+        let instance = self.instance();
+        match instance.runtime.block_on(command(&instance.session)) {
             Ok(done) => done,
             Err(error) => panic!("{:?}: {error}", self.0.kind),
         }
@@ -227,6 +205,7 @@ impl Browser {
     /// Makes the process of a tab crash. The page's address must end with `mark`.
     #[track_caller]
     fn crash(&self, window: &WindowHandle, mark: &str) {
+        self.use_up();
         self.switch(window);
         match self.0.kind {
             Kind::Chromium => {
@@ -269,6 +248,7 @@ impl Browser {
     /// Discards the tab whose address ends with `mark`.
     #[track_caller]
     fn discard(&self, mark: &str) {
+        self.use_up();
         self.hide_all();
         let discarded = match self.0.kind {
             Kind::Chromium => self.open("chrome://discards/").devtools(
@@ -306,68 +286,29 @@ impl Browser {
     /// Has the whole browser stand still for a while, as on a machine that sleeps.
     #[track_caller]
     pub fn stop_for(&self, time: Duration) {
-        self.0.driver.stop_for(time);
+        self.use_up();
+        self.instance().driver.stop_for(time);
     }
 
     /// Kills the browser, with all its tabs, of which nobody may have a handle any more.
     pub fn kill(self) {
-        if let Some(session) = self.0.session.take() {
-            session.leak().expect("it has not quit");
-        }
+        self.0.instance.take().expect("the browser runs").kill();
     }
 
     /// Ends the browser as users do, with all its tabs.
+    #[track_caller]
     pub fn quit(self) {
-        drop(self);
+        self.0.instance.take().expect("the browser runs").quit();
     }
 }
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        if let Some(session) = self.session.take() {
-            let quit = self.runtime.block_on(session.quit());
-            if let (Err(error), false) = (quit, std::thread::panicking()) {
-                panic!("{:?} did not quit: {error}", self.kind);
-            }
+        match self.instance.take() {
+            Some(instance) if self.is_reusable.get() && !std::thread::panicking() => instance.give_back(),
+            Some(instance) => instance.kill(),
+            None => {}
         }
-    }
-}
-
-fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities {
-    let program = program.display().to_string();
-    let map = match kind {
-        Kind::Chromium => {
-            let mut all = vec!["--headless=new", "--disable-dev-shm-usage", "--disable-gpu"];
-            // The address bar would load pages of its own.
-            all.push("--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup");
-            if nix::unistd::geteuid().is_root() {
-                // Chromium refuses its sandbox to root.
-                all.push("--no-sandbox");
-            }
-            all.extend(arguments);
-            // The driver would let hidden tabs run like others, and the browser would not show its list of tabs to discard.
-            let (unwanted, state) =
-                (["disable-background-timer-throttling"], json!({ "internal_only_uis_enabled": true }));
-            let unwanted = if arguments.contains(&THROTTLED) { &unwanted[..] } else { &[] };
-            json!({ "goog:chromeOptions": { "binary": program, "args": all, "excludeSwitches": unwanted, "localState": state } })
-        }
-        Kind::Firefox => {
-            let all = [&["-headless"], arguments].concat();
-            let preferences = json!({
-                // A process for each tab, so that they crash one by one.
-                "dom.ipc.processCount.webIsolated": 40,
-                "dom.ipc.processPrelaunch.enabled": false,
-                // Nobody looks at it, and it draws without a graphics card.
-                "layout.frame_rate": 10,
-                "browser.newtab.preload": false,
-            });
-            json!({ "moz:firefoxOptions": { "binary": program, "args": all, "prefs": preferences } })
-        }
-        Kind::WebKit => json!({}),
-    };
-    match map {
-        Json::Object(map) => map.into(),
-        _ => unreachable!("it is an object"),
     }
 }
 

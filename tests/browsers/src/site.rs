@@ -1,10 +1,22 @@
 //! The bare page and the package, served from a port of their own, which makes an origin with stores of its own.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::sync::Mutex;
 
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use xtask::{before, later};
+
+/// The addresses of all sites so far. None is used twice, since a browser may still have its data.
+static SERVED: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
+
+/// Whether a page at this URL leaves nothing in a browser that a later test could see.
+pub(super) fn leaves_no_trace(url: &str) -> bool {
+    let Some(rest) = url.strip_prefix("http://") else { return !url.starts_with("https:") };
+    let address = rest.split('/').next().and_then(|address| address.parse().ok());
+    address.is_some_and(|address| SERVED.lock().unwrap().contains(&address))
+}
 
 /// Static files on a port.
 pub struct Site {
@@ -65,7 +77,9 @@ impl Site {
     }
 
     fn serve(address: IpAddr, folder: TempDir) -> Self {
-        let listener = TcpListener::bind((address, 0)).unwrap_or_else(|e| panic!("{address}: {e}"));
+        let bind = || TcpListener::bind((address, 0)).unwrap_or_else(|e| panic!("{address}: {e}"));
+        let is_new = |listener: &TcpListener| SERVED.lock().unwrap().insert(listener.local_addr().unwrap());
+        let listener = std::iter::repeat_with(bind).find(is_new).unwrap();
         let address = listener.local_addr().unwrap();
         let server =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use thirtyfour::prelude::By;
 use thirtyfour::{TypingData, WindowHandle};
 
-use super::Browser;
+use super::{Browser, site};
 
 /// A tab of a browser. It stays open until it is closed, or the browser ends.
 pub struct Tab {
@@ -55,7 +55,7 @@ const ENTER: &str = "await enter(given.name, given.options)";
 /// Ends with nothing once an element shows a text, or later with what it shows.
 const SHOWS: &str = r#"
     const [what, text, done] = arguments;
-    const end = Date.now() + 30000;
+    const end = Date.now() + 55000;
     const look = () => {
         const shown = document.querySelector(what)?.textContent.trim();
         if (shown?.startsWith(text)) done(null);
@@ -80,6 +80,9 @@ impl Tab {
     /// Goes to an address, and waits until the page is loaded.
     #[track_caller]
     pub fn go(&self, url: &str) {
+        if !site::leaves_no_trace(url) {
+            self.browser.use_up();
+        }
         self.browser.switch(&self.window);
         self.browser.drive(async |session| session.goto(url).await);
     }
