@@ -297,8 +297,14 @@ impl Registers {
             Some((Register { id, generation: Generation(0) }, entry))
         };
         let first = (epoch == Epoch(0)).then(|| decision(Bootstrap::register())).flatten();
+        let size = match &first {
+            Some((_, entry)) => Bootstrap::from_value(&entry.value).map(|first| first.cluster_size),
+            None => decision(NextRoster::register(epoch.before()))
+                .filter(|_| epoch > Epoch(0))
+                .and_then(|(_, entry)| Some(NextRoster::from_value(&entry.value)?.cluster_size)),
+        };
+        let mut size = size.and_then(|size| u8::try_from(size).ok()).unwrap_or(Seat::MAX);
         let mut all: Vec<(Register, Entry)> = first.into_iter().gather();
-        let mut size = Seat::MAX;
         while all.len() < most {
             let seats = Seat::all(size).map(|seat| Bootstrap::seat_register(epoch, seat));
             all.extend(seats.filter_map(decision));
