@@ -227,6 +227,8 @@ impl World {
         }
         // In the epoch that was to end, a node may only have missed who got an empty seat.
         if status.epoch > epoch && goal.is_done(&status) {
+            let seated = status.seats.iter().filter(|seat| seat.state != SeatState::Waiting);
+            seated.filter_map(|seat| seat.store).for_each(|store| self.keep_seated(goal, store));
             self.change = None;
             return Ok(());
         }
@@ -244,8 +246,24 @@ impl World {
     pub(super) fn record_changed(&mut self, call: CallId, outcome: &Outcome) {
         let Some(Change { goal, call: Some(asked), .. }) = self.change else { return };
         let Outcome::Value { entry, .. } = outcome else { return };
-        if asked == call && NextRoster::from_value(&entry.value).is_some_and(|next| goal.is_reached(&next)) {
+        let next = NextRoster::from_value(&entry.value).filter(|next| asked == call && goal.is_reached(next));
+        if let Some(next) = next {
+            next.seats.iter().for_each(|seated| self.keep_seated(goal, seated.store));
             self.change = None;
+        }
+    }
+
+    /// A shrinking roster removes only the stores that its proposer knew of. Any other waits like a spare, and may get
+    /// its seat back when the cluster grows. The cluster then refuses the node that was started for that seat.
+    fn keep_seated(&mut self, goal: Goal, store: StoreId) {
+        let has_store = |host: &Host| host.disk.is_some_and(|disk| self.disks[disk].store == Some(store));
+        let is_back = |host: &&Host| has_store(host) && host.removed && !host.retired;
+        let Some(back) = self.hosts.iter().find(is_back).filter(|_| matches!(goal, Goal::Resize(_))) else {
+            return;
+        };
+        let (seat, disk) = (back.seat, back.disk);
+        for host in self.hosts.iter_mut().filter(|host| host.seat == seat) {
+            host.removed = host.disk != disk;
         }
     }
 }
