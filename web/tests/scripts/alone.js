@@ -215,11 +215,9 @@ equal([(await fails(cluster.get("k"))).code, cluster.seat], ["Closed", undefined
 const lonely = await join("lonely", { transport: [], memory: true });
 equal((await fails(lonely.put("k", 1, { session: lonely.session, timeout: 50 }))).code, "NoQuorum");
 // And it is taken from the put's time: both together have no more.
-const began = performance.now();
 const late = new Promise((resolve) => setTimeout(() => resolve(session.id), 400));
-equal((await fails(lonely.put("k", 1, { session: late, timeout: 500 }))).code, "NoQuorum");
-const took = performance.now() - began;
-if (took > 800) throw new Error(`the put took ${took} ms`);
+const secondTimeout = late.then(() => new Promise((resolve) => setTimeout(resolve, 499, { code: "still waiting" })));
+equal((await Promise.race([fails(lonely.put("k", 1, { session: late, timeout: 500 })), secondTimeout])).code, "NoQuorum");
 await lonely.leave();
 
 // A lock that was lost while the thread was busy was lost, though nobody could say so meanwhile.
