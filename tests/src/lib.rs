@@ -18,3 +18,8 @@ pub mod network;
 pub mod processes;
 pub mod sim;
 pub mod three;
+
+/// The size of a search: `usual`, or `long` in the long tier, which sets `PAXOSKV_TEST_LONG`.
+pub fn by_tier<T>(usual: T, long: T) -> T {
+    if std::env::var_os("PAXOSKV_TEST_LONG").is_some() { long } else { usual }
+}

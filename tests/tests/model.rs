@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use paxoskv_core::Rules;
+use paxoskv_tests::by_tier;
 use paxoskv_tests::epochs::{self, plans::PLANS};
 use paxoskv_tests::model::broken::BROKEN;
 use paxoskv_tests::model::worlds::WORLDS;
@@ -12,12 +13,11 @@ use paxoskv_tests::sim::broken;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How many steps of each world are taken, and for how long at most. Many lead to states that were seen before.
-const STATES: usize = 80_000;
-const TIME: Duration = Duration::from_secs(60);
+/// The most steps in a search that has to finish: of a whole world, or for a counterexample.
+const MOST_STEPS: usize = 1_600_000;
 
-/// And how many where only the nearest is looked at.
-const FEW: usize = 20_000;
+/// The time limit of a search that need not finish.
+const TIME: Duration = Duration::from_secs(60);
 
 /// `ONLY=name` looks at one world, or one rule; `STEPS=1` prints what led to what was found.
 fn wanted(name: &str) -> bool {
@@ -36,7 +36,8 @@ fn nothing_is_found_with_all_rules() {
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
             // What has to be seen whole may take its time, also on a machine that is busy.
-            let (states, time) = if plan.whole { (20 * STATES, 5 * TIME) } else { (STATES, TIME) };
+            let (states, time) =
+                if plan.whole { (MOST_STEPS, 5 * TIME) } else { (by_tier(15_000, 80_000), TIME) };
             let found = explore(Small::new(Rules::default(), *plan), search, states, time);
             println!("{}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
@@ -55,15 +56,17 @@ fn nothing_is_found_with_all_rules() {
     }
 }
 
-/// Of how much of each world messages are tried that are taken for idle.
-const TRIED: usize = 15_000;
-
 #[test]
 fn messages_that_are_taken_for_idle_change_nothing() {
     for plan in WORLDS.iter().filter(|plan| wanted(plan.name)) {
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
-            let found = explore(Small::new(Rules::default(), *plan).trying_idle(), search, TRIED, TIME);
+            let found = explore(
+                Small::new(Rules::default(), *plan).trying_idle(),
+                search,
+                by_tier(2_000, 15_000),
+                TIME,
+            );
             println!("tried: {}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
                 panic!("{}: {what}\n{}", plan.name, steps.join("\n"));
@@ -80,7 +83,7 @@ fn each_broken_rule_is_found() {
         let mut found = false;
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
-            let explored = explore(Small::new(rules, *plan), search, 4 * STATES, TIME);
+            let explored = explore(Small::new(rules, *plan), search, MOST_STEPS / 5, TIME);
             print!("{}, {search:?}", summary(rule, &explored, started));
             let Some((what, steps)) = explored.wrong else {
                 println!(": nothing");
@@ -94,7 +97,8 @@ fn each_broken_rule_is_found() {
             break;
         }
         // With the rule, the same world is in order: it is the rule that was missed.
-        let kept = explore(Small::new(Rules::default(), *plan), Search::Breadth, FEW, TIME);
+        let kept =
+            explore(Small::new(Rules::default(), *plan), Search::Breadth, by_tier(4_000, 20_000), TIME);
         if let Some((what, steps)) = kept.wrong {
             panic!("{rule} is kept: {what}\n{}", steps.join("\n"));
         }

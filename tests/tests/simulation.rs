@@ -6,18 +6,17 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use paxoskv_core::Rules;
+use paxoskv_tests::by_tier;
 use paxoskv_tests::sim::paths::Taken;
 use paxoskv_tests::sim::{self, plan};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// How many schedules are run here; `cargo xtask sim` runs as many as there is time for.
-const SEEDS: u64 = 2_100;
-
 #[test]
 fn no_schedule_breaks_a_promise() {
     let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
+    let schedules = by_tier(2_100, 21_000);
     let paths = Mutex::new(Taken::default());
     let jobs = std::thread::available_parallelism().map_or(2, usize::from);
     std::thread::scope(|scope| {
@@ -25,7 +24,7 @@ fn no_schedule_breaks_a_promise() {
             scope.spawn(|| {
                 loop {
                     let n = next.fetch_add(1, Ordering::Relaxed);
-                    if n >= SEEDS {
+                    if n >= schedules {
                         return;
                     }
                     let seed = plan::nth(n);
@@ -39,7 +38,7 @@ fn no_schedule_breaks_a_promise() {
     });
     // A simulation in which nothing gets done would find nothing.
     let (answered, operations) = (answered.into_inner(), operations.into_inner());
-    println!("{SEEDS} schedules, {operations} operations, {answered} answered");
+    println!("{schedules} schedules, {operations} operations, {answered} answered");
     assert!(answered * 2 > operations, "only {answered} of {operations} operations were answered");
     let missing: Vec<&str> = paths.into_inner().unwrap().missing().collect();
     assert_eq!(missing, [""; 0], "no schedule came to these");

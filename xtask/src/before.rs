@@ -59,17 +59,16 @@ pub fn package_folder(commit: &str) -> PathBuf {
     folder().join(commit).join("pkg")
 }
 
-/// Builds the npm packages of [`PREVIOUS`] and [`BEFORE_QUEUE`], unless they exist.
+/// Builds the npm package of a commit, unless it exists.
 ///
 /// # Errors
 ///
 /// As for [`program`].
-pub fn packages() -> Result<(), String> {
-    let is_missing = |commit: &&str| !package_folder(commit).join("paxoskv_bg.wasm").exists();
-    [PREVIOUS, BEFORE_QUEUE]
-        .into_iter()
-        .filter(is_missing)
-        .try_for_each(|commit| package_from(&check_out(commit)?, &package_folder(commit)))
+pub fn package(commit: &str) -> Result<(), String> {
+    if package_folder(commit).join("paxoskv_bg.wasm").exists() {
+        return Ok(());
+    }
+    package_from(&check_out(commit)?, &package_folder(commit))
 }
 
 /// Builds the entry for tabs from a copy of the project.

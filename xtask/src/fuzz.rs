@@ -17,11 +17,15 @@ const COVERAGE: &str = "--cfg fuzzing -C passes=sancov-module -C codegen-units=1
     -C llvm-args=-sanitizer-coverage-pc-table \
     -C llvm-args=-sanitizer-coverage-trace-compares";
 
-/// How long CI runs each target, in seconds.
+/// The default time for each target, in seconds.
 pub const SECONDS: u64 = 10;
 
 /// The seed of CI's runs: what one run of a commit finds, the next one finds as well.
 pub const SEED: u32 = 1;
+
+/// The run in CI. Optimising the targets would take far longer than the run.
+pub(crate) const BRIEFLY: Plan =
+    Plan { target: None, seconds: 5, seed: SEED, input: None, unoptimised: true };
 
 /// Limits of one input: an input that takes longer, or more memory, is reported like one that panics.
 const LIMITS: [&str; 2] = ["-timeout=20", "-rss_limit_mb=1024"];
@@ -37,6 +41,8 @@ pub struct Plan {
     pub seed: u32,
     /// Run this input once, and nothing else.
     pub input: Option<PathBuf>,
+    /// Whether to compile without optimisation.
+    pub unoptimised: bool,
 }
 
 /// Runs targets, each from its committed corpus and what earlier runs here have found.
@@ -54,7 +60,7 @@ pub fn fuzz(plan: &Plan) -> Result<(), String> {
     if plan.input.is_some() && chosen.len() > 1 {
         return Err("an input is for one target: name it".into());
     }
-    let folder = build(plan.target.as_deref())?;
+    let folder = build(plan)?;
     if let Some(input) = &plan.input {
         return chosen.into_iter().try_for_each(|name| again(&folder, name, input));
     }
@@ -70,9 +76,14 @@ pub fn fuzz(plan: &Plan) -> Result<(), String> {
     }))
 }
 
-/// Runs each target for [`SECONDS`], with the same inputs every time.
+/// Runs the corpus of each target, and a short search with a fixed seed.
 pub(crate) fn briefly() -> Result<(), String> {
-    fuzz(&Plan { seconds: SECONDS, seed: SEED, ..Plan::default() })
+    fuzz(&BRIEFLY)
+}
+
+/// Runs each target for a minute, optimised.
+pub(crate) fn at_length() -> Result<(), String> {
+    fuzz(&Plan { seconds: 60, seed: SEED, ..Plan::default() })
 }
 
 /// Checks formatting and lints of the targets, which are a workspace of their own.
@@ -86,7 +97,7 @@ pub fn check() -> Result<(), String> {
 }
 
 /// Builds targets; where they are.
-pub(crate) fn build(only: Option<&str>) -> Result<PathBuf, String> {
+pub(crate) fn build(plan: &Plan) -> Result<PathBuf, String> {
     let version = output(Command::new("rustc").arg("-vV")).ok_or("rustc does not say what it is")?;
     let host = version.lines().find_map(|line| line.strip_prefix("host: ")).ok_or("rustc has no host")?;
     let folder = target().join("fuzz");
@@ -99,7 +110,10 @@ pub(crate) fn build(only: Option<&str>) -> Result<PathBuf, String> {
         // Clippy compiles the targets, since to check them apart would compile all dependencies once more.
         .env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")
         .env("RUSTFLAGS", format!("{COVERAGE} -Dwarnings"));
-    match only {
+    if plan.unoptimised {
+        command.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
+    }
+    match &plan.target {
         Some(name) => command.args(["--bin", name]),
         None => command.arg("--bins"),
     };

@@ -69,28 +69,14 @@ enum Task {
         args: Vec<String>,
     },
     /// Simulate whole clusters with faults.
+    #[command(disable_help_flag = true)]
     Sim {
-        /// Run this seed alone; the last line is a digest of the run, the same every time.
+        /// Optimise across crates, which takes minutes and pays off in long runs. It must come first.
         #[arg(long)]
-        seed: Option<u64>,
-        /// Print all inputs of the nodes, and all answers to callers.
-        #[arg(long, requires = "seed")]
-        trace: bool,
-        /// Run for this many minutes.
-        #[arg(long, default_value_t = 1.0)]
-        minutes: f64,
-        /// Run this many schedules at once.
-        #[arg(long, default_value_t = 2)]
-        jobs: u64,
-        /// The number of the first schedule.
-        #[arg(long, default_value_t = 0)]
-        from: u64,
-        /// Stop before the schedule of this number.
-        #[arg(long)]
-        to: Option<u64>,
-        /// Take this safety rule out: the simulation has to find that it is missing.
-        #[arg(long)]
-        broken: Option<String>,
+        optimised: bool,
+        /// What to simulate: `--help` explains it.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
     },
     /// Feed arbitrary bytes to what reads what others wrote: all targets in `fuzz/targets`, or one.
     Fuzz {
@@ -136,20 +122,14 @@ fn main() -> ExitCode {
             None => Ok(()),
         }),
         Task::Bench { args } => bench::bench(&args),
-        Task::Sim { seed, trace, minutes, jobs, from, to, broken } => {
-            let mut args: Vec<String> =
-                ["run", "--locked", "-q", "-p", "paxoskv-tests", "--bin", "sim", "--"]
-                    .map(String::from)
-                    .to_vec();
-            args.extend([format!("--minutes={minutes}"), format!("--jobs={jobs}"), format!("--from={from}")]);
-            args.extend(seed.map(|seed| format!("--seed={seed}")));
-            args.extend(to.map(|to| format!("--to={to}")));
-            args.extend(trace.then(|| "--trace".to_owned()));
-            args.extend(broken.map(|rule| format!("--broken={rule}")));
-            cargo(&args)
+        Task::Sim { optimised, args } => {
+            let profile = if optimised { "sim" } else { "dev" };
+            let run =
+                ["run", "--locked", "-q", "--profile", profile, "-p", "paxoskv-tests", "--bin", "sim", "--"];
+            cargo(&run.into_iter().chain(args.iter().map(String::as_str)).collect::<Vec<_>>())
         }
         Task::Fuzz { target, seconds, seed, input } => {
-            fuzz::fuzz(&fuzz::Plan { target, seconds, seed, input })
+            fuzz::fuzz(&fuzz::Plan { target, seconds, seed, input, unoptimised: false })
         }
         Task::Model { minutes } => cargo(&[
             "run",

@@ -1,7 +1,7 @@
 //! Runs the simulation: one seed, or as many as there is time for.
 
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -12,6 +12,9 @@ use paxoskv_tests::sim::{self, plan};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The number of schedules between two lines of progress.
+const PROGRESS: u64 = 20_000;
 
 /// Simulates whole clusters with faults, and checks what callers see.
 #[derive(Parser)]
@@ -37,6 +40,9 @@ struct Args {
     /// Print the inputs of nodes and the answers of calls.
     #[arg(long, requires = "seed")]
     trace: bool,
+    /// Go on after a schedule has failed.
+    #[arg(long)]
+    keep_going: bool,
     /// Take this safety rule out, to see it missed.
     #[arg(long)]
     broken: Option<String>,
@@ -73,15 +79,18 @@ fn one(seed: u64, rules: Rules, trace: bool) -> ExitCode {
 
 fn many(args: &Args, rules: Rules) -> ExitCode {
     let paths = Mutex::new(Taken::default());
-    let (next, operations, failed) = (AtomicU64::new(args.from), AtomicU64::new(0), AtomicBool::new(false));
+    let (next, operations, failed) = (AtomicU64::new(args.from), AtomicU64::new(0), AtomicU64::new(0));
     let end = Instant::now() + Duration::from_secs_f64(args.minutes * 60.0);
     std::thread::scope(|scope| {
         for _ in 0..args.jobs {
             scope.spawn(|| {
-                while Instant::now() < end && !failed.load(Ordering::Relaxed) {
+                while Instant::now() < end && (args.keep_going || failed.load(Ordering::Relaxed) == 0) {
                     let n = next.fetch_add(1, Ordering::Relaxed);
                     if n >= args.to {
                         return;
+                    }
+                    if n > args.from && n.is_multiple_of(PROGRESS) {
+                        eprintln!("at schedule {n}");
                     }
                     match sim::run(args.kind.map_or_else(|| plan::nth(n), |kind| (1 << kind) + n), rules) {
                         Ok(report) => {
@@ -89,21 +98,22 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
                             *paths.lock().unwrap_or_else(PoisonError::into_inner) |= report.paths;
                         }
                         Err(what) => {
-                            println!("{what}");
-                            failed.store(true, Ordering::Relaxed);
+                            println!("schedule {n}, {what}");
+                            failed.fetch_add(1, Ordering::Relaxed);
                         }
                     }
                 }
             });
         }
     });
+    let failed = failed.into_inner();
     println!(
-        "{} schedules, {} operations",
+        "{} schedules, {} operations, {failed} failures",
         next.into_inner().min(args.to).saturating_sub(args.from),
         operations.into_inner()
     );
     for path in paths.into_inner().unwrap_or_else(PoisonError::into_inner).missing() {
         println!("no schedule came to this: {path}");
     }
-    if failed.into_inner() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    if failed > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }

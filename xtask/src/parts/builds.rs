@@ -22,8 +22,10 @@ pub enum Build {
     Package,
     /// The tests for wasm32.
     WasmTests,
-    /// The npm packages of other releases.
+    /// The npm packages of the previous release and of a made-up later one.
     OtherPackages,
+    /// The last npm package without the lock queue.
+    BeforeQueue,
     /// The fuzz targets.
     Fuzz,
 }
@@ -40,8 +42,9 @@ impl Build {
             Self::BeforeRosters => before::program_before_rosters().map(drop),
             Self::Package => web::assemble(),
             Self::WasmTests => wasm::build(),
-            Self::OtherPackages => before::packages().and_then(|()| later::package()),
-            Self::Fuzz => fuzz::build(None).map(drop),
+            Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
+            Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
+            Self::Fuzz => fuzz::build(&fuzz::BRIEFLY).map(drop),
         }
     }
 
@@ -59,7 +62,7 @@ impl Build {
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[Build::Previous, Build::BeforeRosters, Build::WasmTests, Build::OtherPackages],
+    &[Build::Previous, Build::BeforeRosters, Build::WasmTests, Build::OtherPackages, Build::BeforeQueue],
     &[Build::Package, Build::Fuzz],
 ];
 

@@ -98,19 +98,25 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package]),
     Part::new("browser/versions", Binaries::One(BROWSER), native::versions)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::OtherPackages]),
+    Part::new("browser/before-queue", Binaries::One(BROWSER), native::before_queue)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(BEFORE_QUEUE)])
+        .after(&[Build::Package, Build::BeforeQueue])
+        .long(),
     Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package])
         .long(),
     Part::new("browser/webkit", Binaries::One(BROWSER), native::webkit)
         .needs(&[Wasm, BINDGEN, Tools(WEBKIT), PAGES, Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
-        .after(&[Build::Package, Build::OtherPackages])
+        .after(&[Build::Package, Build::OtherPackages, Build::BeforeQueue])
         .long(),
     Part::new("native/fuzz", Binaries::None, |_| fuzz::briefly())
         .needs(&[Tools(&[CXX])])
         .after(&[Build::Fuzz]),
+    Part::new("native/long-fuzz", Binaries::None, |_| fuzz::at_length()).needs(&[Tools(&[CXX])]).long(),
+    Part::new("native/long-searches", Binaries::All, native::long_searches).long(),
     Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
         .needs(&[Wasm, Tools(&[PROTOC])])
         .long(),

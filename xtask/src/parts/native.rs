@@ -36,8 +36,13 @@ const NEMESIS: &str = "nemesis::";
 const HANGING: &str = "hanging::";
 /// Filter for the browser tests that need other releases.
 const VERSIONS: &str = "versions::";
+/// Filter for those of them that need the last package without the lock queue.
+const BEFORE_QUEUE: &str = "without_the_queue";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
+
+/// The test binaries that search further in the long tier.
+const SEARCHES: [&str; 2] = ["model", "simulation"];
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
 const SERVERS: &[&str] = &["echo"];
@@ -52,6 +57,10 @@ pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
     };
     let commands = binaries.iter().filter(is_native).map(|binary| command_of(binaries, binary));
     run_all(commands.collect::<Result<_, _>>()?, 1)
+}
+
+pub(super) fn long_searches(binaries: &[Binary]) -> Result<(), String> {
+    all_errors(SEARCHES.map(|name| run(test(binaries, name)?.env("PAXOSKV_TEST_LONG", "1"))))
 }
 
 pub(super) fn documentation(_: &[Binary]) -> Result<(), String> {
@@ -122,7 +131,11 @@ pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn versions(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([VERSIONS, "--skip", WEBKIT]))
+    run(test(binaries, BROWSER)?.args([VERSIONS, "--skip", WEBKIT, "--skip", BEFORE_QUEUE]))
+}
+
+pub(super) fn before_queue(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.args([BEFORE_QUEUE, "--skip", WEBKIT]))
 }
 
 pub(super) fn webkit(binaries: &[Binary]) -> Result<(), String> {
@@ -206,6 +219,7 @@ mod tests {
             let module = format!("\nmod {};", filter.trim_end_matches(':'));
             assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
         }
+        assert!(source("browser/versions.rs").contains(BEFORE_QUEUE));
         for test in SLOW {
             let (subject, name) = (test.split(':').next().unwrap(), test.rsplit(':').next().unwrap());
             assert!(source(&format!("browser/{subject}.rs")).contains(&format!("fn {name}(")), "{test}");
