@@ -1,4 +1,4 @@
-// The code of docs/http.md.
+// The code of docs/reference/http.md.
 
 import { connect } from "paxoskv/http";
 

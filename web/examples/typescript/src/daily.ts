@@ -1,4 +1,4 @@
-// The code of docs/guide/daily.md.
+// The code of docs/recipes/tabs.md.
 
 import { join } from "paxoskv";
 

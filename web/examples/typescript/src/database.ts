@@ -1,4 +1,4 @@
-// The code of docs/guide/database.md: first the page's, then that of its worker.
+// The code of docs/recipes/tabs.md: first the page's, then that of its worker.
 
 import { PaxosError, join } from "paxoskv";
 

@@ -1,4 +1,4 @@
-// The code of docs/guide/socket.md.
+// The code of docs/recipes/tabs.md.
 
 import { PaxosError, join } from "paxoskv";
 
