@@ -130,7 +130,7 @@ fn is_option(command: &Command, setting: &str) -> bool {
 
 /// The name of an option in files. It has none if its variable has another name: then it means something else than the options
 /// of other commands that are called the same.
-fn name(option: &Arg) -> Option<&str> {
+pub(super) fn name(option: &Arg) -> Option<&str> {
     let name = option.get_long()?;
     let variable = format!("PAXOSKV_{}", name.replace('-', "_").to_uppercase());
     (option.get_env()? == &*variable).then_some(name)

@@ -6,19 +6,19 @@ use clap::{ArgAction, Args};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-The new cluster has one seat. Start it with `paxoskv node 1`, start other nodes with `paxoskv node 2 --spare` and so on, \
-and give them their seats with `paxoskv resize 3`.")]
+The new cluster has one seat. Start it with `paxoskv node 1` and the same --cluster and --data. To grow it, start \
+`paxoskv node 2 --spare` and `paxoskv node 3 --spare`, then run `paxoskv resize 3`.")]
 pub(crate) struct RestoreArgs {
-    /// What `paxoskv backup` wrote; `-` is standard input
+    /// Backup file, or `-` for standard input
     #[arg(required_unless_present = "from_stores", conflicts_with = "from_stores")]
     pub(crate) file: Option<PathBuf>,
-    /// The data folders that are left of a cluster that has lost its quorum for good. What only the others knew is lost
+    /// Surviving data directories of a cluster that has lost its quorum; data can be lost
     #[arg(long, env = "PAXOSKV_FROM_STORES", value_name = "DIR", num_args = 1.., value_delimiter = ',')]
     pub(crate) from_stores: Vec<PathBuf>,
-    /// The name of the new cluster [default: that of the old one]
+    /// Name of the new cluster [default: the old name]
     #[arg(long, env = "PAXOSKV_CLUSTER", value_name = "NAME")]
     pub(crate) cluster: Option<String>,
-    /// The folder for the data of its seat 1, which must have no store [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
+    /// New data directory; must not contain a store [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
     /// Print JSON
@@ -28,9 +28,9 @@ pub(crate) struct RestoreArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct InspectArgs {
-    /// A data folder that no node has open, or what `paxoskv backup` wrote; `-` is standard input
+    /// Backup file, `-` for standard input, or the data directory of a stopped node
     pub(crate) path: PathBuf,
-    /// Print the keys that have a value, and nothing else
+    /// Print only the keys that have a value
     #[arg(long, env = "PAXOSKV_LIST", action = ArgAction::SetTrue)]
     pub(crate) list: bool,
     /// Print JSON

@@ -11,10 +11,10 @@ use super::reach::Reach;
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     pub(crate) reach: Reach,
-    /// The folder that has, or is to have, a node's data [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
+    /// Data directory to test [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
-    /// Where a node of this machine is to listen
+    /// Listen address to test
     #[arg(long, env = "PAXOSKV_LISTEN", value_name = "ADDR", default_value = "127.0.0.1:7401")]
     pub(crate) listen: String,
     /// Print JSON
@@ -26,12 +26,12 @@ pub(crate) struct CheckArgs {
 #[command(after_help = "\
 In bash: `source <(paxoskv completions bash)`.")]
 pub(crate) struct CompletionsArgs {
-    /// The shell
+    /// Target shell
     pub(crate) shell: Shell,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ManArgs {
-    /// Where to write the pages, one for each command
+    /// Output directory
     pub(crate) folder: PathBuf,
 }

@@ -10,47 +10,45 @@ use super::reach::Reach;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
-The command has the lock's fencing token in PAXOSKV_FENCING_TOKEN: higher for each holder, so what it acts upon can \
-refuse earlier holders. When the lock is lost, the command gets SIGTERM, and before another can have the lock SIGKILL; \
-children of its own get neither. Signals to this process go on to the command. If this process is killed, so is the command on \
-Linux; elsewhere it goes on.
+The command receives the fencing token in PAXOSKV_FENCING_TOKEN. Tokens increase with each holder, so a resource can \
+reject earlier holders. If the lock is lost, the command gets SIGTERM, then SIGKILL before the lock can expire; its \
+child processes get neither. Signals sent to this process are forwarded to the command. If this process is killed, \
+the command is killed too on Linux, but keeps running on other systems.
 
-The exit status is the command's, or 128 plus the number of the signal that ended it; 5 if the lock was lost; 127 if there is no \
-such command, and 126 if it cannot be run.")]
+The exit status is the command's, or 128 plus the number of the signal that ended it. It is 5 if the lock was lost, \
+126 if the command cannot be run, and 127 if it is not found.")]
 pub(crate) struct LockArgs {
-    /// The lock's name
+    /// Lock name
     pub(crate) name: String,
-    /// Wait for the lock no longer than this; 0 takes it if it is free [default: for ever]
+    /// Maximum wait for the lock; 0 takes it only if it is free [default: no limit]
     #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
     pub(crate) timeout: Option<Duration>,
-    /// Take the lock from whoever has it, whose command is ended; it may still run when this one begins, so both have to heed the
-    /// fencing token
+    /// Take the lock from its holder; the two commands can overlap, so check the fencing token
     #[arg(long, env = "PAXOSKV_STEAL", action = ArgAction::SetTrue)]
     pub(crate) steal: bool,
-    /// Have the lock together with all others that want it shared: for commands that only read
+    /// Take a shared (read) lock
     #[arg(long, env = "PAXOSKV_SHARED", action = ArgAction::SetTrue, conflicts_with = "steal")]
     pub(crate) shared: bool,
-    /// The grace that the seats were started with. After half of it without an answer of a quorum the lock counts as lost
-    /// [default: 1s]
+    /// The seats' --session-grace; the lock is lost after half of it without a quorum [default: 1s]
     #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", value_parser = time)]
     pub(crate) session_grace: Option<Duration>,
-    /// Print an error as JSON
+    /// Print errors as JSON
     #[arg(long = "json", env = "PAXOSKV_JSON", action = ArgAction::SetTrue)]
     pub(crate) _json: bool,
     #[command(flatten)]
     pub(crate) reach: Reach,
-    /// What to run, and its arguments
+    /// Command to run, with its arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub(crate) command: Vec<OsString>,
 }
 
-/// How the command of a lock is started, by the program itself.
+/// Arguments of the hidden helper that starts a lock's command.
 #[cfg(target_os = "linux")]
 #[derive(Args, Debug)]
 pub(crate) struct BecomeArgs {
-    /// The process with which the command ends
+    /// ID of the process whose exit kills the command
     pub(crate) parent: i32,
-    /// What to run, and its arguments
+    /// Command to run, with its arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub(crate) command: Vec<OsString>,
 }

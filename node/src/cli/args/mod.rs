@@ -1,4 +1,6 @@
-//! The command line. Every option has an environment variable, `PAXOSKV_` and its name. An empty one counts as unset.
+//! The command line. The doc comments here are the `--help` texts, and the source of `docs/reference/cli.md`.
+//!
+//! Every option has an environment variable, normally `PAXOSKV_` and its name. An empty one counts as unset.
 
 mod backup;
 mod bench;
@@ -8,6 +10,8 @@ mod node;
 mod operation;
 mod parse;
 mod reach;
+#[cfg(test)]
+mod reference;
 mod ticket;
 
 use std::path::PathBuf;
@@ -29,49 +33,49 @@ pub(crate) use operation::{
 pub(crate) use reach::Reach;
 pub(crate) use ticket::{PassArgs, TicketArgs};
 
-/// Write-once key-value store: whatever was put first for a key is its value, for everyone, whatever crashes.
+/// A replicated write-once key-value store for leader election, locks and unique names.
 #[derive(Parser, Debug)]
 #[command(name = "paxoskv", version, max_term_width = 100)]
 pub(crate) struct Cli {
-    /// What to log, like `info` or `paxoskv_core=debug`; RUST_LOG is read as well
+    /// Log filter, such as `info` or `paxoskv_core=debug`; overrides RUST_LOG
     #[arg(long, global = true, env = "PAXOSKV_LOG", value_name = "FILTER")]
     pub(crate) log: Option<String>,
-    /// How to write logs
+    /// Log format
     #[arg(long, global = true, env = "PAXOSKV_LOG_FORMAT", default_value = "text")]
     pub(crate) log_format: LogFormat,
-    /// A TOML file with options, like `cluster-size = 5`; the command line and the environment win over it
+    /// TOML file of options; the command line and the environment override it
     #[arg(id = "config", long = "config", global = true, env = "PAXOSKV_CONFIG", value_name = "FILE")]
     pub(crate) _config: Option<PathBuf>,
     #[command(subcommand)]
     pub(crate) command: Command,
 }
 
-/// How logs are written.
+/// The format of log lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LogFormat {
-    /// For people
+    /// Human-readable text
     Text,
-    /// One JSON object a line
+    /// One JSON object per line
     Json,
 }
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Run a whole cluster in this process, in memory, with a shell
+    /// Run an in-memory cluster in one process, with a shell
     Demo(DemoArgs),
-    /// Run a node; three of them, `node 1`, `node 2`, `node 3`, are a cluster
+    /// Run a node
     Node(NodeArgs),
-    /// Begin a cluster: run its first node, and print a ticket with which the others join
+    /// Run the first node of a new cluster, and print a ticket for the others
     Bootstrap(BootstrapArgs),
-    /// Put a value for a key, unless it has one, and print the value that the key has
+    /// Set a key unless it has a value, and print the chosen value
     Put(OneShot<PutArgs>),
     /// Print the value of a key
     Get(OneShot<GetArgs>),
-    /// Make a key vacant whose value was put with --erasable
+    /// Erase a value that was put with --erasable
     Erase(OneShot<EraseArgs>),
-    /// Print the session that a key is bound to
+    /// Print the session that a key is attached to
     Owner(OneShot<OwnerArgs>),
-    /// Print the states of a key, or of many, as they change: one JSON object a line, until Ctrl-C
+    /// Stream changes to a key or a prefix as JSON lines
     Watch(OneShot<WatchArgs>),
     /// List the keys that have a value
     Keys(OneShot<KeysArgs>),
@@ -83,48 +87,45 @@ pub(crate) enum Command {
     },
     /// Run a command while holding a lock
     Lock(LockArgs),
-    /// List the locks that are held and the elections that have a leader, with their tokens and sessions
+    /// List held locks and election leaders
     Locks(OneShot<LocksArgs>),
-    /// List the sessions that hold something, and what
+    /// List sessions and what they hold
     Sessions(OneShot<SessionsArgs>),
-    /// Become a command that ends with this process
+    /// Execute a command that is killed when its parent exits
     #[cfg(target_os = "linux")]
     #[command(hide = true)]
     Become(BecomeArgs),
-    /// Print the state of the cluster
+    /// Print the cluster's status
     Status(OneShot<StatusArgs>),
-    /// Print which store holds which seat, since when, and how much it has copied
+    /// List the seats with their stores and catch-up progress
     Seats(OneShot<SeatsArgs>),
-    /// Take the store out of a seat for good, since its disk is lost: a node that is started there with an empty data
-    /// folder gets the seat then
+    /// Permanently remove a lost store from its seat, so that a new node can take it
     Replace(OneShot<ReplaceArgs>),
-    /// Give the cluster more seats or fewer: start the nodes of new seats before, with the new `--cluster-size`
+    /// Change the number of seats; to grow, first start the new nodes with --spare
     Resize(OneShot<ResizeArgs>),
-    /// Write all keys to a file, as they were at one moment
+    /// Write a consistent snapshot of all keys to a file
     Backup(OneShot<BackupArgs>),
-    /// Make a new cluster of a backup, or of what is left of one that has lost its quorum
+    /// Create a new cluster from a backup or from surviving data directories
     Restore(RestoreArgs),
-    /// Print what a data folder or a backup holds
+    /// Summarise a backup or a data directory
     Inspect(InspectArgs),
-    /// Print a ticket: one line with which another machine's node joins, secret included, and in a terminal a QR code
-    /// of it
+    /// Print a join ticket, which contains the secret, or a pass (HTTP access token)
     Ticket(TicketArgs),
-    /// Look for what keeps a node from working, or makes it slow: the disk, the seats' addresses, clocks, the node's port, the
-    /// secret
+    /// Diagnose problems with the disk, connectivity, clocks, port and secret
     Check(CheckArgs),
-    /// Measure puts and gets per second
+    /// Measure throughput and latency
     Bench(BenchArgs),
-    /// Print what completes commands in a shell
+    /// Generate shell completions
     Completions(CompletionsArgs),
-    /// Write manual pages
+    /// Generate man pages
     Man(ManArgs),
 }
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum BucketCommand {
-    /// Decide what a bucket is, before the first put into it does, and print what it is
+    /// Create a bucket unless it exists, and print its kind
     Create(OneShot<CreateBucketArgs>),
-    /// Make all keys of a droppable bucket vacant, in one instant
+    /// Drop a droppable bucket and all its keys atomically
     Drop(OneShot<DropBucketArgs>),
 }
 

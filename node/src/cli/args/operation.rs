@@ -63,8 +63,7 @@ operation!(
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CallArgs {
-    /// Take no longer than this for the whole command, like 500ms or 1m; 0 tries once, for up to a second [default: 10s; in the
-    /// shell, until Ctrl-C]
+    /// Time limit for the whole command; 0 tries once, for up to 1s [default: 10s; none for a backup or in the shell]
     #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
     pub(crate) timeout: Option<Duration>,
     /// Print JSON
@@ -74,35 +73,35 @@ pub(crate) struct CallArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct PutArgs {
-    /// JSON where it parses as JSON, else a string
+    /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// JSON where it parses as JSON, else a string; `-` reads standard input, `@FILE` a file, before the time of
-    /// --timeout begins
+    /// Value: JSON if it parses, otherwise a string; `-` reads standard input and `@FILE` a file, before --timeout
+    /// starts
     #[arg(allow_negative_numbers = true)]
     pub(crate) value: String,
-    /// Refuse a value that is no JSON
+    /// Reject a value that is not JSON
     #[arg(long, env = "PAXOSKV_STRICT_JSON", action = ArgAction::SetTrue, conflicts_with_all = ["text", "raw"])]
     pub(crate) strict_json: bool,
-    /// Put a string, whatever it looks like
+    /// Store the value as a string
     #[arg(long, env = "PAXOSKV_TEXT", action = ArgAction::SetTrue, conflicts_with = "raw")]
     pub(crate) text: bool,
-    /// Put the bytes as they are: `get --raw` gives back the same file
+    /// Store the value as bytes, unchanged
     #[arg(long, env = "PAXOSKV_RAW", action = ArgAction::SetTrue)]
     pub(crate) raw: bool,
-    /// Put an empty value if the file, or standard input, is empty
+    /// Accept an empty file or empty standard input
     #[arg(long, env = "PAXOSKV_ALLOW_EMPTY", action = ArgAction::SetTrue)]
     pub(crate) allow_empty: bool,
-    /// Let anyone erase it
+    /// Allow anyone to erase the value
     #[arg(long, env = "PAXOSKV_ERASABLE", action = ArgAction::SetTrue)]
     pub(crate) erasable: bool,
-    /// Make the key vacant after this time, like 30s or 1h, by the clocks of the seats; it may take somewhat longer
+    /// Expire the value after at least this long, by the seats' clocks
     #[arg(long, env = "PAXOSKV_UNTIL", value_name = "TIME", value_parser = time)]
     pub(crate) until: Option<Duration>,
-    /// Make the key vacant once this one is, in the same instant
+    /// Expire the value atomically with that of another key
     #[arg(long, env = "PAXOSKV_BOUND_TO", value_name = "KEY", allow_negative_numbers = true)]
     pub(crate) bound_to: Option<String>,
-    /// The bucket of the key of --bound-to [default: the one without a name]
+    /// Bucket of the --bound-to key [default: the unnamed bucket]
     #[arg(
         long,
         env = "PAXOSKV_BOUND_TO_BUCKET",
@@ -111,13 +110,13 @@ pub(crate) struct PutArgs {
         hide_default_value = true
     )]
     pub(crate) bound_to_bucket: String,
-    /// Make the key vacant once this session has ended; `session` in a node's shell tells its own
+    /// Expire the value when this session ends
     #[arg(long, env = "PAXOSKV_BOUND_TO_SESSION", value_name = "ID")]
     pub(crate) bound_to_session: Option<SessionId>,
-    /// In a shell: make the key vacant once the shell's node has left, or has been suspected for too long
+    /// In the shell only: expire the value when this node's session ends
     #[arg(long, env = "PAXOSKV_EPHEMERAL", action = ArgAction::SetTrue)]
     pub(crate) ephemeral: bool,
-    /// The bucket to put into
+    /// Bucket of the key
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -126,22 +125,22 @@ pub(crate) struct PutArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct GetArgs {
-    /// JSON where it parses as JSON, else a string
+    /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// Print the bytes or the text of the value as they are, without a newline after them
+    /// Print bytes or text unchanged, without a trailing newline
     #[arg(long, env = "PAXOSKV_RAW", action = ArgAction::SetTrue, conflicts_with = "json")]
     pub(crate) raw: bool,
-    /// What to print where the key has no value
+    /// Value to print if the key is vacant
     #[arg(long, env = "PAXOSKV_DEFAULT", value_name = "VALUE", allow_negative_numbers = true)]
     pub(crate) default: Option<String>,
-    /// Only what one seat has learned, without asking the others. A key that it does not know may have a value all the same
+    /// Read from one seat without a quorum; the result can be stale
     #[arg(long, env = "PAXOSKV_LOCAL", action = ArgAction::SetTrue)]
     pub(crate) local: bool,
-    /// Where the key has no value, wait until it has one
+    /// Wait until the key has a value, up to --timeout
     #[arg(long, env = "PAXOSKV_WAIT", action = ArgAction::SetTrue, conflicts_with = "local")]
     pub(crate) wait: bool,
-    /// The bucket to look into
+    /// Bucket of the key
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -150,10 +149,10 @@ pub(crate) struct GetArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct EraseArgs {
-    /// JSON where it parses as JSON, else a string
+    /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// The bucket to look into
+    /// Bucket of the key
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -162,10 +161,10 @@ pub(crate) struct EraseArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct OwnerArgs {
-    /// JSON where it parses as JSON, else a string
+    /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true)]
     pub(crate) key: String,
-    /// The bucket to look into
+    /// Bucket of the key
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -174,16 +173,16 @@ pub(crate) struct OwnerArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct WatchArgs {
-    /// JSON where it parses as JSON, else a string
+    /// Key: JSON if it parses, otherwise a string
     #[arg(allow_negative_numbers = true, required_unless_present = "prefix", conflicts_with = "prefix")]
     pub(crate) key: Option<String>,
-    /// Only states of this generation and later ones
+    /// Skip states before this generation
     #[arg(long, env = "PAXOSKV_FROM", value_name = "GENERATION", conflicts_with = "prefix")]
     pub(crate) from: Option<u64>,
-    /// Watch all text keys that begin so
+    /// Watch all string keys with this prefix
     #[arg(long, env = "PAXOSKV_PREFIX")]
     pub(crate) prefix: Option<String>,
-    /// The bucket to look into
+    /// Bucket to watch
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -192,19 +191,19 @@ pub(crate) struct WatchArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct WatchCallArgs {
-    /// Watch no longer than this [default: until Ctrl-C]
+    /// Stop after this long [default: no limit]
     #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
     pub(crate) timeout: Option<Duration>,
-    /// Accepted by all commands; this one prints JSON in any case
+    /// Print errors as JSON too
     #[arg(long = "json", env = "PAXOSKV_JSON", action = ArgAction::SetTrue)]
     pub(crate) _json: bool,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct CreateBucketArgs {
-    /// The bucket's name
+    /// Bucket name
     pub(crate) name: String,
-    /// Let anyone drop it, and all its keys with it
+    /// Allow anyone to drop the bucket
     #[arg(long, env = "PAXOSKV_DROPPABLE", action = ArgAction::SetTrue)]
     pub(crate) droppable: bool,
     #[command(flatten)]
@@ -213,7 +212,7 @@ pub(crate) struct CreateBucketArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct DropBucketArgs {
-    /// The bucket's name
+    /// Bucket name
     pub(crate) name: String,
     #[command(flatten)]
     pub(crate) call: CallArgs,
@@ -227,10 +226,10 @@ pub(crate) struct SessionArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct KeysArgs {
-    /// Only text keys that begin so
+    /// List only string keys with this prefix
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) prefix: String,
-    /// The bucket to list
+    /// Bucket to list
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -245,7 +244,7 @@ pub(crate) struct LocksArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct SessionsArgs {
-    /// The bucket whose keys are looked at, beside locks and elections
+    /// Bucket whose keys are listed besides locks and elections
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
@@ -266,10 +265,10 @@ pub(crate) struct SeatsArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ReplaceArgs {
-    /// The seat's number
+    /// Seat of the lost store
     #[arg(value_parser = sizes())]
     pub(crate) seat: u8,
-    /// Give the seat to the node that waits for this other one: a spare [default: to the next one that is started in the seat]
+    /// Give the seat to the spare with this number [default: the next node started in the seat]
     #[arg(long, env = "PAXOSKV_WITH", value_name = "SEAT", value_parser = sizes())]
     pub(crate) with: Option<u8>,
     #[command(flatten)]
@@ -278,7 +277,7 @@ pub(crate) struct ReplaceArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ResizeArgs {
-    /// How many seats there are to be
+    /// New number of seats
     #[arg(value_parser = sizes())]
     pub(crate) seats: u8,
     #[command(flatten)]
@@ -287,7 +286,7 @@ pub(crate) struct ResizeArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct BackupArgs {
-    /// The file to write; `-` is standard output
+    /// Output file, or `-` for standard output
     pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(crate) call: CallArgs,

@@ -23,8 +23,8 @@ pub(super) enum Line {
 #[command(
     name = "",
     no_binary_name = true,
-    help_template = "{subcommands}\n\nKEY and VALUE are JSON where they parse as JSON, else strings. Quote as in a \
-shell: put point '{\"x\":1}'.\n`help COMMAND` tells more. Ctrl-C ends a call, Ctrl-D leaves.",
+    help_template = "{subcommands}\n\nKEY and VALUE are JSON if they parse, otherwise strings. Quote as in a \
+shell: put point '{\"x\":1}'.\n`help COMMAND` shows details. Ctrl-C cancels a request, and Ctrl-D exits.",
     disable_help_flag = true
 )]
 struct Grammar {
@@ -34,49 +34,49 @@ struct Grammar {
 
 #[derive(Subcommand)]
 enum Commands {
-    /// Put a value for a key, unless it has one, and print the value that the key has
+    /// Set a key unless it has a value, and print the chosen value
     Put(PutArgs),
     /// Print the value of a key
     Get(GetArgs),
-    /// Make a key vacant whose value was put with --erasable
+    /// Erase a value that was put with --erasable
     Erase(EraseArgs),
-    /// Print the session that a key is bound to
+    /// Print the session that a key is attached to
     Owner(OwnerArgs),
-    /// Print the states of a key, or of many, as they change: one JSON object a line, until Ctrl-C
+    /// Stream changes to a key or a prefix as JSON lines
     Watch(WatchArgs),
     /// List the keys that have a value
     Keys(KeysArgs),
-    /// List the locks that are held and the elections that have a leader, and who it is
+    /// List held locks and election leaders
     Locks(LocksArgs),
-    /// List what each session holds
+    /// List sessions and what they hold
     Sessions(SessionsArgs),
     /// Create or drop a bucket
     Bucket {
         #[command(subcommand)]
         command: BucketCommand,
     },
-    /// Print the session of this node's own, which others can bind keys to
+    /// Print this node's session ID, to which others can attach keys
     Session(SessionArgs),
-    /// Print the state of the cluster
+    /// Print the cluster's status
     Status(StatusArgs),
-    /// Print which store holds which seat
+    /// List the seats with their stores and catch-up progress
     Seats(SeatsArgs),
-    /// Take the store out of a seat for good, since its disk is lost
+    /// Permanently remove a lost store from its seat, so that a new node can take it
     Replace(ReplaceArgs),
-    /// Give the cluster more seats or fewer
+    /// Change the number of seats; to grow, first start the new nodes with --spare
     Resize(ResizeArgs),
-    /// Write all keys to a file, as they were at one moment
+    /// Write a consistent snapshot of all keys to a file
     Backup(BackupArgs),
-    /// Leave
+    /// Leave the shell
     #[command(visible_alias = "quit")]
     Exit,
 }
 
 #[derive(Subcommand)]
 enum BucketCommand {
-    /// Decide what a bucket is, before the first put into it does, and print what it is
+    /// Create a bucket unless it exists, and print its kind
     Create(CreateBucketArgs),
-    /// Make all keys of a droppable bucket vacant, in one instant
+    /// Drop a droppable bucket and all its keys atomically
     Drop(DropBucketArgs),
 }
 
