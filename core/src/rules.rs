@@ -1,7 +1,7 @@
-//! The safety rules. Each can be taken out in a build with the feature `broken-rules`, which only tests have, to see
-//! that the tests notice.
+//! The safety rules, some with counterexamples that show why they are needed.
 //!
-//! In any other build a rule is the constant `true`: there is no switch, and the compiler leaves no trace of one.
+//! Mutation tests disable one rule at a time, with the feature `broken-rules`, and check that a test then fails. In any
+//! other build each rule is the constant `true`.
 
 /// Which rules a replica keeps: all of them, but for one that a test takes out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -81,8 +81,14 @@ rules! {
     /// An acceptor persists before it answers.
     persist_before_answer: PersistBeforeAnswer,
     /// A read's reply waits until all that it shows is durable.
+    ///
+    /// Counterexample: a read is answered from a vote that is not yet written. A crash loses the vote, and a later read
+    /// finds the key absent.
     durable_reads: DurableReads,
     /// A proposer's own promise is durable before its Accept leaves.
+    ///
+    /// Counterexample: a proposer counts its own promise before it is written, sends Accept and crashes. After the
+    /// restart its acceptor accepts a lower ballot, so two entries can be chosen.
     durable_before_accept: DurableBeforeAccept,
     /// A promise survives a restart.
     persist_promises: PersistPromises,
@@ -91,12 +97,29 @@ rules! {
     /// A proposer adopts the entry of the highest ballot that its quorum accepted.
     highest_accepted_wins: HighestAcceptedWins,
     /// The opening goes up at each start, so that no ballot is used twice.
+    ///
+    /// Counterexample: two processes run in one seat with the same boot number, and use one ballot for different
+    /// entries.
     count_openings: CountOpenings,
     /// Each batch asserts that the store's opening is still its own.
+    ///
+    /// Counterexample: a new process reads the store, and a late write of the previous process lands afterwards. The
+    /// new process never sees that promise or vote.
     check_opening: CheckOpening,
-    /// Answers for which nothing has to be written are covered by such an assertion, too.
+    /// Replies that need no write also wait for a batch that asserts the opening.
+    ///
+    /// Counterexamples:
+    /// * A process is paused while another opens its store. It resumes and answers a read from stale memory, because
+    ///   the read needs no write.
+    /// * Such a process also counts its own suspicion of a node, whose heartbeats the new process in its seat is
+    ///   acknowledging.
     assert_with_answers: AssertWithAnswers,
     /// The home seat uses round 0 once, and not where it has promised or accepted.
+    ///
+    /// Counterexamples:
+    /// * The home seat's own acceptor refuses a roster that the seat proposed in round 0. The round looks unused, and
+    ///   the same ballot proposes a second roster. Rosters therefore never use round 0.
+    /// * A seat that is frozen for compaction refuses its own round-0 proposal, and likewise uses the ballot twice.
     home_once: HomeOnce,
     /// Only the home seat uses round 0.
     home_only: HomeOnly,
@@ -104,21 +127,38 @@ rules! {
     fence_before_round_zero: FenceBeforeRoundZero,
     /// A seat accepts no ballot of round 0 that it has fenced off.
     keep_fences: KeepFences,
-    /// A seat says that it has fenced off earlier openings only once all that it accepted of them is decided.
+    /// A seat confirms a fence only once everything that it accepted from the fenced openings is decided.
+    ///
+    /// Counterexample: two proposers finish a proposal that the restarted home seat has forgotten. One learns from a
+    /// fenced seat that nothing was accepted, the other gets an entry chosen, and the home seat proposes a third in
+    /// round 0.
     fence_what_is_decided: FenceWhatIsDecided,
     /// A quorum of empty promises releases a fence only for the generation that the promises were about.
     nothing_by_generation: NothingByGeneration,
     /// The home seat has caught up with the seats that have fenced off its earlier openings.
+    ///
+    /// Counterexamples:
+    /// * A key's lease ends during the catch-up, which moves the key to a later page. The home seat takes the pages so
+    ///   far for the whole list, and misses the key.
+    /// * The sending seat crashes between two pages, and a key falls back to a page that was already sent.
+    /// * A page leaves out keys whose last change is not yet written.
+    /// * The list names keys by a short hash. A client picks two keys that collide, and one is never fetched.
     catch_up_with_fence: CatchUpWithFence,
     /// A seat replies to queries of its own epoch alone.
     epochs_match: EpochsMatch,
     /// Replies to the queries of an epoch count for nothing in the next one.
     queries_end_with_epoch: QueriesEndWithEpoch,
-    /// A seat that has learned of the next roster has no vote until it has taken over.
+    /// A seat that has learned the next roster does not vote until its state transfer is complete.
+    ///
+    /// Counterexample: a seat promises a ballot of the next epoch before its state transfer is complete. An entry that
+    /// it adopts afterwards passes for a vote of its own.
     sealed_seats_are_silent: SealedSeatsAreSilent,
-    /// A seat tells others what it knows only once its seal is durable.
+    /// A seat sends its state only once its seal is durable.
     seal_before_state: SealBeforeState,
     /// A seat votes in a new epoch only once it is durable that its store has learned of it.
+    ///
+    /// Counterexample: a process whose store was opened by another counts itself as sealed before that is durable. The
+    /// other process still votes in the old epoch, and two entries are chosen for one key.
     seal_before_take_over: SealBeforeTakeOver,
     /// A seat votes in a new epoch only once it knows what a quorum of the one before has accepted.
     take_over_from_quorum: TakeOverFromQuorum,
@@ -137,6 +177,9 @@ rules! {
     /// A read does not count an entry that was taken over as a vote.
     taken_over_is_no_vote: TakenOverIsNoVote,
     /// A heartbeat counts once a quorum of one roster has acknowledged it.
+    ///
+    /// Counterexample: an observer counts two seats of different rosters as a quorum, and keeps a lock that another
+    /// node has acquired.
     heartbeats_of_one_roster: HeartbeatsOfOneRoster,
     /// A seat counts every silence from when it began to vote in its epoch.
     grace_from_take_over: GraceFromTakeOver,
@@ -146,25 +189,44 @@ rules! {
     roster_needs_quorum: RosterNeedsQuorum,
     /// A store is told the rosters that it has missed before it is refused.
     rosters_before_refusals: RostersBeforeRefusals,
-    /// What is copied for a backup is copied while a quorum decides nothing.
+    /// A backup is copied while a quorum is paused.
     pause_for_backup: PauseForBackup,
-    /// A seat that is bound accepts nothing in its epoch any more but the next roster.
+    /// A seat that is frozen for compaction accepts nothing in its epoch but the next roster.
     bound_seats_are_silent: BoundSeatsAreSilent,
-    /// A seat that is bound stays so over a restart.
+    /// A frozen seat stays frozen across a restart.
     persist_bound: PersistBound,
     /// What is below the floor and not known to be in force counts for nothing.
+    ///
+    /// Counterexamples:
+    /// * A seat that has not heard of the floor reports a key in generation 1, and the others follow it below the
+    ///   floor.
+    /// * A spare that was away during the compaction brings back an erased key.
     raise_to_floor: RaiseToFloor,
     /// An entry in force stays below the floor, with its token.
     keep_entries_in_force: KeepEntriesInForce,
     /// The floor of an epoch is the highest that any roster up to it has named.
+    ///
+    /// Counterexample: `replace` proposes a roster that names no floor, and fencing tokens fall.
     floor_never_falls: FloorNeverFalls,
-    /// A name is forgotten only if its key is vacant at the floor.
+    /// A key's row is deleted only if the key is vacant at the floor.
+    ///
+    /// Counterexample: a key that no store remembers restarts in a new generation. A store that missed its last entry
+    /// takes that for the following generation, and two entries are in force.
     forget_at_floor: ForgetAtFloor,
-    /// The number of a change is never given out again, though its row is forgotten.
+    /// A change number is never reused, even after its row is deleted.
+    ///
+    /// Counterexample: the row with the highest change number is deleted. After a restart another change gets that
+    /// number, and seats that have already seen it never fetch the change.
     numbers_go_on: NumbersGoOn,
     /// The bit of an ended lease is written by the batch that removes the row of its end.
+    ///
+    /// Counterexample: only one store has accepted an entry, and the others forget that its lease has ended. The entry
+    /// is later chosen, and appears to be in force.
     persist_ends: PersistEnds,
-    /// A seat that catches up takes in which leases have ended.
+    /// A seat that catches up also learns which leases have ended.
+    ///
+    /// Counterexample: two seats are asked for the same page of ended leases, and the older reply counts for both. An
+    /// erased key returns once the other seat is gone. A page therefore travels with the list that names it.
     catch_up_with_ends: CatchUpWithEnds,
     /// A peer is addressed in the newest version that both sides speak.
     speak_common_version: SpeakCommonVersion,
@@ -182,9 +244,13 @@ rules! {
     count_by_ballot: CountByBallot,
     /// A quorum is of the cluster's size, not of those that are connected.
     quorum_of_size: QuorumOfSize,
-    /// One store a seat, also at bootstrap.
+    /// Only one store counts for each seat, also during bootstrap.
     one_store_a_seat: OneStoreASeat,
     /// A store votes in one bootstrapped cluster only, and not before it has learned in which.
+    ///
+    /// Counterexamples:
+    /// * A peer says Hello before any bootstrap and then joins another cluster. Its votes there are counted here.
+    /// * An observer is linked to seats of two clusters of one name, and gets answers from each in turn.
     one_bootstrap: OneBootstrap,
     /// Messages for an older generation are answered Stale.
     stale_generations: StaleGenerations,
@@ -193,16 +259,35 @@ rules! {
     /// A get checks whether a leased entry has ended before it returns it.
     get_checks_flags: GetChecksFlags,
     /// Flags count only from acceptors that knew the entry or were asked by name after it was chosen.
+    ///
+    /// Counterexample: a lease has ended, but the reader's quorum has only acceptors that missed the end or do not hold
+    /// the entry. None of them reports a flag.
     flags_from_knowers: FlagsFromKnowers,
     /// An end counts as soon as it is accepted, not only when it is learned.
+    ///
+    /// Counterexample: two of three acceptors have accepted the end of a lease, so it is chosen. Neither has learned
+    /// that yet, so a reader's quorum reports no flag and the ended entry is returned.
     flag_when_accepted: FlagWhenAccepted,
     /// A get that has finished an end reads the next generation.
+    ///
+    /// Counterexample: a get finishes an end and reports the key absent, although another node has already put the next
+    /// generation.
     read_after_end: ReadAfterEnd,
-    /// A put does not jump over its own success.
+    /// A put does not overlook its own success.
+    ///
+    /// Counterexample: a put's entry is chosen, seen by others, and ends. The put then returns its successor as if it
+    /// had lost.
     own_leases_first: OwnLeasesFirst,
-    /// An observer takes a response for that of its last request only.
+    /// An observer accepts only the response to its latest request.
+    ///
+    /// Counterexample: the response to an observer's earlier request is taken for the response to a later one.
     match_requests: MatchRequests,
     /// A put on another node's behalf happens in one generation only.
+    ///
+    /// Counterexamples:
+    /// * A forwarded or retried copy of a put is chosen in a later generation, after the caller was told that it lost.
+    /// * A put names the floor as its generation while another entry is in force below it. The caller is told of that
+    ///   entry, and the put is chosen later.
     bind_to_generation: BindToGeneration,
     /// A put reports success only if its entry, with its leases, was in force when a quorum accepted it.
     win_must_be_in_force: WinMustBeInForce,
@@ -211,6 +296,8 @@ rules! {
     /// A session ends only when a quorum suspects its node.
     suspicion_of_quorum: SuspicionOfQuorum,
     /// A suspicion counts for a short time, and the seat that asks must still suspect the node itself.
+    ///
+    /// Counterexample: a suspicion query ends sessions that were opened after it was sent.
     suspicion_is_fresh: SuspicionIsFresh,
     /// A node whose heartbeat another seat relays is not suspected.
     relayed_heartbeats: RelayedHeartbeats,
@@ -218,14 +305,19 @@ rules! {
     later_boot_ends: LaterBootEnds,
     /// A seat that accepts an entry whose owner has left has its session ended.
     check_owner_of_accepted: CheckOwnerOfAccepted,
-    /// A seat that has just started, or stood still, counts every silence from then on.
+    /// A seat that has just started, or was paused, measures every silence from then on.
+    ///
+    /// Counterexample: a seat confirms a suspicion before it has listened for long enough to hear a heartbeat.
     grace_from_quorum: GraceFromQuorum,
     /// An end that a node wants for itself does not depend on a client's request, which may be cancelled.
     own_ends_are_separate: OwnEndsAreSeparate,
     /// A lock's holder gives it up for good when its session is suspended.
     suspended_is_final: SuspendedIsFinal,
-    /// An erase ends the latch that it saw, also when it is tried again, and not whatever is there by then.
+    /// An erase ends the latch that it first saw, even when it is retried.
+    ///
+    /// Counterexample: an erase succeeds but its response is lost. Another node puts the key, and the retry erases that
+    /// entry.
     erase_what_was_seen: EraseWhatWasSeen,
-    /// A session lives from when the heartbeat that a quorum answered was sent.
+    /// A heartbeat's age is measured from when it was sent, not from when it was acknowledged.
     heartbeats_from_sending: HeartbeatsFromSending,
 }
