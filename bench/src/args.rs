@@ -14,7 +14,7 @@ use crate::systems::Name;
     name = "cargo xtask bench",
     max_term_width = 100,
     after_help = "\
-Without a part it measures everything, and writes BENCHMARKS.md and the plots in docs/benchmarks. Systems that are \
+Without a part it measures everything, and writes docs/benchmarks.md and its plots. Systems that are \
 missing are installed with apt-get.\n\n\
 `cargo xtask bench browser` measures tabs of real headless browsers."
 )]

@@ -57,7 +57,7 @@ impl Plot {
 
 /// Puts against callers, from what was measured before.
 pub(crate) fn against_callers(results: &Results) -> Plot {
-    let mut plot = Plot::new("callers", "callers");
+    let mut plot = Plot::new("callers", "clients");
     for name in BESIDE {
         for workload in results.workloads(Op::Put) {
             let spread = results.spread(workload, *name, |figures| figures.per_second);
@@ -168,8 +168,8 @@ async fn watch_over_http(address: &str, n: usize) -> Result<TcpStream> {
 pub(crate) fn against_stored(stored: &[Stored]) -> Plot {
     let mut plot = Plot::new("stored", "stored keys");
     for row in stored {
-        plot.add("1 caller", row.keys as f64, row.one);
-        plot.add(&format!("{CALLERS} callers"), row.keys as f64, row.many);
+        plot.add("1 client", row.keys as f64, row.one);
+        plot.add(&format!("{CALLERS} clients"), row.keys as f64, row.many);
     }
     plot
 }

@@ -2,7 +2,7 @@
 //!
 //! | file | what |
 //! |---|---|
-//! | `page` | `BENCHMARKS.md` |
+//! | `page` | `docs/benchmarks.md` |
 //! | `tables` | its tables |
 //! | `setups` | how each system was set up |
 //! | `machine` | the machine |
@@ -26,8 +26,11 @@ use crate::args::{Command, Options};
 use crate::plan::Measured;
 use machine::Machine;
 
-/// Where the plots are, from the project's root on.
-const PLOTS: &str = "docs/benchmarks";
+/// The directory of the page, relative to the project's root.
+const DOCS: &str = "docs";
+
+/// The directory of the plots, relative to the page.
+const PLOTS: &str = "benchmarks";
 
 /// Writes what was measured: a run of everything into the project, any other to standard output. Plots are written
 /// unless some systems were left out, and the figures of all turns always. `others` is the part of the processors' time
@@ -39,20 +42,18 @@ pub(crate) fn write(part: &Command, options: &Options, measured: &Measured, othe
     eprintln!("the figures of all turns are in {}", raw.display());
     let whole = options.only.is_empty();
     if whole {
-        let plots = root().join(PLOTS);
+        let plots = root().join(DOCS).join(PLOTS);
         fs::create_dir_all(&plots).with_context(|| format!("cannot create {}", plots.display()))?;
         for plot in &measured.plots {
             chart::draw(plot, &plots.join(format!("{}.svg", plot.file)))?;
         }
     }
     let mut machine = Machine::read(&folder)?;
-    machine
-        .facts
-        .push(format!("other programs took {:.0} % of the processors' time meanwhile", 100.0 * others));
+    machine.facts.push(format!("other processes used {:.0} % of the CPU time", 100.0 * others));
     let page = page::page(measured, &machine, whole);
     if *part == Command::All && whole {
-        save(&root().join("BENCHMARKS.md"), &page)?;
-        eprintln!("BENCHMARKS.md is written");
+        save(&root().join(DOCS).join("benchmarks.md"), &page)?;
+        eprintln!("wrote docs/benchmarks.md");
     }
     println!("{page}");
     Ok(())

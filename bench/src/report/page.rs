@@ -1,4 +1,4 @@
-//! `BENCHMARKS.md`.
+//! The text and layout of `docs/benchmarks.md`.
 
 use super::machine::Machine;
 use super::setups::setups;
@@ -9,12 +9,15 @@ use crate::plan::Measured;
 const HEAD: &str = "\
 # Benchmarks
 
-These are figures of one run, for comparing within it. In each round all systems take turns, so that they have the same
-machine and the same disturbances. A figure is the median of all rounds; in brackets are the least and the most. A ratio is
-one of two turns of the same round.
+`cargo xtask bench` generates this page. The tables come from one run on one machine, and are not updated for every
+change. Compare them only with each other.
 
-One process has all callers. A caller waits for an answer before it asks again. Keys have 16 bytes, values 64. All nodes of a
-system run on this one machine, and share its processors with the callers.
+All servers and the load generator share that machine's CPUs, and talk over loopback. Throughput therefore mostly
+reflects CPU cost per operation, and not what a system achieves on dedicated servers.
+
+Each client waits for a response before its next request. Keys are 16 bytes and values 64. The systems take turns in
+each of `--rounds` rounds, for `--seconds` each. A cell is the median of the rounds, with their range in brackets.
+Short turns are noisy, so disregard differences where ranges overlap. A seat is a voting member's slot.
 ";
 
 /// The page with all that was measured. `has_plots` says whether the plots were written, too.
@@ -25,39 +28,34 @@ pub(super) fn page(measured: &Measured, machine: &Machine, has_plots: bool) -> S
     page += &format!("\nMeasured on {} with `{}`:\n\n", machine.day, command.trim_end());
     machine.facts.iter().for_each(|fact| page += &format!("* {fact}\n"));
     if !measured.missing.is_empty() {
-        page += "\n**Missing**, since they could not be started:\n\n";
+        page += "\nThese systems could not be started:\n\n";
         measured.missing.iter().for_each(|(name, why)| page += &format!("* {}: {why}\n", name.title()));
     }
     let results = &measured.results;
+    section(&mut page, "Put throughput", PUTS, &[tables::rates(results, Op::Put, "puts/s")]);
     section(
         &mut page,
-        "Puts",
-        PUTS,
-        &[tables::rates(results, Op::Put, "puts per second"), tables::ratios(results, Op::Put)],
-    );
-    section(
-        &mut page,
-        "One put",
+        "Put latency and CPU time",
         ONE_PUT,
         &[tables::one_put(results), tables::processor(results), tables::floors(results)],
     );
     section(
         &mut page,
-        "Gets",
+        "Get throughput",
         GETS,
         &[
-            tables::rates(results, Op::GetLearned, "gets of learned keys per second"),
-            tables::rates(results, Op::GetAbsent, "gets of absent keys per second"),
-            tables::rates(results, Op::GetLeased, "gets of leased keys per second"),
-            tables::ratios(results, Op::GetLearned),
-            tables::get_floors(results),
+            tables::rates(results, Op::GetAbsent, "gets/s, absent keys"),
+            tables::rates(results, Op::GetLeased, "gets/s, leased keys"),
+            tables::network_gets(results),
+            tables::cached_gets(results),
         ],
     );
-    section(&mut page, "Batches", BATCHES, &[tables::batches(&measured.batches)]);
+    section(&mut page, "Log writes", BATCHES, &[tables::batches(&measured.batches)]);
     section(&mut page, "Failover", FAILOVER, &[tables::failovers(&measured.failovers)]);
     section(&mut page, "Stored keys", STORED, &[tables::stored(&measured.stored)]);
     if has_plots && !measured.plots.is_empty() {
-        page += "\n## Plots\n\nPuts per second. Bars go from the least to the most of all rounds.\n";
+        page +=
+            "\n## Plots\n\nThroughput of puts, on a logarithmic scale. Bars show the range of the rounds.\n";
         for plot in &measured.plots {
             page += &format!("\n![Puts per second against {}]({PLOTS}/{}.svg)\n", plot.axis, plot.file);
         }
@@ -69,37 +67,41 @@ pub(super) fn page(measured: &Measured, machine: &Machine, has_plots: bool) -> S
             .flatten()
             .collect();
     if !faults.is_empty() {
-        page += "\n## What went wrong\n\n";
+        page += "\n## Errors\n\n";
         faults.iter().for_each(|fault| page += &format!("* {fault}\n"));
     }
     page
 }
 
 const PUTS: &str = "\
-A put gives a value to a key that has none. It is answered when that is as durable as the system makes it.";
+Each put writes a new key. The systems differ in [durability](#system-configurations). *At home* means that the client
+runs in the key's home seat, and *elsewhere* in another seat.";
 
 const ONE_PUT: &str = "\
-How long a put takes, and how much processor time: of all servers together, and of the process with the callers. The last
-rows are what the machine itself takes. Those of encoding and decoding are for a thousand messages.";
+The rows from TCP echo onwards are baselines for this machine. Server CPU time is the sum over all servers. Ratios
+compare turns of the same round.";
 
 const GETS: &str = "\
-A get returns what is true at that moment, except with NATS. *Learned* keys have a value for good, *absent* keys have none,
-and *leased* keys are bound to the life of a client. A value that is there for good is asked for once: a PaxosKV handle
-remembers 2,048 of them, so the gets of learned keys below are answered from memory, without a message.";
+*Absent* keys have no value, and *leased* keys are attached to a client's session. PaxosKV reads both from a quorum. Gets
+are linearizable, except with NATS.
+
+*Permanent* keys never change, so a PaxosKV client caches them. The 1,000 keys of this test fit in that cache. Those
+figures measure a local lookup, and are not comparable with the other systems' network reads.";
 
 const BATCHES: &str = "\
-A seat writes its votes to its log in batches, and each must be durable before the next. Here batches of votes of 120 bytes
-go to that log, and to two crates that could be in its place.";
+Time to write and sync a batch of 120-byte votes, in PaxosKV's log and in two embedded databases.";
 
 const FAILOVER: &str = "\
-A process that holds a key is killed. The figure is the time until another client, which waits for the key, has put it. With
-PaxosKV the process is a node with a seat, and all times are the defaults. With the others it is a client, which asks for the
-shortest lease or session that the servers grant by default: 2 s with etcd, 4 s with ZooKeeper.";
+Time from `kill -9` of a key's holder until a waiting client has the key. The PaxosKV holder is a seat with default
+timeouts. The others are clients with the shortest lease that default servers grant: 2 s for etcd, 4 s for ZooKeeper.
+
+This case favours PaxosKV, which sees the connection close while the others wait for the lease to expire. A holder that
+goes silent must first reach `peer_timeout`. In a separate manual test (SIGSTOP to a lock's holder, three runs,
+unoptimised build), failover took 4.5 s.";
 
 const STORED: &str = "\
-A cluster on disk is filled. Memory and disk are those of one of its three nodes. Then that node is killed and started again.
-The log on its disk has old records, and room for new ones; *once rewritten* it has neither. Figures without brackets are
-measured once.";
+Memory and disk use of one node in a three-node cluster, and its restart time after being killed. *Rewritten* excludes
+the log's obsolete records and preallocated space. Figures without a range were measured once.";
 
 /// Adds a section, if any of its tables has rows.
 fn section(page: &mut String, title: &str, text: &str, tables: &[String]) {
@@ -115,10 +117,10 @@ fn setup(measured: &Measured) -> String {
     if setups.is_empty() {
         return String::new();
     }
-    let mut text = "\n## How the systems are set up\n".to_owned();
+    let mut text = "\n## System configurations\n".to_owned();
     for setup in setups {
         text += &format!(
-            "\n**{} {}**\n\n* Servers: {}.\n* Durable: {}.\n* Callers: {}.\n",
+            "\n**{} {}**\n\n* Servers: {}.\n* Durability: {}.\n* Clients: {}.\n",
             setup.title, setup.version, setup.servers, setup.durable, setup.client
         );
     }
@@ -148,7 +150,7 @@ mod tests {
         for text in ["* etcd: etcd is not installed", "1,805", "2 calls failed: no quorum", "* 2 cores"] {
             assert!(page.contains(text), "{text} is missing in {page}");
         }
-        for text in ["## Gets", "## Plots", "## Failover"] {
+        for text in ["## Get throughput", "## Plots", "## Failover"] {
             assert!(!page.contains(text), "{text} is in {page}");
         }
     }

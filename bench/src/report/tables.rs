@@ -11,14 +11,8 @@ const RATE: Measure = |figures| figures.per_second;
 const P50_MS: Measure = |figures| figures.p50_us / 1e3;
 const P99_MS: Measure = |figures| figures.p99_us / 1e3;
 
-/// This project's systems, and those that each is compared with.
-const COMPARED: &[(Name, &[Name])] = &[
-    (Name::Ws, &[Name::Etcd, Name::Zookeeper, Name::Redis, Name::Nats]),
-    (Name::Memory, &[Name::Openraft, Name::Omnipaxos]),
-];
-
 fn callers(callers: usize) -> String {
-    format!("{} caller{}", count(callers as u64), if callers == 1 { "" } else { "s" })
+    format!("{} client{}", count(callers as u64), if callers == 1 { "" } else { "s" })
 }
 
 /// A head with a column for the callers of each load.
@@ -29,9 +23,28 @@ fn head(first: &str, workloads: &[Workload]) -> Table {
 
 /// Calls of one kind per second.
 pub(super) fn rates(results: &Results, op: Op, title: &str) -> String {
+    rates_of(results, op, title, |name| !is_local_floor(name))
+}
+
+/// Gets of permanent keys, for the systems that send them to a server.
+pub(super) fn network_gets(results: &Results) -> String {
+    let is_shown = |name: Name| !is_local_floor(name) && !has_client_cache(name);
+    rates_of(results, Op::GetLearned, "gets/s, permanent keys, network", is_shown)
+}
+
+/// Gets of permanent keys that never leave the client. They have their own table, because they are not comparable.
+pub(super) fn cached_gets(results: &Results) -> String {
+    rates_of(results, Op::GetLearned, "gets/s, permanent keys, client cache", has_client_cache)
+}
+
+fn has_client_cache(name: Name) -> bool {
+    name.title().starts_with("PaxosKV")
+}
+
+fn rates_of(results: &Results, op: Op, title: &str, is_shown: impl Fn(Name) -> bool) -> String {
     let workloads = results.workloads(op);
     let mut table = head(title, &workloads);
-    for name in results.names(&workloads).into_iter().filter(|name| !is_local_floor(*name)) {
+    for name in results.names(&workloads).into_iter().filter(|name| is_shown(*name)) {
         table.add(
             name.title(),
             workloads.iter().map(|workload| results.spread(*workload, name, RATE).map(spread)),
@@ -57,7 +70,7 @@ pub(super) fn one_put(results: &Results) -> String {
     let Some([one, many]) = one_and_many(results) else { return String::new() };
     let median = |workload: Workload| format!("{}: median", callers(workload.callers));
     let mut table =
-        Table::new(["ms for one put".to_owned(), median(one), "99 %".into(), median(many), "99 %".into()]);
+        Table::new(["latency, ms".to_owned(), median(one), "p99".into(), median(many), "p99".into()]);
     for name in results.names(&[one]) {
         let times = |workload| [P50_MS, P99_MS].map(|measure| results.spread(workload, name, measure));
         table.add(name.title(), [one, many].map(times).concat().into_iter().map(|time| time.map(spread)));
@@ -65,10 +78,10 @@ pub(super) fn one_put(results: &Results) -> String {
     table.render()
 }
 
-/// How much processor time a put takes.
+/// How much CPU time a put takes.
 pub(super) fn processor(results: &Results) -> String {
     let Some([_, many]) = one_and_many(results) else { return String::new() };
-    let head = format!("processor µs for one put, {}", callers(many.callers));
+    let head = format!("CPU µs per put, {}", callers(many.callers));
     let mut table = Table::new([head, "servers".into(), "client".into()]);
     for name in results.names(&[many]) {
         let used: [Measure; 2] = [
@@ -80,29 +93,10 @@ pub(super) fn processor(results: &Results) -> String {
     table.render()
 }
 
-/// How many times as many calls this project does as others, of one kind.
-pub(super) fn ratios(results: &Results, op: Op) -> String {
-    let workloads = results.workloads(op);
-    let mut table = head(&format!("{op}s per second, as a multiple"), &workloads);
-    for (ours, others) in COMPARED {
-        for other in *others {
-            let ratio = |workload: &Workload| {
-                results.ratio([*ours, *other].map(|name| (*workload, name)), RATE).map(spread)
-            };
-            table.add(&format!("{} : {}", ours.title(), other.title()), workloads.iter().map(ratio));
-        }
-    }
-    table.render()
-}
-
 /// How long one put takes in round trips and syncs.
 pub(super) fn floors(results: &Results) -> String {
     let one = Workload::new(Op::Put, 1);
-    let mut table = Table::new([
-        "one put of one caller, as a multiple",
-        "of a TCP echo",
-        "of a write of 4 KiB and fdatasync",
-    ]);
+    let mut table = Table::new(["latency of one client", "× TCP echo", "× 4 KiB write and fdatasync"]);
     let ours = [Name::Home, Name::Away, Name::Ws, Name::Libp2p];
     let in_memory = [Name::HomeTmpfs, Name::AwayTmpfs, Name::WsTmpfs, Name::Libp2pTmpfs];
     for name in in_memory.into_iter().chain(ours) {
@@ -112,21 +106,9 @@ pub(super) fn floors(results: &Results) -> String {
     table.render()
 }
 
-/// How long one get takes in round trips.
-pub(super) fn get_floors(results: &Results) -> String {
-    let mut table =
-        Table::new(["one get of one caller, as a multiple of a TCP echo", "learned", "absent", "leased"]);
-    let echo = (Workload::new(Op::GetLearned, 1), Name::Echo);
-    for name in [Name::Home, Name::Ws, Name::Libp2p] {
-        let ratio = |op| results.ratio([(Workload::new(op, 1), name), echo], P50_MS).map(spread);
-        table.add(name.title(), [Op::GetLearned, Op::GetAbsent, Op::GetLeased].map(ratio));
-    }
-    table.render()
-}
-
 /// From `kill -9` to the next holder.
 pub(super) fn failovers(failovers: &Failovers) -> String {
-    let mut table = Table::new(["from `kill -9` to the next holder", "ms"]);
+    let mut table = Table::new(["failover after `kill -9`", "ms"]);
     for (name, times) in &failovers.times {
         table.add(name.title(), [Spread::of(times.iter().copied()).map(spread)]);
     }
@@ -136,7 +118,7 @@ pub(super) fn failovers(failovers: &Failovers) -> String {
 /// How long a batch takes.
 pub(super) fn batches(batches: &Batches) -> String {
     let sizes = SIZES.map(|size| format!("{size} record{}", if size == 1 { "" } else { "s" }));
-    let mut table = Table::new(std::iter::once("ms for one batch".to_owned()).chain(sizes));
+    let mut table = Table::new(std::iter::once("ms per batch".to_owned()).chain(sizes));
     for (store, times) in &batches.times {
         let title = format!("{store} {}", locked(store));
         let times = times.iter().map(|times| Spread::of(times.iter().copied()).map(spread));
@@ -149,12 +131,12 @@ pub(super) fn batches(batches: &Batches) -> String {
 pub(super) fn stored(rows: &[Stored]) -> String {
     let mut table = Table::new([
         "stored keys",
-        "ms a put, 1 caller: median",
-        "99 %",
-        "bytes of memory a key",
-        "bytes of disk a key",
-        "once rewritten",
-        "ms from start to first answer",
+        "put, 1 client: median ms",
+        "p99",
+        "memory, bytes/key",
+        "disk, bytes/key",
+        "rewritten",
+        "restart, ms",
     ]);
     for row in rows {
         let bytes = [row.memory, row.disk, row.rewritten].map(|bytes| Some(count(bytes)));
