@@ -1,5 +1,6 @@
 //! What CI checks before the tests.
 
+use crate::docs;
 use crate::fuzz;
 use crate::javascript;
 use crate::needs::{self, Need};
@@ -32,6 +33,7 @@ struct Check {
 
 const CHECKS: &[Check] = &[
     Check { name: "structure", needs: &[], run: structure::check_all },
+    Check { name: "references", needs: &[Need::Commit("HEAD")], run: docs::check },
     Check { name: "formatting", needs: &[], run: formatting },
     Check { name: "versions", needs: &[], run: versions::check },
     Check { name: "javascript", needs: &[Need::Tools(&[NODE, NPM])], run: javascript::check },

@@ -4,6 +4,7 @@ pub mod before;
 pub mod bench;
 pub mod binaries;
 pub mod check;
+pub mod docs;
 pub mod fuzz;
 pub mod javascript;
 pub mod later;
