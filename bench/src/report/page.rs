@@ -82,8 +82,8 @@ The rows from TCP echo onwards are baselines for this machine. Server CPU time i
 compare turns of the same round.";
 
 const GETS: &str = "\
-*Absent* keys have no value, and *leased* keys are attached to a client's session. PaxosKV reads both from a quorum. Gets
-are linearizable, except with NATS.
+*Absent* keys have no value, and *leased* keys are attached to a client's session. PaxosKV reads both from a quorum.
+Gets are linearizable, except with NATS.
 
 *Permanent* keys never change, so a PaxosKV client caches them. The 1,000 keys of this test fit in that cache. Those
 figures measure a local lookup, and are not comparable with the other systems' network reads.";
