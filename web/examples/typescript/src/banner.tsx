@@ -1,4 +1,4 @@
-// The example of web/js/README.md for React.
+// The hooks for React: see docs/reference/javascript.md.
 
 import { join } from "paxoskv";
 import { useCluster, useKey, useLeader } from "paxoskv/react";

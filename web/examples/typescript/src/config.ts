@@ -1,4 +1,4 @@
-// The example of web/js/README.md for pages that are no members.
+// A page that is not a member: see docs/reference/javascript.md.
 
 import { connect } from "paxoskv/http";
 
