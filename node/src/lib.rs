@@ -88,3 +88,8 @@ pub use timer::TokioTimer;
 #[cfg(doctest)]
 #[doc = include_str!("../../README.md")]
 pub struct Readme;
+
+/// Runs the examples of the Rust tutorial as doc tests.
+#[cfg(doctest)]
+#[doc = include_str!("../../docs/start/rust.md")]
+pub struct Tutorial;

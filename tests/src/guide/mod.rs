@@ -1,7 +1,6 @@
-//! Pages of the documents, followed as by a reader who types what they show, in an empty folder. What the commands print is
-//! compared with the page.
+//! Runs the commands on a page of the manual in an empty directory, and compares their output with the page.
 //!
-//! `docs/guide/README.md` tells readers how to read the blocks. Free ports stand in for those that the pages name.
+//! `docs/README.md` describes the conventions of the code blocks. Free ports replace those that the pages name.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod page;
@@ -9,7 +8,7 @@ mod terminal;
 
 use std::collections::VecDeque;
 
-pub use page::folder;
+pub use page::{folder, scripts};
 
 use page::{Step, read};
 use terminal::Terminal;
@@ -22,7 +21,7 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// Opens a page of `docs`, such as `guide/terminal`, and saves the files that it shows.
+    /// Opens a page of `docs`, such as `start/cli`, and saves the files that it shows.
     #[track_caller]
     pub fn open(page: &str) -> Self {
         let (terminal, read) = (Terminal::open(), read(page));

@@ -8,8 +8,11 @@ const START: &str = "for seat in 1 2 3; do paxoskv node $seat 2> node-$seat.log 
 /// Languages of blocks that show something, and are neither run nor saved.
 const SHOWN: [&str; 4] = ["ini", "mermaid", "sql", "text"];
 
-/// Likewise on the first page of the project, which shows commands for several machines. Its Rust is compiled with the library.
-const SHOWN_FIRST: [&str; 2] = ["sh", "rust,no_run"];
+/// Pages that show Cargo commands in `sh` blocks, which are not run.
+const WITH_CARGO: [&str; 3] = ["../README", "start/cli", "start/rust"];
+
+/// Pages whose Rust blocks are doc tests, included by `node/src/lib.rs`.
+const WITH_DOC_TESTS: [&str; 2] = ["../README", "start/rust"];
 
 /// A page.
 #[derive(Default)]
@@ -34,7 +37,7 @@ pub fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")
 }
 
-/// Reads a page of it, such as `guide/terminal`.
+/// Reads a page of it, such as `start/cli`.
 #[track_caller]
 pub(super) fn read(page: &str) -> Page {
     let text = std::fs::read_to_string(folder().join(page).with_extension("md"));
@@ -49,7 +52,8 @@ pub(super) fn read(page: &str) -> Page {
                 assert!(is_checked(lines), "{page}.md:{line}: no example in TypeScript has this code")
             }
             (language, _) if SHOWN.contains(&language) => {}
-            (language, _) if page == "../README" && SHOWN_FIRST.contains(&language) => {}
+            ("sh", _) if WITH_CARGO.contains(&page) => {}
+            ("rust" | "rust,no_run", _) if WITH_DOC_TESTS.contains(&page) => {}
             _ => panic!("{page}.md:{line}: commands are in a block of `console`, and a file says its name"),
         }
     }
@@ -63,6 +67,18 @@ pub(super) fn read(page: &str) -> Page {
         read.steps.splice(0..0, [step(START, &[]), ready]);
     }
     read
+}
+
+/// The JavaScript blocks in the section of a page that has this second-level heading.
+#[track_caller]
+pub fn scripts<'a>(page: &'a str, heading: &str) -> Vec<&'a str> {
+    let start = format!("\n## {heading}\n");
+    let Some((_, rest)) = page.split_once(&start) else { panic!("no section is called {heading:?}") };
+    let section = rest.split_once("\n## ").map_or(rest, |(section, _)| section);
+    let scripts: Vec<&str> =
+        section.split("```js\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    assert!(!scripts.is_empty(), "the section {heading:?} has no JavaScript");
+    scripts
 }
 
 fn blocks(text: &str) -> Vec<Block> {

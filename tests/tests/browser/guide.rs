@@ -1,4 +1,4 @@
-//! The pages that the guide has its readers save, opened as it says.
+//! Opens the HTML pages of the browser tutorial, and follows its steps.
 
 use std::net::TcpStream;
 
@@ -9,7 +9,7 @@ use serde_json::json;
 
 #[test]
 fn a_page_follows_a_key_and_another_one_reads_what_its_pass_permits() {
-    let (browser, mut reader) = (Browser::start(Kind::Chromium), Reader::open("guide/browser"));
+    let (browser, mut reader) = (Browser::start(Kind::Chromium), Reader::open("start/browser"));
     reader.follow_to("curl localhost:7401/readyz");
     until("the server of the pages", || TcpStream::connect(reader.address("127.0.0.1:8000")).ok());
     let tab = browser.open(&reader.address("http://localhost:8000/theme.html"));

@@ -1,10 +1,11 @@
-//! Recipes of the guide, as they stand there, in tabs that are closed or crash in the middle of their work.
+//! Runs the JavaScript of the manual's recipes in tabs that close or crash in the middle of their work.
 
 use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
+use paxoskv_tests::guide::scripts;
 use paxoskv_tests::processes::Cluster;
 use serde_json::json;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
@@ -22,10 +23,8 @@ type Case = (fn(Tab), &'static str);
 
 const CASES: [Case; 3] = [(Tab::close, "paxoskv.js"), (Tab::crash, "paxoskv.js"), (Tab::crash, "lite.js")];
 
-/// The blocks of JavaScript on a page of the guide.
-fn blocks(page: &str) -> Vec<&str> {
-    page.split("```js\n").skip(1).filter_map(|rest| rest.split("```").next()).collect()
-}
+const NAMES: &str = include_str!("../../../docs/recipes/names.md");
+const TABS: &str = include_str!("../../../docs/recipes/tabs.md");
 
 /// Runs the first block as a module, and gives the page what that exports. A second block is its worker's.
 #[track_caller]
@@ -66,7 +65,7 @@ const SERVER: &str = r#"
 
 fn a_job_is_done_once_a_day(kind: Kind) {
     let browser = Browser::start(kind);
-    let code = blocks(include_str!("../../../docs/guide/daily.md")).concat();
+    let code = scripts(TABS, "Run a daily job").concat();
     for (end, module) in CASES {
         let site = Site::new();
         let open = |status: Option<u16>| {
@@ -111,7 +110,7 @@ fn a_job_is_done_once_a_day(kind: Kind) {
 fn a_name_is_taken_once(kind: Kind) {
     let site = Site::new();
     let cluster = Cluster::up(&["--allow-origin", &site.origin()]);
-    let code = blocks(include_str!("../../../docs/guide/names.md"))
+    let code = scripts(NAMES, "Claim a name from a browser")
         .concat()
         .replace("\"default\"", &format!("{:?}", cluster.name()))
         .replace("wss://example.org", &format!("ws://{}", cluster.address(2)))
@@ -167,7 +166,7 @@ const LISTENS: &str = "
 
 fn one_tab_has_the_socket(kind: Kind) {
     let browser = Browser::start(kind);
-    let code = blocks(include_str!("../../../docs/guide/socket.md")).concat();
+    let code = scripts(TABS, "Share a WebSocket").concat();
     for (end, module) in CASES {
         let (site, (port, sockets)) = (Site::new(), sockets());
         let code = code.replace("wss://example.org", &format!("ws://127.0.0.1:{port}"));
@@ -196,7 +195,7 @@ fn one_tab_has_the_socket(kind: Kind) {
 
 fn a_note_is_written_once(kind: Kind) {
     let browser = Browser::start(kind);
-    let code = blocks(include_str!("../../../docs/guide/database.md"));
+    let code = scripts(TABS, "Share a database");
     for (end, module) in CASES {
         let site = Site::new();
         let open = || {

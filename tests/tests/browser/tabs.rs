@@ -1,6 +1,7 @@
 //! Tabs of one browser form a cluster, with a server for files alone.
 
 use paxoskv_browsers::{Browser, Kind, Site, THROTTLED, Tab, in_both_browsers, in_webkit};
+use paxoskv_tests::guide::scripts;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -131,11 +132,10 @@ fn a_fourth_tab_takes_a_seat_that_becomes_free(kind: Kind) {
     assert_eq!(fourth.get("with two")["value"], 3);
 }
 
-/// The guide's recipe, as it stands there.
+/// Runs the recipe from the manual.
 fn a_token_is_refreshed_by_one_tab(kind: Kind) {
     let browser = Browser::start(kind);
-    let page = include_str!("../../../docs/guide/token.md");
-    let code = page.split("```js\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    let code = scripts(include_str!("../../../docs/recipes/tabs.md"), "Refresh an access token")[0];
     for module in ["paxoskv.js", "lite.js"] {
         let site = Site::new();
         let tabs = browser.tabs::<4>(&site);
@@ -164,23 +164,26 @@ fn a_token_is_refreshed_by_one_tab(kind: Kind) {
     }
 }
 
+/// The README claims that its example also runs with `paxoskv/lite`.
 fn the_first_example_of_the_readme_works(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let readme = include_str!("../../../README.md");
-    let code = readme.split("```js\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
-    let open = || {
-        let tab = browser.tab(&site);
-        tab.run_with(
-            "const code = given.replace('\"paxoskv\"', `\"${location.origin}/pkg/paxoskv.js\"`);
-             window.logged = new Promise((log) => (console.log = log));
-             import(URL.createObjectURL(new Blob([code], { type: 'text/javascript' })));",
-            json!(code),
-        );
-        tab
-    };
-    let first = open();
-    assert_eq!(first.run("return logged"), "I lead");
-    assert_eq!(open().run("return logged"), "anna leads");
+    let browser = Browser::start(kind);
+    let code = scripts(include_str!("../../../README.md"), "Browser tabs")[0];
+    for module in ["paxoskv.js", "lite.js"] {
+        let site = Site::new();
+        let open = || {
+            let tab = browser.tab(&site);
+            tab.run_with(
+                "const code = given.code.replace('\"paxoskv\"', `\"${location.origin}/pkg/${given.module}\"`);
+                 window.logged = new Promise((log) => (console.log = log));
+                 import(URL.createObjectURL(new Blob([code], { type: 'text/javascript' })));",
+                json!({ "module": module, "code": code }),
+            );
+            tab
+        };
+        let first = open();
+        assert_eq!(first.run("return logged"), "I lead");
+        assert_eq!(open().run("return logged"), "anna leads");
+    }
 }
 
 fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {

@@ -1,5 +1,5 @@
 //! `cluster.lock` does what `navigator.locks.request` does, as far as that makes sense beyond one browser: both are asked the same, and
-//! answer the same. What differs is in `docs/guide/comparison.md`.
+//! answer the same. What differs is in `docs/concepts/comparison.md`.
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::json;

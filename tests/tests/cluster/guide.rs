@@ -1,83 +1,69 @@
-//! The pages of the guide do what they say, and so does the description of the HTTP interface: each is run.
+//! Runs the examples on each page of the manual. `cargo xtask check` verifies the links.
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::Path;
 
 use paxoskv_tests::guide::{Reader, folder};
 
-fn run(page: &str) {
-    Reader::open(page).finish().unwrap_or_else(|error| panic!("{error}"));
-}
+/// Languages of the code blocks that a [`Reader`] runs, or matches with tested code.
+const TESTED: [&str; 3] = ["console", "js", "jsx"];
 
-fn guide() -> PathBuf {
-    folder().join("guide")
-}
-
-/// The part of an address that leads to a heading.
-fn anchor(heading: &str) -> String {
-    let text = heading.trim_start_matches('#').trim().to_lowercase();
-    let kept = text.chars().filter(|char| char.is_alphanumeric() || " -_".contains(*char));
-    kept.map(|char| if char == ' ' { '-' } else { char }).collect()
-}
-
-#[test]
-fn links_lead_somewhere() {
-    let files = [folder(), guide()].into_iter().flat_map(|folder| std::fs::read_dir(folder).unwrap());
-    let is_page = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "md");
-    for page in files.map(|file| file.unwrap().path()).filter(is_page) {
-        let text = std::fs::read_to_string(&page).unwrap();
-        for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-            let (file, heading) = link.split_once('#').unwrap_or((link, ""));
-            if file.starts_with("http") {
-                continue;
-            }
-            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
-            assert!(target.exists(), "{}: {link}", page.display());
-            let is_there =
-                |text: String| text.lines().any(|line| line.starts_with('#') && anchor(line) == heading);
-            let found = heading.is_empty() || std::fs::read_to_string(&target).is_ok_and(is_there);
-            assert!(found, "{}: {link}", page.display());
-        }
-    }
-}
-
+/// Defines a test for each page, and `PAGES`, the list of their paths from `docs`.
 macro_rules! pages {
-    ($($page:ident),* $(,)?) => {
-        $(#[test]
-        fn $page() {
-            run(concat!("guide/", stringify!($page)));
-        })*
+    ($($test:ident: $page:literal),* $(,)?) => {
+        const PAGES: &[&str] = &[$($page),*];
 
-        #[test]
-        fn every_page_is_run() {
-            let files = std::fs::read_dir(guide()).unwrap().map(|file| file.unwrap().path());
-            let all: BTreeSet<String> =
-                files.map(|file| file.file_stem().unwrap().to_string_lossy().into_owned()).collect();
-            assert_eq!(all, [$(stringify!($page)),*, "README"].map(str::to_owned).into());
-        }
+        $(#[test]
+        fn $test() {
+            Reader::open($page).finish().unwrap_or_else(|error| panic!("{error}"));
+        })*
     };
 }
-pages!(
-    backups, browser, changes, comparison, concepts, curl, daily, database, leader, locks, metrics, names,
-    presence, running, seats, socket, terminal, token,
-);
 
-#[test]
-fn readme() {
-    run("guide/README");
+pages! {
+    readme: "../README",
+    package_readme: "../web/js/README",
+    index: "README",
+    start_browser: "start/browser",
+    start_cli: "start/cli",
+    start_http: "start/http",
+    start_rust: "start/rust",
+    recipes_configuration: "recipes/configuration",
+    recipes_leader: "recipes/leader",
+    recipes_locks: "recipes/locks",
+    recipes_names: "recipes/names",
+    recipes_tabs: "recipes/tabs",
+    operations_backups: "operations/backups",
+    operations_deploy: "operations/deploy",
+    operations_membership: "operations/membership",
+    operations_monitoring: "operations/monitoring",
+    operations_upgrades: "operations/upgrades",
+    reference_http: "reference/http",
+    reference_javascript: "reference/javascript",
+    reference_keys: "reference/keys",
+}
+
+/// The pages below `directory` that have examples but no test.
+fn untested_pages(directory: &Path) -> Vec<String> {
+    let mut untested = Vec::new();
+    for entry in std::fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            untested.extend(untested_pages(&path));
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            let text = std::fs::read_to_string(&path).unwrap();
+            let mut languages = text.lines().filter_map(|line| line.strip_prefix("```"));
+            let has_examples = languages.any(|language| TESTED.contains(&language));
+            let page = path.strip_prefix(folder()).unwrap().with_extension("");
+            if has_examples && !PAGES.iter().any(|listed| Path::new(listed) == page) {
+                untested.push(page.display().to_string());
+            }
+        }
+    }
+    untested
 }
 
 #[test]
-fn http() {
-    run("http");
-}
-
-#[test]
-fn first_page() {
-    run("../README");
-}
-
-#[test]
-fn page_of_the_package() {
-    run("../web/js/README");
+fn every_page_with_examples_is_run() {
+    let untested = untested_pages(&folder());
+    assert!(untested.is_empty(), "add these pages to `pages!`: {untested:?}");
 }

@@ -107,7 +107,7 @@ fn alerts_come_when_seats_are_down_and_when_the_quorum_is_lost() {
 
 #[test]
 fn the_guide_shows_the_files_as_they_are() {
-    let page = std::fs::read_to_string(folder().join("guide/metrics.md")).unwrap();
+    let page = std::fs::read_to_string(folder().join("operations/monitoring.md")).unwrap();
     for name in ["prometheus.yml", "alerts.yml"] {
         assert!(page.contains(&format!("```yaml\n{}```\n", packaged(name))), "{name}");
     }
