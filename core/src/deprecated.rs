@@ -1,4 +1,5 @@
-//! The names of release c282ff8, as aliases of the current API. `docs/compatibility.md` lists what has no alias.
+//! The names of release c282ff8, as aliases of the current API. `docs/reference/compatibility.md` lists what has no
+//! alias.
 #![allow(deprecated)]
 
 use std::time::Duration;

@@ -39,7 +39,8 @@
 //! | [`codec`] | CBOR, and how each type is written in it |
 //!
 //! A newcomer starts with [`paxos`], whose files use the paper's words, and goes on to [`replica`], whose head says how it
-//! is driven, which invariant it keeps, and which machine does what. Why all of it is safe stands in `docs/protocol.md` at
+//! is driven, which invariant it keeps, and which machine does what. Why all of it is safe stands in
+//! `docs/internals/protocol.md` at
 //! the project's root.
 //!
 //! # Using it

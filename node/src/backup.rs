@@ -1,7 +1,8 @@
 //! Backups in files, and new clusters made of them.
 //!
 //! A file has a line that says what it is, and then parts. Each part begins with its length and a CRC-32 over all parts so far,
-//! this one included, both of 4 bytes, big-endian; the rest is a frame of the wire format (`docs/wire-format.md`). The first
+//! this one included, both of 4 bytes, big-endian; the rest is a frame of the wire format
+//! (`docs/internals/formats.md`). The first
 //! frame holds the cluster's status, each further one a page of keys. The last page says that it is the last.
 
 use std::io::{self, BufRead, Read, Write};

@@ -235,7 +235,8 @@ impl NativeBuilder {
         self
     }
 
-    /// Serves the cluster over HTTP on the address that the node listens on: `/v1/kv/{key}` and so on (`docs/http.md`). If there is
+    /// Serves the cluster over HTTP on the address that the node listens on: `/v1/kv/{key}` and so on
+    /// (`docs/reference/http.md`). If there is
     /// a secret, requests need a [pass](crate::pass).
     #[cfg(feature = "http")]
     pub fn http(mut self) -> Self {

@@ -18,7 +18,7 @@ export type State<T = unknown> = { generation: number; value?: T; vacant?: true 
 export class PaxosError extends Error {
   private constructor();
   readonly name: "PaxosError";
-  /** The kind of the error, as `docs/http.md` lists them. */
+  /** The kind of the error, as `docs/reference/http.md` lists them. */
   readonly code: string;
   /** The status of HTTP; `undefined` where no node has answered. */
   readonly status: number | undefined;

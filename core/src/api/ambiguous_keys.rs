@@ -1,4 +1,5 @@
-//! Warnings about keys that look equal in Rust, JSON and JavaScript but are encoded differently (`docs/keys.md`).
+//! Warnings about keys that look equal in Rust, JSON and JavaScript but are encoded differently
+//! (`docs/reference/keys.md`).
 //!
 //! `web/js/lib/ambiguous_keys.js` has the same rules for JavaScript values. `core/tests/keys.tsv` tests both.
 

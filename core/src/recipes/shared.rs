@@ -1,4 +1,4 @@
-//! Locks that many may hold at one time (`docs/protocol.md`, "Leases").
+//! Locks that many may hold at one time (`docs/internals/protocol.md#derived-operations`).
 //!
 //! Such a lock has a *gate*, the key `[name]`, and *places*, the keys `[name, 0]`, `[name, 1]` and so on. A holder that is alone
 //! keeps the gate, after all places have become vacant. A holder among others has a place, and has had the gate for as long as it

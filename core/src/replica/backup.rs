@@ -1,4 +1,4 @@
-//! Backups: what all keys held at one moment (`docs/protocol.md`, "Backups").
+//! Backups: what all keys held at one moment (`docs/internals/protocol.md#backups`).
 //!
 //! A seat that is asked for one has all seats [pause](super::pause). Once a quorum holds, and this seat has caught up with it, what
 //! this store knows is all that was chosen so far. It is copied, and the pause is over. Whoever asked then reads the copy, page by

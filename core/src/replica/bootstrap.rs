@@ -1,4 +1,4 @@
-//! How a cluster begins, and how empty seats are filled (`docs/protocol.md`, "Bootstrap").
+//! How a cluster begins, and how empty seats are filled (`docs/internals/protocol.md#bootstrap`).
 //!
 //! Before anything else the stores that are there decide one register, `$founding`, by both phases of Paxos: its value
 //! lists which stores sit in at least a quorum of the seats. Until a store has learned it, it votes on nothing else, and

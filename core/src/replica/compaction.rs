@@ -1,5 +1,5 @@
-//! Compactions: the cluster agrees on a floor, below which no key is vacant, so that names can be forgotten (`docs/protocol.md`,
-//! "Forgetting").
+//! Compactions: the cluster agrees on a floor, below which no key is vacant, so that names can be forgotten
+//! (`docs/internals/protocol.md#compaction`).
 //!
 //! Seat 1 begins one where all seats are up and many names are those of vacant keys. First all seats [pause](super::pause), as for a
 //! backup. Then each learns what the others have learned, and is *bound*: it accepts nothing in this epoch any more but the next

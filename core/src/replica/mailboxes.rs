@@ -1,4 +1,5 @@
-//! Messages from member to member: to one session, at most once (`docs/protocol.md`, "Messages").
+//! Messages from member to member: to one session, at most once
+//! (`docs/internals/protocol.md#messages-between-members`).
 //!
 //! A message goes to the node whose session it is for: over the link there, or else by way of a seat that has one. Whoever cannot
 //! pass it on says so, and another is tried. What may have got there is never sent again.

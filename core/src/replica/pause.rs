@@ -1,4 +1,4 @@
-//! A moment in which nothing is decided, for a backup or a compaction (`docs/protocol.md`, "Backups" and "Forgetting").
+//! A moment in which nothing is decided, for a backup or a compaction (`docs/internals/protocol.md#backups`).
 //!
 //! It has three steps, and the seat that wants it goes on to the next one once enough seats have replied:
 //!

@@ -1,4 +1,4 @@
-//! When this seat may use round 0 for the keys whose home it is (`docs/protocol.md`, "The fast path").
+//! When this seat may use round 0 for the keys whose home it is (`docs/internals/protocol.md#the-fast-path`).
 //!
 //! In the first opening of its store it may from the start. Later it has to wait until a quorum, itself included, has fenced
 //! off its earlier openings, and until it has caught up with each seat of that quorum.

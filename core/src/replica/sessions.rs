@@ -1,4 +1,4 @@
-//! A node's own sessions: opened, kept alive, suspended, closed (`docs/protocol.md`, "Leases").
+//! A node's own sessions: opened, kept alive, suspended, closed (`docs/internals/protocol.md#leases`).
 //!
 //! While any session is open the node sends a heartbeat to all seats, several times in the time that a session may go
 //! unanswered, and counts which seats have acknowledged it. A session is *suspended* while no heartbeat that was sent

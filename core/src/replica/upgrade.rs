@@ -1,4 +1,4 @@
-//! The upgrade of a cluster from before rosters, seat by seat (`docs/protocol.md`, "The upgrade to rosters").
+//! The upgrade of a cluster from before rosters, seat by seat (`docs/internals/protocol.md#reconfiguration`).
 //!
 //! A seat that finds a store of that time keeps its format, and speaks [version 2](version_2) with the peers that know no other. So it can
 //! go back to the older program. That ends when the seat learns of a second roster, which is proposed once all seats are upgraded.

@@ -1,4 +1,5 @@
-//! A node that waits for its seat (`docs/protocol.md`, "Changes of the roster"): the cluster does not have it yet, or another
+//! A node that waits for its seat (`docs/internals/protocol.md#reconfiguration`): the cluster does not have it yet, or
+//! another
 //! store holds it and is away.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Which leases have ended: a bit for each (`docs/protocol.md`, "Forgetting").
+//! Which leases have ended: a bit for each (`docs/internals/protocol.md#ended-leases`).
 //!
 //! Leases that are made by the same node are numbered, and 1,024 of them are on one *page*: sessions of one start of the node,
 //! or latches, or deadlines.

@@ -16,7 +16,7 @@ use crate::codec::{
 /// A key, in RFC 8949 §4.2.1 core deterministic encoding.
 ///
 /// Two keys are one if their encodings are: `{"a":1,"b":2}` is one key whichever field was written first, and `1` is
-/// the same key from Rust and from JavaScript. The float `1.0` is not the integer `1`: `docs/keys.md` lists
+/// the same key from Rust and from JavaScript. The float `1.0` is not the integer `1`: `docs/reference/keys.md` lists
 /// the keys that differ between languages. Using one logs a warning.
 ///
 /// ```

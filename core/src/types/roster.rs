@@ -21,8 +21,8 @@ pub struct Seated {
 
 wire_struct!(Seated { seat, store });
 
-/// What the register `$founding` decides: which stores were there when the cluster began (`docs/protocol.md`,
-/// "Bootstrap").
+/// What the register `$founding` decides: which stores were there when the cluster began
+/// (`docs/internals/protocol.md#bootstrap`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bootstrap {
     /// The cluster's name.
@@ -35,8 +35,8 @@ pub struct Bootstrap {
 
 wire_struct!(Bootstrap { cluster, cluster_size, seats });
 
-/// What the register (`$roster`, e) decides: who sits where from epoch e + 1 on (`docs/protocol.md`, "Changes of the
-/// roster").
+/// What the register (`$roster`, e) decides: who sits where from epoch e + 1 on
+/// (`docs/internals/protocol.md#reconfiguration`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NextRoster {
     /// How many seats there are.

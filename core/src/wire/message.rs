@@ -18,7 +18,7 @@ pub struct Decision {
 
 wire_struct!(Decision { register, bytes });
 
-/// Which leases of a page have ended: see "Forgetting" in `docs/protocol.md`.
+/// Which leases of a page have ended: see `docs/internals/protocol.md#ended-leases`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndedLeases {
     /// The key of the page.

@@ -1,4 +1,4 @@
-//! The messages that nodes send to one another (`docs/wire-format.md`).
+//! The messages that nodes send to one another (`docs/internals/formats.md`).
 //!
 //! A frame is one CBOR array of messages; a message is an array of its number and its fields.
 

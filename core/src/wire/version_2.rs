@@ -1,4 +1,4 @@
-//! Version 2 of the protocol, the last one without rosters (`docs/wire-format.md`, "Version 2").
+//! Version 2 of the protocol, the last one without rosters (`docs/internals/formats.md`).
 //!
 //! Most messages are as they are today. A node of that version closes the link at any message that it does not know.
 

@@ -15,7 +15,7 @@
 //! | `GET /` | a page that shows the cluster |
 //! | `GET /openapi.json` | all of this for machines |
 //!
-//! Its parameters, answers and errors are in `docs/http.md`.
+//! Its parameters, answers and errors are in `docs/reference/http.md`.
 
 mod access;
 mod body;

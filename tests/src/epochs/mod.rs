@@ -1,4 +1,4 @@
-//! A model check of changes of the roster, and of floors (`docs/protocol.md`, "Changes of the roster" and "Names").
+//! A model check of changes of the roster, and of floors (`docs/internals/protocol.md#reconfiguration`).
 //!
 //! A change takes whole nodes hundreds of messages, which is too many for [`model`](crate::model). So this model has one key, the
 //! real acceptor, proposer and reader, and around them stores that follow the rules of the protocol's description.

@@ -1,4 +1,4 @@
-//! Locks among tabs alone, which queue in the browser: `docs/protocol.md`, "Locks among tabs alone".
+//! Locks among tabs alone, which queue in the browser: `docs/internals/protocol.md#locks-among-tabs`.
 
 use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers, in_webkit};
 use serde_json::json;

@@ -1,4 +1,4 @@
-// Warns about keys that look equal in JavaScript, JSON and Rust but are encoded differently (`docs/keys.md`).
+// Warns about keys that look equal in JavaScript, JSON and Rust but are encoded differently (`docs/reference/keys.md`).
 // `core/src/api/ambiguous_keys.rs` has the same rules for CBOR. `core/tests/keys.tsv` tests both.
 
 /** How deep a key is searched. A key that contains itself ends here. */

@@ -1,4 +1,4 @@
-// From JavaScript to CBOR (RFC 8949). `docs/protocol.md`, "Browser tabs", says what becomes of each type. Anything else is refused, with
+// From JavaScript to CBOR (RFC 8949). `docs/internals/formats.md#encoding` says what becomes of each type. Anything else is refused, with
 // the path to it.
 
 import { describe, invalid } from "./errors.js";

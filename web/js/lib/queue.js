@@ -1,4 +1,4 @@
-// Locks among tabs alone (`docs/protocol.md`, "Locks among tabs alone").
+// Locks among tabs alone (`docs/internals/protocol.md#locks-among-tabs`).
 //
 // The browser puts requests in order, so a lock passes on without a round of Paxos. A request is granted once all earlier ones that conflict with
 // it are over. The cluster decides what the browser cannot: which fencing tokens are used up, and that the session of a silent tab has ended.

@@ -1,4 +1,4 @@
-//! Which incarnations a seat has heard of, and which of them it suspects (`docs/protocol.md`, "Leases").
+//! Which incarnations a seat has heard of, and which of them it suspects (`docs/internals/protocol.md#leases`).
 //!
 //! An incarnation is one start of a node. It has *left*, for certain and for ever, once it has said goodbye or a later
 //! start of the same node has said Hello. This seat *suspects* it while no link to it is up and no other seat relays its

@@ -1,4 +1,5 @@
-//! The failure detector: how sessions of nodes that are gone come to end, and deadlines (`docs/protocol.md`, "Leases").
+//! The failure detector: how sessions of nodes that are gone come to end, and deadlines
+//! (`docs/internals/protocol.md#leases`).
 //!
 //! A seat that suspects a node to whose session a key is bound asks the other seats whether they suspect it as well. When
 //! a quorum, itself included, suspects the node in reply to one query within a short time, the session's end is proposed

@@ -1,4 +1,4 @@
-//! The ends of leases, which are remembered by a bit each (`docs/protocol.md`, "Forgetting").
+//! The ends of leases, which are remembered by a bit each (`docs/internals/protocol.md#ended-leases`).
 //!
 //! Once the end of a lease is learned, the row of its end register is dropped: the register holds the one entry that is ever
 //! proposed there. Whoever asks for the register gets a record of it again, which has learned that entry. So no answer differs

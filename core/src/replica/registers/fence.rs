@@ -1,4 +1,4 @@
-//! Round 0 after a restart (`docs/protocol.md`, "The fast path").
+//! Round 0 after a restart (`docs/internals/protocol.md#the-fast-path`).
 //!
 //! A key's home seat sends an entry to the others while its own vote is on its way to the disk. If it crashes then, it does
 //! not know any more what it has proposed, and must not propose anything else in round 0. So after a restart it uses both

@@ -1,4 +1,4 @@
-//! Names that are forgotten (`docs/protocol.md`, "Forgetting").
+//! Names that are forgotten (`docs/internals/protocol.md#compaction`).
 //!
 //! While this store votes, no key is vacant in a generation below the *floor*. So of a key that is vacant at the floor there is nothing to
 //! remember: neither a record nor a row on disk.

@@ -1,4 +1,4 @@
-//! Which requests have their answer, and what to try next (`docs/protocol.md`, "Generations").
+//! Which requests have their answer, and what to try next (`docs/internals/protocol.md#generations`).
 //!
 //! Three things answer a request. An entry without leases that is learned can never change, so it answers every request.
 //! An entry with leases answers those that came before the query by which a quorum said that it is in force. "Absent"

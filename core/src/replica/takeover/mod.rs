@@ -1,4 +1,4 @@
-//! How a store comes to vote under a new roster (`docs/protocol.md`, "Changes of the roster").
+//! How a store comes to vote under a new roster (`docs/internals/protocol.md#reconfiguration`).
 //!
 //! A seat that has learned of the next roster is *sealed*: it never again replies to anything of the epoch before. It tells the
 //! others what its store knows. So does a seat that votes under the new roster already. A store votes there once it knows as

@@ -1,4 +1,4 @@
-// The cluster as this node sees it. All of it goes over the routes that docs/http.md describes.
+// The cluster as this node sees it. All of it goes over the routes that docs/reference/http.md describes.
 
 const $ = (id) => document.getElementById(id);
 const keys = new Map(); // by the key's JSON: its row and its last state
