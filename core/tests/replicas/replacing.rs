@@ -151,6 +151,7 @@ fn a_store_that_has_just_got_the_seat_is_not_taken_for_one_that_was_away_for_lon
     assert_ne!(world.holder(1, 3), heir);
 }
 
+/// Counterexample: a new node transfers state at every past roster, and is refused meanwhile.
 #[test]
 fn a_new_store_goes_on_to_the_latest_of_many_rosters_in_one_step() {
     let mut world = World::new();

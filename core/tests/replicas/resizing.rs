@@ -118,6 +118,7 @@ fn nobody_waits_for_seats_that_have_yet_to_copy() {
     put_all(&mut world, 2);
 }
 
+/// Counterexample: a put blocks for as long as its node waits for a seat.
 #[test]
 fn a_node_that_waits_for_its_seat_has_the_others_do_its_calls() {
     let mut world = World::new();
@@ -331,6 +332,7 @@ fn reads_are_of_one_epoch() {
     }));
 }
 
+/// Counterexample: a removed store stops at any refusal, while the last seat still needs its state.
 #[test]
 fn a_store_that_is_still_needed_outlives_other_refusals() {
     let mut world = World::new();
@@ -347,6 +349,7 @@ fn a_store_that_is_still_needed_outlives_other_refusals() {
     assert_eq!(world.put_number(1, "after", 1), Some((1, true)));
 }
 
+/// Counterexample: a waiting node refuses another newcomer because of an outdated roster.
 #[test]
 fn a_node_that_waits_for_its_seat_turns_nobody_away() {
     let mut world = of_five();

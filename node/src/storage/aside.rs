@@ -105,6 +105,7 @@ mod tests {
         assert_eq!(block_on(LogStorage::open(dir).unwrap().open()).unwrap().records.len(), 3);
     }
 
+    /// Counterexample: after a crash during the move, the remaining files open without the seal and the last votes.
     #[tokio::test]
     async fn a_store_that_was_moved_by_half_does_not_open() {
         let folder = tempfile::tempdir().unwrap();

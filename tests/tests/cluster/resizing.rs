@@ -90,6 +90,7 @@ fn a_cluster_begins_with_one_seat() {
     assert_eq!(cluster.run(2, &["put", "after", "2"]).done().line(), "2");
 }
 
+/// Counterexample: a removed first node, restarted with the same command, bootstraps a second cluster.
 #[test]
 fn the_first_node_begins_no_second_cluster_once_it_was_taken_out() {
     let mut cluster = Cluster::default();
