@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::run::{cargo_command, command, git, run, target};
-use crate::setup::{self, WASM};
+use crate::setup;
 use crate::tools::WASM_BINDGEN;
 use crate::web;
 
@@ -75,10 +75,10 @@ pub fn package(commit: &str) -> Result<(), String> {
 pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> {
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
-    let build = ["rustc", "--package", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
-    run(cargo_in(source, &build).args(["--no-default-features", "--target", WASM]))?;
     let made = package.with_file_name("made");
-    web::bind(&shared_target().join(WASM).join("demo/paxoskv_web.wasm"), &made)?;
+    // Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.
+    fs::remove_dir_all(source.join(".cargo")).ok();
+    web::compile_in(source, &["--no-default-features"], &made)?;
     web::copy_all(&source.join("web/js"), package)?;
     web::lay_out_glue(&made, package)
 }
@@ -87,13 +87,13 @@ pub(crate) fn folder() -> PathBuf {
     target().join("before")
 }
 
-/// The target directory of all other releases, which so share their dependencies.
+/// The target directory for the binaries of other releases, which so share their dependencies.
 fn shared_target() -> PathBuf {
     folder().join("target")
 }
 
 /// Adds build metadata to the workspace's version. Without it, Cargo would take the crates of one release for those
-/// of another in [`shared_target`].
+/// of another in a shared target directory.
 pub(crate) fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
     let start = "\nversion = \"";
     let (head, rest) = manifest.split_once(start).ok_or("Cargo.toml has no workspace version")?;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
-use crate::run::{cargo, command, output, root, run, target};
+use crate::run::{cargo_command, command, output, root, run, target};
 use crate::setup::{self, WASM};
 use crate::tools::{NODE, NPM, WASM_BINDGEN};
 
@@ -84,21 +84,28 @@ pub(crate) fn check_sizes() -> Result<(), String> {
 
 /// Compiles the crate, and makes the bindings; the folder that has them.
 fn compile(wanted: &Build) -> Result<PathBuf, String> {
+    let made = target().join("web/made").join(wanted.folder);
+    compile_in(root(), &[&["--locked"], wanted.features].concat(), &made)?;
+    Ok(made)
+}
+
+/// Compiles the crate of the project in `source`, and writes the bindings to `made`. All releases use one target
+/// directory and the same flags, so they share their dependencies.
+pub(crate) fn compile_in(source: &Path, arguments: &[&str], made: &Path) -> Result<(), String> {
     // Cargo optimises across crates only where it makes nothing that other crates link, as tests do.
-    let build = ["rustc", "--locked", "-p", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
+    let build = ["rustc", "-p", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
     let paths = format!("target.{WASM}.rustflags={:?}", shorter_paths());
     let how = ["--target", WASM, "--profile", "web", "--config", &paths];
     // Values are moved and cleared by one instruction instead of word by word, and loops keep their counters. That takes 6 % off the download.
     let moves = ["--", "-Cllvm-args=-max-store-memcpy=1 -max-store-memset=1 -disable-lsr"];
-    cargo(&[build.as_slice(), &how, wanted.features, &moves].concat())?;
-    let built = target().join(WASM).join("web/paxoskv_web.wasm");
-    let made = target().join("web/made").join(wanted.folder);
-    bind(&built, &made)?;
-    Ok(made)
+    let mut cargo = cargo_command();
+    cargo.current_dir(source).args(build).args(how).args(arguments).arg("--target-dir").arg(target());
+    run(cargo.args(moves))?;
+    bind(&target().join(WASM).join("web/paxoskv_web.wasm"), made)
 }
 
 /// Makes the bindings.
-pub(crate) fn bind(built: &Path, made: &Path) -> Result<(), String> {
+fn bind(built: &Path, made: &Path) -> Result<(), String> {
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "paxoskv"])
         // With the names of functions the download would be half as large again.
