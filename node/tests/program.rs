@@ -369,3 +369,12 @@ fn a_script_ends_at_exit() {
     assert_eq!(text(&output.stdout), "b\n");
     assert!(output.status.success());
 }
+
+#[test]
+fn completions_end_quietly_if_the_reader_has_gone() {
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let mut completions = command(env!("CARGO_BIN_EXE_paxoskv"));
+    let output = completions.args(["completions", "bash"]).stdout(writer).output().unwrap();
+    assert_eq!((output.status.code(), text(&output.stderr)), (Some(0), String::new()));
+}

@@ -145,8 +145,10 @@ async fn run(command: Command) -> Result<i32, Failure> {
         Command::Inspect(args) => backup::inspect(&args),
         Command::Check(args) => check::run(args).await,
         Command::Completions(args) => {
-            clap_complete::generate(args.shell, &mut Cli::command(), "paxoskv", &mut std::io::stdout());
-            Ok(Exit::Done)
+            // The generator panics if a write fails.
+            let mut script = Vec::new();
+            clap_complete::generate(args.shell, &mut Cli::command(), "paxoskv", &mut script);
+            output::bytes(&script).map(|()| Exit::Done)
         }
         Command::Man(args) => clap_mangen::generate_to(Cli::command(), &args.folder)
             .map(|()| Exit::Done)

@@ -21,7 +21,8 @@ pub(crate) fn content(cbor: &[u8]) -> Result<(), Failure> {
     bytes(&content.ok_or_else(|| Failure::error(none))?)
 }
 
-fn bytes(bytes: &[u8]) -> Result<(), Failure> {
+/// Like [`line()`], without a newline.
+pub(crate) fn bytes(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let written = out.write_all(bytes).and_then(|()| out.flush());
     written.map_err(|e| match e.kind() {
