@@ -432,4 +432,13 @@ mod tests {
         frames.take_all();
         assert_eq!((frames.bytes, frames.links.len()), (0, 0));
     }
+
+    #[test]
+    fn the_longest_message_fits_on_the_links_to_four_seats() {
+        let longest = 32 << 20;
+        let (outbox, message) = (Outbox::new(longest, Rules::default(), true), vec![0; longest]);
+        let mut frames = Frames::default();
+        (0..4).for_each(|link| frames.add(LinkId(link), &[&message], longest, outbox.max_waiting));
+        assert_eq!(frames.bytes, 4 * longest);
+    }
 }
