@@ -33,7 +33,9 @@ fn nothing_is_found_with_all_rules() {
     for plan in WORLDS.iter().filter(|plan| wanted(plan.name)) {
         // Breadth sees all that is near, depth sees operations through to their ends.
         let mut seen = Vec::new();
-        for search in [Search::Breadth, Search::Depth] {
+        // One search of a whole world sees all its states. The second only checks how states are compared.
+        let skipped = by_tier(usize::from(plan.whole), 0);
+        for search in [Search::Breadth, Search::Depth].into_iter().skip(skipped) {
             let started = Instant::now();
             // What has to be seen whole may take its time, also on a machine that is busy.
             let (states, time) =
@@ -49,7 +51,7 @@ fn nothing_is_found_with_all_rules() {
         }
         // Two states that are taken for one and are not would lead to other states where the other is met first.
         assert!(
-            !plan.whole || seen[0] == seen[1],
+            !plan.whole || seen.first() == seen.last(),
             "{}: the order of the search matters: {seen:?}",
             plan.name
         );

@@ -41,6 +41,7 @@ const CHECKS: &[Check] = &[
     Check { name: "clippy", needs: &[], run: || clippy(ALL_TARGETS) },
     Check { name: "clippy-demo", needs: &[], run: clippy_demo },
     Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },
+    Check { name: "clippy-fuzz", needs: &[], run: fuzz::clippy },
     Check { name: "documentation", needs: &[], run: || documentation(&[]) },
     Check { name: "packages", needs: &[], run: packages },
 ];

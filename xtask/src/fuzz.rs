@@ -20,12 +20,16 @@ const COVERAGE: &str = "--cfg fuzzing -C passes=sancov-module -C codegen-units=1
 /// The default time for each target, in seconds.
 pub const SECONDS: u64 = 10;
 
-/// The seed of CI's runs: what one run of a commit finds, the next one finds as well.
+/// The default seed: what one run of a commit finds, the next one finds as well.
 pub const SEED: u32 = 1;
 
-/// The run in CI. Optimising the targets would take far longer than the run.
-pub(crate) const BRIEFLY: Plan =
-    Plan { target: None, seconds: 5, seed: SEED, input: None, unoptimised: true };
+/// The workspace's profile for dependencies, with which Clippy reuses those that it has checked there.
+const AS_IN_WORKSPACE: [&str; 4] = [
+    "profile.dev.opt-level=0",
+    "profile.dev.package.'*'.debug=false",
+    "profile.dev.package.'*'.debug-assertions=false",
+    "profile.dev.package.'*'.overflow-checks=false",
+];
 
 /// Limits of one input: an input that takes longer, or more memory, is reported like one that panics.
 const LIMITS: [&str; 2] = ["-timeout=20", "-rss_limit_mb=1024"];
@@ -41,8 +45,6 @@ pub struct Plan {
     pub seed: u32,
     /// Run this input once, and nothing else.
     pub input: Option<PathBuf>,
-    /// Whether to compile without optimisation.
-    pub unoptimised: bool,
 }
 
 /// Runs targets, each from its committed corpus and what earlier runs here have found.
@@ -60,7 +62,7 @@ pub fn fuzz(plan: &Plan) -> Result<(), String> {
     if plan.input.is_some() && chosen.len() > 1 {
         return Err("an input is for one target: name it".into());
     }
-    let folder = build(plan)?;
+    let folder = build(plan.target.as_deref())?;
     if let Some(input) = &plan.input {
         return chosen.into_iter().try_for_each(|name| again(&folder, name, input));
     }
@@ -76,17 +78,12 @@ pub fn fuzz(plan: &Plan) -> Result<(), String> {
     }))
 }
 
-/// Runs the corpus of each target, and a short search with a fixed seed.
-pub(crate) fn briefly() -> Result<(), String> {
-    fuzz(&BRIEFLY)
-}
-
-/// Runs each target for a minute, optimised.
-pub(crate) fn at_length() -> Result<(), String> {
+/// Runs each target for a minute, with the same inputs every time.
+pub(crate) fn test() -> Result<(), String> {
     fuzz(&Plan { seconds: 60, seed: SEED, ..Plan::default() })
 }
 
-/// Checks formatting and lints of the targets, which are a workspace of their own.
+/// Checks the formatting of the targets, which are a workspace of their own.
 ///
 /// # Errors
 ///
@@ -96,8 +93,19 @@ pub fn check() -> Result<(), String> {
     run(cargo_command().current_dir(root()).arg("fmt").args(manifest).args(["--", "--check"]))
 }
 
+/// Lints the targets without compiling the engine.
+pub(crate) fn clippy() -> Result<(), String> {
+    run(cargo_command()
+        .args(["clippy", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target-dir"])
+        .arg(target())
+        .args(AS_IN_WORKSPACE.iter().flat_map(|setting| ["--config", setting]))
+        .args(["--", "-D", "warnings"])
+        // With this, libfuzzer-sys only tells the linker about the library, and Clippy does not link.
+        .env("CUSTOM_LIBFUZZER_PATH", target().join("libunused.a")))
+}
+
 /// Builds targets; where they are.
-pub(crate) fn build(plan: &Plan) -> Result<PathBuf, String> {
+pub(crate) fn build(only: Option<&str>) -> Result<PathBuf, String> {
     let version = output(Command::new("rustc").arg("-vV")).ok_or("rustc does not say what it is")?;
     let host = version.lines().find_map(|line| line.strip_prefix("host: ")).ok_or("rustc has no host")?;
     let folder = target().join("fuzz");
@@ -107,13 +115,8 @@ pub(crate) fn build(plan: &Plan) -> Result<PathBuf, String> {
         .current_dir(root())
         .args(["build", "--locked", "--manifest-path", "fuzz/Cargo.toml", "--target", host, "--target-dir"])
         .arg(&folder)
-        // Clippy compiles the targets, since to check them apart would compile all dependencies once more.
-        .env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")
-        .env("RUSTFLAGS", format!("{COVERAGE} -Dwarnings"));
-    if plan.unoptimised {
-        command.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
-    }
-    match &plan.target {
+        .env("RUSTFLAGS", COVERAGE);
+    match only {
         Some(name) => command.args(["--bin", name]),
         None => command.arg("--bins"),
     };

@@ -129,7 +129,7 @@ fn main() -> ExitCode {
             cargo(&run.into_iter().chain(args.iter().map(String::as_str)).collect::<Vec<_>>())
         }
         Task::Fuzz { target, seconds, seed, input } => {
-            fuzz::fuzz(&fuzz::Plan { target, seconds, seed, input, unoptimised: false })
+            fuzz::fuzz(&fuzz::Plan { target, seconds, seed, input })
         }
         Task::Model { minutes } => cargo(&[
             "run",

@@ -44,7 +44,7 @@ impl Build {
             Self::WasmTests => wasm::build(),
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
-            Self::Fuzz => fuzz::build(&fuzz::BRIEFLY).map(drop),
+            Self::Fuzz => fuzz::build(None).map(drop),
         }
     }
 
@@ -62,8 +62,8 @@ impl Build {
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[Build::Previous, Build::BeforeRosters, Build::WasmTests, Build::OtherPackages, Build::BeforeQueue],
-    &[Build::Package, Build::Fuzz],
+    &[Build::Previous, Build::BeforeRosters, Build::WasmTests, Build::Fuzz],
+    &[Build::Package, Build::OtherPackages, Build::BeforeQueue],
 ];
 
 /// The builds of one test run, each with its result once it has finished.

@@ -112,10 +112,10 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(WEBKIT), PAGES, Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
         .after(&[Build::Package, Build::OtherPackages, Build::BeforeQueue])
         .long(),
-    Part::new("native/fuzz", Binaries::None, |_| fuzz::briefly())
+    Part::new("native/fuzz", Binaries::None, |_| fuzz::test())
         .needs(&[Tools(&[CXX])])
-        .after(&[Build::Fuzz]),
-    Part::new("native/long-fuzz", Binaries::None, |_| fuzz::at_length()).needs(&[Tools(&[CXX])]).long(),
+        .after(&[Build::Fuzz])
+        .long(),
     Part::new("native/long-searches", Binaries::All, native::long_searches).long(),
     Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
         .needs(&[Wasm, Tools(&[PROTOC])])

@@ -41,7 +41,7 @@ const BEFORE_QUEUE: &str = "without_the_queue";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
 
-/// The test binaries that search further in the long tier.
+/// The binaries of `tests/tests` that search further in the long tier.
 const SEARCHES: [&str; 2] = ["model", "simulation"];
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
@@ -60,7 +60,12 @@ pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn long_searches(binaries: &[Binary]) -> Result<(), String> {
-    all_errors(SEARCHES.map(|name| run(test(binaries, name)?.env("PAXOSKV_TEST_LONG", "1"))))
+    let searches = |binary: &&Binary| {
+        let has_storage_tests = binary.kind == Kind::Unit && binary.package() == "node";
+        has_storage_tests || SEARCHES.iter().any(|name| is_named(binary, name))
+    };
+    let run_long = |binary| run(command_of(binaries, binary)?.env("PAXOSKV_TEST_LONG", "1"));
+    all_errors(binaries.iter().filter(searches).map(run_long))
 }
 
 pub(super) fn documentation(_: &[Binary]) -> Result<(), String> {

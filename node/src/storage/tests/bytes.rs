@@ -3,7 +3,7 @@
 use paxoskv_core::storage::StorageError;
 
 use super::faulty::Faulty;
-use super::{Records, after, batch, content, store};
+use super::{Records, after, batch, content, is_long_tier, store};
 
 /// A store with a snapshot, closed segments and an open one, of several openings; and what it holds.
 fn filled() -> (Faulty, Records) {
@@ -54,7 +54,7 @@ fn a_changed_byte_anywhere_is_an_error_or_does_not_matter() {
                 |byte, _| !byte,
                 |byte, _| if byte == 0 { 0xA5 } else { 0 },
             ];
-            for change in changes {
+            for change in &changes[..if is_long_tier() { 3 } else { 1 }] {
                 let copy = disk.copy();
                 copy.change(&name, |bytes| bytes[at] = change(bytes[at], at));
                 refused +=

@@ -23,6 +23,11 @@ type Records = BTreeMap<Vec<u8>, Vec<u8>>;
 const SMALL: Plan =
     Plan { first_segment: 2048, largest_segment: 4096, rewrite_at: 3000, most_segments: 4, inline: true };
 
+/// Whether this is the long tier, which tries more cases.
+fn is_long_tier() -> bool {
+    std::env::var_os("PAXOSKV_TEST_LONG").is_some()
+}
+
 fn store(disk: &Faulty) -> Store {
     Store::new(Arc::new(disk.clone()), SMALL)
 }

@@ -6,7 +6,7 @@ use paxoskv_core::Opening;
 use paxoskv_core::storage::{Batch, StorageError};
 
 use super::faulty::{Fault, Faulty};
-use super::{Records, after, batch, records, store};
+use super::{Records, after, batch, is_long_tier, records, store};
 
 /// Random puts and removes of a few keys, some of them long.
 fn random_batch(random: &mut Rng, opening: Opening) -> Batch {
@@ -65,26 +65,30 @@ fn runs(seed: u64, faults: &[Fault]) -> usize {
     acknowledged
 }
 
+/// Runs `seeds` seeds, which must acknowledge more than `batches`. Outside the long tier, both are a fifth.
+fn many_runs(seeds: u64, faults: &[Fault], batches: usize) {
+    let (seeds, batches) = if is_long_tier() { (seeds, batches) } else { (seeds / 5, batches / 5) };
+    let acknowledged: usize = (0..seeds).map(|seed| runs(seed, faults)).sum();
+    assert!(acknowledged > batches, "{acknowledged}");
+}
+
 #[test]
 #[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn what_was_acknowledged_survives_a_power_cut_at_any_step() {
-    let acknowledged: usize = (0..2000).map(|seed| runs(seed, &[Fault::PowerCut])).sum();
-    assert!(acknowledged > 10_000, "{acknowledged}");
+    many_runs(2000, &[Fault::PowerCut], 10_000);
 }
 
 #[test]
 #[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn what_was_acknowledged_survives_a_full_disk_at_any_step() {
-    let acknowledged: usize = (0..500).map(|seed| runs(seed, &[Fault::Full])).sum();
-    assert!(acknowledged > 3000, "{acknowledged}");
+    many_runs(500, &[Fault::Full], 3000);
 }
 
 #[test]
 #[ignore = "slow without optimisation; `cargo xtask test` runs it"]
 fn what_was_acknowledged_survives_all_faults_in_any_order() {
     let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
-    let acknowledged: usize = (0..3000).map(|seed| runs(seed, &faults)).sum();
-    assert!(acknowledged > 10_000, "{acknowledged}");
+    many_runs(3000, &faults, 10_000);
 }
 
 #[test]
