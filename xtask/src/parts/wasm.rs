@@ -45,17 +45,23 @@ pub(super) fn under_node(_: &[Binary]) -> Result<(), String> {
     run(&mut cargo_test(&[CORE])?)
 }
 
+/// Runs both browsers at once, since each run uses about one core.
 pub(super) fn bindings(_: &[Binary]) -> Result<(), String> {
-    run(command(WASM_PACK.need()?)
-        .args(["test", "--mode", "no-install", "--headless", "--chrome", "--chromedriver"])
-        .arg(CHROMEDRIVER.need()?)
-        .args(["--firefox", "--geckodriver"])
-        .arg(GECKODRIVER.need()?)
-        .arg("web")
-        .args(UNOPTIMISED)
-        .env("WASM_BINDGEN_TEST_TIMEOUT", TIMEOUT)
-        // wasm-pack uses the tools that are on the path.
-        .env("PATH", tools::path_with(&[WASM_BINDGEN, WASM_TEST_RUNNER])?))
+    let mut commands = Vec::new();
+    for (browser, driver) in [("--chrome", CHROMEDRIVER), ("--firefox", GECKODRIVER)] {
+        let mut wasm_pack = command(WASM_PACK.need()?);
+        wasm_pack
+            .args(["test", "--mode", "no-install", "--headless", browser])
+            .arg(format!("--{}", driver.program))
+            .arg(driver.need()?)
+            .arg("web")
+            .args(UNOPTIMISED)
+            .env("WASM_BINDGEN_TEST_TIMEOUT", TIMEOUT)
+            // wasm-pack uses the tools that are on the path.
+            .env("PATH", tools::path_with(&[WASM_BINDGEN, WASM_TEST_RUNNER])?);
+        commands.push(wasm_pack);
+    }
+    run_all(commands, 2)
 }
 
 fn in_browsers(tests: &[&str], arguments: &[&str]) -> Result<(), String> {
