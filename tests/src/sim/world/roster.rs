@@ -228,7 +228,7 @@ impl World {
         // In the epoch that was to end, a node may only have missed who got an empty seat.
         if status.epoch > epoch && goal.is_done(&status) {
             let seated = status.seats.iter().filter(|seat| seat.state != SeatState::Waiting);
-            seated.filter_map(|seat| seat.store).for_each(|store| self.keep_seated(goal, store));
+            self.follow_roster(goal, &seated.filter_map(|of| Some((of.seat, of.store?))).collect::<Vec<_>>());
             self.change = None;
             return Ok(());
         }
@@ -248,22 +248,25 @@ impl World {
         let Outcome::Value { entry, .. } = outcome else { return };
         let next = NextRoster::from_value(&entry.value).filter(|next| asked == call && goal.is_reached(next));
         if let Some(next) = next {
-            next.seats.iter().for_each(|seated| self.keep_seated(goal, seated.store));
+            self.follow_roster(goal, &next.seats.iter().map(|of| (of.seat, of.store)).collect::<Vec<_>>());
             self.change = None;
         }
     }
 
     /// A shrinking roster removes only the stores that its proposer knew of. Any other waits like a spare, and may get
-    /// its seat back when the cluster grows. The cluster then refuses the node that was started for that seat.
-    fn keep_seated(&mut self, goal: Goal, store: StoreId) {
-        let has_store = |host: &Host| host.disk.is_some_and(|disk| self.disks[disk].store == Some(store));
-        let is_back = |host: &&Host| has_store(host) && host.removed && !host.retired;
-        let Some(back) = self.hosts.iter().find(is_back).filter(|_| matches!(goal, Goal::Resize(_))) else {
-            return;
+    /// a seat when the cluster grows. The cluster then refuses the node that was started for that seat.
+    fn follow_roster(&mut self, goal: Goal, roster: &[(Seat, StoreId)]) {
+        let is_seated = |host: &Host| {
+            let own = host.disk.and_then(|disk| self.disks[disk].store);
+            roster.iter().any(|(_, store)| own == Some(*store))
         };
-        let (seat, disk) = (back.seat, back.disk);
-        for host in self.hosts.iter_mut().filter(|host| host.seat == seat) {
-            host.removed = host.disk != disk;
+        let is_back = |host: &Host| is_seated(host) && host.removed && !host.retired;
+        if !matches!(goal, Goal::Resize(_)) || !self.hosts.iter().any(is_back) {
+            return;
+        }
+        for host in &mut self.hosts {
+            let is_seat_held = roster.iter().any(|(seat, _)| host.seat == Some(seat.get()));
+            host.removed = !is_seated(host) && (host.removed || is_seat_held);
         }
     }
 }
