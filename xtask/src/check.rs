@@ -43,7 +43,6 @@ const CHECKS: &[Check] = &[
     Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },
     Check { name: "clippy-fuzz", needs: &[], run: fuzz::clippy },
     Check { name: "documentation", needs: &[], run: || documentation(&[]) },
-    Check { name: "packages", needs: &[], run: packages },
 ];
 
 /// Runs the checks of these names, or all if there are none, each to its end.
@@ -130,8 +129,8 @@ fn documentation(features: &[&str]) -> Result<(), String> {
 }
 
 /// Checks that each public crate can be packaged: that it needs nothing beside its folder but other packages.
-fn packages() -> Result<(), String> {
-    // The lints have compiled them already.
+pub(crate) fn packages() -> Result<(), String> {
+    // `cargo xtask release` also compiles them.
     let how = ["package", "--locked", "--quiet", "--no-verify", "--allow-dirty"];
     let which = PUBLIC.iter().flat_map(|name| ["-p", *name]);
     cargo(&how.into_iter().chain(which).collect::<Vec<_>>())

@@ -117,6 +117,7 @@ pub(super) const PARTS: &[Part] = &[
         .after(&[Build::Fuzz])
         .long(),
     Part::new("native/long-searches", Binaries::All, native::long_searches).long(),
+    Part::new("native/packages", Binaries::None, |_| check::packages()).long(),
     Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
         .needs(&[Wasm, Tools(&[PROTOC])])
         .long(),

@@ -60,6 +60,7 @@ pub(super) const SLOW: &[&str] = &[
     "queue::firefox::a_database_that_is_closed_or_fails_holds_up_no_lock",
     "queue::firefox::a_try_finds_a_lock_free_after_a_crash_of_the_browser",
     "queue::firefox::keys_of_a_holder_are_vacant_before_the_next_one",
+    "queue::firefox::tabs_in_a_loop_take_turns",
     "queue::firefox::tabs_that_take_locks_in_another_way_are_refused",
     "queue::firefox::those_who_wait_go_on_waiting_behind_a_thief",
     "queue::firefox::tokens_grow_when_the_browser_forgets_the_queue",
@@ -79,5 +80,6 @@ pub(super) const SLOW: &[&str] = &[
     "tabs::firefox::a_tab_that_navigates_away_has_left",
     "tabs::firefox::a_token_is_refreshed_by_one_tab",
     "tabs::firefox::one_tab_is_enough",
+    "tabs::firefox::tabs_may_keep_their_votes_in_memory",
     "tabs::firefox::the_first_example_of_the_readme_works",
 ];
