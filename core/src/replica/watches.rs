@@ -1,4 +1,4 @@
-//! Who is notified of changes (`docs/internals/protocol.md#watches`).
+//! Watches of keys and prefixes (`docs/internals/protocol.md#watches`).
 //!
 //! A watcher asks with the state it knows, and is answered once this seat has learned of a later one. Then it asks again
 //! with that. So a slow watcher skips states by itself, nothing queues up for it, and it can go on at any other seat.
