@@ -445,6 +445,9 @@ impl Replica {
             self.peers.review(&mut self.cx, &self.membership);
             self.registers.make_all_ready();
         }
+        if !self.cx.outbox.is_open() {
+            self.peers.mark_changed(); // Peers count towards the quorum from now on.
+        }
         let to_self = self.cx.outbox.persisted();
         self.hear_self(to_self);
     }

@@ -86,3 +86,16 @@ fn a_seat_of_version_7_cannot_vote_while_it_catches_up() {
     // A newer seat would report that with `Voting`.
     assert_eq!([has_quorum(7), has_quorum(PROTOCOL)], [false, true]);
 }
+
+#[test]
+fn a_restarted_seat_reports_no_quorum_until_its_peers_can_hear_it() {
+    let mut world = World::new();
+    world.slow_disk = Some(1);
+    world.start(1);
+    world.link_all(&[1, 2, 3]);
+    assert_eq!(world.status(1).to_string(), "[quorum:no] 3 of 3 seats");
+
+    world.with_quorum.clear();
+    world.pass_milliseconds(20);
+    assert!(world.with_quorum.contains(&1), "the change is published");
+}

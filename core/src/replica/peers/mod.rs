@@ -139,6 +139,11 @@ impl Peers {
         self.greeted().find(|(_, _, hello)| hello.incarnation() == incarnation).map(|(link, ..)| link)
     }
 
+    /// Has the status computed again.
+    pub(super) fn mark_changed(&mut self) {
+        self.changed = true;
+    }
+
     /// Whether links or the roster have changed since this was asked last.
     pub(super) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)

@@ -80,7 +80,9 @@ impl Peers {
         let electorate = &self.electorate;
         let others =
             if cx.me.seat.is_some() { electorate.voter_links() } else { electorate.claimant_links() };
-        let others = others.iter().filter(|link| !self.voting.abstaining.contains_key(link)).count();
+        // Until the boot is durable no Hello has left, so no peer has had a reason to say that it cannot vote.
+        let votes = |link: &&LinkId| cx.outbox.is_open() && !self.voting.abstaining.contains_key(link);
+        let others = others.iter().filter(votes).count();
         others + usize::from(self.voting.votes && membership.is_member(&cx.me)) >= electorate.quorum()
     }
 }

@@ -71,6 +71,8 @@ pub struct World {
     pub session: Option<SessionId>,
     /// Nodes that have published a status without a quorum, once for each such status.
     pub without_quorum: Vec<u8>,
+    /// The same for statuses with a quorum.
+    pub with_quorum: Vec<u8>,
     /// Nodes that have closed links, and why.
     pub closed: Vec<(u8, CloseReason)>,
     /// Nodes that found that every seat refuses them.
@@ -222,6 +224,7 @@ impl World {
                         (self.opened, self.session) = (self.opened + 1, Some(session));
                     }
                     Output::Status(status) if !status.quorum => self.without_quorum.push(at),
+                    Output::Status(_) => self.with_quorum.push(at),
                     Output::Reply { call, outcome } if call.0 < UNRECORDED => {
                         self.replies[call.0 as usize] = Some(outcome);
                     }

@@ -451,6 +451,7 @@ impl World {
         at.status = None;
         at.frozen = None;
         at.woken_at = None;
+        at.wrong_since = None;
         at.start += 1;
         self.host_lost(host);
         self.owners_lost(host);
