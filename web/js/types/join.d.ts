@@ -74,7 +74,10 @@ export interface JoinOptions extends CallOptions {
   sessionGrace?: Milliseconds | undefined;
   /** A session, and all that is bound to it, is suspended after so long without a quorum. 75 s between tabs, else half of the grace. */
   suspendAfter?: Milliseconds | undefined;
-  /** A link to a native node that is silent for this long is closed. At least 10 ms. 3 s unless set. */
+  /**
+   * A link to a native node is closed after this much silence, or up to three times as much if round trips are slow.
+   * A link between tabs is closed after seven times as much. At least 10 ms. 3 s unless set.
+   */
   peerTimeout?: Milliseconds | undefined;
   /** The time between heartbeats on such links. At least 10 ms. 500 ms unless set. */
   heartbeat?: Milliseconds | undefined;
