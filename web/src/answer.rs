@@ -1,5 +1,7 @@
-//! Results and errors, as JavaScript gets them: one item of CBOR, which it reads like any value. So an answer crosses the border once,
-//! and comes out as the object that the API promises.
+//! Encodes results and errors for JavaScript.
+//!
+//! Each is one CBOR item, which JavaScript decodes like any stored value. A result therefore crosses the WebAssembly
+//! boundary once, and decodes directly to the object that the public API returns.
 
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
@@ -8,12 +10,12 @@ use paxoskv_core::{
 };
 use wasm_bindgen::JsValue;
 
-/// Has a form in CBOR.
+/// A type that can be encoded as CBOR.
 pub(crate) trait Plain {
     fn write(&self, w: &mut Writer);
 }
 
-/// Can be the result of a call: bytes of CBOR, or an object that owns something.
+/// The result of a call: either CBOR bytes or a handle that owns a Rust value.
 pub(crate) trait Answer {
     fn into_js(self) -> JsValue;
 }
@@ -24,7 +26,7 @@ impl<T: Plain> Answer for T {
     }
 }
 
-/// The CBOR of something, as a `Uint8Array`.
+/// Encodes `plain` as CBOR in a `Uint8Array`.
 #[inline(never)]
 pub(crate) fn bytes(plain: &dyn Plain) -> JsValue {
     let mut w = Writer::new();
@@ -32,7 +34,7 @@ pub(crate) fn bytes(plain: &dyn Plain) -> JsValue {
     js_sys::Uint8Array::from(w.finish().as_slice()).into()
 }
 
-/// Writes an object.
+/// Writes a map that decodes to a JavaScript object.
 pub(crate) fn object(w: &mut Writer, properties: &[(&str, &dyn Plain)]) {
     w.map(properties.len());
     for (name, value) in properties {
@@ -41,7 +43,7 @@ pub(crate) fn object(w: &mut Writer, properties: &[(&str, &dyn Plain)]) {
     }
 }
 
-/// An error that is thrown.
+/// A CBOR-encoded error, thrown as a JavaScript exception.
 pub struct Thrown(JsValue);
 
 impl From<Error> for Thrown {
@@ -56,7 +58,7 @@ impl From<Thrown> for JsValue {
     }
 }
 
-/// An item that is written already.
+/// An already encoded CBOR item.
 struct Raw<'a>(&'a [u8]);
 
 macro_rules! plain {
@@ -137,7 +139,7 @@ impl Plain for (Key, State) {
     }
 }
 
-/// A key's state, with the key where several are watched. A vacant key has no `value`.
+/// Writes a key's state. Only prefix watches include `key`, and a vacant key has no `value`.
 fn state(w: &mut Writer, key: Option<&Key>, State { generation, found }: &State) {
     let (raw_key, value) = (key.map(|key| Raw(key.cbor())), found.as_ref().map(|found| Raw(found.cbor())));
     let all: [(&str, &dyn Plain); 4] =

@@ -1,4 +1,4 @@
-//! Futures and streams, as JavaScript awaits and cancels them: see `js/lib/calls.js`.
+//! Futures and streams that JavaScript can await and cancel. The other side is `js/lib/calls.js`.
 
 use std::cell::RefCell;
 use std::future::{Future, IntoFuture, poll_fn};
@@ -14,10 +14,10 @@ use wasm_bindgen_futures::future_to_promise;
 
 use crate::answer::{Answer, Thrown};
 
-/// A future or a stream whose type is forgotten, so that the code which drives it is there once.
+/// A type-erased future or stream, so that the code that polls it is compiled only once.
 type Polled = dyn FnMut(&mut Context<'_>) -> Poll<Result<JsValue, Error>>;
 
-/// A call that is under way.
+/// An operation in progress.
 #[wasm_bindgen]
 pub struct Call {
     result: Promise,
@@ -31,14 +31,14 @@ struct Work {
 }
 
 impl Call {
-    /// Begins a call.
+    /// Starts `call` in the background.
     pub(crate) fn new<T: Answer>(
         call: impl IntoFuture<Output = Result<T, Error>, IntoFuture: 'static>,
     ) -> Self {
         Self::of_future(call.into_future())
     }
 
-    /// Most calls of the core have one type of future for each type of answer.
+    /// Separate from `new` to reduce code size: most calls with the same result type share one future type.
     fn of_future<T: Answer>(future: impl Future<Output = Result<T, Error>> + 'static) -> Self {
         let mut future = Box::pin(future);
         Self::begin(Box::new(move |cx| future.as_mut().poll(cx).map_ok(T::into_js)))
@@ -61,24 +61,24 @@ impl Call {
 
 #[wasm_bindgen]
 impl Call {
-    /// Resolves to the answer. Rejected with the CBOR of an error, or with `undefined` where the call was cancelled.
+    /// Returns a promise for the result. It rejects with a CBOR-encoded error, or with `undefined` if the call is
+    /// cancelled.
     pub fn result(&self) -> Promise {
         self.result.clone()
     }
 
-    /// Drops the call's future, unless that has ended.
+    /// Cancels the call by dropping its future. Does nothing if the call has finished.
     pub fn cancel(&self) {
         let work = self.work.replace(Work { is_cancelled: true, waker: None });
         work.waker.into_iter().for_each(Waker::wake);
     }
 }
 
-/// A stream, until it is freed.
+/// A stream of results. Freeing it drops the stream once no call to `next` is pending.
 #[wasm_bindgen]
 pub struct Items(Rc<RefCell<Box<Polled>>>);
 
 impl Items {
-    /// Of a stream that can fail.
     pub(crate) fn new<T: Answer>(mut items: impl Stream<Item = Result<T, Error>> + Unpin + 'static) -> Self {
         Self::begin(Box::new(move |cx| {
             let next = Pin::new(&mut items).poll_next(cx);
@@ -94,7 +94,7 @@ impl Items {
 
 #[wasm_bindgen]
 impl Items {
-    /// The next item, or `undefined` at the end. One such call at a time.
+    /// Resolves to the next item, or to `undefined` at the end. Only one call may be pending at a time.
     pub fn next(&self) -> Call {
         let items = Rc::clone(&self.0);
         Call::begin(Box::new(move |cx| items.borrow_mut()(cx)))

@@ -1,20 +1,20 @@
-//! The entries of a store's log.
+//! The format of a store's log entries.
 //!
-//! An entry is a sequence of changes. A change is a byte, 1 for a record that is put and 0 for one that is removed; then the key; then for
-//! a put the value. Key and value each come after their length in 4 bytes, little-endian.
+//! An entry is a sequence of changes. Each change is a tag byte (1 for a put, 0 for a removal), the key and, for a put,
+//! the value. Keys and values are prefixed with their length as a little-endian `u32`.
 
 use paxoskv_core::storage::Record;
 use paxoskv_sorted::{Gather, Map};
 
-/// The changes of one entry are about so long at most; a longer batch becomes several entries.
+/// Soft limit on an entry's size in bytes. A larger batch is split into several entries.
 const ENTRY: usize = 4 << 20;
 
-/// The length of a record in the log.
+/// The encoded size of a record, in bytes.
 pub(crate) fn length(record: &Record) -> usize {
     9 + record.key.len() + record.value.len()
 }
 
-/// Changes as entries.
+/// Encodes a batch as log entries.
 pub(crate) fn write(puts: &[Record], removes: &[Vec<u8>]) -> Vec<Vec<u8>> {
     let mut entries: Vec<Vec<u8>> = Vec::new();
     let mut add = |key: &[u8], value: Option<&[u8]>| {
@@ -34,12 +34,12 @@ pub(crate) fn write(puts: &[Record], removes: &[Vec<u8>]) -> Vec<Vec<u8>> {
     entries
 }
 
-/// The records that entries leave.
+/// The records that result from replaying entries.
 #[derive(Default)]
 pub(crate) struct Records(Map<Vec<u8>, Vec<u8>>);
 
 impl Records {
-    /// Applies the next entry; `None` where it is none.
+    /// Applies the next entry. Returns `None` if it is malformed.
     pub(crate) fn apply(&mut self, mut entry: &[u8]) -> Option<()> {
         while let Some(is_put) = entry.split_off_first() {
             let key = bytes(&mut entry)?;

@@ -1,19 +1,19 @@
-//! The WebAssembly of the npm package `paxoskv`: a node, as JavaScript starts it and calls it.
+//! WebAssembly bindings for the npm package `paxoskv`.
 //!
-//! Everything that decides is here, and is the same code as in a server. Everything that talks to the browser is JavaScript, in
-//! `js/lib`, where it takes a sixth of the download: the API, links between tabs, IndexedDB, the clock. These bindings trust their
-//! arguments, which that code has checked.
+//! This crate runs the same protocol code as a native node. The browser-facing parts (the public API, links between
+//! tabs, IndexedDB and the clock) are JavaScript in `js/lib`, where they take a sixth of the download size that they
+//! would in Rust. That code validates all arguments, so these bindings trust them.
 //!
-//! | module | what |
+//! | Module | Contents |
 //! |---|---|
-//! | `start`, `setup` | how a node is put together |
-//! | `node` | the calls of a node |
-//! | `owned` | sessions, what is held by them, and messages to them |
-//! | `call` | futures and streams, as JavaScript awaits and cancels them |
-//! | `answer` | results and errors, as CBOR |
-//! | `ports` | the core's transport, storage and timer, made of objects of JavaScript |
-//! | `native` | links to native nodes, in the builds that have them |
-//! | `entries` | the format of a store's log |
+//! | `start`, `setup` | Node construction and options |
+//! | `node` | Operations on a node |
+//! | `owned` | Handles for sessions, holdings and received messages |
+//! | `call` | Cancellable futures and streams for JavaScript |
+//! | `answer` | CBOR encoding of results and errors |
+//! | `ports` | Transport, storage and timer, backed by JavaScript objects |
+//! | `native` | Links to native nodes (features `ws` and `libp2p`) |
+//! | `entries` | The format of a store's log entries |
 
 #[cfg(target_family = "wasm")]
 mod answer;
@@ -47,7 +47,7 @@ pub use {
     start::{incarnation, start},
 };
 
-/// Smaller than the standard library's.
+/// Compiles to less code than the standard library's allocator.
 #[cfg(target_family = "wasm")]
 #[global_allocator]
 static ALLOCATOR: talc::wasm::WasmDynamicTalc = talc::wasm::new_wasm_dynamic_allocator();

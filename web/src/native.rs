@@ -1,4 +1,4 @@
-//! Links to native nodes: over WebSocket and, in the largest build, over libp2p.
+//! Links to native nodes over WebSocket and, with the `libp2p` feature, over libp2p.
 
 use js_sys::{Array, Uint8Array};
 use paxoskv_core::{Builder, Error, Settings, Transport};
@@ -20,11 +20,13 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    /// Reads `ws`, `libp2p` and `secret`. Seats are linked to each other, even those of two browsers, so they wait at relays. An observer
-    /// needs no more than the nodes that it dials.
+    /// Reads the options `ws`, `libp2p` and `secret`.
+    ///
+    /// Seats must link to each other, even across browsers, so they wait for connections at relays. An observer needs
+    /// only the nodes that it dials.
     #[cfg_attr(
         not(feature = "libp2p"),
-        expect(unused_variables, reason = "only libp2p has to be told of these")
+        expect(unused_variables, reason = "only libp2p needs the cluster name")
     )]
     pub(crate) fn read(
         cluster: &str,
@@ -55,7 +57,7 @@ impl Nodes {
     }
 }
 
-/// Adds the addresses in an option, which have to be of this type. Returns whether there are any.
+/// Checks that each address in `option` parses as `A`, and appends it. Returns whether there were any.
 fn read<A>(setup: &Setup, option: &str, addresses: &mut Vec<String>) -> Result<bool, Error>
 where
     A: std::str::FromStr<Err: std::fmt::Display>,
@@ -64,13 +66,13 @@ where
     for address in given.iter().filter_map(|address| address.as_string()) {
         address
             .parse::<A>()
-            .map_err(|why| Error::invalid(format!("options.{option}: \"{address}\" is {why}")))?;
+            .map_err(|why| Error::invalid(format!("options.{option}: \"{address}\": {why}")))?;
         addresses.push(address);
     }
     Ok(given.length() > 0)
 }
 
-/// Gives a node its links to native nodes.
+/// Adds the transports and addresses of `nodes` to `builder`.
 pub(crate) async fn link<S, T: Transport, C>(
     builder: Builder<S, T, C>,
     nodes: Nodes,
@@ -88,11 +90,11 @@ pub(crate) async fn link<S, T: Transport, C>(
     Ok(builder)
 }
 
-/// Only the builds that link over WebSocket have this.
+/// Does nothing. JavaScript checks for this export to detect a build with WebSocket support.
 #[wasm_bindgen(js_name = hasWebSockets)]
 pub fn has_web_sockets() {}
 
-/// What a ticket says: `cluster`, `clusterSize`, `addresses` and `secret`.
+/// Parses a ticket into a CBOR object with `cluster`, `clusterSize`, `addresses` and `secret`.
 #[cfg(feature = "libp2p")]
 #[wasm_bindgen(js_name = readTicket)]
 pub fn read_ticket(text: &str) -> Result<JsValue, Thrown> {

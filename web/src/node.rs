@@ -1,5 +1,6 @@
-//! The calls of a node. Each is that of [`Cluster`] by the same name. Keys and values are bytes of CBOR, and times are milliseconds, where
-//! `Infinity` is for ever.
+//! Operations on a node, most of which wrap the [`Cluster`] method of the same name.
+//!
+//! Keys and values are CBOR bytes. Times are in milliseconds, and `Infinity` means no limit.
 
 use std::time::UNIX_EPOCH;
 
@@ -13,7 +14,7 @@ use crate::call::{Call, Items};
 use crate::owned::Granted;
 use crate::ports::duration;
 
-/// A node that is put together.
+/// A node, as created by [`start`](crate::start()).
 #[wasm_bindgen]
 pub struct Node {
     cluster: Cluster,
@@ -32,50 +33,52 @@ impl Answer for Node {
     }
 }
 
-/// How the node itself is.
+/// Lifecycle, status and reconfiguration.
 #[wasm_bindgen]
 impl Node {
-    /// Runs the node until it has ended. To cancel this stops it where it is, like a crash.
+    /// Runs the node until it stops. Cancelling the call stops it abruptly, like a crash. A second call throws
+    /// `Closed`.
     pub fn run(&mut self) -> Result<Call, Thrown> {
         Ok(Call::new(self.driver.take().ok_or(Error::Closed)?))
     }
 
-    /// Rejected once every seat has refused this node.
+    /// Rejects once every reachable seat has refused this node, if it was never a member. Never resolves.
     pub fn refused(&self) -> Call {
         let cluster = self.cluster.clone();
         Call::new(async move { Err::<(), _>(cluster.refused().await) })
     }
 
-    /// Says goodbye.
+    /// Notifies the peers and stops the node gracefully.
     pub fn leave(&self) -> Call {
         let cluster = self.cluster.clone();
         Call::new(async move { cluster.leave().map(Ok).await })
     }
 
-    /// The state of the cluster.
+    /// Resolves to the cluster's status.
     pub fn status(&self, timeout: f64) -> Call {
         Call::new(self.cluster.status().timeout(duration(timeout)))
     }
 
-    /// The states of the cluster, as this node sees them.
+    /// Streams the cluster's status as this node sees it.
     pub fn statuses(&self) -> Items {
         Items::new(self.cluster.statuses().map(Ok))
     }
 
-    /// The error of a call whose time is over now.
+    /// Returns the CBOR-encoded error for a call that times out now: `NoQuorum` or `Timeout`.
     #[wasm_bindgen(js_name = timedOut)]
     pub fn timed_out(&self) -> JsValue {
         let status = self.cluster.statuses().next().now_or_never().flatten();
         bytes(&status.map_or(Error::Timeout { effect: Effect::None }, |status| status.timed_out()))
     }
 
-    /// Takes a store out of its seat, perhaps for the node that waits for seat `with`.
+    /// Removes the store in `seat`. If `with` is set, the spare waiting for that seat number replaces it.
     pub fn replace(&self, seat: u8, with: Option<u8>, timeout: f64) -> Call {
         let change = with.map_or(self.cluster.replace(seat), |with| self.cluster.replace_with(seat, with));
         Call::new(change.timeout(duration(timeout)))
     }
 
-    /// Gives the cluster another number of seats.
+    /// Changes the number of seats. Unless `needs_spares` is set, the cluster can grow without spares for the new
+    /// seats.
     pub fn resize(&self, seats: u8, needs_spares: bool, timeout: f64) -> Call {
         let change = self.cluster.resize(seats).timeout(duration(timeout));
         Call::new(if needs_spares { change } else { change.without_spares() })
@@ -84,7 +87,7 @@ impl Node {
 
 #[wasm_bindgen]
 extern "C" {
-    /// What the life of an entry is bound to.
+    /// The lease options of a put.
     pub type Leases;
 
     #[wasm_bindgen(method, getter)]
@@ -104,7 +107,7 @@ extern "C" {
 /// Keys.
 #[wasm_bindgen]
 impl Node {
-    /// Associates a key with a value, once.
+    /// Writes `value` if the key is vacant. Resolves to the chosen value, its generation and whether this put won.
     pub fn put(
         &self,
         bucket: &str,
@@ -133,7 +136,8 @@ impl Node {
         Ok(Call::new(put.timeout(duration(timeout))))
     }
 
-    /// The value of a key.
+    /// Resolves to a key's value and generation, or to `undefined` if it is vacant. `local` reads only what has already
+    /// been learned, and `wait` waits for a value.
     pub fn get(
         &self,
         bucket: &str,
@@ -147,22 +151,22 @@ impl Node {
         Ok(Call::new(if wait { get.wait() } else { get }))
     }
 
-    /// Ends the entry of a key.
+    /// Erases a key's entry.
     pub fn erase(&self, bucket: &str, key: &[u8], timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.erase(Key::from_cbor(key)?).bucket(bucket).timeout(duration(timeout))))
     }
 
-    /// The session that a key is bound to.
+    /// Resolves to the ID of the session that a key is attached to, if any.
     pub fn owner(&self, bucket: &str, key: &[u8], timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.owner(Key::from_cbor(key)?).bucket(bucket).timeout(duration(timeout))))
     }
 
-    /// The keys that begin with a prefix.
+    /// Streams the keys that start with `prefix`.
     pub fn keys(&self, bucket: &str, prefix: &str, timeout: f64) -> Items {
         Items::new(self.cluster.keys(prefix).bucket(bucket).timeout(duration(timeout)))
     }
 
-    /// The states of a key, from a generation on.
+    /// Streams a key's states, skipping generations before `from`.
     pub fn watch(&self, bucket: &str, key: &[u8], from: Option<f64>) -> Result<Items, Thrown> {
         let watch = self.cluster.watch(Key::from_cbor(key)?).bucket(bucket);
         Ok(Items::new(match from {
@@ -171,13 +175,13 @@ impl Node {
         }))
     }
 
-    /// The states of all keys that begin with a prefix.
+    /// Streams the states of all keys that start with `prefix`.
     #[wasm_bindgen(js_name = watchPrefix)]
     pub fn watch_prefix(&self, bucket: &str, prefix: &str) -> Items {
         Items::new(self.cluster.watch_prefix(prefix).bucket(bucket))
     }
 
-    /// Decides what a bucket is.
+    /// Creates a bucket. Resolves to its kind, which an earlier call may already have set.
     #[wasm_bindgen(js_name = createBucket)]
     pub fn create_bucket(&self, name: &str, droppable: bool, timeout: f64) -> Call {
         let kind = if droppable { BucketKind::Droppable } else { BucketKind::Plain };
@@ -194,7 +198,7 @@ impl Node {
 /// Sessions and messages.
 #[wasm_bindgen]
 impl Node {
-    /// Opens a session, or gives the node's own.
+    /// Resolves to the node's own session if `own` is set, and otherwise opens a new one.
     pub fn session(&self, own: bool, timeout: f64) -> Call {
         let session = if own { self.cluster.session() } else { self.cluster.open_session() };
         Call::new(session.timeout(duration(timeout)))
@@ -211,39 +215,39 @@ impl Node {
         Ok(Call::new(self.cluster.end_session(session.parse()?)))
     }
 
-    /// The numbers of its sessions, but for its own.
+    /// Returns the numbers of this node's open sessions as CBOR, excluding the node's own session.
     #[wasm_bindgen(js_name = openSessions)]
     pub fn open_sessions(&self) -> JsValue {
         bytes(&self.cluster.open_sessions())
     }
 
-    /// Sends a message.
+    /// Sends a message to the session `to`.
     pub fn send(&self, to: &str, message: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.send(to.parse()?, Value::from_cbor(message)?).timeout(duration(timeout))))
     }
 
-    /// Sends a request, and resolves to the answer.
+    /// Sends a request to the session `to`, and resolves to the answer.
     pub fn call(&self, to: &str, request: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.call(to.parse()?, Value::from_cbor(request)?).timeout(duration(timeout))))
     }
 }
 
-/// What to do where another has a lock.
+/// What to do if a lock is already held.
 #[wasm_bindgen]
 #[derive(Clone, Copy)]
 pub enum Otherwise {
-    /// Wait for it.
+    /// Wait until it is free.
     Wait,
     /// Resolve to `undefined`.
     GiveUp,
-    /// Take it.
+    /// Take it from its holder.
     Steal,
 }
 
 /// Locks, elections, barriers and names.
 #[wasm_bindgen]
 impl Node {
-    /// Takes a lock, for a holder that says this of itself.
+    /// Acquires a lock. `by` describes the holder in [`locks`](Self::locks).
     pub fn lock(
         &self,
         name: String,
@@ -264,48 +268,48 @@ impl Node {
         }))
     }
 
-    /// The holders of locks: all, or those that share them.
+    /// Streams the current lock holders, or only the holders of shared locks if `shared` is set.
     pub fn locks(&self, shared: bool, timeout: f64) -> Items {
         let holders = if shared { self.cluster.shared_locks() } else { self.cluster.locks() };
         Items::new(holders.timeout(duration(timeout)))
     }
 
-    /// Waits until elected.
+    /// Campaigns with `value`, and resolves to a holding once elected.
     pub fn campaign(&self, election: String, value: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         let campaign = self.cluster.election(election).campaign(Value::from_cbor(value)?);
         let office = campaign.timeout(duration(timeout)).into_future();
         Ok(Call::new(office.map_ok(|office| Granted(Some(office.into())))))
     }
 
-    /// The leader's value.
+    /// Resolves to the current leader's value, or to `undefined` if there is no leader.
     pub fn leader(&self, election: String, timeout: f64) -> Call {
         Call::new(self.cluster.election(election).leader().timeout(duration(timeout)))
     }
 
-    /// Asks whoever is in office.
+    /// Sends a request to the leader, and resolves to the answer.
     #[wasm_bindgen(js_name = callLeader)]
     pub fn call_leader(&self, election: String, request: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         let call = self.cluster.election(election).call(Value::from_cbor(request)?);
         Ok(Call::new(call.timeout(duration(timeout))))
     }
 
-    /// The leader's value, now and as it changes.
+    /// Streams the leader's value, starting with the current state.
     pub fn observe(&self, election: String) -> Items {
         Items::new(self.cluster.election(election).observe())
     }
 
-    /// Waits at a barrier.
+    /// Resolves once `parties` participants have reached the barrier.
     pub fn barrier(&self, name: String, parties: u32, timeout: f64) -> Call {
         Call::new(self.cluster.barrier(name, parties).wait().timeout(duration(timeout)))
     }
 
-    /// Registers a name, if it is free.
+    /// Registers a name. Resolves to a holding, or to `undefined` if the name is taken.
     pub fn register(&self, name: String, value: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
         let register = self.cluster.register(name, Value::from_cbor(value)?).timeout(duration(timeout));
         Ok(Call::new(register.try_now().map_ok(|name| Granted(name.map(Into::into)))))
     }
 
-    /// The value that a name was registered with.
+    /// Resolves to the value registered under `name`, if any.
     pub fn whereis(&self, name: &str, timeout: f64) -> Call {
         Call::new(self.cluster.whereis(name).timeout(duration(timeout)))
     }

@@ -1,4 +1,4 @@
-//! Sessions, what is held by them, and messages to them. To free one of these objects is to drop it.
+//! Handles for sessions, holdings and received messages. Freeing a handle in JavaScript drops the Rust value.
 
 use futures::{FutureExt, StreamExt};
 use paxoskv_core::{Messages, SessionState, Value, recipes};
@@ -31,42 +31,43 @@ fn messages(messages: Messages) -> Items {
 
 #[wasm_bindgen]
 impl Session {
-    /// Its id.
+    /// Returns the session ID as CBOR.
     pub fn id(&self) -> JsValue {
         bytes(&self.0.id())
     }
 
-    /// Its state at this moment, by the clock.
+    /// Returns `"active"`, `"suspended"` or `"ended"`, checked against the current time.
     pub fn state(&self) -> JsValue {
         name(self.0.state()).into()
     }
 
-    /// Its states, up to `"ended"`.
+    /// Streams the session's states. The last one is `"ended"`.
     pub fn states(&self) -> Items {
         Items::new(self.0.states().map(|state| Ok(name(state))))
     }
 
-    /// The messages to it.
+    /// Streams the messages sent to this session.
     pub fn messages(&self) -> Items {
         messages(self.0.messages())
     }
 
-    /// Makes it what a place in the queue of `js/lib/queue.js` is held by, unless it is suspended.
+    /// Converts the session into a [`Holding`] for a place in the lock queue of `js/lib/queue.js`. Returns `undefined`
+    /// if the session is suspended or has ended.
     pub fn hold(self) -> JsValue {
         Granted(recipes::Holding::by(self.0)).into_js()
     }
 
-    /// Ends it.
+    /// Ends the session.
     pub fn close(self) -> Call {
         Call::new(self.0.close())
     }
 }
 
-/// A lock, an office or a name.
+/// Ownership of a lock, an election's leadership or a registered name.
 #[wasm_bindgen]
 pub struct Holding(recipes::Holding);
 
-/// What a try to hold something has come to.
+/// The result of an attempt to acquire a holding. `None` becomes `undefined`.
 pub(crate) struct Granted(pub(crate) Option<recipes::Holding>);
 
 impl Answer for Granted {
@@ -77,40 +78,40 @@ impl Answer for Granted {
 
 #[wasm_bindgen]
 impl Holding {
-    /// The fencing token.
+    /// Returns the fencing token.
     pub fn token(&self) -> f64 {
         // The number is exact below 2^53, which no generation reaches.
         self.0.token().0 as f64
     }
 
-    /// The id of its session.
+    /// Returns the ID of the holder's session as CBOR.
     pub fn session(&self) -> JsValue {
         bytes(&self.0.session().id())
     }
 
-    /// Whether it is held at this moment, by the clock.
+    /// Returns whether ownership is still valid, checked against the current time.
     #[wasm_bindgen(js_name = isHeld)]
     pub fn is_held(&self) -> bool {
         self.0.is_held()
     }
 
-    /// Resolves when it is lost: to `"suspended"` or `"ended"`.
+    /// Resolves to `"suspended"` or `"ended"` when ownership is lost.
     pub fn lost(&self) -> Call {
         Call::new(self.0.lost().map(Ok))
     }
 
-    /// The messages to its session, until it is released or lost.
+    /// Streams the messages sent to the holder's session, until ownership is released or lost.
     pub fn messages(&self) -> Items {
         messages(self.0.messages())
     }
 
-    /// Releases it.
+    /// Releases ownership.
     pub fn release(self) -> Call {
         Call::new(self.0.release())
     }
 }
 
-/// A message. If its sender waits for an answer, it hears that there will be none when this is freed.
+/// A received message. Freeing it without answering notifies a waiting sender that no answer will come.
 #[wasm_bindgen]
 pub struct Received(paxoskv_core::Received);
 
@@ -122,17 +123,17 @@ impl Answer for paxoskv_core::Received {
 
 #[wasm_bindgen]
 impl Received {
-    /// The id of a session of the sender.
+    /// Returns the ID of one of the sender's sessions as CBOR.
     pub fn sender(&self) -> JsValue {
         bytes(&self.0.sender())
     }
 
-    /// Its value.
+    /// Returns the payload as CBOR.
     pub fn data(&self) -> Vec<u8> {
         self.0.cbor().to_vec()
     }
 
-    /// Answers it.
+    /// Sends the CBOR value `answer` to the sender.
     pub fn answer(self, answer: Vec<u8>) -> Result<Call, Thrown> {
         Ok(Call::new(self.0.answer(Value::from_cbor(answer)?)))
     }

@@ -1,4 +1,4 @@
-//! What JavaScript says about a node that it starts.
+//! The options that JavaScript passes to `start`.
 
 use js_sys::Reflect;
 use paxoskv_core::Settings;
@@ -6,7 +6,7 @@ use wasm_bindgen::JsValue;
 
 use crate::ports::duration;
 
-/// An object, whose properties are read by their names.
+/// A JavaScript object of options.
 pub(crate) struct Setup(pub(crate) JsValue);
 
 impl Setup {
@@ -41,7 +41,7 @@ impl Setup {
         for (name, setting) in [("maxKey", &mut settings.max_key), ("maxValue", &mut settings.max_value)] {
             *setting = self.number(name).map_or(*setting, |size| size as usize);
         }
-        // A frame has to carry a key and a value at least.
+        // A frame must fit at least one key and one value.
         let least = settings.max_key.saturating_add(settings.max_value).saturating_add(4096);
         settings.max_frame = settings.max_frame.max(least);
         settings

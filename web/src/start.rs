@@ -1,4 +1,4 @@
-//! Puts a node together, as a plan of `js/lib/plan.js` says.
+//! Builds a node from the plan made by `js/lib/plan.js`.
 
 use paxoskv_core::{Cluster, Error, Incarnation, SessionId};
 use wasm_bindgen::prelude::*;
@@ -11,8 +11,10 @@ use crate::node::Node;
 use crate::ports::{Clock, Disk, Links, Log, Maybe, Tabs};
 use crate::setup::Setup;
 
-/// Resolves to a node that does not run yet. `setup` has its `seat`, the `clusterSize`, whether it is a `spare`, its settings, and the
-/// native nodes that it dials. `entropy` are 32 random bytes.
+/// Resolves to a [`Node`], which does nothing until [`Node::run`] is called.
+///
+/// `setup` holds `seat`, `clusterSize`, `spare`, the settings and the addresses of native nodes to dial. `entropy` must
+/// be 32 random bytes.
 #[wasm_bindgen]
 pub fn start(
     name: String,
@@ -48,7 +50,7 @@ pub fn start(
     })
 }
 
-/// The name of the node without a seat that is started with this entropy, in the form of a session's id.
+/// Returns the incarnation of an observer started with `entropy`, as a CBOR-encoded session ID.
 #[wasm_bindgen]
 pub fn incarnation(entropy: &[u8]) -> JsValue {
     let incarnation = entropy.try_into().ok().map(Incarnation::of_observer);

@@ -1,4 +1,4 @@
-//! The timer.
+//! The timer, backed by `js/lib/clock.js`.
 
 use std::future::{Future, poll_fn};
 use std::task::Poll;
@@ -12,15 +12,15 @@ use super::Wake;
 
 #[wasm_bindgen]
 extern "C" {
-    /// Calls functions in time, also in a hidden page.
+    /// Schedules callbacks that fire on time even in a hidden page.
     #[derive(Clone)]
     pub type Clock;
 
-    /// Calls a function once `performance.now()` has come to a moment.
+    /// Calls `function` once `performance.now()` reaches `at`.
     #[wasm_bindgen(method)]
     fn set(this: &Clock, function: &Closure<dyn Fn()>, at: f64);
 
-    /// Does not call it after all.
+    /// Cancels a scheduled call.
     #[wasm_bindgen(method)]
     fn clear(this: &Clock, function: &Closure<dyn Fn()>);
 
@@ -28,12 +28,12 @@ extern "C" {
     fn now() -> f64;
 }
 
-/// So many milliseconds, to the microsecond. `Infinity` is for ever, and less than nothing is nothing.
+/// Converts milliseconds with microsecond precision. `Infinity` becomes `Duration::MAX`, and negative values zero.
 pub(crate) fn duration(ms: f64) -> Duration {
     if ms == f64::INFINITY { Duration::MAX } else { Duration::from_micros((ms * 1000.0) as u64) }
 }
 
-/// A function that the clock may have, until this is dropped.
+/// A callback that is removed from the clock on drop.
 struct Alarm<'a>(&'a Clock, Wake);
 
 impl Drop for Alarm<'_> {
@@ -67,7 +67,7 @@ impl Timer for Clock {
             }
             alarm.1.register(cx);
             if !std::mem::replace(&mut is_set, true) {
-                // With some microseconds more no rounding makes it early.
+                // Add 10 µs so that rounding cannot make the alarm fire early.
                 self.set(&alarm.1.function, at.as_secs_f64() * 1000.0 + 0.01);
             }
             Poll::Pending

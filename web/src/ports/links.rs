@@ -13,21 +13,21 @@ extern "C" {
     /// One node's links to the others.
     pub type Links;
 
-    /// Has a function called whenever there is an event, or none any more.
+    /// Sets the callback for new events. `undefined` removes it.
     #[wasm_bindgen(method, setter)]
     fn set_onevent(this: &Links, function: &JsValue);
     #[wasm_bindgen(method, js_name = nextEvent)]
     fn next_event(this: &Links) -> Option<LinkEvent>;
     #[wasm_bindgen(method)]
     fn send(this: &Links, link: u32, frame: Vec<u8>);
-    /// Closes a link, which is opened again soon or not.
+    /// Closes a link. `soon` selects a short delay before reconnecting instead of a long one.
     #[wasm_bindgen(method)]
     fn close(this: &Links, link: u32, soon: bool, reason: &str);
-    /// Closes a link of a node that is leaving.
+    /// Closes a link permanently, because this node is leaving.
     #[wasm_bindgen(method, js_name = closeForGood)]
     fn close_for_good(this: &Links, link: u32);
 
-    /// Has a `link` with `bytes` or `dialed` or `gone`; or has the name of a node that has `left`.
+    /// Either a `link` with one of `bytes`, `dialed` and `gone`, or the ID of a node that has `left`.
     type LinkEvent;
 
     #[wasm_bindgen(method, getter)]
@@ -53,12 +53,12 @@ impl LinkEvent {
         if let Some(dialed) = self.dialed() {
             return Some(Event::Up { link, dialed, attested: true });
         }
-        // A page has no log that the reason could go to.
+        // A page has no log, so the reason would be unused.
         Some(Event::Down { link, reason: String::new(), gone: self.gone()? })
     }
 }
 
-/// See the [module](self).
+/// The [`Transport`] over `js/lib/links.js`.
 pub(crate) struct Tabs {
     links: Links,
     wake: Wake,
@@ -79,7 +79,7 @@ impl Drop for Tabs {
 }
 
 impl Transport for Tabs {
-    /// Tabs have no addresses: they find each other by themselves.
+    /// Tabs discover each other, so they have no addresses.
     fn addresses(&self) -> Vec<String> {
         Vec::new()
     }
@@ -111,13 +111,13 @@ impl Transport for Tabs {
         Poll::Pending
     }
 
-    /// The browser has all that was sent already.
+    /// `send` hands frames to JavaScript immediately, so there is nothing to flush.
     fn poll_flush(&mut self, _: &mut Context<'_>) -> Poll<()> {
         Poll::Ready(())
     }
 }
 
-/// A transport that may be missing. So all nodes have one type, and its code is compiled once.
+/// An optional transport. It gives all nodes the same type, so that the driver is compiled only once.
 pub(crate) struct Maybe<T>(pub(crate) Option<T>);
 
 impl<T: Transport> Transport for Maybe<T> {

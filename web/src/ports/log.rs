@@ -1,7 +1,8 @@
-//! The storage: a log of [entries](crate::entries) on a disk of JavaScript's.
+//! Storage as a log of [entries](crate::entries), persisted by JavaScript.
 //!
-//! A batch is one entry, since a browser's database takes long for records, not for bytes. A log that is much longer than its records is
-//! rewritten, while the store is open and when it is opened.
+//! A batch is normally written as one entry, because the cost of an IndexedDB write depends on the number of records
+//! rather than their size. The log is rewritten when it is much larger than its live records, both on opening and while
+//! in use.
 
 use js_sys::{Array, Promise, Uint8Array};
 use paxoskv_core::Opening;
@@ -12,25 +13,25 @@ use wasm_bindgen_futures::JsFuture;
 
 use crate::entries::{self, Records};
 
-/// An open log is rewritten once it has grown by so many times its length after the last rewrite, and by so many bytes.
+/// An open log is rewritten once its growth exceeds both `GROWTH` times its size after the last load and `LEAST` bytes.
 const GROWTH: usize = 4;
 const LEAST: usize = 8 << 20;
-/// When it is opened, a log is rewritten where it is twice as long as its records, and longer by this.
+/// On loading, a log is rewritten if it exceeds twice the size of its live records by more than this many bytes.
 const LEAST_AT_OPENING: usize = 64 << 10;
 
 #[wasm_bindgen]
 extern "C" {
-    /// Keeps entries. Its promises are rejected with errors whose `message` is for people.
+    /// Persists log entries. Its promises reject with errors whose `message` is shown to users.
     pub type Disk;
 
-    /// Resolves to the number of this opening, once that is durable. From then on no earlier opening can write.
+    /// Resolves to the new opening number once it is durable. Earlier openings can then no longer write.
     #[wasm_bindgen(method)]
     fn open(this: &Disk) -> Promise;
     /// Resolves to all entries.
     #[wasm_bindgen(method)]
     fn read(this: &Disk) -> Promise;
-    /// Adds entries, or puts them in the place of all: durably, all or none, and only if there is no later opening. That is checked also
-    /// where there are no entries.
+    /// Appends `entries`, or replaces the whole log if `replace` is set. The write is atomic and durable. It fails if
+    /// the store has been opened again since, even if `entries` is empty.
     #[wasm_bindgen(method)]
     fn write(this: &Disk, entries: Array, replace: bool) -> Promise;
 
@@ -40,10 +41,10 @@ extern "C" {
     fn message(this: &Failure) -> Option<String>;
 }
 
-/// The checksum of a value that a disk keeps under a key: 8 bytes of SHA-256.
+/// Returns the checksum of a stored value and its key: the first 8 bytes of a SHA-256 hash.
 #[wasm_bindgen]
 pub fn checksum(key: &[u8], value: &[u8]) -> Vec<u8> {
-    // The length keeps a byte from moving from the key's end to the value's start unnoticed.
+    // Hashing the length makes the boundary between key and value unambiguous.
     let hash = Sha256::new().chain_update((key.len() as u64).to_le_bytes()).chain_update(key);
     hash.chain_update(value).finalize()[..8].to_vec()
 }
@@ -51,7 +52,7 @@ pub fn checksum(key: &[u8], value: &[u8]) -> Vec<u8> {
 /// The store of one seat.
 pub(crate) struct Log {
     disk: Disk,
-    /// Its length after the last rewrite, and its growth since then, in bytes.
+    /// The log's size after the last load, and its growth since then, in bytes.
     dense: usize,
     grown: usize,
 }
@@ -66,7 +67,7 @@ impl Log {
         Self { disk, dense: 0, grown: 0 }
     }
 
-    /// Reads the log, and rewrites it if that is worth it.
+    /// Reads the log, and rewrites it if that saves enough space.
     async fn load(&mut self) -> Result<Vec<Record>, StorageError> {
         let (mut records, mut length) = (Records::default(), 0);
         for entry in done(self.disk.read()).await?.unchecked_into::<Array>() {
@@ -74,7 +75,7 @@ impl Log {
             length += entry.len();
             records
                 .apply(&entry)
-                .ok_or_else(|| StorageError::Failed("this seat's store has another format".into()))?;
+                .ok_or_else(|| StorageError::Failed("this seat's store has an unknown format".into()))?;
         }
         let records = records.into_vec();
         let dense = records.iter().map(entries::length).sum();
@@ -106,7 +107,7 @@ impl Storage for Log {
     async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
         done(self.write(&batch.puts, &batch.removes, false)).await?;
         if self.grown > (GROWTH * self.dense).max(LEAST) {
-            // A log that stays long does no harm, and it is tried again later. If there is a later opening, the next batch fails.
+            // A failed rewrite is harmless and is retried later. If the store was opened again, the next batch fails.
             self.grown = 0;
             self.load().await.ok();
         }

@@ -1,6 +1,6 @@
-//! The core's ports, made of objects of JavaScript.
+//! The core's timer, transport and storage traits, implemented on JavaScript objects.
 //!
-//! | file | port | object |
+//! | Module | Trait | JavaScript |
 //! |---|---|---|
 //! | `clock` | timer | `js/lib/clock.js` |
 //! | `links` | transport | `js/lib/links.js` |
@@ -21,7 +21,7 @@ pub(crate) use links::{Links, Maybe, Tabs};
 pub use log::checksum;
 pub(crate) use log::{Disk, Log};
 
-/// A function by which JavaScript wakes a task. It must not be called once this is dropped.
+/// A callback that lets JavaScript wake a task. It must not be called after this is dropped.
 struct Wake {
     waker: Rc<Cell<Option<Waker>>>,
     function: Closure<dyn Fn()>,
@@ -34,7 +34,7 @@ impl Wake {
         Self { waker, function: Closure::new(move || waiting.take().into_iter().for_each(Waker::wake)) }
     }
 
-    /// The function wakes this task next.
+    /// Makes the next callback wake the current task.
     fn register(&self, cx: &Context<'_>) {
         self.waker.set(Some(cx.waker().clone()));
     }
