@@ -53,7 +53,7 @@ class Client {
       response = await fetch(this.#address + path, init);
     } catch (error) {
       if (signal?.aborted) throw error;
-      throw new PaxosError({ code: "Closed", detail: `no node answers at ${this.#address}, or not to this page` });
+      throw new PaxosError({ code: "Closed", detail: `${this.#address} is unreachable or blocks this origin` });
     }
     if (response.ok) return response;
     const problem = await response.json().catch(() => ({ detail: response.statusText }));
@@ -133,7 +133,7 @@ class Client {
     const path = `/v1/locks/${encodeURIComponent(name)}`;
     const taken = await this.#ask("POST", path + query({ ttl: time(ttl), wait: time(wait), by }), { signal });
     const { token, session } = await taken.json();
-    const expiry = new Expiry(ttl, new PaxosError({ code: "LeaseEnded", detail: `the lock ${name} is lost` }));
+    const expiry = new Expiry(ttl, new PaxosError({ code: "LeaseEnded", detail: `lock ${name} was lost` }));
     const renew = async () => {
       const sent = now();
       await this.#ask("PUT", `/v1/sessions/${session}`);

@@ -15,7 +15,7 @@ export async function join(name, options) {
   if (String(transport) !== "tabs") throw foreign("transport");
   signal?.throwIfAborted();
   if (!globalThis.navigator?.locks || !globalThis.indexedDB) {
-    throw new PaxosError("Refused", "no Web Locks or no IndexedDB: use https, or localhost, in a browser of 2024 or later");
+    throw new PaxosError("Refused", "no Web Locks or IndexedDB: use https or localhost, and a 2024+ browser");
   }
   const database = await (signal ? unless(signal, open(scope)) : open(scope));
   const tab = new Tab(scope);
@@ -31,12 +31,12 @@ function open(name) {
       request.result.onversionchange = () => request.result.close();
       resolve(request.result);
     };
-    request.onerror = () => reject(new PaxosError("Storage", `the store cannot be opened: ${request.error}`));
+    request.onerror = () => reject(new PaxosError("Storage", `cannot open the store: ${request.error}`));
   });
 }
 
 const invalid = (message) => new PaxosError("InvalidArgument", message);
-const foreign = (option) => invalid(`options.${option}: "paxoskv/lite" does not have this; import "paxoskv" for it`);
+const foreign = (option) => invalid(`options.${option}: not supported by "paxoskv/lite"; import "paxoskv"`);
 
 /** The options, if there are no others than these. */
 function known(options, ...names) {
@@ -59,7 +59,7 @@ function idOf(key) {
   try {
     indexedDB.cmp(key, key);
   } catch {
-    throw invalid("key: expected a string, a number, a Date, bytes, or an array of such");
+    throw invalid("key: expected a string, number, Date, bytes, or an array of these");
   }
   warnIfAmbiguous(key);
   return ["key", copied(key)];
@@ -79,7 +79,7 @@ class Cluster {
     this.closed = aborted(tab.over);
     this.session = Promise.resolve({ id: tab.id, toString: () => tab.id });
     this.closed.then(() => database.close());
-    database.onclose = database.onversionchange = () => tab.leave(new PaxosError("Storage", "the site's data were deleted"));
+    database.onclose = database.onversionchange = () => tab.leave(new PaxosError("Storage", "the site's data was deleted"));
   }
 
   async leave() {
@@ -187,7 +187,7 @@ class Cluster {
     const { erasable, expiresIn, session, signal } = known(options, "erasable", "expiresIn", "session", "signal");
     const [id, copy] = [idOf(key), copied(value)];
     if (expiresIn !== undefined && !(typeof expiresIn === "number" && expiresIn >= 0)) {
-      throw invalid("options.expiresIn: expected a number of milliseconds that is not negative");
+      throw invalid("options.expiresIn: expected a non-negative number of milliseconds");
     }
     const until = expiresIn === undefined ? undefined : Date.now() + expiresIn;
     return this.#call(signal, async () => {
@@ -197,7 +197,7 @@ class Cluster {
         const { record, changed: won } = await this.#change(id, put);
         if (!(await this.#isOver(record))) return { value: record.value, generation: record.generation, won };
         await this.#vacate(id, record);
-        if (won) throw new PaxosError("LeaseEnded", "the session has ended, or the time is over");
+        if (won) throw new PaxosError("LeaseEnded", "the session has ended or the deadline has passed");
       }
     });
   }
@@ -232,9 +232,9 @@ class Cluster {
     const id = ["lock", text(name, "name")];
     if (![undefined, "exclusive", "shared"].includes(how.mode)) throw invalid('options.mode: expected "exclusive" or "shared"');
     if (how.steal && (how.ifAvailable || how.mode === "shared")) {
-      throw invalid('options.steal: it goes neither with ifAvailable nor with mode: "shared"');
+      throw invalid('options.steal: cannot be used with ifAvailable or mode: "shared"');
     }
-    if (typeof task !== "function") throw invalid("lock: expected a function to call while it is held");
+    if (typeof task !== "function") throw invalid("lock: expected a callback function");
     const held = await this.#call(signal, (over) => this.#take(id, copied(by), over, how));
     if (!held) return task(null);
     try {

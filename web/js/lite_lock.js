@@ -63,7 +63,7 @@ export class Hold {
   #request(how) {
     return new Promise((resolve, reject) => {
       let has = false;
-      const lose = () => this.#lost.abort(new PaxosError("LeaseEnded", "another tab has taken this, or this tab has left"));
+      const lose = () => this.#lost.abort(new PaxosError("LeaseEnded", "another tab took over, or this tab has left"));
       const hold = (lock) => {
         has = lock !== null;
         resolve(has);

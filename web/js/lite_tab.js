@@ -143,7 +143,7 @@ export class Tab {
       if (!answer) answer = await Promise.race([answered, gone(), sleep(1_000, turn.signal)]);
       if (answer?.error) throw new PaxosError(...answer.error);
       if (!answer || took && answer.isClosed) {
-        throw new PaxosError("Timeout", "the tab that was asked has lost its office, or is gone, and may have done it");
+        throw new PaxosError("Timeout", "the receiver lost leadership or left; the request may have run");
       }
       return answer.isClosed ? undefined : answer;
     } finally {

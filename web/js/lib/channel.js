@@ -32,11 +32,11 @@ export class Channel {
   #isOpen = true;
 
   constructor(name, handle) {
-    if (!globalThis.BroadcastChannel) throw refused("this browser has no BroadcastChannel, by which tabs talk to each other");
+    if (!globalThis.BroadcastChannel) throw refused("this browser has no BroadcastChannel, which tabs need");
     try {
       this.#channel = new BroadcastChannel(name);
     } catch (error) {
-      throw refused("the browser refuses to open a BroadcastChannel", error);
+      throw refused("cannot open a BroadcastChannel", error);
     }
     if (handle) this.#channel.onmessage = whileAwake(({ data }) => this.#isOpen && handle(data));
   }

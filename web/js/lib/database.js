@@ -4,13 +4,13 @@ import { describe, ignore } from "./errors.js";
 
 /** Why a database cannot be used any more. Safari closes databases while the device sleeps; all browsers do when the site's data are deleted. */
 export const DELETED = "it was deleted";
-export const CLOSED = "the browser has closed it";
-export const NEWER = "a newer release has taken it over";
+export const CLOSED = "the browser closed it";
+export const NEWER = "a newer release took it over";
 
 /** An error of the browser, with what to do about it. */
 function failed(error) {
   const advice = {
-    QuotaExceededError: "there is no more room for this site (QuotaExceededError): free some on the disk, or delete what other sites have stored",
+    QuotaExceededError: "storage is full (QuotaExceededError): free disk space or clear other sites' data",
     VersionError: "it was written by a newer release (VersionError): reload the page",
   };
   return new Error(error ? `the browser's database failed: ${advice[error.name] ?? describe(error)}` : "the browser's database aborted a transaction");
@@ -44,7 +44,7 @@ export class Database {
     try {
       if (!globalThis.indexedDB) throw new DOMException("this browser has no IndexedDB", "NotSupportedError");
       const request = indexedDB.open(name, version);
-      request.onblocked = () => console.warn("paxoskv: a tab of an older release hangs, and has a database open: reload or close it");
+      request.onblocked = () => console.warn("paxoskv: a hung tab of an older release blocks the database: reload or close it");
       request.onupgradeneeded = () => make(request.result);
       this.#database = await result(request);
     } catch (error) {
@@ -66,7 +66,7 @@ export class Database {
   }
 
   /** Closes it. A transaction that still has requests to make is aborted, since it would hold up other tabs. */
-  close(why = "it was closed here") {
+  close(why = "this tab closed it") {
     this.end ??= why;
     this.#transactions.forEach(abort);
     this.#database?.close();

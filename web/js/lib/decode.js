@@ -95,7 +95,7 @@ class Decoder {
     if (low === 25) return half(this.#number(2, "getUint16"));
     if (low === 26) return this.#number(4, "getFloat32");
     if (low === 27) return this.#number(8, "getFloat64");
-    throw invalid("this is CBOR that JavaScript has no value for");
+    throw invalid("this CBOR value has no JavaScript equivalent");
   }
 
   #map(count, isMap) {

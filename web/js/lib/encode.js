@@ -107,7 +107,7 @@ class Encoder {
     this.#checkDepth(depth);
     switch (typeof value) {
       case "string":
-        if (isBroken(value)) throw new Unfit("a string with half of a surrogate pair cannot be put");
+        if (isBroken(value)) throw new Unfit("cannot encode a string with a lone surrogate");
         return this.#string(MAJOR.TEXT, utf8.encode(value));
       case "number":
         return this.#numeric(value);
@@ -115,7 +115,7 @@ class Encoder {
         return this.#big(value);
       case "function":
       case "symbol":
-        throw new Unfit(`a ${typeof value} cannot be put`);
+        throw new Unfit(`cannot encode a ${typeof value}`);
     }
     if (SIMPLE.includes(value)) return this.#head(MAJOR.SIMPLE, 20 + SIMPLE.indexOf(value));
     this.#around.push(value);
@@ -183,7 +183,7 @@ class Encoder {
 
   #typedArray(view, depth) {
     const tag = TYPED_ARRAYS.get(className(view));
-    if (!tag) throw new Unfit(`a ${className(view)} cannot be put`);
+    if (!tag) throw new Unfit(`cannot encode a ${className(view)}`);
     this.#tag(tag, depth);
     this.#string(MAJOR.BYTES, new Uint8Array(view.buffer, view.byteOffset, view.byteLength));
   }
@@ -202,7 +202,7 @@ class Encoder {
   #plain(value, depth) {
     // Of whatever window it is, `Object.prototype` has no prototype itself.
     if (Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype)) {
-      throw new Unfit(`an instance of ${className(value)} cannot be put: put an object of its properties`);
+      throw new Unfit(`cannot encode an instance of ${className(value)}: use a plain object`);
     }
     const keys = Object.keys(value);
     this.#head(MAJOR.MAP, keys.length);

@@ -11,10 +11,10 @@ import { unlessAborted } from "./waiting.js";
 import { held, post } from "./web_locks.js";
 
 const LOSSES = {
-  suspended: "no quorum has answered this node for so long that another may soon be granted this: it is lost",
-  ended: "the session that this was bound to has ended: it is lost",
-  frozen: "the browser freezes this page, so another may be granted this: it is lost",
-  stored: "the browser has closed the database that this was entered in: it is lost",
+  suspended: "ownership lost: no contact with a quorum, so another node may take over",
+  ended: "ownership lost: the session has ended",
+  frozen: "ownership lost: the browser is freezing this page, so another tab may take over",
+  stored: "ownership lost: the browser closed the lock database",
 };
 
 /** The channel on which a frozen tab names the sessions that it has given up, and the beginning of the names of locks that say the same. */

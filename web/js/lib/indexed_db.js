@@ -68,7 +68,7 @@ export class IndexedDb {
       const before = this.#readOpening(stored);
       const last = before && !now && !evenIfOld && (await result(log.openKeyCursor(null, "prev")))?.key;
       if (Number.isInteger(last) && last > 0) return last;
-      if (!before && (await result(log.count())) > 0) throw damaged("it has records, but has lost the number of its opening");
+      if (!before && (await result(log.count())) > 0) throw damaged("it has records but no opening counter");
       this.#opening = before + 1;
       meta.put(this.#seals.seal("opening", toBytes(this.#opening)), "opening");
       turn.put(this.#opening, "now");
@@ -81,7 +81,7 @@ export class IndexedDb {
   #readOpening(stored) {
     if (stored === undefined) return 0;
     const number = this.#seals.unseal("opening", stored);
-    if (number?.length !== 8) throw damaged("the number of its opening is wrong");
+    if (number?.length !== 8) throw damaged("its opening counter is corrupt");
     return toNumber(number);
   }
 
@@ -94,7 +94,7 @@ export class IndexedDb {
         if (numbers.length === 0) return;
         numbers.forEach((number, at) => {
           const entry = Number.isInteger(number) && this.#seals.unseal(number, values[at]);
-          if (!entry) throw damaged(`entry ${number} of its log is not what was written`);
+          if (!entry) throw damaged(`log entry ${number} is corrupt`);
           entries.push(entry);
         });
         this.#next = numbers.at(-1) + 1;
@@ -132,7 +132,7 @@ export class IndexedDb {
       // Reading holds up a tab that wants to write, too.
       commit();
       const found = this.#readOpening(await stored);
-      if (found !== this.#opening) throw found ? takenOver(found, this.#opening) : damaged("its opening is gone");
+      if (found !== this.#opening) throw found ? takenOver(found, this.#opening) : damaged("its opening counter is missing");
     });
   }
 

@@ -31,7 +31,7 @@ export function joinWith(imported, locate, loadMissingBuild) {
     const options = read("join", isFree ? { ...given, seat: [] } : given, OPTIONS);
     text(name, "name");
     const loading = loadMissingBuild?.(imported, options) ?? loadImported();
-    const late = () => new PaxosError("Timeout", "timed out: a longer timeout waits longer");
+    const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
     return clock.within(options.timeout, late, async (timeout) => {
       const signals = [options.signal, timeout];
       const wasm = await unlessAborted(loading, ...signals);

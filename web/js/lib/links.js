@@ -95,7 +95,7 @@ export class Links {
       return channel;
     };
     listen(this.lockName, false);
-    if (!listen(this.#prefix, true).say("here", ...this.#me)) throw refused("the browser refuses to carry messages between tabs");
+    if (!listen(this.#prefix, true).say("here", ...this.#me)) throw refused("the browser blocks messages between tabs");
     this.#neighbours.forEach((other) => this.#connect(other));
     neighbours.add(this);
   }

@@ -26,6 +26,6 @@ export async function load(wasm, locate) {
     await wasm.default({ module_or_path: bytes || url });
     return wasm;
   } catch (cause) {
-    throw refused(`the WebAssembly was not loaded from ${url}: serve the package's paxoskv_bg.wasm there, or call init before`, cause);
+    throw refused(`cannot load WebAssembly from ${url}: serve paxoskv_bg.wasm there, or call init first`, cause);
   }
 }

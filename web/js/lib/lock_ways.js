@@ -30,7 +30,7 @@ export async function outwaitOlderTabs(cluster, signal) {
   const nodes = await held(`paxoskv/${cluster}/node/`);
   const queueing = await held(`paxoskv/${cluster}/locks/queue`);
   const older = nodes.filter((node) => !queueing.some(({ page }) => page === node.page));
-  const warning = setTimeout(() => console.warn("paxoskv: locks wait for a tab of an older release: reload or close it"), PATIENCE);
+  const warning = setTimeout(() => console.warn("paxoskv: a tab of an older release blocks locks: reload or close it"), PATIENCE);
   try {
     for (const { rest } of older) (await acquire(`paxoskv/${cluster}/node/${rest}`, { mode: "shared", signal }))?.release();
   } finally {

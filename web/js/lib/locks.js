@@ -23,10 +23,10 @@ const clientOf = (session) => session.split(".")[0];
 export async function lock(tab, given, options, task) {
   const name = text(given, "name");
   if (typeof options === "function") [options, task] = [undefined, options];
-  if (typeof task !== "function") throw invalid("lock: expected a function to call while it is held");
+  if (typeof task !== "function") throw invalid("lock: expected a callback function");
   const { mode = "exclusive", ifAvailable, steal, by = true, ...timed } = read("lock", options, "mode ifAvailable steal by timeout signal");
-  if (ifAvailable && steal) throw invalid("lock: ifAvailable and steal exclude one another");
-  if (steal && mode === "shared") throw invalid("lock: a lock is stolen to have it alone, not shared");
+  if (ifAvailable && steal) throw invalid("lock: steal cannot be used with ifAvailable");
+  if (steal && mode === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
   const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, { name, mode, by, ifAvailable, steal }, timed);
   if (!owner) return task(null);
   try {

@@ -21,10 +21,10 @@ const many = (expected, isRight) => ({
 
 const ANY = kind("anything", () => true);
 const FLAG = kind("true or false", (value) => typeof value === "boolean");
-const TEXT = kind("a string of whole characters", isText);
+const TEXT = kind("a well-formed string", isText);
 const TEXTS = many("a string or an array of strings", isText);
-const TIME = kind("a number of milliseconds that is not negative", (value) => typeof value === "number" && value >= 0);
-const COUNT = kind("an integer that is not negative", isWithin(0, Number.MAX_SAFE_INTEGER));
+const TIME = kind("a non-negative number of milliseconds", (value) => typeof value === "number" && value >= 0);
+const COUNT = kind("a non-negative integer", isWithin(0, Number.MAX_SAFE_INTEGER));
 const SEAT = kind(`a number from 1 to ${SEATS}`, isWithin(1, SEATS));
 
 /** Each option is of the same kind for all methods that have it. */
@@ -62,14 +62,14 @@ const KINDS = {
   with: SEAT,
   // Joining.
   clusterSize: SEAT,
-  transport: many('"tabs", "ws" or "libp2p", or an array of such', (name) => ["tabs", "ws", "libp2p"].includes(name)),
+  transport: many('"tabs", "ws" or "libp2p", or an array of these', (name) => ["tabs", "ws", "libp2p"].includes(name)),
   ws: TEXTS,
   libp2p: TEXTS,
-  seat: many(`a seat's number from 1 to ${SEATS}, an array of such, or "free"`, isWithin(1, SEATS)),
+  seat: many(`a seat number from 1 to ${SEATS}, an array of these, or "free"`, isWithin(1, SEATS)),
   spare: FLAG,
   autoReplace: TIME,
   secret: {
-    expected: "a string or a Uint8Array that is not empty: leave it out, or take at least 16 random bytes",
+    expected: "a non-empty string or Uint8Array: omit it, or use at least 16 random bytes",
     read: (value) => [isText(value) ? new TextEncoder().encode(value) : value].find((it) => it instanceof Uint8Array && it.length),
   },
   ticket: TEXT,
@@ -98,7 +98,7 @@ export function read(method, options, names) {
   const known = names.split(" ");
   const unknown = Object.keys(options).find((name) => options[name] !== undefined && !known.includes(name));
   if (unknown !== undefined) {
-    throw invalid(`options.${unknown}: ${method} does not have this option; it has ${known.sort().join(", ")}`);
+    throw invalid(`options.${unknown}: not an option of ${method}; expected one of ${known.sort().join(", ")}`);
   }
   for (const name of known) {
     const [value, of] = [options[name], KINDS[name]];
@@ -122,7 +122,7 @@ export const text = (value, what) => argument(value, what, TEXT);
 export const seatNumber = (value, what) => argument(value, what, SEAT);
 
 /** An argument that must say how many there are. */
-export const count = (value, what) => argument(value, what, kind("how many there are", isWithin(0, 2 ** 32 - 1)));
+export const count = (value, what) => argument(value, what, kind("a non-negative integer", isWithin(0, 2 ** 32 - 1)));
 
 /** The id of a session: that of a `Session`, or a string. The node refuses what is no id. */
 export const sessionId = (session) => [session, session?.id].find((id) => typeof id === "string") ?? "";

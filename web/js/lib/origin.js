@@ -11,7 +11,7 @@ export async function findAdvice(tab, addresses) {
   const nodes = addresses.filter((_, at) => refused[at]);
   if (nodes.length === 0) return;
   const { origin } = globalThis;
-  tab.advice = `${nodes.join(" and ")} may not let in pages of ${origin}: start the node with --allow-origin ${origin}`;
+  tab.advice = `${nodes.join(" and ")} may be blocking pages from ${origin}: start the node with --allow-origin ${origin}`;
   console.warn(`paxoskv: ${tab.advice}`);
   await isLinked(tab);
   tab.advice = undefined;

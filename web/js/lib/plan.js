@@ -26,7 +26,7 @@ export const seatsUpTo = (size) => Array.from({ length: size }, (_, at) => at + 
 function checkBuild(wasm, { libp2p = [], ticket }) {
   const option = libp2p.length > 0 ? "libp2p" : ticket !== undefined && "ticket";
   if (option && buildOf(wasm) !== "libp2p") {
-    throw invalid(`options.${option}: this build of the package does not take it; import "paxoskv/libp2p" instead`);
+    throw invalid(`options.${option}: not supported by this build; import "paxoskv/libp2p" instead`);
   }
 }
 
@@ -45,7 +45,7 @@ function readTicket(wasm, text) {
   const libp2p = ticket.addresses.filter((address) => /^\/.*\/(ws|p2p-circuit)/.test(address));
   if (ws.length + libp2p.length === 0) {
     throw invalid(
-      "options.ticket: it has no address that a browser can dial; a node of the cluster has to listen on one, as with " +
+      "options.ticket: no address that a browser can dial; start a node with, for example, " +
         "--libp2p-listen /ip4/0.0.0.0/tcp/7421/ws",
     );
   }
@@ -54,27 +54,27 @@ function readTicket(wasm, text) {
 
 function checkLinks(transports, { ws, libp2p }) {
   if (transports.includes("ws") && ws.length === 0) {
-    throw invalid("options.ws: expected addresses of nodes, like ws://127.0.0.1:7401");
+    throw invalid("options.ws: expected node addresses, like ws://127.0.0.1:7401");
   }
   if (transports.includes("libp2p") && libp2p.length === 0) {
-    throw invalid("options.libp2p: expected multiaddrs of nodes, like /ip4/127.0.0.1/tcp/7411/ws");
+    throw invalid("options.libp2p: expected node multiaddrs, like /ip4/127.0.0.1/tcp/7411/ws");
   }
   if (ws.length > 0 && !globalThis.WebSocket) {
-    throw invalid("options.ws: there are no WebSockets here; Node has them from version 22 on");
+    throw invalid("options.ws: WebSocket is not available; use Node 22 or later");
   }
 }
 
 function checkFolder({ data, memory }, tabs, seats) {
   if (data === undefined) return;
-  if (!globalThis["process"]?.getBuiltinModule) throw invalid("options.data: there are no files here; a browser keeps a seat's store by itself");
+  if (!globalThis["process"]?.getBuiltinModule) throw invalid("options.data: no file system; browsers use IndexedDB");
   if (memory || tabs || seats.length !== 1) {
-    throw invalid("options.data: a folder is the store of one seat; give a `seat`, and neither `memory` nor links to tabs");
+    throw invalid("options.data: needs exactly one `seat`, and cannot be used with `memory` or the tabs transport");
   }
 }
 
 function checkSpare({ spare, seat, memory }, tabs, dials) {
   if (spare && (seat?.length !== 1 || memory || tabs || !dials)) {
-    throw invalid("options.spare: a spare joins native nodes and keeps its store; give the one `seat` that it waits for, and neither `memory` nor links to tabs");
+    throw invalid("options.spare: needs native nodes and exactly one `seat`, without `memory` or the tabs transport");
   }
 }
 

@@ -149,7 +149,7 @@ export class Rows {
   #fail(error) {
     if (!this.isOpen) return;
     const code = this.#database.end === NEWER ? "Outdated" : "Storage";
-    this.#failure = error instanceof PaxosError ? error : new PaxosError(code, `the queue of locks failed: ${error.message}`);
+    this.#failure = error instanceof PaxosError ? error : new PaxosError(code, `the lock queue failed: ${error.message}`);
     this.close();
   }
 

@@ -29,10 +29,10 @@ export function sealsBy(checksum) {
 }
 
 export function damaged(what) {
-  const advice = "the other seats go on without this one, whose store must not be used again";
+  const advice = "do not use this store again; the other seats continue without it";
   return new Error(`this seat's store is damaged: ${what}; ${advice}`);
 }
 
 export function takenOver(found, expected) {
-  return new Error(`another process has taken this store over (it is at opening ${found}, this process opened it as ${expected})`);
+  return new Error(`another process has taken this store over (its opening counter is ${found}, expected ${expected})`);
 }

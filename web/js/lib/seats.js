@@ -32,7 +32,7 @@ const PAUSE = 60_000;
 export const isUp = ({ state }) => state === "self" || state === "connected";
 
 /** Warns that a seat is left to others. */
-export const leaveOut = (seat, why) => console.warn(`paxoskv: seat ${seat} is left out: ${why.message}`);
+export const leaveOut = (seat, why) => console.warn(`paxoskv: skipping seat ${seat}: ${why.message}`);
 
 /** Whether somebody is in a seat, or waits for one that the cluster has yet to get. */
 function isThere({ seats, clusterSize }, wanted) {
@@ -279,7 +279,7 @@ export class Seats {
     const isTaken = lock.lost.aborted;
     const mayOpen = () => !isTaken && !this.#tab.leaving.aborted && !this.#awake.signal.aborted;
     const isDeleted = node.storeEnd === DELETED || (node.storeEnd === CLOSED && mayOpen() && (await store().isEmpty().catch(ignore)));
-    if (isDeleted) reason = new PaxosError("Storage", "storage failed: this site's data were deleted");
+    if (isDeleted) reason = new PaxosError("Storage", "storage failed: this site's data was deleted");
     // The store is of no use to anybody. Without seat 1 a new one would begin another cluster.
     const isReplaced = removals.has(reason) && (memory || (setup.firstSeatFounds && node.seat > 1));
     if (isReplaced && !memory && mayOpen()) await store().clear().catch(ignore);

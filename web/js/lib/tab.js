@@ -99,7 +99,7 @@ export class Tab {
 
   /** The page is left, for good or into the cache for going back. A page that comes back from there stood still while the others went on. */
   async #hide() {
-    this.leave(closed("this node has left the cluster with its page; a page that is shown again joins again"));
+    this.leave(closed("this node has left the cluster on pagehide; call join again if the page is restored"));
     // The browser sends what is posted now, even if the page never runs again. Waiting for the disk is of no use.
     for (let turn = 0; turn < TURNS; turn++) await undefined;
     [this.node, ...((this.seats ?? this.spare)?.nodes ?? [])].forEach((node) => node?.stop());

@@ -7,7 +7,7 @@ function manager() {
   throw refused(
     globalThis.isSecureContext === false
       ? "Web Locks need a secure context (https or localhost)"
-      : "this browser has no Web Locks, by which tabs share out seats and notice that others have left",
+      : "this browser has no Web Locks, which tabs need to assign seats and detect closed tabs",
   );
 }
 
@@ -26,7 +26,7 @@ export function acquire(name, options = {}) {
       return new Promise((release) => resolve({ release: () => release(undefined), lost: lost.signal }));
     };
     manager().request(name, options, hold).catch((error) => {
-      reject(options.signal?.aborted ? options.signal.reason : refused(`the browser refuses a Web Lock: ${describe(error)}`));
+      reject(options.signal?.aborted ? options.signal.reason : refused(`Web Lock request failed: ${describe(error)}`));
       lost.abort();
     });
   });
