@@ -16,7 +16,7 @@ export class ChangeSeats {
     $("replace-form").addEventListener("submit", (event) => {
       event.preventDefault();
       const [seat, waiting] = [Number($("replace-seat").value), Number($("replace-with").value) || undefined];
-      const gets = waiting ? ` goes to the node that waited for seat ${waiting}` : " waits for a new store";
+      const gets = waiting ? ` goes to the spare for seat ${waiting}` : " is waiting for a new store";
       this.#change("Replace a store", (cluster) => cluster.replace(seat, { with: waiting }), ["Seat ", strong(`${seat}`), gets]);
     });
   }
@@ -41,7 +41,7 @@ export class ChangeSeats {
   #showWaiting(waiting) {
     const menu = $("replace-with");
     if (menu.length === waiting.length + 1) return;
-    const nodes = waiting.map(({ seat }) => el("option", { value: seat }, `the node that waits for seat ${seat}`));
+    const nodes = waiting.map(({ seat }) => el("option", { value: seat }, `the spare for seat ${seat}`));
     menu.replaceChildren(el("option", { value: "" }, "the next node"), ...nodes);
     $("replace-with-label").hidden = waiting.length === 0;
   }

@@ -8,15 +8,15 @@ export function showVotes(seat) {
     $("durable-votes"),
     seat === null
       ? "This tab has no seat, so it does not vote and stores nothing."
-      : "IndexedDB, strict: on disk before they count. Close all tabs, and they are still there.",
+      : "Synced to disk (strict IndexedDB) before they count. They survive closing all tabs.",
   );
 }
 
 export async function showStorage() {
   const { storage } = navigator;
   if (!storage?.persisted) {
-    setText($("durable-kept"), "This browser does not say.");
-    setText($("durable-space"), "This browser does not say.");
+    setText($("durable-kept"), "Not reported by this browser.");
+    setText($("durable-space"), "Not reported by this browser.");
     return;
   }
   const [persisted, { usage = 0, quota = 0 }] = await Promise.all([storage.persisted(), storage.estimate()]);
@@ -37,12 +37,12 @@ export function offerToPersist() {
       log(
         "cluster",
         kept
-          ? "The browser will keep what this site stores"
-          : "The browser did not promise to keep what this site stores",
+          ? "The browser granted persistent storage"
+          : "The browser denied persistent storage",
       );
       await showStorage();
     } catch (error) {
-      showError("Ask the browser to keep it", error);
+      showError("Request persistent storage", error);
     }
   });
 }

@@ -92,7 +92,7 @@ export class Keys {
       const changes = this.#cluster.watchPrefix($("prefix").value, { bucket: this.#bucket() });
       await each(changes, signal, (state) => this.#update(state, performance.now() - since < 400));
     } catch (error) {
-      if (!signal.aborted) showError("Keys cannot be shown", error);
+      if (!signal.aborted) showError("List keys", error);
     }
   }
 
@@ -177,7 +177,7 @@ export class Keys {
   }
 
   #lease(state) {
-    if (state.vacant) return ["may be put again"];
+    if (state.vacant) return ["can be put again"];
     const { until, erasable, known } = this.#madeHere.get(this.#name(state)) ?? {};
     const parts = [];
     if (state.owner) parts.push("with ", this.#owner(state.owner), " ");
@@ -185,7 +185,7 @@ export class Keys {
     if (erasable) parts.push("until erased");
     if (parts.length) return parts;
     if (!("owner" in state)) return ["…"];
-    return [known ? "for ever" : "with no tab"];
+    return [known ? "permanent" : "no session"];
   }
 
   /** Names one generation of a key of the bucket that is shown. */
@@ -207,7 +207,7 @@ export class Keys {
 
   #count() {
     const bucket = this.#bucket();
-    const where = bucket ? ` in the bucket ${bucket}` : "";
+    const where = bucket ? ` in bucket ${bucket}` : "";
     const full = this.#rows.size >= ROWS ? ", more are not shown" : "";
     setText($("keys-count"), `${this.#live || "No"} ${this.#live === 1 ? "key" : "keys"}${where}${full}`);
   }
@@ -219,7 +219,7 @@ export class Keys {
     if (now - burst.since > 1000) Object.assign(burst, { since: now, lines: 0, more: 0 });
     if (burst.lines >= LINES) {
       if (burst.more === 0) {
-        setTimeout(() => log("key", `… and ${burst.more} more changes of keys`), 1000);
+        setTimeout(() => log("key", `… and ${burst.more} more key changes`), 1000);
       }
       burst.more += 1;
       return;
@@ -248,13 +248,13 @@ export class Keys {
       return;
     }
     if ($("key").value === "") {
-      this.#outcome("wrong", "A key is needed: any text, or JSON.");
+      this.#outcome("wrong", "Enter a key: text or JSON.");
       $("key").focus();
       return;
     }
     this.#calling = new AbortController();
     const waiting = setTimeout(() => {
-      this.#outcome("waiting", `${doing} waits for a quorum …`);
+      this.#outcome("waiting", `${doing} is waiting for a quorum …`);
       $("give-up").hidden = false;
     }, 300);
     for (const button of buttons) setUsable(button, false);
@@ -262,7 +262,7 @@ export class Keys {
       this.#outcome(...(await run()));
     } catch (error) {
       if (this.#calling.signal.aborted) {
-        this.#outcome("none", "Given up. It may still take effect.");
+        this.#outcome("none", "Cancelled. It may still take effect.");
       } else {
         this.#outcome("wrong", error?.message ?? String(error));
         showError(`${doing} ${$("key").value}`, error);
@@ -297,8 +297,8 @@ export class Keys {
     const now = [code(show(chosen.value, 80)), `, generation ${chosen.generation}, ${duration(took)}`];
     if (chosen.won) this.#remember({ key, generation: chosen.generation }, options);
     if (chosen.won) return ["won", "Won: ", ...now, ` (read as ${kind})`];
-    log("call", "Put ", code(show(key, 60)), " came too late: ", code(show(chosen.value, 60)), " was chosen before");
-    return ["lost", "Too late: it is ", ...now];
+    log("call", "Put ", code(show(key, 60)), " lost: ", code(show(chosen.value, 60)), " was chosen first");
+    return ["lost", "Already set: ", ...now];
   }
 
   #remember(state, { until, erasable }) {
@@ -313,15 +313,15 @@ export class Keys {
     const began = performance.now();
     const found = await this.#cluster.get(key, { bucket: this.#bucket(), signal: this.#calling.signal });
     const took = duration(performance.now() - began);
-    if (!found) return ["absent", "There is no value for ", code(show(key, 60)), `, ${took}`];
-    return ["found", "It is ", code(show(found.value, 80)), `, generation ${found.generation}, ${took}`];
+    if (!found) return ["absent", "No value for ", code(show(key, 60)), `, ${took}`];
+    return ["found", "Found: ", code(show(found.value, 80)), `, generation ${found.generation}, ${took}`];
   }
 
   async #erase() {
     const key = parse($("key").value).value;
     const erased = await this.#cluster.erase(key, { bucket: this.#bucket(), signal: this.#calling.signal });
-    if (!erased) return ["absent", "There was nothing to erase for ", code(show(key, 60))];
-    return ["erased", code(show(key, 60)), " is erased, and may be put again"];
+    if (!erased) return ["absent", "Nothing to erase for ", code(show(key, 60))];
+    return ["erased", code(show(key, 60)), " is erased and can be put again"];
   }
 }
 

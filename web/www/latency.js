@@ -55,7 +55,7 @@ export class Latency {
       await Promise.all(Array.from({ length: atOnce }, putter));
       const rate = Math.round(many / ((performance.now() - began) / 1000));
       setText($("latency-rate"), rate.toLocaleString("en"));
-      log("call", `${many} puts, ${atOnce === 1 ? "one after the other" : "all at once"}: ${rate} a second`);
+      log("call", `${many} puts, ${atOnce === 1 ? "sequential" : "concurrent"}: ${rate} per second`);
     } catch (error) {
       showError(`put ${many}`, error);
     } finally {

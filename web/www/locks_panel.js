@@ -37,7 +37,7 @@ class Holding {
     const busy = state === "waiting" || state === "held";
     setUsable(this.#acquire, !busy);
     setUsable(this.#release, busy);
-    setText(this.#release, state === "waiting" ? "Give up" : this.#word);
+    setText(this.#release, state === "waiting" ? "Cancel" : this.#word);
     setText($(`${this.#panel.id.split("-")[0]}-state`), text);
   }
 
@@ -103,7 +103,7 @@ export class LocksPanel {
     if (!this.#cluster || holding.isTaken || !name) return;
     holding.begin();
     const { signal } = holding.stop;
-    holding.show("waiting", `Waits for ${name}, in turn …`);
+    holding.show("waiting", `Waiting for ${name} …`);
     setText($("lock-token"), "–");
     let held = null;
     try {
@@ -120,10 +120,10 @@ export class LocksPanel {
       if (held?.signal.aborted && !signal.aborted) {
         this.#lose(holding, `lock ${name}`);
       } else if (signal.aborted) {
-        holding.show("idle", held ? `${name} is released` : "No longer waits");
+        holding.show("idle", held ? `${name} is released` : "Stopped waiting");
         log(
           "lock",
-          held ? "The lock " : "This tab no longer waits for the lock ",
+          held ? "The lock " : "This tab stopped waiting for the lock ",
           code(name),
           held ? " is released" : "",
         );
@@ -137,8 +137,8 @@ export class LocksPanel {
   }
 
   #lose(holding, what) {
-    holding.show("lost", `Lost: another may have the ${what} now`);
-    log("wrong", "This tab has lost the ", code(what), "; its token may be overtaken");
+    holding.show("lost", `Lost the ${what}; it may have a new holder`);
+    log("wrong", "This tab has lost the ", code(what), "; its token may be stale");
   }
 
   async #campaign() {
@@ -147,23 +147,23 @@ export class LocksPanel {
     if (!this.#cluster || holding.isTaken || !name) return;
     holding.begin();
     const { signal } = holding.stop;
-    holding.show("waiting", `Campaigns for ${name}, in turn …`);
+    holding.show("waiting", `Campaigning for ${name} …`);
     try {
       const office = await this.#cluster
         .election(name)
         .campaign($("election-value").value || this.#peers.me || "a tab", { signal });
-      holding.show("held", `This tab is in office, token ${office.fencingToken}`);
+      holding.show("held", `This tab is the leader, token ${office.fencingToken}`);
       log("lead", "This tab was elected ", code(name), ", token ", strong(String(office.fencingToken)));
       await either(signal, office.signal);
       if (office.signal.aborted && !signal.aborted) {
-        this.#lose(holding, `office ${name}`);
+        this.#lose(holding, `leadership of ${name}`);
         return;
       }
       await office.release();
       holding.show("idle", "Resigned");
       log("lead", "This tab resigned as ", code(name));
     } catch (error) {
-      holding.show("idle", "This tab does not campaign");
+      holding.show("idle", "This tab is not campaigning");
       if (!signal.aborted) showError(`campaign for ${name}`, error);
     } finally {
       holding.end();
@@ -175,7 +175,7 @@ export class LocksPanel {
     this.#observing = new AbortController();
     const { signal } = this.#observing;
     const name = $("election-name").value;
-    setText($("election-leads"), name ? `In office as ${name}` : "In office");
+    setText($("election-leads"), name ? `Leader of ${name}` : "Leader");
     setText($("election-leader"), "nobody");
     if (!name || this.#signal.aborted) return;
     let first = true;

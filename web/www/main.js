@@ -31,19 +31,19 @@ let cluster = null;
 fillForm();
 draw();
 showVotes(null);
-showStorage().catch((error) => showError("Look at the storage", error));
+showStorage().catch((error) => showError("Read storage status", error));
 offerToPersist();
 start();
 
 // A tab that comes back from the back/forward cache had left its cluster, so it joins again.
 addEventListener("pageshow", ({ persisted }) => {
   if (!persisted) return;
-  log("cluster", "This tab is back, and joins again");
+  log("cluster", "This tab was restored and is rejoining");
   start();
 });
 addEventListener("pagehide", () => membership.abort());
 document.addEventListener("freeze", () => log("cluster", "The browser froze this tab"));
-document.addEventListener("resume", () => log("cluster", "The browser woke this tab. Others could take its seats meanwhile"));
+document.addEventListener("resume", () => log("cluster", "This tab resumed. Other tabs may have taken its seats"));
 
 async function start() {
   membership.abort();
@@ -62,7 +62,7 @@ async function start() {
     if (signal.aborted) return void joined.leave();
     cluster = joined;
     document.body.dataset.state = "joined";
-    cluster.closed.then((reason) => signal.aborted || fail("Stay in the cluster", reason));
+    cluster.closed.then((reason) => signal.aborted || fail("Cluster membership", reason));
     log("cluster", "This tab joined ", strong(asked.name));
     peers = new Peers(cluster, signal, () => {
       draw();
@@ -73,10 +73,10 @@ async function start() {
     watch.attach(cluster, signal);
     locks.attach(cluster, peers, signal);
     keys.attach(cluster, peers, signal);
-    reportFailure(signal, "Put this tab’s name", peers.run());
+    reportFailure(signal, "Register this tab’s name", peers.run());
     reportFailure(
       signal,
-      "Learn the cluster’s state",
+      "Read cluster status",
       each(cluster.statuses(), signal, (now) => showStatus(now)),
     );
   } catch (error) {
@@ -123,9 +123,9 @@ function showStatus(now) {
   for (const seat of now.seats) {
     const was = before.seats.find((other) => other.seat === seat.seat);
     if (seat.state === "self" && was?.state === "lost") log("cluster", "This tab took over seat ", strong(String(seat.seat)));
-    if (seat.stolen && !was?.stolen) log("cluster", "Seat ", strong(String(seat.seat)), " was taken by force, from a tab that hangs");
+    if (seat.stolen && !was?.stolen) log("cluster", "Seat ", strong(String(seat.seat)), " was taken by force from a hung tab");
     if (seat.state === "self" || !was || isUp(was) === isUp(seat)) continue;
-    const became = isUp(seat) ? " is taken" : seat.state === "lost" ? " does not answer" : " is free";
+    const became = isUp(seat) ? " is taken" : seat.state === "lost" ? " is not responding" : " is free";
     log("cluster", "Seat ", strong(String(seat.seat)), became);
   }
   if (before.quorum !== now.quorum) {
@@ -161,7 +161,7 @@ function draw() {
     joined
       ? advice()
       : failed
-        ? "This tab is not in the cluster. “Errors” says why, and what to do."
+        ? "This tab is not in the cluster. See “Errors” for details."
         : "Joining …",
   );
   const own = ownSeats(status);

@@ -120,7 +120,7 @@ function drawOwn(status) {
   const own = ownSeats(status);
   const silent = status.seats.filter(({ state }) => state === "lost").map(({ seat }) => seat);
   const lost = silent.length
-    ? ` No answer from ${named(silent)}: what sits there hangs, is frozen, or is gone. If it is a tab, another one takes over.`
+    ? ` No answer from ${named(silent)}: the node is hung, frozen or gone. If it is a tab, another takes over.`
     : "";
   setText($("own-seats"), (own.length ? `This tab has ${named(own)}.` : "") + lost);
 }
@@ -142,19 +142,19 @@ export function adviceForTabs({ seats, quorum, clusterSize }) {
   const needed = Math.floor(clusterSize / 2) + 1;
   if (!quorum) {
     const missing = Math.max(needed - up, 1);
-    return `Open this page in ${count(missing, "more tab")}: ${needed} of ${clusterSize} decide. Until then a put waits.`;
+    return `Open this page in ${count(missing, "more tab")}: puts wait for a quorum of ${needed} of ${clusterSize}.`;
   }
   if (up < clusterSize)
-    return `Any ${needed} of ${clusterSize} decide, so it goes on. ${count(clusterSize - up, "seat is", "seats are")} free for ${clusterSize - up === 1 ? "the next tab" : "more tabs"}.`;
-  if (clusterSize - needed === 0) return "All seats are taken. Put something, and look at it from another tab.";
-  return "All seats are taken. One tab can hold them all, and shares them with tabs that come. Close any of them: the others go on, and nothing is forgotten.";
+    return `Any ${needed} of ${clusterSize} form a quorum. ${count(clusterSize - up, "seat is", "seats are")} free for ${clusterSize - up === 1 ? "the next tab" : "more tabs"}.`;
+  if (clusterSize - needed === 0) return "All seats are taken. Put a key, then read it from another tab.";
+  return "All seats are taken. One tab can hold them all and share them with new tabs. Close any tab: no data is lost.";
 }
 
 /** Advice where nodes are dialled. */
 export function adviceForNodes({ seats, quorum, clusterSize }, addresses) {
   const up = seats.filter(isUp).length;
   const needed = Math.floor(clusterSize / 2) + 1;
-  if (quorum) return `${up} of ${clusterSize} seats are up. What is put here is on the nodes, and the other way round.`;
+  if (quorum) return `${up} of ${clusterSize} seats are up. This tab and the nodes share the same keys.`;
   const missing = up ? `${up} of ${clusterSize} seats are up` : `No answer yet from ${addresses.join(", ")}`;
-  return `${missing}: a put waits until ${needed} are.`;
+  return `${missing}: puts wait until ${needed} seats are up.`;
 }

@@ -23,17 +23,17 @@ export function log(kind, ...parts) {
 }
 
 const ADVICE = {
-  NoQuorum: "More than half of the seats must be up. Open this page in another tab, then ask again: that is safe.",
-  Timeout: "It may or may not have happened. Ask again: a key is written once, so that is safe.",
-  LeaseEnded: "The session or key that it was to be bound to has ended. Try again: it is bound to a new session of this tab.",
-  TooLarge: "Keys can have 4 KiB and values 1 MiB. Put the large thing elsewhere, and its address here.",
+  NoQuorum: "More than half of the seats must be up. Open this page in another tab, then retry. Retrying is safe.",
+  Timeout: "The request may have taken effect. Keys are write-once, so retrying is safe.",
+  LeaseEnded: "The session or key to attach to has ended. Retry to use a new session of this tab.",
+  TooLarge: "Keys are limited to 4 KiB and values to 1 MiB. Store large data elsewhere and put its address.",
   Closed: "This tab has left the cluster. Reload the page to join again.",
-  Storage: "This seat does not vote until its store opens again. Free some space for this site, then reload the page.",
+  Storage: "This seat cannot vote until its store reopens. Free some disk space, then reload the page.",
   Refused:
-    "The reason says what does not fit: most often the cluster’s name, size or secret, or a page that is neither on https nor on localhost.",
-  InvalidArgument: "Nothing was done. Change the arguments, and try again.",
-  Overloaded: "Too much is under way at once. Try again when some of it is done.",
-  Package: "Build the package with “cargo xtask web”, and serve the folder “web” so that “pkg” lies beside “www”.",
+    "Check the cluster’s name, size and secret, and that the page is served over https or from localhost.",
+  InvalidArgument: "Nothing was changed. Correct the arguments and retry.",
+  Overloaded: "Too many requests are in progress. Retry later.",
+  Package: "Build the package with “cargo xtask web”, and serve “web” (both “pkg” and “www”).",
 };
 
 /** Shows an error. A call that was aborted on purpose is no error. */
@@ -52,7 +52,7 @@ export function showError(doing, error) {
       el(
         "p",
         { class: "do" },
-        ADVICE[name] ?? "Reload the page. If it happens again, the console of the browser may say more.",
+        ADVICE[name] ?? "Reload the page. If it happens again, check the browser console.",
       ),
     ),
   );
