@@ -1,59 +1,35 @@
-//! The program, from its arguments to its exit status.
+//! The CLI, from its arguments to its exit status. Each module imports only those below it in this table.
 //!
-//! | file | what |
+//! | Module | Purpose |
 //! |---|---|
-//! | `args`, `environment`, `config` | the command line, which the shell reads as well, and where else options come from |
-//! | `operation` | put, get, watch and so on: done for one-shots and the shell |
-//! | `value` | what a put reads |
-//! | `bootstrap` | the first node of a new cluster |
-//! | `spare`, `hanging` | a node that waits for a seat, and whether the node in that seat is gone |
-//! | `held` | who holds what |
-//! | `check` | what may be wrong on this machine |
-//! | `backup` | backups, and new clusters made of them |
-//! | `oneshot`, `node`, `demo`, `shell`, `bench`, `lock`, `ticket` | one command each |
-//! | `deadline`, `leave`, `secret`, `signals`, `unreachable` | what they share |
-//! | `output`, `logs`, `lines`, `failure`, `usage` | what the program prints |
+//! | `server` | Commands that run nodes, and the shell |
+//! | `tools` | `bench`, `check`, `lock` and `ticket` |
+//! | `client` | Requests to a cluster, and backups |
+//! | `output` | Results, logs and errors |
+//! | `args` | The command line, environment variables and the configuration file |
+//! | `system` | Files and signals |
+//! | `failure` | Errors and exit statuses |
 
 mod args;
-mod backup;
-mod bench;
-mod bootstrap;
-mod check;
-mod config;
-mod deadline;
-mod demo;
-mod environment;
+mod client;
 mod failure;
-mod hanging;
-mod held;
-mod launch;
-mod leave;
-mod lines;
-mod lock;
-mod logs;
-mod newcomer;
-mod node;
-mod oneshot;
-mod operation;
 mod output;
-mod secret;
-mod shell;
-mod signals;
-mod spare;
-mod ticket;
-mod unreachable;
-mod usage;
-mod value;
-mod whole_file;
+mod server;
+mod system;
+mod tools;
 
 use std::time::Duration;
 
 use clap::CommandFactory;
 use clap::error::ErrorKind;
 
-use args::{BucketCommand, Cli, Command};
-use config::Config;
+use args::config::{self, Config};
+use args::{BucketCommand, Cli, Command, environment, usage};
+use client::{backup, oneshot};
 use failure::{Exit, Failure};
+use output::logs;
+use server::{bootstrap, demo, node};
+use tools::{bench, check, lock, ticket};
 
 /// Runs the program; the result is its exit status.
 pub(crate) fn main() -> i32 {

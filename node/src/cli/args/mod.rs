@@ -1,10 +1,20 @@
 //! The command line. The doc comments here are the `--help` texts, and the source of `docs/reference/cli.md`.
 //!
 //! Every option has an environment variable, normally `PAXOSKV_` and its name. An empty one counts as unset.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `config`, `environment` | Options from a TOML file and from environment variables |
+//! | `usage` | One-line usage errors |
+//! | `parse` | Parsers for option values |
+//! | `reference` | The generated reference pages (tests only) |
+//! | the others | The arguments of each command |
 
 mod backup;
 mod bench;
 mod check;
+pub(super) mod config;
+pub(super) mod environment;
 mod lock;
 mod node;
 mod operation;
@@ -13,6 +23,7 @@ mod reach;
 #[cfg(test)]
 mod reference;
 mod ticket;
+pub(super) mod usage;
 
 use std::path::PathBuf;
 
@@ -139,7 +150,7 @@ impl Command {
             Self::Restore(_) if !as_json => "warn",
             // The last line says what went wrong. Programs read it as JSON; people also get warnings about secrets and keys.
             _ if as_json => "error",
-            _ => "error,paxoskv::cli::secret=warn,paxoskv::keys=warn",
+            _ => "error,paxoskv::cli::system::secret=warn,paxoskv::keys=warn",
         }
     }
 }

@@ -7,7 +7,7 @@ use paxoskv::Secret;
 use paxoskv::ticket::Ticket;
 use tracing::warn;
 
-use crate::cli::secret;
+use crate::cli::system::secret;
 
 pub(super) fn sizes() -> clap::builder::RangedI64ValueParser<u8> {
     clap::value_parser!(u8).range(1..=i64::from(paxoskv::Seat::MAX))

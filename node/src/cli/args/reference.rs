@@ -7,9 +7,9 @@ use std::path::Path;
 
 use clap::{Arg, ArgAction, Args, Command, CommandFactory};
 
+use super::config;
 use super::operation::CallArgs;
 use super::{Cli, Reach};
-use crate::cli::config;
 
 const BEGIN: &str =
     "<!-- BEGIN GENERATED: edit node/src/cli/args, then test with PAXOSKV_UPDATE_DOCS=1 -->\n";

@@ -1,0 +1,224 @@
+//! A file with options, so that command lines can be short.
+//!
+//! It is TOML, and its settings have the names of the options. The command line wins over the environment, and that over the
+//! file: also where a setting is not the same but conflicts, as a ticket does with a cluster's name.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::error::{ContextKind, ContextValue};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgAction, Command};
+use toml::{Table, Value};
+
+use super::environment;
+use crate::cli::failure::{Exit, Failure};
+
+/// The option that names the file.
+const OPTION: &str = "config";
+
+/// A file with options.
+pub(crate) struct Config {
+    path: PathBuf,
+    text: String,
+    settings: Table,
+}
+
+impl Config {
+    /// Reads the file that a command line names, or the environment.
+    pub(crate) fn find(root: &Command, words: &[OsString]) -> Result<Option<Self>, Failure> {
+        let Some((_, arguments)) = environment::read(root, words) else { return Ok(None) };
+        let Some(path) = arguments.try_get_one::<OsString>(OPTION).ok().flatten().map(PathBuf::from) else {
+            return Ok(None);
+        };
+        let wrong = |what: String| Failure::new(Exit::Usage, format!("{}{what}", path.display()));
+        let text = std::fs::read_to_string(&path).map_err(|error| wrong(format!(": {error}")))?;
+        let settings: Table = text.parse().map_err(|error: toml::de::Error| {
+            let line = error.span().map_or(1, |span| 1 + text[..span.start].matches('\n').count());
+            wrong(format!(", line {line}: {}", error.message()))
+        })?;
+        let config = Self { path, text, settings };
+        match config.settings.keys().find(|name| !is_option(root, name)) {
+            Some(name) => {
+                let place = config.place(name);
+                let why = format!("{place}: there is no option --{name} that a file can set");
+                Err(Failure::new(Exit::Usage, why))
+            }
+            None => Ok(Some(config)),
+        }
+    }
+
+    /// Adds the options that the command line and the environment leave to the file.
+    pub(crate) fn complete(&self, root: &Command, words: Vec<OsString>) -> Vec<OsString> {
+        let Some((command, _)) = environment::read(root, &words) else { return words };
+        let settled = environment::settled(root, &words);
+        let all = command.get_arguments().chain(root.get_arguments().filter(|option| option.is_global_set()));
+        let mut added = Vec::new();
+        for option in all.filter(|option| !settled.contains(option.get_id())) {
+            let Some((name, value)) = name(option).and_then(|name| self.settings.get_key_value(name)) else {
+                continue;
+            };
+            match value {
+                Value::Boolean(on) if matches!(option.get_action(), ArgAction::SetTrue) => {
+                    let is_on = *on && !environment::is_switched_off(option);
+                    added.extend(is_on.then(|| format!("--{name}")));
+                }
+                Value::Array(all) => added.extend(all.iter().map(|one| format!("--{name}={}", plain(one)))),
+                one => added.push(format!("--{name}={}", plain(one))),
+            }
+        }
+        // What follows two dashes is another command's.
+        let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+        let (own, rest) = words.split_at(end);
+        [own, &added.into_iter().map(OsString::from).collect::<Vec<_>>(), rest].concat()
+    }
+
+    /// Where the file has that setting.
+    fn place(&self, name: &str) -> String {
+        let has = |line: &str| {
+            let name_of = line.trim_start().trim_start_matches(['"', '\'', '[']);
+            name_of.split([' ', '\t', '=', '"', '\'', ']', '.']).next() == Some(name)
+        };
+        let line = self.text.lines().position(has).map_or(0, |at| at + 1);
+        format!("{}, line {line}", self.path.display())
+    }
+}
+
+/// Where a wrong value comes from, unless it was typed.
+pub(crate) fn source(
+    config: Option<&Config>,
+    root: &Command,
+    words: &[OsString],
+    error: &clap::Error,
+) -> Option<String> {
+    match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(shown)) => source_of(config, root, words, shown),
+        _ => None,
+    }
+}
+
+/// Likewise for what is wrong with an argument that is shown so, or begins so: `--timeout` or `[SEAT|_]`.
+pub(crate) fn source_of(
+    config: Option<&Config>,
+    root: &Command,
+    words: &[OsString],
+    shown: &str,
+) -> Option<String> {
+    let long = shown.split([' ', '=', ':']).next()?.strip_prefix("--");
+    let setting = long.unwrap_or_default();
+    let (command, arguments) = environment::read(root, words)?;
+    let mut all = command.get_arguments().chain(root.get_arguments());
+    let is_it = |argument: &&Arg| match long {
+        Some(long) => argument.get_long() == Some(long),
+        // Among these only the seat has a variable.
+        None => argument.get_value_names().is_some_and(|names| shown == format!("[{}]", names[0])),
+    };
+    let argument = all.find(is_it)?;
+    match arguments.value_source(argument.get_id().as_str()) {
+        Some(ValueSource::CommandLine) => None,
+        Some(ValueSource::EnvVariable) => argument.get_env().map(|name| name.to_string_lossy().into_owned()),
+        _ => {
+            config.filter(|config| config.settings.contains_key(setting)).map(|config| config.place(setting))
+        }
+    }
+}
+
+fn is_option(command: &Command, setting: &str) -> bool {
+    command.get_arguments().any(|option| name(option) == Some(setting))
+        || command.get_subcommands().any(|inner| is_option(inner, setting))
+}
+
+/// The name of an option in files. It has none if its variable has another name: then it means something else than the options
+/// of other commands that are called the same.
+pub(super) fn name(option: &Arg) -> Option<&str> {
+    let name = option.get_long()?;
+    let variable = format!("PAXOSKV_{}", name.replace('-', "_").to_uppercase());
+    (option.get_env()? == &*variable).then_some(name)
+}
+
+fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{CommandFactory, Parser};
+
+    use super::*;
+    use crate::cli::args::{Cli, Command};
+
+    fn config(text: &str) -> Result<Config, String> {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("paxoskv.toml");
+        std::fs::write(&path, text).unwrap();
+        let words = ["paxoskv", "node", "1", "--config", path.to_str().unwrap()].map(OsString::from);
+        Config::find(&Cli::command(), &words).map(Option::unwrap).map_err(|failure| failure.message)
+    }
+
+    fn words(line: &str) -> Vec<OsString> {
+        line.split(' ').map(OsString::from).collect()
+    }
+
+    #[test]
+    fn a_file_completes_a_command_line_and_does_not_change_it() {
+        let config =
+            config("cluster = 'demo'\ncluster-size = 5\nmemory = true\njoin = ['a:1', 'b:2']\njson = true\n")
+                .unwrap();
+        let complete = |line: &str| config.complete(&Cli::command(), words(line));
+        let Ok(Command::Node(node)) =
+            Cli::try_parse_from(complete("paxoskv node 1 --cluster other")).map(|cli| cli.command)
+        else {
+            panic!("a node")
+        };
+        assert_eq!((&*node.cluster, node.cluster_size, node.memory), ("other", 5, true));
+        assert_eq!(node.join, ["a:1", "b:2"]);
+        assert_eq!(
+            complete("paxoskv lock l -- sh --json"),
+            words("paxoskv lock l --json --cluster=demo --cluster-size=5 -- sh --json")
+        );
+    }
+
+    #[test]
+    fn a_setting_that_conflicts_with_what_is_typed_is_dropped() {
+        for (text, line, expected) in [
+            ("data = 'd'\nlisten = 'a:1'", "paxoskv node 1 --memory", "--listen=a:1"),
+            ("memory = true", "paxoskv node 1 --data d", ""),
+            ("cluster = 'shop'\nsecret-file = 's'", "paxoskv node --ticket t", ""),
+            ("ticket = 't'", "paxoskv node 1 --cluster shop", ""),
+            ("ticket = 't'", "paxoskv node 1", "--ticket=t"),
+            ("prefix = 'p'", "paxoskv watch k", ""),
+            ("prefix = 'p'", "paxoskv watch", "--prefix=p"),
+            // They would make a pass of the ticket, and want --keys.
+            ("prefix = 'p'\nbucket = 'b'", "paxoskv ticket", ""),
+            ("prefix = 'p'", "paxoskv bench", ""),
+            // Within the file, both stay.
+            ("data = 'd'\nmemory = true", "paxoskv node 1", "--data=d --memory"),
+        ] {
+            let expected = format!("{line} {expected}");
+            let complete = config(text).unwrap().complete(&Cli::command(), words(line));
+            assert_eq!(complete, words(expected.trim_end()), "{text}");
+        }
+        let both = config("data = 'd'\nmemory = true").unwrap();
+        let complete = both.complete(&Cli::command(), words("paxoskv node 1"));
+        assert_eq!(
+            Cli::try_parse_from(complete).unwrap_err().kind(),
+            clap::error::ErrorKind::ArgumentConflict
+        );
+        assert!(config("for = '30d'").is_err(), "a file makes no passes");
+    }
+
+    #[test]
+    fn what_is_wrong_is_named_with_its_line() {
+        for (text, expected) in
+            [("cluster = 'a'\nsize = 3", "line 2: there is no option --size"), ("memory = \n", "line 1: ")]
+        {
+            let wrong = config(text).err().expect("it is wrong");
+            assert!(wrong.contains(expected), "{wrong}");
+        }
+        let config = config("\ncluster-size = 99").unwrap();
+        let (root, typed) = (Cli::command(), words("paxoskv node 1"));
+        let error = Cli::try_parse_from(config.complete(&root, typed.clone())).unwrap_err();
+        assert!(source(Some(&config), &root, &typed, &error).unwrap().ends_with("paxoskv.toml, line 2"));
+        assert_eq!(source(Some(&config), &root, &words("paxoskv node 1 --cluster-size=99"), &error), None);
+    }
+}

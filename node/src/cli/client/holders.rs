@@ -1,0 +1,76 @@
+//! Who holds which lock, who leads, and what each session holds.
+
+use futures::TryStreamExt;
+use paxoskv::json::{self, objects};
+use paxoskv::{Cluster, Keys, Listed};
+use serde_json::{Value as Json, json as object};
+
+use super::deadline::Deadline;
+use crate::cli::args::{LocksArgs, SessionsArgs};
+use crate::cli::failure::Failure;
+use crate::cli::output;
+
+/// Prints all locks that are held, and all elections that have a leader.
+pub(crate) async fn locks(cluster: &Cluster, args: &LocksArgs, deadline: Deadline) -> Result<(), Failure> {
+    for (kind, keys) in [("lock", cluster.locks()), ("election", cluster.elections())] {
+        for held in all(keys, deadline).await? {
+            let mut held = objects::held(&held);
+            if args.call.json {
+                held[kind] = held["name"].take();
+                held.as_object_mut().map(|held| held.remove("name"));
+                output::line(&held.to_string())?;
+            } else {
+                let session = held["session"].as_str().unwrap_or("no session");
+                output::line(&format!("{kind} {}  {session}", describe(&held, "name")))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Prints what each session holds.
+pub(crate) async fn sessions(
+    cluster: &Cluster,
+    args: &SessionsArgs,
+    deadline: Deadline,
+) -> Result<(), Failure> {
+    let (mut held, keys) = (Vec::new(), cluster.keys("").bucket(&args.bucket));
+    for (kind, keys) in [("lock", cluster.locks()), ("election", cluster.elections()), ("key", keys)] {
+        held.extend(all(keys, deadline).await?.into_iter().map(|held| (kind, held)));
+    }
+    for session in objects::sessions(held) {
+        if args.call.json {
+            output::line(&session.to_string())?;
+            continue;
+        }
+        output::line(session["session"].as_str().unwrap_or_default())?;
+        for held in session["holds"].as_array().into_iter().flatten() {
+            let kind = ["lock", "election", "key"].into_iter().find(|kind| held.get(kind).is_some());
+            let kind = kind.unwrap_or_default();
+            output::line(&format!("  {kind} {}", describe(held, kind)))?;
+        }
+    }
+    Ok(())
+}
+
+async fn all(keys: Keys, deadline: Deadline) -> Result<Vec<Listed>, Failure> {
+    let keys = match deadline.left() {
+        Some(left) => keys.timeout(left),
+        None => keys,
+    };
+    Ok(keys.try_collect().await?)
+}
+
+/// Like `printer  token 4  anna@laptop  since 2026-12-20T07:25:00Z`. The name stands under `name`. A lock whose holder has not
+/// said who it is has the value `true`.
+fn describe(held: &Json, name: &str) -> String {
+    let mut words = vec![shown(&held[name]), format!("token {}", held["token"])];
+    words.extend(Some(shown(&held["value"])).filter(|_| held["value"] != object!(true)));
+    words.extend(held["since"].as_str().map(|since| format!("since {since}")));
+    words.join("  ")
+}
+
+/// A name, or what a holder says of itself, as a list of keys would have it.
+fn shown(json: &Json) -> String {
+    json::to_cbor(json).map_or_else(|_| json.to_string(), |cbor| json::display_key(&cbor))
+}

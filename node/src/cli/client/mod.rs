@@ -1,0 +1,19 @@
+//! Requests to a cluster, from one-shot commands and from the shell.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `oneshot` | Connecting as an observer for one operation |
+//! | `operation` | `put`, `get`, `watch` and the other operations |
+//! | `value` | Reading the value of a put |
+//! | `holders` | `locks` and `sessions` |
+//! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
+//! | `deadline` | A command's time limit |
+//! | `unreachable` | Diagnosing addresses at which no node answered |
+
+pub(super) mod backup;
+pub(super) mod deadline;
+mod holders;
+pub(super) mod oneshot;
+pub(super) mod operation;
+mod unreachable;
+pub(super) mod value;

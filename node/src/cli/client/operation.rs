@@ -1,0 +1,341 @@
+//! Put, get, watch and so on, on a cluster that this process is linked to.
+
+use std::time::Duration;
+
+use futures::StreamExt;
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use paxoskv::json::{self, objects};
+use paxoskv::{
+    Bucket, BucketKind, ChangeSeats, Cluster, Error, Generation, Key, SeatState, SeatStatus, Value,
+};
+
+use super::deadline::Deadline;
+use super::value::{self, Dash};
+use super::{backup, holders};
+use crate::cli::args::{
+    CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, Operation, OwnerArgs, PutArgs, SeatsArgs,
+    SessionArgs, StatusArgs, WatchArgs,
+};
+use crate::cli::failure::{Exit, Failure};
+use crate::cli::output;
+
+/// Fails for what a one-shot command cannot do.
+pub(crate) fn check(operation: &Operation) -> Result<(), Failure> {
+    match operation {
+        Operation::Put(args) if args.ephemeral => Err(Failure::new(
+            Exit::Usage,
+            "--ephemeral binds the key to this command's own node, which leaves at once: put it in a node's shell, \
+             or bind it with --bound-to-session, or run a command with `paxoskv lock`",
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// What an operation takes beside its arguments.
+pub(crate) struct Input {
+    /// What is put.
+    value: Option<Value>,
+}
+
+/// Reads what an operation takes. A value may be typed, or computed, which takes the time that it takes: an operation's
+/// own time begins later.
+pub(crate) async fn read_input(operation: &Operation, dash: Dash) -> Result<Input, Failure> {
+    match operation {
+        Operation::Put(args) => Ok(Input { value: Some(value::read(args, dash).await?) }),
+        _ => Ok(Input { value: None }),
+    }
+}
+
+/// Does one operation, and prints its result.
+pub(crate) async fn run(
+    cluster: &Cluster,
+    operation: &Operation,
+    input: Input,
+    deadline: Deadline,
+) -> Result<(), Failure> {
+    match operation {
+        Operation::Put(args) => put(cluster, args, deadline, input.value).await,
+        Operation::Get(args) => get(cluster, args, deadline).await,
+        Operation::Erase(args) => erase(cluster, args, deadline).await,
+        Operation::Owner(args) => owner(cluster, args, deadline).await,
+        Operation::Keys(args) => keys(cluster, args, deadline).await,
+        Operation::Locks(args) => holders::locks(cluster, args, deadline).await,
+        Operation::Sessions(args) => holders::sessions(cluster, args, deadline).await,
+        Operation::CreateBucket(args) => create_bucket(cluster, args, deadline).await,
+        Operation::DropBucket(args) => drop_bucket(cluster, args, deadline).await,
+        Operation::Session(args) => session(cluster, args, deadline).await,
+        Operation::Status(args) => status(cluster, args, deadline).await,
+        Operation::Seats(args) => seats(cluster, args, deadline).await,
+        Operation::Replace(args) => {
+            let change = match args.with {
+                Some(waiting) => {
+                    copied_by(cluster, |seat| seat == waiting, deadline).await;
+                    cluster.replace_with(args.seat, waiting)
+                }
+                None => cluster.replace(args.seat),
+            };
+            change_seats(change, r#"{"replaced":true}"#, args.call.json, deadline).await
+        }
+        Operation::Resize(args) => {
+            let done = format!(r#"{{"cluster_size":{}}}"#, args.seats);
+            copied_by(cluster, |seat| seat <= args.seats, deadline).await;
+            change_seats(cluster.resize(args.seats), &done, args.call.json, deadline).await
+        }
+        Operation::Backup(args) => backup::save(cluster, args, deadline).await,
+        // The end of a watch's time is no failure.
+        Operation::Watch(args) => match deadline.left() {
+            Some(left) => tokio::time::timeout(left, watch(cluster, args)).await.unwrap_or(Ok(())),
+            None => watch(cluster, args).await,
+        },
+    }
+}
+
+/// Gives a call the time that is left, if there is a limit. The call keeps to it in all of its steps.
+macro_rules! timed {
+    ($call:expr, $deadline:expr) => {
+        match $deadline.left() {
+            Some(left) => $call.timeout(left),
+            None => $call,
+        }
+    };
+}
+
+async fn put(
+    cluster: &Cluster,
+    args: &PutArgs,
+    deadline: Deadline,
+    value: Option<Value>,
+) -> Result<(), Failure> {
+    let value = value.ok_or_else(|| Failure::error("there is no value"))?;
+    let mut put = cluster.put(key(&args.key)?, value).bucket(&args.bucket);
+    if args.erasable {
+        put = put.erasable();
+    }
+    if let Some(until) = args.until {
+        put = put.expires_in(until);
+    }
+    if let Some(parent) = &args.bound_to {
+        put = put.bound_to_key_in(&args.bound_to_bucket, key(parent)?);
+    }
+    if let Some(session) = args.bound_to_session {
+        put = put.bound_to_peer(session);
+    }
+    if args.ephemeral {
+        put = put.bound_to(&timed!(cluster.session(), deadline).await?);
+    }
+    let chosen = timed!(put, deadline).await.map_err(|error| unbound(error, args))?;
+    output::line(&output::chosen(&chosen, args.call.json))
+}
+
+/// The failure of a put, in terms of what it was to be bound to.
+fn unbound(error: Error, args: &PutArgs) -> Failure {
+    match (&error, &args.bound_to) {
+        (Error::LeaseEnded, Some(parent)) if args.bound_to_session.is_none() && !args.ephemeral => {
+            let message = format!(
+                "{} was not put: {parent}, which it was to be bound to, has no value, or one that has ended; put that first",
+                args.key
+            );
+            Failure { message, ..error.into() }
+        }
+        _ => error.into(),
+    }
+}
+
+async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<(), Failure> {
+    let default = args.default.as_deref().map(json::from_argument).transpose()?;
+    let mut get = timed!(cluster.get(key(&args.key)?), deadline).bucket(&args.bucket);
+    if args.local {
+        get = get.local();
+    }
+    if args.wait {
+        get = get.wait();
+    }
+    let found = match get.await {
+        Err(Error::Timeout { .. }) if args.wait => {
+            let message = format!("{} has no value yet; --timeout waits longer", args.key);
+            return Err(Failure::new(Exit::Unavailable, message));
+        }
+        found => found?,
+    };
+    match (found, default) {
+        (Some(found), _) if args.raw => output::content(found.cbor()),
+        (Some(found), _) => output::line(&output::found(&found, args.call.json)),
+        (None, Some(default)) if args.raw => output::content(&default),
+        (None, Some(default)) => output::line(&output::default(&default, args.call.json)),
+        (None, None) => {
+            if args.call.json {
+                output::line("null")?;
+            }
+            Err(absent(&args.key, args.local))
+        }
+    }
+}
+
+async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadline) -> Result<(), Failure> {
+    // Wrong arguments are found first. If something is invalid after that, it is to erase this entry.
+    let key = key(&args.key)?;
+    Bucket::new(&args.bucket)?;
+    match timed!(cluster.erase(key), deadline).bucket(&args.bucket).await {
+        Ok(true) if args.call.json => output::line(r#"{"erased":true}"#),
+        Ok(true) => Ok(()),
+        Ok(false) => {
+            if args.call.json {
+                output::line(r#"{"erased":false}"#)?;
+            }
+            Err(absent(&args.key, false))
+        }
+        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// A key without an owner is as absent as one without a value, but the message is another.
+async fn owner(cluster: &Cluster, args: &OwnerArgs, deadline: Deadline) -> Result<(), Failure> {
+    let found = timed!(cluster.get(key(&args.key)?), deadline).bucket(&args.bucket).await?;
+    match found.as_ref().map(|found| found.owner()) {
+        Some(Some(owner)) => output::line(&output::session(owner, args.call.json)),
+        found => {
+            if args.call.json {
+                output::line("null")?;
+            }
+            Err(match found {
+                Some(_) => Failure::new(Exit::Absent, format!("{} is bound to no session", args.key)),
+                None => absent(&args.key, false),
+            })
+        }
+    }
+}
+
+async fn watch(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failure> {
+    if let Some(text) = &args.key {
+        let mut states = cluster.watch(key(text)?).bucket(&args.bucket);
+        if let Some(from) = args.from {
+            states = states.from(Generation(from));
+        }
+        while let Some(state) = states.next().await {
+            output::line_at_leisure(objects::state(None, &state?).to_string()).await?;
+        }
+    } else {
+        let prefix = args.prefix.as_deref().unwrap_or_default();
+        let mut states = cluster.watch_prefix(prefix).bucket(&args.bucket);
+        while let Some(state) = states.next().await {
+            let (key, state) = state?;
+            output::line_at_leisure(objects::state(Some(&key), &state).to_string()).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn create_bucket(
+    cluster: &Cluster,
+    args: &CreateBucketArgs,
+    deadline: Deadline,
+) -> Result<(), Failure> {
+    let wanted = if args.droppable { BucketKind::Droppable } else { BucketKind::Plain };
+    let kind = match timed!(cluster.create_bucket(&args.name, wanted), deadline).await? {
+        BucketKind::Plain => "plain",
+        BucketKind::Droppable => "droppable",
+    };
+    if (kind == "droppable") != args.droppable {
+        return Err(Failure::error(format!("bucket {:?} is there already, and is {kind}", args.name)));
+    }
+    output::line(&if args.call.json { format!(r#"{{"bucket":"{kind}"}}"#) } else { kind.to_owned() })
+}
+
+async fn drop_bucket(cluster: &Cluster, args: &DropBucketArgs, deadline: Deadline) -> Result<(), Failure> {
+    // A wrong name is found first. If something is invalid after that, it is to drop this bucket.
+    if Bucket::new(&args.name)? == Bucket::default() {
+        return Err(Failure::new(Exit::Usage, "the bucket without a name is always there"));
+    }
+    match timed!(cluster.drop_bucket(&args.name), deadline).await {
+        Ok(true) if args.call.json => output::line(r#"{"dropped":true}"#),
+        Ok(true) => Ok(()),
+        Ok(false) => {
+            if args.call.json {
+                output::line(r#"{"dropped":false}"#)?;
+            }
+            Err(Failure::new(Exit::Absent, format!("there is no bucket {:?}", args.name)))
+        }
+        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn session(cluster: &Cluster, args: &SessionArgs, deadline: Deadline) -> Result<(), Failure> {
+    let session = timed!(cluster.session(), deadline).await?;
+    output::line(&output::session(session.id(), args.call.json))
+}
+
+async fn keys(cluster: &Cluster, args: &KeysArgs, deadline: Deadline) -> Result<(), Failure> {
+    let mut keys = timed!(cluster.keys(&args.prefix), deadline).bucket(&args.bucket);
+    while let Some(listed) = keys.next().await {
+        output::line(&output::listed(&listed?, args.call.json))?;
+    }
+    Ok(())
+}
+
+async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Result<(), Failure> {
+    let status = timed!(cluster.status(), deadline).await?;
+    let vacant = async { cluster.vacant_keys().await.unwrap_or_default() };
+    let vacant = tokio::time::timeout(PATIENCE, vacant).await.unwrap_or_default();
+    output::line(&output::status(&status, vacant, args.call.json))
+}
+
+async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Result<(), Failure> {
+    let status = timed!(cluster.status(), deadline).await?;
+    status.seats.iter().try_for_each(|seat| output::line(&output::seat(seat, args.call.json)))
+}
+
+/// How long a seat may take to say how many keys are vacant.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Waits until the nodes that are to get seats have copied what there is: so they can vote at once. Half of the time may pass with that; then
+/// the change says whether it can do without.
+async fn copied_by(cluster: &Cluster, comes: impl Fn(u8) -> bool, deadline: Deadline) {
+    let style = ProgressStyle::with_template("copying to the new seats {bar:30} {pos} %, {elapsed}");
+    let bar = ProgressBar::new(100).with_finish(ProgressFinish::AndClear);
+    let bar = if let Ok(style) = style { bar.with_style(style) } else { bar };
+    let copied = async {
+        while let Ok(status) = timed!(cluster.status(), deadline).await {
+            let copies = |seat: &&SeatStatus| {
+                seat.state == SeatState::Waiting && comes(seat.seat.get()) && !seat.has_copied()
+            };
+            let least = status.seats.iter().filter(copies).map(|seat| seat.copied.unwrap_or(0)).min();
+            let Some(percent) = least else { return };
+            bar.set_position(percent.into());
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    match deadline.left() {
+        Some(left) => drop(tokio::time::timeout(left / 2, copied).await),
+        None => copied.await,
+    }
+}
+
+/// Changes who sits where; `done` is the JSON for that.
+async fn change_seats(
+    change: ChangeSeats,
+    done: &str,
+    as_json: bool,
+    deadline: Deadline,
+) -> Result<(), Failure> {
+    match timed!(change, deadline).await {
+        Ok(()) if as_json => output::line(done),
+        Ok(()) => Ok(()),
+        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn key(text: &str) -> Result<Key, Error> {
+    Key::from_cbor(&json::from_argument(text)?)
+}
+
+fn absent(key: &str, local: bool) -> Failure {
+    let message = if local {
+        format!("this seat has learned no value for {key}; without --local the other seats are asked, too")
+    } else {
+        format!("{key} has no value; put gives it one")
+    };
+    Failure::new(Exit::Absent, message)
+}

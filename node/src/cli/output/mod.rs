@@ -1,0 +1,134 @@
+//! Formats results and writes them to standard output.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `logs` | Logs and errors on standard error |
+//! | `lines` | A line queue that never blocks on its reader |
+
+pub(super) mod lines;
+pub(super) mod logs;
+
+use std::io::{self, Write};
+
+use paxoskv::json::{self, objects};
+use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status};
+use serde_json::{Value as Json, json as object};
+
+use super::failure::{Exit, Failure};
+
+/// Prints one line. Where nobody reads any more, as in `paxoskv keys | head`, the command ends without an error: the failure
+/// has status 0, and is not reported.
+pub(crate) fn line(text: &str) -> Result<(), Failure> {
+    bytes(format!("{text}\n").as_bytes())
+}
+
+/// Prints the bytes of a value as they are, and no newline.
+pub(crate) fn content(cbor: &[u8]) -> Result<(), Failure> {
+    let content = json::content(cbor);
+    let none = "the value is neither bytes nor text, so there is nothing to print as it is: leave --raw out";
+    bytes(&content.ok_or_else(|| Failure::error(none))?)
+}
+
+/// Like [`line()`], without a newline.
+pub(crate) fn bytes(bytes: &[u8]) -> Result<(), Failure> {
+    let mut out = io::stdout().lock();
+    let written = out.write_all(bytes).and_then(|()| out.flush());
+    written.map_err(|e| match e.kind() {
+        io::ErrorKind::BrokenPipe => Failure::new(Exit::Done, "nobody reads standard output any more"),
+        _ => Failure::error(format!("cannot write to standard output: {e}")),
+    })
+}
+
+/// Prints one line on a thread of its own, since it may wait for a reader: the command can be stopped meanwhile.
+pub(crate) async fn line_at_leisure(text: String) -> Result<(), Failure> {
+    let printing = tokio::task::spawn_blocking(move || line(&text));
+    printing.await.unwrap_or_else(|e| Err(Failure::error(format!("cannot write to standard output: {e}"))))
+}
+
+/// The result of a put.
+pub(crate) fn chosen(chosen: &Chosen, as_json: bool) -> String {
+    if !as_json {
+        return json::display(chosen.cbor());
+    }
+    objects::chosen(chosen).to_string()
+}
+
+/// The value that a get found.
+pub(crate) fn found(found: &Found, as_json: bool) -> String {
+    if !as_json {
+        return json::display(found.cbor());
+    }
+    objects::found(found).to_string()
+}
+
+/// The default value of a get; it has no generation.
+pub(crate) fn default(cbor: &[u8], as_json: bool) -> String {
+    if !as_json {
+        return json::display(cbor);
+    }
+    object!({ "value": json::from_cbor(cbor), "generation": Json::Null }).to_string()
+}
+
+/// A key in a listing.
+pub(crate) fn listed(listed: &Listed, as_json: bool) -> String {
+    if !as_json {
+        return json::display_key(listed.key.cbor());
+    }
+    objects::listed(listed).to_string()
+}
+
+/// A key in a backup.
+pub(crate) fn saved(saved: &SavedKey, as_json: bool) -> String {
+    if !as_json {
+        return json::display_key(saved.id.key());
+    }
+    let value = saved.entry.as_ref().map(|entry| json::from_cbor(entry.value.cbor()));
+    let (key, generation) = (json::from_cbor(saved.id.key()), saved.generation);
+    object!({ "bucket": saved.id.bucket(), "key": key, "value": value, "generation": generation }).to_string()
+}
+
+/// A session's id.
+pub(crate) fn session(id: SessionId, as_json: bool) -> String {
+    if as_json { object!({ "session": id.to_string() }).to_string() } else { id.to_string() }
+}
+
+/// The state of the cluster.
+pub(crate) fn status(status: &Status, vacant: u64, as_json: bool) -> String {
+    if as_json {
+        let mut object = objects::status(status);
+        object["vacant_keys"] = vacant.into();
+        return object.to_string();
+    }
+    let Status { cluster, epoch, observers, seats, .. } = status;
+    let mut text = format!("{status} of cluster {cluster}, epoch {}, observers: {observers}", object!(epoch));
+    if vacant > 0 {
+        text += &format!(", vacant keys: {vacant}");
+    }
+    for seat in seats {
+        let state = object!(seat.state);
+        text += &format!("\n{}  {}", seat.seat, state.as_str().unwrap_or_default());
+    }
+    text
+}
+
+/// A seat, the store that holds it and since which epoch, and how much of what there is that store has copied.
+pub(crate) fn seat(seat: &SeatStatus, as_json: bool) -> String {
+    let mut line = object!(seat);
+    let store = seat.store.map(|store| store.to_string());
+    if as_json {
+        (line["store"], line["since"], line["copied"]) =
+            (object!(store), object!(seat.since), object!(seat.copied));
+        return line.to_string();
+    }
+    let mut text = format!("{}  {}", seat.seat, line["state"].as_str().unwrap_or_default());
+    if let Some(store) = store {
+        text += &format!("  {store}");
+    }
+    if let Some(since) = seat.since {
+        text += &format!("  since epoch {}", object!(since));
+    }
+    match seat.copied {
+        Some(percent) if percent < 100 => text + &format!("  copied {percent} %"),
+        _ => text,
+    }
+}

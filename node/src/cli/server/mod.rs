@@ -1,0 +1,20 @@
+//! Commands that run nodes.
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | `node`, `bootstrap`, `demo` | The commands of the same names |
+//! | `launch`, `leave` | Starting and stopping a node |
+//! | `auto_seat` | Choosing a seat when none is given |
+//! | `spare` | Waiting for a seat |
+//! | `hang_probe` | Distinguishing a hung node from a dead one |
+//! | `shell` | The shell of `demo` and `--shell` |
+
+mod auto_seat;
+pub(super) mod bootstrap;
+pub(super) mod demo;
+mod hang_probe;
+mod launch;
+mod leave;
+pub(super) mod node;
+mod shell;
+mod spare;

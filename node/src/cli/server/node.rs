@@ -1,0 +1,88 @@
+//! A node that runs until it is asked to leave.
+
+use std::future::pending;
+
+use paxoskv::NativeNode;
+use paxoskv::ticket::Ticket;
+use tracing::info;
+
+use super::launch::{introduction, start, start_lowest, wait};
+use super::{auto_seat, shell, spare};
+use crate::cli::args::{NodeArgs, SeatArg, TransportArg};
+use crate::cli::failure::{Exit, Failure, IN_USE};
+use crate::cli::system::{secret, signals};
+
+/// Runs the node.
+pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
+    let secret = match args.ticket.take() {
+        Some(given) => {
+            let secret = given.secret();
+            use_ticket(&mut args, given.ticket);
+            secret
+        }
+        None => secret::read(args.secret_file.as_deref()).await?,
+    };
+    let secret = match (secret, secret::read(args.second_secret_file.as_deref()).await?) {
+        (Some(secret), Some(second)) => Some(secret.accepting(&second)),
+        (None, Some(_)) => {
+            let why = "--second-secret-file is for nodes that have a secret: say it with --secret-file";
+            return Err(Failure::new(Exit::Usage, why));
+        }
+        (secret, None) => secret,
+    };
+    if args.transport.is_empty() {
+        args.transport.push(TransportArg::Ws);
+    }
+    let (node, is_newcomer) = match args.seat {
+        Some(SeatArg::Seat(seat)) => (start(&args, &secret, seat).await?, false),
+        Some(SeatArg::Lowest) if !args.spare => {
+            let seats: Vec<u8> = (1..=args.cluster_size).collect();
+            match start_lowest(&args, &secret, &seats).await {
+                Err(failure) if failure.code == IN_USE => auto_seat::start(&mut args, &secret).await?,
+                started => (started?, false),
+            }
+        }
+        Some(SeatArg::Lowest) | None => auto_seat::start(&mut args, &secret).await?,
+    };
+    args.spare |= spare::is_successor(&node);
+    if args.shell {
+        serve(&node, &args).await
+    } else if is_newcomer {
+        auto_seat::serve(node, args, &secret).await
+    } else if args.spare {
+        spare::serve(node, &args, &secret).await
+    } else {
+        serve(&node, &args).await
+    }
+}
+
+/// Runs a node that was started until it stops, with a shell if that is wanted.
+pub(crate) async fn serve(node: &NativeNode, args: &NodeArgs) -> Result<Exit, Failure> {
+    if args.shell {
+        return shell::run(std::slice::from_ref(node), &introduction(node, args)).await;
+    }
+    info!("{}", introduction(node, args));
+    wait(node, &mut signals::listen()?, pending::<()>()).await.map(|_| Exit::Done)
+}
+
+/// Copies a ticket's settings into the arguments.
+fn use_ticket(args: &mut NodeArgs, ticket: Ticket) {
+    if args.transport.is_empty() {
+        let multiaddrs = ticket.addresses.iter().filter(|address| address.starts_with('/')).count();
+        if multiaddrs < ticket.addresses.len() {
+            args.transport.push(TransportArg::Ws);
+        }
+        // Where there is another way, a program without libp2p does without it.
+        if multiaddrs > 0
+            && (args.transport.is_empty() || TransportArg::built().contains(&TransportArg::Libp2p))
+        {
+            args.transport.push(TransportArg::Libp2p);
+        }
+    }
+    let by = |transport| args.transport.contains(&transport);
+    let (ws, libp2p) = (by(TransportArg::Ws), by(TransportArg::Libp2p));
+    args.join.extend(ticket.addresses.into_iter().filter(|at| if at.starts_with('/') { libp2p } else { ws }));
+    args.cluster = ticket.cluster;
+    args.cluster_size = ticket.cluster_size;
+    // An empty secret is none.
+}

@@ -1,0 +1,199 @@
+//! One line of the shell.
+
+use clap::{Parser, Subcommand};
+
+use crate::cli::args::{
+    BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, Operation,
+    OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs, WatchArgs,
+};
+use crate::cli::args::{environment, usage};
+use crate::cli::failure::{Exit, Failure};
+
+/// What a line asks for.
+#[derive(Debug)]
+pub(super) enum Line {
+    Nothing,
+    Exit,
+    /// This text.
+    Help(String),
+    Operation(Operation),
+}
+
+#[derive(Parser)]
+#[command(
+    name = "",
+    no_binary_name = true,
+    help_template = "{subcommands}\n\nKEY and VALUE are JSON if they parse, otherwise strings. Quote as in a \
+shell: put point '{\"x\":1}'.\n`help COMMAND` shows details. Ctrl-C cancels a request, and Ctrl-D exits.",
+    disable_help_flag = true
+)]
+struct Grammar {
+    #[command(subcommand)]
+    command: Commands,
+}
+
+#[derive(Subcommand)]
+enum Commands {
+    /// Set a key unless it has a value, and print the chosen value
+    Put(PutArgs),
+    /// Print the value of a key
+    Get(GetArgs),
+    /// Erase a value that was put with --erasable
+    Erase(EraseArgs),
+    /// Print the session that a key is attached to
+    Owner(OwnerArgs),
+    /// Stream changes to a key or a prefix as JSON lines
+    Watch(WatchArgs),
+    /// List the keys that have a value
+    Keys(KeysArgs),
+    /// List held locks and election leaders
+    Locks(LocksArgs),
+    /// List sessions and what they hold
+    Sessions(SessionsArgs),
+    /// Create or drop a bucket
+    Bucket {
+        #[command(subcommand)]
+        command: BucketCommand,
+    },
+    /// Print this node's session ID, to which others can attach keys
+    Session(SessionArgs),
+    /// Print the cluster's status
+    Status(StatusArgs),
+    /// List the seats with their stores and catch-up progress
+    Seats(SeatsArgs),
+    /// Permanently remove a lost store from its seat, so that a new node can take it
+    Replace(ReplaceArgs),
+    /// Change the number of seats; to grow, first start the new nodes with --spare
+    Resize(ResizeArgs),
+    /// Write a consistent snapshot of all keys to a file
+    Backup(BackupArgs),
+    /// Leave the shell
+    #[command(visible_alias = "quit")]
+    Exit,
+}
+
+#[derive(Subcommand)]
+enum BucketCommand {
+    /// Create a bucket unless it exists, and print its kind
+    Create(CreateBucketArgs),
+    /// Drop a droppable bucket and all its keys atomically
+    Drop(DropBucketArgs),
+}
+
+/// What can stand first in a line.
+pub(super) const COMMANDS: [&str; 17] = [
+    "put", "get", "erase", "owner", "watch", "keys", "locks", "sessions", "bucket", "session", "status",
+    "seats", "replace", "resize", "backup", "help", "exit",
+];
+
+/// The commands in what was typed or pasted, which may have several lines. A line goes on in the next one where a quote is open,
+/// or after a backslash.
+pub(super) fn commands(text: &str) -> Vec<String> {
+    let mut commands = Vec::new();
+    let mut open = String::new();
+    for line in text.lines() {
+        open += line;
+        if shlex::split(&open).is_some() {
+            commands.push(std::mem::take(&mut open));
+        } else {
+            open += "\n";
+        }
+    }
+    if !open.is_empty() {
+        commands.push(open);
+    }
+    commands
+}
+
+/// Whether a command asks for JSON.
+pub(super) fn wants_json(command: &str) -> bool {
+    environment::wants_json(shlex::split(command).unwrap_or_default())
+}
+
+/// Reads one command: words as in a shell, with quotes, backslashes and `#` comments.
+pub(super) fn parse(text: &str) -> Result<Line, Failure> {
+    let Some(words) = shlex::split(text) else {
+        return Err(Failure::new(Exit::Usage, "a quote is not closed, or the line ends in a backslash"));
+    };
+    if words.is_empty() {
+        return Ok(Line::Nothing);
+    }
+    match environment::parse::<Grammar>(words).map(|line| line.command) {
+        Ok(Commands::Put(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Get(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Erase(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Owner(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Watch(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Bucket { command: BucketCommand::Create(args) }) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Bucket { command: BucketCommand::Drop(args) }) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Session(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Keys(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Locks(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Sessions(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Status(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Seats(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Replace(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Resize(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Backup(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Exit) => Ok(Line::Exit),
+        Err(error) if !error.use_stderr() => Ok(Line::Help(error.to_string())),
+        Err(error) => Err(usage::failure::<Grammar>(&error, "help")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_are_split_as_in_a_shell() {
+        let Ok(Line::Operation(Operation::Put(put))) = parse(r#"put point '{"x": 1}' --erasable # why"#)
+        else {
+            panic!("a put")
+        };
+        assert_eq!((&*put.key, &*put.value, put.erasable), ("point", r#"{"x": 1}"#, true));
+    }
+
+    #[test]
+    fn each_line_that_is_pasted_is_a_command() {
+        assert_eq!(commands("put a b"), ["put a b"]);
+        assert_eq!(
+            commands("put a b\nput c d # it's\n\nget a\n"),
+            ["put a b", "put c d # it's", "", "get a"]
+        );
+        assert_eq!(commands("put a 'b\nc'\nput d \\\ne"), ["put a 'b\nc'", "put d \\\ne"]);
+        assert_eq!(commands("put a 'b\nput c d"), ["put a 'b\nput c d\n"]);
+        assert!(commands("").is_empty());
+    }
+
+    #[test]
+    fn comments_and_empty_lines_ask_for_nothing() {
+        for text in ["", "   ", "# put a b", "\t"] {
+            assert!(matches!(parse(text), Ok(Line::Nothing)), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn the_last_word_is_exit() {
+        assert!(matches!(parse("exit"), Ok(Line::Exit)));
+        assert!(matches!(parse("quit"), Ok(Line::Exit)));
+    }
+
+    #[test]
+    fn help_lists_every_command() {
+        let Ok(Line::Help(help)) = parse("help") else { panic!("help") };
+        for command in COMMANDS {
+            assert!(help.contains(command), "{command} in {help}");
+        }
+        assert!(matches!(parse("help put"), Ok(Line::Help(help)) if help.contains("--erasable")));
+    }
+
+    #[test]
+    fn what_is_no_command_is_a_usage_error_of_one_line() {
+        for text in ["frobnicate", "put a", "get", "put 'a b", "put a b --timeout soon"] {
+            let failure = parse(text).expect_err(text);
+            assert_eq!(failure.exit, Exit::Usage);
+            assert!(!failure.message.contains('\n'), "{}", failure.message);
+        }
+    }
+}

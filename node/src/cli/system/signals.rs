@@ -1,0 +1,66 @@
+//! Signals to the process: Ctrl-C, and the request to end.
+
+use crate::cli::failure::Failure;
+
+/// A signal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Signal {
+    /// Ctrl-C.
+    Interrupt,
+    /// SIGTERM.
+    Terminate,
+}
+
+#[cfg(unix)]
+mod system {
+    use super::Signal;
+    use tokio::signal::unix::{self, SignalKind, signal};
+
+    pub(crate) struct Signals {
+        interrupt: unix::Signal,
+        terminate: unix::Signal,
+    }
+
+    impl Signals {
+        pub(super) fn listen() -> std::io::Result<Self> {
+            let interrupt = signal(SignalKind::interrupt())?;
+            Ok(Self { interrupt, terminate: signal(SignalKind::terminate())? })
+        }
+
+        /// The next signal.
+        pub(crate) async fn next(&mut self) -> Signal {
+            tokio::select! {
+                _ = self.interrupt.recv() => Signal::Interrupt,
+                _ = self.terminate.recv() => Signal::Terminate,
+            }
+        }
+    }
+}
+
+#[cfg(not(unix))]
+mod system {
+    use super::Signal;
+
+    pub(crate) struct Signals;
+
+    impl Signals {
+        pub(super) fn listen() -> std::io::Result<Self> {
+            Ok(Self)
+        }
+
+        /// The next Ctrl-C, which is all there is here.
+        pub(crate) async fn next(&mut self) -> Signal {
+            if tokio::signal::ctrl_c().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+            Signal::Interrupt
+        }
+    }
+}
+
+pub(crate) use system::Signals;
+
+/// Receives signals from now on, which then no longer end the process.
+pub(crate) fn listen() -> Result<Signals, Failure> {
+    Signals::listen().map_err(|e| Failure::error(format!("cannot listen for Ctrl-C: {e}")))
+}
