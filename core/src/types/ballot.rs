@@ -1,4 +1,4 @@
-//! Seats and the numbers that order what they do.
+//! Seats, ballots and the counters that order them.
 
 use std::fmt;
 use std::num::NonZeroU8;
@@ -7,16 +7,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_struct};
 
-/// A voting place, 1 to `cluster_size`. The node in it is acceptor, proposer and learner.
+/// A voting member's slot, numbered from 1 to the cluster size. Its node is an acceptor, a proposer and a learner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Seat(NonZeroU8);
 
 impl Seat {
-    /// The highest seat there can be, and so the largest cluster.
+    /// The highest seat number, and therefore the maximum cluster size.
     pub const MAX: u8 = 31;
 
-    /// Seat `n`, where 1 <= `n` <= 31.
+    /// Returns seat `n`, or `None` if `n` is not in `1..=31`.
     ///
     /// ```
     /// use paxoskv_core::Seat;
@@ -27,12 +27,12 @@ impl Seat {
         NonZeroU8::new(n).filter(|n| n.get() <= Self::MAX).map(Self)
     }
 
-    /// The number of this seat, counted from 1.
+    /// Returns the seat's number, starting at 1.
     pub fn get(self) -> u8 {
         self.0.get()
     }
 
-    /// All seats of a cluster of that size, from 1 on.
+    /// Returns the seats of a cluster of the given size, in ascending order.
     pub fn all(cluster_size: u8) -> impl Iterator<Item = Self> {
         (1..=cluster_size).filter_map(Self::new)
     }
@@ -54,24 +54,24 @@ impl Wire for Seat {
     }
 }
 
-/// A set of seats: who has promised, who has voted.
+/// A set of seats, such as those that have promised or voted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Seats(u32);
 
 impl Seats {
-    /// Adds a seat; true where it was not there before.
+    /// Adds a seat. Returns `true` if it was not already in the set.
     pub fn insert(&mut self, seat: Seat) -> bool {
         let before = self.0;
         self.0 |= 1 << seat.get();
         before != self.0
     }
 
-    /// Whether the seat is in the set.
+    /// Returns `true` if the set contains `seat`.
     pub fn contains(self, seat: Seat) -> bool {
         self.0 & 1 << seat.get() != 0
     }
 
-    /// How many seats are in the set.
+    /// Returns the number of seats in the set.
     pub fn count(self) -> usize {
         self.0.count_ones() as usize
     }
@@ -87,7 +87,7 @@ impl FromIterator<Seat> for Seats {
     }
 }
 
-/// More than half of `cluster_size`, however many are connected: 2 of 3, 3 of 5.
+/// Returns the quorum size: a majority of `cluster_size`, regardless of how many seats are connected.
 ///
 /// ```
 /// assert_eq!([1, 2, 3, 4, 5].map(paxoskv_core::quorum), [1, 2, 2, 3, 3]);
@@ -96,7 +96,7 @@ pub fn quorum(cluster_size: u8) -> usize {
     usize::from(cluster_size) / 2 + 1
 }
 
-/// Defines a number that is not to be confused with another.
+/// Defines a `u64` newtype.
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
@@ -105,7 +105,7 @@ macro_rules! number {
         pub struct $name(pub u64);
 
         impl $name {
-            /// The number after this one.
+            /// Returns the next number, saturating at `u64::MAX`.
             #[must_use]
             pub fn next(self) -> Self {
                 Self(self.0.saturating_add(1))
@@ -130,41 +130,41 @@ macro_rules! number {
 }
 
 number! {
-    /// Which roster is in force; epoch 0 is the founding.
+    /// The version of the roster. It is 0 at the bootstrap, and increases with each reconfiguration and compaction.
     Epoch
 }
 number! {
-    /// How often a proposer went to the acceptors; round 0 is the home seat's, without a first phase.
+    /// The round of a [`Ballot`]. Round 0 is reserved for the home seat, which uses it without phase 1.
     Round
 }
 number! {
-    /// How often a store was opened, durably counted before its first message.
+    /// The number of times a store has been opened. It is incremented durably before the node sends any message.
     Opening
 }
 number! {
-    /// Which of a key's registers: one higher for each owner the key has had. It is the fencing token.
+    /// A key's version and fencing token. It increases with each new entry of the key, but not always by one.
     Generation
 }
 
 impl Epoch {
-    /// The number before this one. Nothing comes before the founding.
+    /// The previous epoch, saturating at 0.
     pub(crate) fn before(self) -> Self {
         Self(self.0.saturating_sub(1))
     }
 }
 
-/// A proposal number, ordered by epoch, round, seat, opening. A proposer never uses one twice.
+/// A Paxos proposal number, ordered by epoch, round, seat and opening. A proposer never reuses one.
 ///
-/// Lamport, *Paxos Made Simple* (2001), §2.2, "proposal numbers"; the opening makes them differ over restarts.
+/// See Lamport, *Paxos Made Simple* (2001), §2.2. The opening keeps ballots unique across restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ballot {
-    /// The roster that counts the votes.
+    /// The epoch whose roster votes on the proposal.
     pub epoch: Epoch,
-    /// 0 for the home seat's fast path, else chosen above every round seen.
+    /// 0 for the home seat's fast path, otherwise higher than any round that the proposer has seen.
     pub round: Round,
-    /// The proposer.
+    /// The proposer's seat.
     pub seat: Seat,
-    /// Of the proposer's store.
+    /// The opening of the proposer's store.
     pub opening: Opening,
 }
 

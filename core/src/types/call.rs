@@ -1,5 +1,5 @@
-//! The name of a call.
+//! Call identifiers.
 
-/// Names a call of a node's own handle until it is answered or cancelled.
+/// Identifies a call made through a node's local handle, until it is answered or cancelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub u64);

@@ -1,8 +1,10 @@
-//! Counts of the work of a node.
+//! A node's metrics.
 
 use std::time::Duration;
 
-/// Counts of the work of a node since it started: for graphs, and to find out why something is slow.
+/// A snapshot of a node's metrics, for monitoring and diagnosing performance.
+///
+/// Fields that describe a current state are gauges. The others count from the start of the node.
 ///
 /// ```
 /// # use futures::executor::LocalPool;
@@ -23,36 +25,36 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Counters {
-    /// Requests that were taken, of programs here and of nodes without a seat.
+    /// Requests received, from local callers and from observers.
     pub requests: u64,
-    /// Requests that wait for their answer at this moment. Watchers wait, too.
+    /// Requests currently in flight, including watches.
     pub waiting: u64,
-    /// Values that were proposed here at the home seat of their key, which takes one phase.
+    /// Proposals that this node made as the key's home seat, skipping phase 1.
     pub proposed_at_home: u64,
-    /// Values that were handed to the home seat of their key.
+    /// Proposals forwarded to the key's home seat.
     pub forwarded: u64,
-    /// Ballots that were begun with phase 1.
+    /// Ballots started with phase 1.
     pub ballots: u64,
-    /// Ballots that were given up, since acceptors had promised higher ones. Many of them mean that proposers duel.
+    /// Ballots abandoned because acceptors had promised higher ones. A high rate indicates contention.
     pub outbid: u64,
-    /// Gets that were taken. Those that no [quorum read](Self::quorum_reads) was needed for were answered with what is known here.
+    /// Gets received. Those that needed no [quorum read](Self::quorum_reads) were answered from local state.
     pub gets: u64,
-    /// Gets that wanted only what this seat has learned.
+    /// Gets that asked only for what this seat has learned.
     pub local_gets: u64,
-    /// Reads that asked a quorum, for gets and for puts.
+    /// Reads that queried a quorum, for both gets and puts.
     pub quorum_reads: u64,
-    /// Batches that were made durable.
+    /// Batches written durably to storage.
     pub batches: u64,
-    /// The time that this took, all together.
+    /// The total time spent writing those batches.
     pub batch_time: Duration,
-    /// Keys of which this node knows something at this moment.
+    /// Keys for which this node currently holds state.
     pub keys: u64,
-    /// Vacant keys whose names are to be forgotten, as they were counted last.
+    /// Vacant keys currently awaiting compaction, as of the last count.
     pub vacant: u64,
-    /// Leases that keys are bound to at this moment.
+    /// Leases that currently have keys attached.
     pub leases: u64,
-    /// Leases of which this node has learned that they have ended.
+    /// Leases whose end this node has learned.
     pub ended: u64,
-    /// Decisions that this node has missed, as far as it knows, and fetches from others at this moment.
+    /// Decisions that this node knows it has missed and is currently fetching.
     pub missed: u64,
 }

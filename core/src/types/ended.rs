@@ -1,20 +1,20 @@
-//! Which leases have ended: a bit for each (`docs/internals/protocol.md#ended-leases`).
+//! Bitmaps of ended leases (`docs/internals/protocol.md#ended-leases`).
 //!
-//! Leases that are made by the same node are numbered, and 1,024 of them are on one *page*: sessions of one start of the node,
-//! or latches, or deadlines.
+//! Each node numbers the leases that it creates. A *page* holds one bit for each of 1,024 consecutive leases of one
+//! kind: the sessions of one incarnation, latches, or deadlines.
 
 use std::ops::RangeInclusive;
 
 use super::{Bucket, Key, KeyId, Lease, Value};
 use crate::codec::{Reader, decode, encode};
 
-/// The bucket of the pages.
+/// The bucket that holds the pages.
 const ENDED: &str = "$ended";
 
-/// The last place on a page. The places are the last bits of the leases' numbers.
+/// The highest index in a page. A lease's index is the low ten bits of its number.
 const LAST: u16 = 1023;
 
-/// The page that a lease is on, and its place there.
+/// The key of a lease's page, and the lease's index in it.
 pub(crate) fn page_of(lease: &Lease) -> (KeyId, usize) {
     let place = match lease {
         Lease::Session { n, .. } => *n as u16,
@@ -24,18 +24,18 @@ pub(crate) fn page_of(lease: &Lease) -> (KeyId, usize) {
     (KeyId::new(Bucket::system(ENDED), key), usize::from(place & LAST))
 }
 
-/// The leases that may be on a page, by its key.
+/// The range of leases that a page covers, or `None` if the key is not that of a page.
 pub(crate) fn leases_on(page: &KeyId) -> Option<RangeInclusive<Lease>> {
     let first: Lease = decode(is_page(page).then(|| page.key())?).ok()?;
     (first == at(&first, 0, 0)).then(|| first.clone()..=at(&first, LAST, u64::MAX))
 }
 
-/// Whether a key is in the bucket of the pages. What is there is never proposed: each store keeps its own.
+/// Whether a key is in the bucket of pages. Pages are never proposed: each store maintains its own.
 pub(crate) fn is_page(id: &KeyId) -> bool {
     id.is_in(ENDED)
 }
 
-/// The lease at another place of the same page. If it is a deadline, it has this moment.
+/// The lease at index `place` of the same page. A deadline gets the time `unix_ms`.
 fn at(lease: &Lease, place: u16, unix_ms: u64) -> Lease {
     let place = u64::from(place);
     let turned = |number: u64| number & !u64::from(LAST) | place;
@@ -51,18 +51,18 @@ fn at(lease: &Lease, place: u16, unix_ms: u64) -> Lease {
     }
 }
 
-/// The places on a page whose leases have ended.
+/// A page's bitmap, with a bit set for each ended lease.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Ended(Vec<u8>);
 
 impl Ended {
-    /// Whether the lease at a place has ended, by the value of its page.
+    /// Tests one bit of an encoded page without copying it.
     pub(crate) fn has(page: &Value, place: usize) -> bool {
         let bits = Reader::new(page.cbor()).bytes().unwrap_or_default();
         bits.get(place / 8).is_some_and(|bits| bits & bit(place) != 0)
     }
 
-    /// The value of a page, if it is one.
+    /// Decodes a page, or returns `None` if the value is not one.
     pub(crate) fn read(page: &Value) -> Option<Self> {
         let bits = Reader::new(page.cbor()).bytes().ok()?;
         (bits.len() <= usize::from(LAST) / 8 + 1).then(|| Self(bits.to_vec()))
@@ -79,7 +79,7 @@ impl Ended {
         self.0[place / 8] |= bit(place);
     }
 
-    /// Takes in all places of another page.
+    /// Sets every bit that is set in `other`.
     pub(crate) fn add(&mut self, other: &Self) {
         if self.0.len() < other.0.len() {
             self.0.resize(other.0.len(), 0);
@@ -87,7 +87,7 @@ impl Ended {
         self.0.iter_mut().zip(&other.0).for_each(|(own, other)| *own |= other);
     }
 
-    /// How many have ended.
+    /// The number of ended leases.
     pub(crate) fn count(&self) -> usize {
         self.0.iter().map(|bits| bits.count_ones() as usize).sum()
     }

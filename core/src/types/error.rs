@@ -1,126 +1,125 @@
-//! The errors of calls.
+//! The errors that calls return.
 
 use std::fmt;
 
-/// Whether a call that ran out of time may have changed something all the same.
+/// Whether a call that timed out may still have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// The call only read, or its change had not been asked for yet: nothing has changed and nothing will.
+    /// The call was a read, or its write had not been submitted. It has no effect, now or later.
     None,
-    /// The message may have been taken. It is not sent again.
+    /// The message may have been delivered. It is not sent again.
     Once,
-    /// The change was asked for. It may have happened, may happen later, or may never happen. Calls of this crate can
-    /// be repeated safely.
+    /// The write was submitted. It may have taken effect, may do so later, or may never do so. Retrying is safe.
     Unknown,
 }
 
 impl fmt::Display for Effect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::None => "a longer timeout waits longer",
-            Self::Once => "the message may have been taken, and is not sent again",
-            Self::Unknown => "the call may still take effect, and asking again is safe",
+            Self::None => "try again with a longer timeout",
+            Self::Once => "the message may have been delivered, and will not be sent again",
+            Self::Unknown => "the call may still take effect, and retrying is safe",
         })
     }
 }
 
-/// Why a call was not done. The text says what happened and what to do.
+/// The error of a failed call.
 ///
-/// More kinds may be added; [`code`](Self::code) names each for programs.
+/// More variants may be added. [`code`](Self::code) returns a stable name for each kind of error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The call's timeout ran out while fewer than a quorum of seats were up.
+    /// The call timed out while fewer than a quorum of seats were up.
     #[error("no quorum: {connected} of {cluster_size} seats are up, {quorum} are needed; {effect}")]
     NoQuorum {
-        /// Seats that were up, this one included.
+        /// The number of seats that were up, including this node's.
         connected: u64,
-        /// How many seats make a quorum.
+        /// The number of seats needed for a quorum.
         quorum: u64,
-        /// Seats of the cluster.
+        /// The number of seats in the cluster.
         cluster_size: u64,
-        /// Whether the call may have changed something.
+        /// Whether the call may still have taken effect.
         effect: Effect,
     },
-    /// The call's timeout ran out although a quorum of seats was up.
+    /// The call timed out although a quorum of seats was up.
     #[error("timed out: {effect}")]
     Timeout {
-        /// Whether the call may have changed something.
+        /// Whether the call may still have taken effect.
         effect: Effect,
     },
-    /// A lease that the entry is bound to has ended, so the entry is not in force; it may have been until then.
-    #[error(
-        "a lease of this entry has ended, so it is not in force: bind it to what is still in force, and put it anew"
-    )]
+    /// One of the entry's leases has ended, so the entry is not in force. It may have been in force earlier.
+    #[error("a lease of this entry has ended, so the entry is not in force: put it again with a live lease")]
     LeaseEnded,
-    /// A key, a value or a name is over its limit.
+    /// A key, a value or a name exceeds its size limit.
     #[error("{what} of {size} bytes is over the limit of {limit}")]
     TooLarge {
-        /// The thing that is too large.
+        /// What was too large, such as `key` or `value`.
         what: String,
         /// Its size in bytes.
         size: u64,
         /// The limit in bytes.
         limit: u64,
     },
-    /// The node has left the cluster, or its driver was dropped. Only a new node can go on.
+    /// The node has left the cluster, or its driver was dropped. Start a new node to continue.
     #[error("this node has left the cluster")]
     Closed,
-    /// The store failed; the seat does not vote until a new node opens its store.
+    /// The store failed. The seat does not vote until a new node opens the store.
     #[error("storage failed: {why}")]
     Storage {
-        /// The storage's own words.
+        /// The storage's error message.
         why: String,
     },
-    /// A peer refuses this node. A change that was under way may have happened.
+    /// A peer refused this node. A write that was in progress may have taken effect.
     #[error("refused: {why}")]
     Refused {
         /// The reason that the peer gave.
         why: String,
     },
-    /// This node's store was taken out of its seat, so no seat talks to it any more: see
+    /// This node's store was removed from its seat, so the other seats refuse it. See
     /// [`Cluster::replace`](crate::Cluster::replace) and [`Cluster::resize`](crate::Cluster::resize).
     #[error("refused: {why}")]
     Removed {
         /// The reason that the peer gave.
         why: String,
     },
-    /// A peer is of a newer release, which cannot talk to this one, and this node [makes way](crate::Settings::yields_to_newer).
+    /// A peer runs a newer, incompatible release, and this node stopped because
+    /// [`yields_to_newer`](crate::Settings::yields_to_newer) is set.
     #[error(
-        "outdated: a newer release has taken over, which speaks protocol {theirs}; update this one, or reload the page"
+        "outdated: a newer release (protocol version {theirs}) has taken over; upgrade this node or reload the page"
     )]
     Outdated {
-        /// The version of the protocol that the peer speaks.
+        /// The peer's protocol version.
         theirs: u64,
     },
-    /// The call makes no sense as it stands.
+    /// An argument of the call is invalid.
     #[error("{why}")]
     InvalidArgument {
-        /// The reason.
+        /// The error message.
         why: String,
     },
-    /// More requests are in flight than the node takes.
-    #[error("overloaded: {limit} requests are in flight already; try again when some are done")]
+    /// The node has reached its limit of requests in flight.
+    #[error("overloaded: {limit} requests are already in flight; try again when some have finished")]
     Overloaded {
-        /// The limit.
+        /// The maximum number of requests in flight.
         limit: u64,
     },
 }
 
 impl Error {
-    /// An [`Error::InvalidArgument`] for that reason.
+    /// Creates an [`Error::InvalidArgument`] with the given message.
     pub fn invalid(why: impl Into<String>) -> Self {
         Self::InvalidArgument { why: why.into() }
     }
 
-    /// The error of a key or a value that serde cannot write. Bytes in memory take all that is written to them, so the type is at fault.
+    /// The error for a key or value that failed to serialise. Writing to memory cannot fail, so the cause is the type.
     pub(super) fn unwritable<E>(what: &str, error: ciborium::ser::Error<E>) -> Self {
-        let why = if let ciborium::ser::Error::Value(why) = &error { why.as_str() } else { "no room" };
-        Self::invalid(format!("this {what} cannot be written as CBOR: {why}"))
+        let why = if let ciborium::ser::Error::Value(why) = &error { why.as_str() } else { "write failed" };
+        Self::invalid(format!("cannot encode the {what} as CBOR: {why}"))
     }
 
-    /// The error of a call whose time is over while so many seats are up: [`Error::NoQuorum`] only where they are
-    /// fewer than a quorum. The caller, which knows what it asked for, sets the [effect](Self::with_effect).
+    /// The error for a call that timed out with `connected` seats up: [`Error::NoQuorum`] if that is less than a
+    /// quorum, otherwise [`Error::Timeout`]. The caller sets the [effect](Self::with_effect), since it knows the
+    /// operation.
     pub(crate) fn timed_out(connected: u64, quorum: u64, cluster_size: u64) -> Self {
         let effect = Effect::Unknown;
         if connected >= quorum {
@@ -129,8 +128,7 @@ impl Error {
         Self::NoQuorum { connected, quorum, cluster_size, effect }
     }
 
-    /// The same error of a call that may, or cannot, have changed something. A seat that counted a quorum and called it
-    /// none is corrected.
+    /// Sets the effect of a timeout. A `NoQuorum` whose figures show a quorum, as a seat may report, becomes `Timeout`.
     pub(crate) fn with_effect(self, effect: Effect) -> Self {
         match self {
             Self::NoQuorum { connected, quorum, cluster_size, .. } if connected < quorum => {
@@ -141,7 +139,8 @@ impl Error {
         }
     }
 
-    /// The name that programs tell errors by, the same in all languages.
+    /// Returns the error's code, which is the same in every language and API. [`Error::Removed`] has the code
+    /// `Refused`.
     pub fn code(&self) -> &'static str {
         match self {
             Self::NoQuorum { .. } => "NoQuorum",
@@ -169,7 +168,7 @@ mod tests {
             for connected in 0..=size {
                 let error = Error::timed_out(connected, quorum, size);
                 assert_eq!(error.code() == "NoQuorum", connected < quorum, "{error}");
-                // A seat's own word on it is not taken either.
+                // The same holds for an error that a seat reports.
                 let effect = Effect::Unknown;
                 let reported = Error::NoQuorum { connected, quorum, cluster_size: size, effect };
                 assert_eq!(reported.with_effect(effect), error);

@@ -1,4 +1,4 @@
-//! Names of things that are made once: nodes, stores, requests, foundings.
+//! Unique identifiers of nodes, stores, requests and clusters.
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ macro_rules! identity {
         pub struct $name(pub [u8; 16]);
 
         impl fmt::Display for $name {
-            /// The first four bytes in hexadecimal: enough to tell things apart in a log.
+            /// Prints the first four bytes in hexadecimal, which is enough to tell IDs apart in a log.
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 Hex(&self.0[..4]).fmt(f)
             }
@@ -36,24 +36,24 @@ macro_rules! identity {
 }
 
 identity! {
-    /// One process or one browser tab. A native node keeps it in its data folder.
+    /// Identifies a node: a process or a browser tab. A native node keeps its ID in its data directory.
     NodeId
 }
 identity! {
-    /// A seat's storage, and so the identity of the acceptor, whichever process opens it.
+    /// Identifies a seat's storage, and therefore the acceptor, whichever process opens it.
     StoreId
 }
 identity! {
-    /// A caller's request: made once, kept through all retries, so that a put knows its own entry again.
+    /// Identifies a request. It stays the same across retries, so that a put can recognise its own entry.
     RequestId
 }
 identity! {
-    /// What a cluster is: the hash of its name and of the stores that founded it.
+    /// Identifies a cluster: the hash of its name, its initial size and the stores that bootstrapped it.
     ClusterId
 }
 
 impl RequestId {
-    /// The name of a request that is made at that moment, in milliseconds since 1970: the first six bytes are the time.
+    /// Creates an ID whose first six bytes are `unix_ms`, the Unix time in milliseconds.
     pub(crate) fn at(unix_ms: u64, random: [u8; 16]) -> Self {
         let time = unix_ms.to_be_bytes();
         let mut name = random;
@@ -61,26 +61,28 @@ impl RequestId {
         Self(name)
     }
 
-    /// When it was made, if it was made by [`at`](Self::at).
+    /// The creation time of an ID that was made by [`at`](Self::at).
     pub(crate) fn unix_ms(self) -> u64 {
         self.0[..6].iter().fold(0, |time, byte| time << 8 | u64::from(*byte))
     }
 }
 
-/// One start of a node. What it owns ends with it.
+/// One run of a node, from start to exit. Its sessions end with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Incarnation {
-    /// Which node.
+    /// The node's ID.
     pub node: NodeId,
-    /// Its boot: one higher at each start.
+    /// The node's boot number, which increases with each start.
     pub boot: u64,
 }
 
 wire_struct!(Incarnation { node, boot });
 
 impl Incarnation {
-    /// The incarnation of an observer that is built with this [entropy](crate::Builder::entropy). A transport that knows
-    /// when a node has ended can so tell which one that was: see [`Event::Left`](crate::transport::Event::Left).
+    /// Returns the incarnation of an observer that is built with this [entropy](crate::Builder::entropy).
+    ///
+    /// A transport that detects the exit of a node can use this to report it in
+    /// [`Event::Left`](crate::transport::Event::Left).
     pub fn of_observer(entropy: [u8; 32]) -> Self {
         Self { node: NodeId(Random::new(entropy, 0).name()), boot: 1 }
     }

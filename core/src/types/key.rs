@@ -1,4 +1,4 @@
-//! Keys: any CBOR data item, compared by its deterministic encoding.
+//! Keys and buckets. A key is any CBOR data item, compared by its deterministic encoding.
 
 use std::borrow::{Borrow, Cow};
 use std::fmt;
@@ -13,59 +13,61 @@ use crate::codec::{
     wire_struct,
 };
 
-/// A key, in RFC 8949 §4.2.1 core deterministic encoding.
+/// A key: any CBOR data item, held in core deterministic encoding (RFC 8949 §4.2.1).
 ///
-/// Two keys are one if their encodings are: `{"a":1,"b":2}` is one key whichever field was written first, and `1` is
-/// the same key from Rust and from JavaScript. The float `1.0` is not the integer `1`: `docs/reference/keys.md` lists
-/// the keys that differ between languages. Using one logs a warning.
+/// Two keys are equal if their encodings are equal. The field order of `{"a":1,"b":2}` does not matter, and `1` is the
+/// same key in Rust and in JavaScript, but the float `1.0` differs from the integer `1`. `docs/reference/keys.md` lists
+/// the keys that differ between languages. Using such a key logs a warning.
 ///
 /// ```
 /// use paxoskv_core::Key;
 /// let from_rust = Key::new(&("leader", 1))?;
 /// assert_eq!(from_rust.cbor(), b"\x82\x66leader\x01");
-/// assert_eq!(Key::from_cbor(b"\x9f\x66leader\x18\x01\xff")?, from_rust); // a wordier encoding of the same
+/// assert_eq!(Key::from_cbor(b"\x9f\x66leader\x18\x01\xff")?, from_rust); // the same key, in a longer encoding
 /// # Ok::<(), paxoskv_core::Error>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(Arc<[u8]>);
 
 impl Key {
-    /// The key for a value of any serde type.
+    /// Creates a key from any serialisable value.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the type cannot be CBOR, or has a map with one key twice.
+    /// Returns [`Error::InvalidArgument`] if the value cannot be encoded as CBOR, is nested too deeply, or contains a
+    /// map with a duplicate key.
     pub fn new<T: Serialize + ?Sized>(key: &T) -> Result<Self, Error> {
         let mut bytes = Vec::with_capacity(64);
         ciborium::into_writer(key, &mut bytes).map_err(|error| Error::unwritable("key", error))?;
         if is_canonical(&bytes) { Ok(Self(bytes.into())) } else { Self::from_cbor(&bytes) }
     }
 
-    /// The key for one CBOR data item, which may be encoded in any way.
+    /// Creates a key from one CBOR data item, converting it to deterministic encoding.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the bytes are not exactly one well-formed item.
+    /// Returns [`Error::InvalidArgument`] if the bytes are not exactly one well-formed item, or if the item is nested
+    /// too deeply or contains a map with a duplicate key.
     pub fn from_cbor(bytes: &[u8]) -> Result<Self, Error> {
         canonical(bytes)
             .map(Self::from_canonical)
-            .map_err(|e| Error::invalid(format!("this key is not one CBOR item: {e}")))
+            .map_err(|e| Error::invalid(format!("the key is not a single valid CBOR item: {e}")))
     }
 
     pub(crate) fn from_canonical(bytes: Vec<u8>) -> Self {
         Self(bytes.into())
     }
 
-    /// The key's encoding.
+    /// Returns the key's deterministic CBOR encoding.
     pub fn cbor(&self) -> &[u8] {
         &self.0
     }
 
-    /// The key as a value of a serde type. Numbers convert as in [`Value::decode`](super::Value::decode).
+    /// Deserialises the key. Numbers are converted as in [`Value::decode`](super::Value::decode).
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the key is of another type.
+    /// Returns [`Error::InvalidArgument`] if the key cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
         deserialize(self.cbor())
-            .map_err(|e| Error::invalid(format!("this key is not of the type asked for: {e}")))
+            .map_err(|e| Error::invalid(format!("cannot decode the key as the requested type: {e}")))
     }
 }
 
@@ -90,34 +92,34 @@ impl Wire for Key {
     }
 }
 
-/// The encoding of a key, which must be the deterministic one.
+/// Reads a key's bytes, and rejects them unless they are in deterministic encoding.
 fn read_key<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
     let bytes = r.bytes()?;
     if is_canonical(bytes) { Ok(bytes) } else { Err(r.malformed("a key in deterministic encoding")) }
 }
 
-/// A name space of keys. The unnamed one is where keys go unless told otherwise; names that begin with `$` are the
-/// cluster's own.
+/// A namespace of keys.
+///
+/// The default bucket has the empty name. Names that start with `$` are reserved for the cluster.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Bucket(Cow<'static, str>);
 
-/// Buckets of the cluster's own that hold ordinary keys: what other buckets are, and the recipes'.
+/// Reserved buckets that hold ordinary keys: the kinds of other buckets, and the state of the recipes.
 const LIBRARY: [&str; 5] = ["$bucket", "$lock", "$election", "$barrier", "$name"];
 
 impl Bucket {
-    /// The longest name, in bytes.
+    /// The maximum length of a name, in bytes.
     pub const MAX: usize = 255;
 
-    /// A bucket of that name; the empty name is the default bucket.
+    /// Returns the bucket with the given name. The empty name is the default bucket.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the name begins with `$`, [`Error::TooLarge`] where it is over 255 bytes.
+    /// Returns [`Error::InvalidArgument`] if the name starts with `$`, and [`Error::TooLarge`] if it is longer than 255
+    /// bytes.
     pub fn new(name: &str) -> Result<Self, Error> {
         if name.starts_with('$') {
-            let why = format!(
-                "bucket {} is the cluster's own: choose a name that does not begin with $",
-                Quoted(name)
-            );
+            let why =
+                format!("bucket {} is reserved: choose a name that does not start with $", Quoted(name));
             return Err(Error::invalid(why));
         }
         if name.len() > Self::MAX {
@@ -134,7 +136,7 @@ impl Bucket {
         Self(Cow::Borrowed(name))
     }
 
-    /// The bucket's name.
+    /// Returns the bucket's name.
     pub fn name(&self) -> &str {
         &self.0
     }
@@ -170,20 +172,20 @@ fn read_bucket<'a>(r: &mut Reader<'a>) -> Result<&'a str, Malformed> {
     if name.len() > Bucket::MAX { Err(r.malformed("a bucket name of at most 255 bytes")) } else { Ok(name) }
 }
 
-/// A key in its bucket. Clones share the bytes.
+/// A key together with its bucket. Clones share the same allocation.
 ///
-/// These are the length of the bucket's name in one byte, the name, and the key's encoding. Listings are in the order of
-/// these bytes: bucket by bucket, and by the keys' encodings in each.
+/// It is stored as the length of the bucket's name (one byte), the name, and the key's encoding. Listings follow the
+/// order of these bytes: by bucket, and then by encoded key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KeyId(Arc<[u8]>);
 
 impl KeyId {
-    /// That key of that bucket.
+    /// Creates the ID of `key` in `bucket`.
     pub fn new(bucket: Bucket, key: Key) -> Self {
         Self::of(&bucket, &key)
     }
 
-    /// That key of that bucket, for those who keep both.
+    /// Like [`new`](Self::new), but borrows its arguments.
     pub(crate) fn of(bucket: &Bucket, key: &Key) -> Self {
         Self::join(bucket.name(), key.cbor())
     }
@@ -192,9 +194,9 @@ impl KeyId {
         Self::with_bytes(bucket, key, |bytes| Self(bytes.into()))
     }
 
-    /// Calls a function with the bytes of that key's id.
+    /// Calls `call` with the bytes that the ID of this bucket and key would have.
     pub(crate) fn with_bytes<T>(bucket: &str, key: &[u8], call: impl FnOnce(&[u8]) -> T) -> T {
-        // This is done for each message, so a short one is put together where that takes no allocation.
+        // This runs for every message, so short IDs are built on the stack.
         let (mut short, length) = ([0; 128], 1 + bucket.len() + key.len());
         if let Some(bytes) = short.get_mut(..length)
             && let Some((first, rest)) = bytes.split_first_mut()
@@ -208,7 +210,7 @@ impl KeyId {
         call(&[&[bucket.len() as u8], bucket.as_bytes(), key].concat())
     }
 
-    /// The bytes that it is kept and ordered as.
+    /// The bytes by which the ID is stored and ordered.
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.0
     }
@@ -218,32 +220,31 @@ impl KeyId {
         rest.split_at(usize::from(*len).min(rest.len()))
     }
 
-    /// The name of the bucket.
+    /// Returns the bucket's name.
     pub fn bucket(&self) -> &str {
         std::str::from_utf8(self.parts().0).unwrap_or_default()
     }
 
-    /// The encoding of the key in it.
+    /// Returns the key's CBOR encoding.
     pub fn key(&self) -> &[u8] {
         self.parts().1
     }
 
-    /// The key, for those who keep it without its bucket.
+    /// Returns a copy of the key without its bucket.
     pub fn to_key(&self) -> Key {
         Key(self.key().into())
     }
 
-    /// Whether the key is in this bucket.
     pub(crate) fn is_in(&self, bucket: &str) -> bool {
         self.parts().0 == bucket.as_bytes()
     }
 
-    /// Whether the library keeps there what it builds from keys. Callers have no other way to such a bucket.
-    /// The key at which a seat says how many vacant keys it has. Nobody decides it, and earlier releases find nothing there.
+    /// The key at which a seat reports its number of vacant keys. It is never decided, and is absent on older releases.
     pub(crate) fn of_vacancies() -> Self {
         Self::new(Bucket::system("$vacant"), Key::from_canonical(encode(&0u64)))
     }
 
+    /// Whether the key is in one of the reserved buckets that hold ordinary keys. Callers cannot name these directly.
     pub(crate) fn is_library(&self) -> bool {
         LIBRARY.contains(&self.bucket())
     }
@@ -252,15 +253,15 @@ impl KeyId {
         self.parts().0.first() == Some(&b'$')
     }
 
-    /// Whether the key's name can be forgotten while it is vacant. The cluster's own registers are never vacant, and in some keys of
-    /// the library's own it has a meaning that there was never anything.
+    /// Whether compaction may remove the key while it is vacant. The cluster's own registers are never vacant, and for
+    /// some keys of the recipes it matters that they have never been written.
     pub(crate) fn is_forgettable(&self) -> bool {
         let is_text = || self.key().first().is_some_and(|head| head >> 5 == 3);
         !self.is_system() || matches!(self.bucket(), "$lock" | "$election" | "$name") && is_text()
     }
 
-    /// FNV-1a (64 bit) over the bucket's name, a zero byte and the key's encoding. It is part of the protocol: each
-    /// seat finds a key's home by it.
+    /// FNV-1a (64 bit) over the bucket's name, a zero byte and the key's encoding. This is part of the protocol: every
+    /// seat derives the key's home seat from it.
     pub(crate) fn fnv(&self) -> u64 {
         let (bucket, key) = self.parts();
         fnv(key, fnv(&[0], fnv(bucket, FNV_OFFSET)))
@@ -273,7 +274,7 @@ fn fnv(bytes: &[u8], hash: u64) -> u64 {
     bytes.iter().fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
 }
 
-/// It is found by its bytes.
+/// Allows lookups by an ID's bytes.
 impl Borrow<[u8]> for KeyId {
     fn borrow(&self) -> &[u8] {
         &self.0
@@ -300,12 +301,12 @@ impl Wire for KeyId {
     }
 }
 
-/// One write-once register, decided by one instance of Paxos.
+/// A write-once register: one generation of one key, decided by one instance of Paxos.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Register {
-    /// The key whose register it is.
+    /// The key that the register belongs to.
     pub id: KeyId,
-    /// Which of the key's registers.
+    /// The register's position in the key's sequence of registers.
     pub generation: Generation,
 }
 

@@ -1,4 +1,4 @@
-//! What an entry's life hangs on.
+//! Leases, which limit the lifetime of entries.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,34 +7,36 @@ use super::{Bucket, Error, Incarnation, Key, KeyId, NodeId, RequestId};
 use crate::codec::{Hex, Quoted, decode, encode, wire_enum, wire_struct};
 use crate::sorted::{Gather, Set};
 
-/// A lease ends exactly when its end register has a chosen value; with it ends every entry that names it.
+/// Something that can end an entry: a session, a deadline or a latch.
 ///
-/// A latch can be opened by anyone who knows it ([`Cluster::erase`] does it); a session ends when its node is lost to
-/// a quorum of seats, or closes it; a deadline when a quorum's clocks are past it
-/// (`docs/internals/protocol.md#leases`).
+/// A lease ends when a value is chosen in its end register, and all entries attached to it end with it. A session ends
+/// when its node closes it or a quorum of seats loses contact with the node. A deadline ends when the clocks of a
+/// quorum have passed it. A latch can be ended by anyone who knows it, which is how [`Cluster::erase`] works. See
+/// `docs/internals/protocol.md#leases`.
 ///
 /// [`Cluster::erase`]: crate::Cluster::erase
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lease {
-    /// The `n`th session that a node opened in one boot.
+    /// A session of one incarnation of a node.
     Session {
-        /// Whose session it is.
+        /// The node that owns the session.
         node: NodeId,
-        /// The node's boot, which a later one ends.
+        /// The node's boot number. A later boot ends the session.
         boot: u64,
-        /// Counted by the node.
+        /// The session's sequence number within that boot.
         n: u64,
     },
-    /// A moment in Unix time.
+    /// A point in wall-clock time.
     Deadline {
-        /// Tells apart deadlines of the same moment. Those of one handle are numbered.
+        /// Distinguishes deadlines with the same time. Each handle numbers its nonces sequentially.
         nonce: [u8; 16],
-        /// Milliseconds since 1970.
+        /// The Unix time in milliseconds.
         unix_ms: u64,
     },
-    /// Ends when anyone says so.
+    /// A lease that ends on request.
     Latch {
-        /// Tells apart latches. An entry's own latch bears the entry's request id. Those of one handle are numbered.
+        /// Identifies the latch. For an entry's own latch, this is the entry's request ID. Each handle numbers its
+        /// nonces sequentially.
         nonce: [u8; 16],
     },
 }
@@ -45,27 +47,28 @@ wire_enum!(Lease, "a kind of lease" {
     2 => Latch { nonce },
 });
 
-/// The bucket of the registers that say which leases have ended.
+/// The bucket of the end registers.
 pub(crate) const ENDS: &str = "$end";
 
 impl Lease {
-    /// The key of this lease's end register, which decides whether the lease has ended: (`$end`, the lease), in
-    /// generation 0.
+    /// Returns the key of the end register, which decides whether this lease has ended.
+    ///
+    /// The key is the encoded lease in the bucket `$end`. Only generation 0 is used.
     pub fn end(&self) -> KeyId {
         KeyId::new(Bucket::system(ENDS), Key::from_canonical(encode(self)))
     }
 
-    /// The lease that an end register is about, if the key is of one.
+    /// Returns the lease whose end register has the key `id`, or `None` for any other key.
     pub fn of_end(id: &KeyId) -> Option<Self> {
         id.is_in(ENDS).then(|| decode(id.key()).ok()).flatten()
     }
 
-    /// The latch that belongs to one entry alone: who has that entry may end it.
+    /// Returns the latch that belongs only to the entry with this request ID. Anyone who has the entry can end it.
     pub fn own_latch(request: RequestId) -> Self {
         Self::Latch { nonce: request.0 }
     }
 
-    /// The session, if it is one.
+    /// Returns the session ID if this lease is a session.
     pub fn session(&self) -> Option<SessionId> {
         match *self {
             Self::Session { node, boot, n } => Some(SessionId { incarnation: Incarnation { node, boot }, n }),
@@ -74,14 +77,14 @@ impl Lease {
     }
 }
 
-/// Leases without those that are there already, in their order.
+/// Sorts the leases and removes duplicates.
 pub(crate) fn each_once(leases: Vec<Lease>) -> Vec<Lease> {
     leases.into_iter().collect::<Set<_>>().into_iter().gather()
 }
 
-/// Names a session, anywhere in the cluster: a peer's id, to bind keys to the peer's life and to monitor it.
+/// Identifies a session across the cluster. Use it to attach keys to a peer's session, or to monitor the peer.
 ///
-/// As text it is the node's id, its boot and the session's number:
+/// Its text form is the node ID, the boot number and the session number, separated by dots:
 ///
 /// ```
 /// use paxoskv_core::SessionId;
@@ -92,16 +95,16 @@ pub(crate) fn each_once(leases: Vec<Lease>) -> Vec<Lease> {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId {
-    /// The start of a node with which the session ends at the latest.
+    /// The incarnation that owns the session. The session cannot outlive it.
     pub incarnation: Incarnation,
-    /// Counted by the node.
+    /// The session's sequence number within the incarnation.
     pub n: u64,
 }
 
 wire_struct!(SessionId { incarnation, n });
 
 impl SessionId {
-    /// The lease that ends with this session.
+    /// Returns this session as a lease.
     pub fn lease(self) -> Lease {
         Lease::Session { node: self.incarnation.node, boot: self.incarnation.boot, n: self.n }
     }
@@ -125,7 +128,7 @@ impl FromStr for SessionId {
         };
         read().ok_or_else(|| {
             Error::invalid(format!(
-                "{} is no session: expected 32 hexadecimal digits, a boot and a number, with points between",
+                "invalid session ID {}: expected <32 hexadecimal digits>.<boot number>.<session number>",
                 Quoted(text)
             ))
         })
@@ -137,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_session_is_said_to_be_none() {
+    fn rejects_malformed_session_id() {
         for text in
             ["", "00.1.2", "000102030405060708090a0b0c0d0e0f.7", "000102030405060708090a0b0c0d0eXX.7.0"]
         {

@@ -1,4 +1,4 @@
-//! The nouns: what a key, an entry, a lease, a ballot and a roster are. They name nothing but one another.
+//! The basic data types: keys, entries, leases, ballots and rosters. They depend on no higher layer.
 
 mod ballot;
 mod call;

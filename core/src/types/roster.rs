@@ -1,4 +1,4 @@
-//! Which store sits in which seat, and which seat is a key's home.
+//! Rosters, which assign stores to seats, and the choice of a key's home seat.
 
 use sha2::{Digest, Sha256};
 
@@ -10,7 +10,7 @@ use super::{
     quorum,
 };
 
-/// A store in a seat.
+/// The assignment of a store to a seat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Seated {
     /// The seat.
@@ -21,37 +21,39 @@ pub struct Seated {
 
 wire_struct!(Seated { seat, store });
 
-/// What the register `$founding` decides: which stores were there when the cluster began
-/// (`docs/internals/protocol.md#bootstrap`).
+/// The decision that creates a cluster: its name, its size and its initial stores.
+///
+/// It is the value of the register `$founding` (`docs/internals/protocol.md#bootstrap`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bootstrap {
     /// The cluster's name.
     pub cluster: String,
-    /// How many seats it has.
+    /// The number of seats.
     pub cluster_size: u32,
-    /// Stores for at least a quorum of seats, one a seat, in the order of seats.
+    /// The initial stores, sorted by seat: one per seat, for at least a quorum of seats.
     pub seats: Vec<Seated>,
 }
 
 wire_struct!(Bootstrap { cluster, cluster_size, seats });
 
-/// What the register (`$roster`, e) decides: who sits where from epoch e + 1 on
-/// (`docs/internals/protocol.md#reconfiguration`).
+/// A reconfiguration: the assignment of stores to seats in the next epoch.
+///
+/// The register (`$roster`, e) holds the roster of epoch e + 1 (`docs/internals/protocol.md#reconfiguration`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NextRoster {
-    /// How many seats there are.
+    /// The number of seats.
     pub cluster_size: u32,
-    /// The seats that are held, in order, and their stores.
+    /// The filled seats and their stores, sorted by seat.
     pub seats: Vec<Seated>,
-    /// The stores that lose their seats, and may not take empty ones.
+    /// The stores that lose their seats. They cannot take an empty seat afterwards.
     pub removed: Vec<Seated>,
-    /// The generation in which all keys are from then on that were vacant in an earlier one, so that their names can be forgotten.
-    /// It does nothing where an earlier roster has named a higher one.
+    /// The compaction floor. Every key that is vacant in a lower generation moves to this one, so stores no longer need
+    /// to keep it. Has no effect if an earlier roster set a higher floor.
     pub floor: Generation,
 }
 
 impl Wire for NextRoster {
-    /// Releases that know no floors can read a roster that names none.
+    /// Omits a floor of 0, so that releases without compaction can read the roster.
     fn write(&self, w: &mut Writer) {
         let names_floor = self.floor > Generation(0);
         w.array(3 + usize::from(names_floor));
@@ -79,7 +81,7 @@ impl Wire for NextRoster {
     }
 }
 
-/// A seat in an epoch after the first.
+/// The key of a `$seat` register in epochs above 0.
 struct SeatOf {
     epoch: Epoch,
     seat: Seat,
@@ -87,7 +89,7 @@ struct SeatOf {
 
 wire_struct!(SeatOf { epoch, seat });
 
-/// The buckets of the registers that decide who sits where.
+/// The buckets of the registers that decide membership.
 const BOOTSTRAP: &str = "$founding";
 const SEAT: &str = "$seat";
 const ROSTER: &str = "$roster";
@@ -98,7 +100,7 @@ impl Bootstrap {
         KeyId::new(Bucket::system(BOOTSTRAP), Key::from_canonical(vec![0xf6]))
     }
 
-    /// The key of the register that fills a seat which is empty when an epoch begins.
+    /// The key of the register that fills a seat that is empty at the start of an epoch.
     pub(crate) fn seat_register(epoch: Epoch, seat: Seat) -> KeyId {
         let key = if epoch == Epoch(0) { encode(&seat) } else { encode(&SeatOf { epoch, seat }) };
         KeyId::new(Bucket::system(SEAT), Key::from_canonical(key))
@@ -109,17 +111,17 @@ impl Bootstrap {
         id.bucket() == BOOTSTRAP
     }
 
-    /// Whether a register with this key decides who sits where: the bootstrap, an empty seat, or the next roster.
+    /// Whether the key's register decides membership: the bootstrap, an empty seat or the next roster.
     pub(crate) fn decides_seats(id: &KeyId) -> bool {
         matches!(id.bucket(), BOOTSTRAP | SEAT | ROSTER)
     }
 
-    /// The epoch after which a register decides who sits where, if it does that.
+    /// Returns the epoch that the register `id` ends, or `None` if it is not a `$roster` register.
     pub fn ends_epoch(id: &KeyId) -> Option<Epoch> {
         (id.bucket() == ROSTER).then(|| decode(id.key()).ok()).flatten()
     }
 
-    /// The first 16 bytes of SHA-256 over the encoding of this bootstrap.
+    /// Returns the cluster ID: the first 16 bytes of the SHA-256 hash of the encoded bootstrap.
     pub fn id(&self) -> ClusterId {
         let hash = Sha256::digest(encode(self));
         let mut id = [0; 16];
@@ -127,27 +129,28 @@ impl Bootstrap {
         ClusterId(id)
     }
 
-    /// The bootstrap that a value of the register `$founding` stands for, of whatever cluster.
+    /// Decodes a value of the register `$founding`, or returns `None` if it is malformed. Does not check the cluster's
+    /// name or its seats.
     pub fn from_value(value: &Value) -> Option<Self> {
         decode(value.cbor()).ok()
     }
 
-    /// The bootstrap of that cluster which a value stands for.
+    /// Decodes and validates a bootstrap of the named cluster.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// Returns a message if the value is malformed, names another cluster or has invalid seats.
     pub(crate) fn read(cluster: &str, value: &Value) -> Result<Self, String> {
         let read: Self = decode(value.cbor()).map_err(|e| format!("the bootstrap is damaged: {e}"))?;
         if read.cluster != cluster || !are_sound(read.cluster_size, &read.seats) {
-            return Err("the bootstrap is of another cluster".into());
+            return Err("the bootstrap belongs to another cluster or has invalid seats".into());
         }
         Ok(read)
     }
 
-    /// The epoch and the seat, and the store in it from then on, that a register and its value stand for.
+    /// Decodes a `$seat` register and its value into the epoch, the seat and the store that fills it.
     ///
     /// # Errors
-    /// What is wrong with them.
+    /// Returns a message if the key or the value is malformed.
     pub(crate) fn read_seat(id: &KeyId, value: &Value) -> Result<(Epoch, Seat, StoreId), String> {
         let key = id.key();
         let first = decode(key).map(|seat| SeatOf { epoch: Epoch(0), seat });
@@ -155,33 +158,33 @@ impl Bootstrap {
             .or_else(|_| decode(key))
             .ok()
             .filter(|of| Self::seat_register(of.epoch, of.seat) == *id)
-            .ok_or("a store was seated in a seat that there is not")?;
+            .ok_or("a store is assigned to a seat that does not exist")?;
         let store = decode(value.cbor()).map_err(|e| format!("the holder of {seat} is damaged: {e}"))?;
         Ok((epoch, seat, store))
     }
 
-    /// Whether an entry makes sense in the register where it is to stand.
+    /// Whether [`check`](Self::check) accepts the value.
     pub(crate) fn permits(cluster: &str, id: &KeyId, value: &Value) -> bool {
         Self::check(cluster, id, value).is_ok()
     }
 
-    /// Checks an entry for the register where it stands. Any entry is right in most registers; those that decide who sits
-    /// where would keep a store from ever opening if they held anything else than that.
+    /// Validates a value for a register. Only membership registers restrict their values, because an invalid one would
+    /// prevent the store from opening again.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// Returns a message if the key or the value of a membership register is invalid.
     pub(crate) fn check(cluster: &str, id: &KeyId, value: &Value) -> Result<(), String> {
         match id.bucket() {
             BOOTSTRAP if *id == Self::register() => Self::read(cluster, value).map(drop),
             SEAT => Self::read_seat(id, value).map(drop),
             ROSTER if Self::ends_epoch(id).is_some() => NextRoster::read(value).map(drop),
-            BOOTSTRAP | ROSTER => Err(format!("there is no register {} in {}", Hex(id.key()), id.bucket())),
+            BOOTSTRAP | ROSTER => Err(format!("unknown register {} in {}", Hex(id.key()), id.bucket())),
             _ => Ok(()),
         }
     }
 }
 
-/// Whether there are seats for a quorum, in order, and all of them in a cluster of that size.
+/// Whether the size is valid, and the seats are sorted, within that size and at least a quorum.
 fn are_sound(cluster_size: u32, seats: &[Seated]) -> bool {
     let Some(size) = u8::try_from(cluster_size).ok().filter(|size| Seat::new(*size).is_some()) else {
         return false;
@@ -192,18 +195,19 @@ fn are_sound(cluster_size: u32, seats: &[Seated]) -> bool {
 }
 
 impl NextRoster {
-    /// The roster that follows, if a store is taken out of its seat and all else is as in that status.
+    /// Returns the roster of `status` with the store `removed` taken out of its seat.
     pub fn without(status: &Status, removed: StoreId) -> Self {
         Self::following(status, status.cluster_size, Some(removed))
     }
 
-    /// The roster that follows, if the cluster gets another size and all else is as in that status. Who waits for a new seat
-    /// gets it.
+    /// Returns the roster of `status` resized to `cluster_size` seats. Spares get the new seats that they are waiting
+    /// for.
     pub fn resized(status: &Status, cluster_size: u8) -> Self {
         Self::following(status, cluster_size.into(), None)
     }
 
-    /// The roster that follows, if a store is taken out of its seat and another one, which waits elsewhere, gets that.
+    /// Returns the roster of `status` with the store `removed` replaced by `heir`, a spare that is waiting for another
+    /// seat.
     pub fn exchanged(status: &Status, removed: StoreId, heir: StoreId) -> Self {
         let mut next = Self::without(status, removed);
         if let Some(seat) = next.removed.first().map(|of| of.seat) {
@@ -214,7 +218,7 @@ impl NextRoster {
     }
 
     fn following(status: &Status, cluster_size: u32, removed: Option<StoreId>) -> Self {
-        // Who waits for a seat that another store holds may get it once it is empty.
+        // Leave out spares that wait for an existing seat. They can take it once it is empty.
         let is_held = |seat: &&SeatStatus| {
             seat.state != SeatState::Waiting
                 || u32::from(seat.seat.get()) > status.cluster_size && !status.seats_store(seat.store)
@@ -230,86 +234,84 @@ impl NextRoster {
             }
         }
         let (seats, mut removed): (Vec<_>, Vec<_>) = all.into_iter().partition(keeps);
-        // Who waits for a seat has none to lose.
+        // A spare has no seat to lose, so it is not listed as removed.
         removed.retain(|of| is_in(of, status.cluster_size));
         Self { cluster_size, seats, removed, floor: Generation(0) }
     }
 
-    /// How many seats there are.
     pub(crate) fn size(&self) -> u8 {
         u8::try_from(self.cluster_size).unwrap_or(Seat::MAX)
     }
 
-    /// The seat that a store has in it.
     pub(crate) fn seat_of(&self, store: StoreId) -> Option<Seat> {
         self.seats.iter().find(|of| of.store == store).map(|of| of.seat)
     }
 
-    /// The register that decides it, where that epoch is in force.
+    /// Returns the key of the register in which `epoch` decides the next roster.
     pub fn register(epoch: Epoch) -> KeyId {
         KeyId::new(Bucket::system(ROSTER), Key::from_canonical(encode(&epoch)))
     }
 
-    /// The value that stands for it.
+    /// Encodes the roster as a register value.
     pub fn to_value(&self) -> Value {
         Value::from_wire(self)
     }
 
-    /// The roster that a value stands for, if it is one.
+    /// Decodes a roster, or returns `None` if the value is malformed. Does not validate the seats.
     pub fn from_value(value: &Value) -> Option<Self> {
         decode(value.cbor()).ok()
     }
 
-    /// The roster that a value stands for.
+    /// Decodes and validates a roster.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// Returns a message if the value is malformed, has invalid seats or lists a store twice.
     pub(crate) fn read(value: &Value) -> Result<Self, String> {
         let read: Self = decode(value.cbor()).map_err(|e| format!("the roster is damaged: {e}"))?;
         if !are_sound(read.cluster_size, &read.seats) {
-            return Err("the roster has no quorum, or seats that there are not".into());
+            return Err("the roster has invalid seats, or too few for a quorum".into());
         }
         match read.has_each_store_once() {
             true => Ok(read),
-            false => Err("the roster has a store twice".into()),
+            false => Err("the roster lists a store twice".into()),
         }
     }
 
-    /// Whether no store sits in two seats, or keeps one that it loses. It would have two votes.
+    /// Whether each store appears at most once in `seats` and `removed`. A store in two seats would have two votes.
     fn has_each_store_once(&self) -> bool {
         let all: Vec<StoreId> = self.seats.iter().chain(&self.removed).map(|of| of.store).gather();
         (1..all.len()).all(|at| !all[..at].contains(&all[at]))
     }
 }
 
-/// The seats of an epoch and who holds them, as far as this node knows.
+/// The assignment of stores to seats in one epoch, as far as this node has learned it.
 #[derive(Clone, Debug)]
 pub struct Roster {
-    /// The roster's number; that of the bootstrap is 0.
+    /// The roster's version. The bootstrap creates epoch 0.
     pub epoch: Epoch,
-    /// How many seats there are.
+    /// The number of seats.
     pub cluster_size: u8,
-    /// The cluster's identity, once it is bootstrapped.
+    /// The cluster's ID, or `None` before the bootstrap.
     pub cluster_id: Option<ClusterId>,
-    /// No key is vacant in an earlier generation: see [`NextRoster::floor`].
+    /// The lowest generation that a vacant key can have. See [`NextRoster::floor`].
     pub floor: Generation,
-    /// Who holds each seat, and since which epoch.
+    /// For each seat, its store and the epoch in which the store got it.
     holders: Vec<Option<(StoreId, Epoch)>>,
     removed: Vec<StoreId>,
 }
 
 impl Roster {
-    /// A roster without any store.
+    /// Creates a roster of epoch 0 in which all seats are empty.
     pub fn empty(cluster_size: u8) -> Self {
         let holders = vec![None; usize::from(cluster_size)];
         let floor = Generation(0);
         Self { epoch: Epoch(0), cluster_size, cluster_id: None, floor, holders, removed: Vec::new() }
     }
 
-    /// Seats the stores that the cluster began with.
+    /// Sets the cluster ID and fills the initial seats.
     pub(crate) fn bootstrap(&mut self, bootstrap: &Bootstrap) {
         if u32::from(self.cluster_size) != bootstrap.cluster_size {
-            // A node that waits for a seat thinks of the cluster as it is to become.
+            // A spare is configured with the size that the cluster will have, not its initial size.
             *self = Self::empty(u8::try_from(bootstrap.cluster_size).unwrap_or(Seat::MAX));
         }
         self.cluster_id = Some(bootstrap.id());
@@ -318,11 +320,11 @@ impl Roster {
         }
     }
 
-    /// The roster that follows this one.
+    /// The roster of the next epoch.
     pub(crate) fn then(&self, next: &NextRoster) -> Self {
         let mut roster = Self::empty(next.size());
         (roster.epoch, roster.cluster_id) = (self.epoch.next(), self.cluster_id);
-        // Whoever makes the next roster need not know it.
+        // The proposer of `next` may not know the current floor.
         roster.floor = self.floor.max(next.floor);
         roster.removed = self.removed.iter().copied().chain(next.removed.iter().map(|of| of.store)).gather();
         for seated in &next.seats {
@@ -332,26 +334,26 @@ impl Roster {
         roster
     }
 
-    /// The next roster, if nobody changes seats.
+    /// A next roster that keeps all seats and sets `floor`.
     pub(crate) fn same_seats(&self, floor: Generation) -> NextRoster {
         let seats = Seat::all(self.cluster_size);
         let seats = seats.filter_map(|seat| Some(Seated { seat, store: self.holder(seat)? })).gather();
         NextRoster { cluster_size: self.cluster_size.into(), seats, removed: Vec::new(), floor }
     }
 
-    /// Whether a store was taken out of its seat.
+    /// Whether any reconfiguration has removed the store.
     pub(crate) fn has_removed(&self, store: StoreId) -> bool {
         self.removed.contains(&store)
     }
 
-    /// Whether a store holds another seat than this one.
+    /// Whether the store holds a seat other than `seat`.
     pub(crate) fn has_elsewhere(&self, seat: Seat, store: StoreId) -> bool {
         let own = usize::from(seat.get()) - 1;
         let others = self.holders.iter().enumerate().filter(|(place, _)| *place != own);
         others.filter_map(|(_, held)| *held).any(|(holder, _)| holder == store)
     }
 
-    /// Seats a store in a seat that is empty.
+    /// Assigns the store to the seat, unless the seat is already filled.
     pub(crate) fn fill(&mut self, seat: Seat, store: StoreId) {
         self.fill_since(seat, store, self.epoch);
     }
@@ -366,32 +368,33 @@ impl Roster {
         self.holders.get(usize::from(seat.get()) - 1).copied().flatten()
     }
 
-    /// The store that holds a seat, if that is decided and known here.
+    /// Returns the store that holds `seat`, or `None` if the seat is empty as far as this node knows.
     pub fn holder(&self, seat: Seat) -> Option<StoreId> {
         self.held(seat).map(|(store, _)| store)
     }
 
-    /// The epoch in which that store got the seat.
+    /// Returns the epoch in which the current holder got `seat`.
     pub fn since(&self, seat: Seat) -> Option<Epoch> {
         self.held(seat).map(|(_, since)| since)
     }
 
-    /// More than half of the cluster's size.
+    /// Returns the quorum size: a majority of all seats, whether or not they are filled.
     pub fn quorum(&self) -> usize {
         quorum(self.cluster_size)
     }
 
-    /// The key's home: the one seat that may skip phase 1, by the highest rendezvous hash of bucket, key and seat.
+    /// Returns the key's home seat, the only seat that may skip Paxos phase 1 for it.
+    ///
+    /// It is the seat with the highest rendezvous hash of bucket, key and seat.
     pub fn home(&self, id: &KeyId) -> Seat {
         home_of(id.fnv(), self.cluster_size)
     }
 }
 
-/// The home of the key with this hash, in a cluster of that many seats: the one seat that may skip phase 1, by the highest rendezvous hash of
-/// bucket, key and seat.
+/// The home seat of the key whose FNV-1a hash is `hash`, in a cluster of `seats` seats.
 ///
-/// FNV-1a over the bucket's name, a zero byte and the key's encoding, then for each seat the finalizer of splitmix64 over
-/// that hash plus the seat's number. Every seat must compute the same, so it is part of the protocol.
+/// This is rendezvous hashing: each seat's score is the splitmix64 finaliser of `hash` plus the seat's number, and the
+/// highest score wins. All seats must agree on the result, so it is part of the protocol.
 pub(crate) fn home_of(hash: u64, seats: u8) -> Seat {
     let score = |seat: &Seat| mix(hash.wrapping_add(u64::from(seat.get())));
     let first = Seat::all(1).next();

@@ -1,39 +1,41 @@
-//! Keys as backups have them.
+//! The records of a backup.
 
 use super::{Entry, Epoch, Generation, KeyId, NextRoster};
 use crate::codec::wire_struct;
 
-/// A key in a backup: see [`Cluster::backup`](crate::Cluster::backup).
+/// A key in a backup. See [`Cluster::backup`](crate::Cluster::backup).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SavedKey {
     /// The key, with its bucket.
     pub id: KeyId,
-    /// The fencing token of its entry. If it has none, the next one has this token at least.
+    /// The entry's fencing token. For a vacant key, the lowest token that its next entry can have.
     pub generation: Generation,
-    /// Its entry. None that is bound to a session is in a backup, since that is over by the time when the backup is of use.
+    /// The entry, or `None` if the key is vacant. Entries attached to a session are left out, because the session will
+    /// have ended by the time the backup is restored.
     pub entry: Option<Entry>,
 }
 
 wire_struct!(SavedKey { id, generation, entry });
 
 impl SavedKey {
-    /// The generation in which all keys begin of which a backup says nothing. It stands for the register of the first change of the
-    /// roster, which backups do not have otherwise.
+    /// The record that carries the floor: the generation of all keys that the backup does not list. It borrows the key
+    /// of the first `$roster` register, which backups do not otherwise contain.
     pub(crate) fn floor(floor: Generation) -> Option<Self> {
         (floor > Generation(0)).then(|| Self { id: Self::floor_id(), generation: floor, entry: None })
     }
 
-    /// Under which key it says that.
+    /// The key of the floor record.
     pub(crate) fn floor_id() -> KeyId {
         NextRoster::register(Epoch(0))
     }
 
-    /// Whether this is no key, but says in which generation all keys begin that the backup does not have.
+    /// Returns `true` if this record is not a real key but the floor: the generation of all keys that the backup does
+    /// not list.
     pub fn is_floor(&self) -> bool {
         self.id == Self::floor_id()
     }
 
-    /// A key whose newest entry is this, with its leases, or that was vacant; `None` if there is nothing to keep of it.
+    /// The record for a key with this latest entry, or for a vacant key. `None` if there is nothing to back up.
     pub(crate) fn new(id: &KeyId, generation: Generation, entry: Option<&Entry>) -> Option<Self> {
         if id.is_system() && !id.is_library() {
             return None;

@@ -1,41 +1,41 @@
-//! How a node's own session is, and what is granted on the strength of it.
+//! The state of a node's own sessions, and the grants that depend on them.
 
-/// How a session is, as its own node sees it.
+/// The state of a session, as seen by the node that owns it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SessionState {
-    /// Whether no quorum has answered for so long that the cluster may come to agree that the session is over.
+    /// Whether the node has been out of contact with a quorum for so long that the cluster may end the session.
     pub suspended: bool,
-    /// How often the session was suspended. A holder that must not go on after a suspension compares this number.
+    /// The number of suspensions so far. Compare it with an earlier value to detect one that is already over.
     pub suspensions: u64,
-    /// Whether the session is over, for ever.
+    /// Whether the session has ended. This is final.
     pub ended: bool,
 }
 
-/// What is held by virtue of a session, from some moment on: a lock, an office, a name.
+/// Tracks whether something held through a session, such as a lock, a leadership or a name, is still held.
 ///
-/// A grant is lost with the first suspension after that moment, for good, although the session may come back: by then
-/// another node may have been granted the same.
+/// A grant is lost permanently at the first suspension after its creation. The session may recover, but another node
+/// may have been granted the same thing in the meantime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Grant {
     suspensions: u64,
 }
 
-/// How a grant was lost.
+/// The reason why a [`Grant`] was lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Loss {
-    /// No quorum has answered this node for so long that the cluster may come to agree that its session is over.
+    /// The session was suspended: the node was out of contact with a quorum for so long that the cluster may end it.
     Suspended,
-    /// The session is over.
+    /// The session has ended.
     Ended,
 }
 
 impl Grant {
-    /// A grant from now on, if the session is in force and not suspended.
+    /// Creates a grant that starts in `state`. Returns `None` if the session is suspended or has ended.
     pub fn new(state: SessionState) -> Option<Self> {
         (!state.suspended && !state.ended).then_some(Self { suspensions: state.suspensions })
     }
 
-    /// Whether the grant was lost, as the session is now.
+    /// Returns why the grant was lost, given the session's current state, or `None` if it is still held.
     pub fn loss(self, state: SessionState) -> Option<Loss> {
         if state.ended {
             return Some(Loss::Ended);

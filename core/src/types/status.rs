@@ -1,4 +1,4 @@
-//! The state of a cluster, as a node sees it.
+//! A node's view of the cluster.
 
 use std::fmt;
 
@@ -7,74 +7,74 @@ use serde::{Deserialize, Serialize};
 use super::{Effect, Epoch, Error, Seat, StoreId};
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_struct};
 
-/// The state of the cluster, as one node sees it.
+/// The state of the cluster, as seen by one node.
 ///
-/// Serialized, it is the JSON of `paxoskv status`.
+/// It serialises to the JSON that `paxoskv status` prints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
     /// The cluster's name.
     pub cluster: String,
-    /// How many seats it has.
+    /// The number of seats.
     pub cluster_size: u32,
-    /// Whether more than half of the seats are up and can vote. A seat cannot while it waits for a state transfer.
+    /// Whether a majority of the seats are up and can vote. A seat cannot vote while it waits for a state transfer.
     pub quorum: bool,
-    /// The roster in force.
+    /// The current epoch.
     pub epoch: Epoch,
-    /// Each seat, from 1 on, and then those that nodes wait for.
+    /// All seats in order, followed by one item for each spare that is waiting for a seat.
     pub seats: Vec<SeatStatus>,
-    /// Nodes without a seat that are linked to this one.
+    /// The number of observers connected to this node.
     pub observers: u32,
 }
 
 wire_struct!(Status { cluster, cluster_size, quorum, epoch, seats, observers });
 
 impl Status {
-    /// How many seats make a quorum: more than half of the cluster's.
+    /// Returns the number of seats needed for a quorum.
     pub fn needed(&self) -> usize {
         self.cluster_size as usize / 2 + 1
     }
 
-    /// The error of a call that has changed nothing, and whose time is over while the cluster is like this:
-    /// [`Error::NoQuorum`] or [`Error::Timeout`].
+    /// Returns the error for a call that timed out in this state without having any effect: [`Error::NoQuorum`] or
+    /// [`Error::Timeout`].
     pub fn timed_out(&self) -> Error {
         let (up, needed) = (self.up() as u64, self.needed() as u64);
         Error::timed_out(up, needed, self.cluster_size.into()).with_effect(Effect::None)
     }
 
-    /// Whether a store holds a seat, and does not only wait for one.
+    /// Whether the store holds a seat, as opposed to waiting for one.
     pub(crate) fn seats_store(&self, store: Option<StoreId>) -> bool {
         store.is_some()
             && self.seats.iter().any(|seat| seat.state != SeatState::Waiting && seat.store == store)
     }
 
-    /// How many seats are up, this node's own included.
+    /// Returns the number of seats that are up, including this node's.
     pub fn up(&self) -> usize {
         self.seats.iter().filter(|seat| seat.is_up()).count()
     }
 }
 
 impl fmt::Display for Status {
-    /// The line that is logged when the size or the quorum changes.
+    /// Formats the line that is logged when the size or the quorum changes.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let quorum = if self.quorum { "yes" } else { "no" };
         write!(f, "[quorum:{quorum}] {} of {} seats", self.up(), self.cluster_size)
     }
 }
 
-/// One seat of a cluster.
+/// The status of one seat, or of a spare that is waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeatStatus {
     /// The seat's number.
     pub seat: Seat,
-    /// Whether it is up.
+    /// The seat's state.
     pub state: SeatState,
-    /// The store that holds it, where that is known.
+    /// The store that holds the seat or is waiting for it, if known.
     #[serde(skip)]
     pub store: Option<StoreId>,
     /// The epoch in which that store got the seat.
     #[serde(skip)]
     pub since: Option<Epoch>,
-    /// How much of what this node knows was copied there, in percent; `None` where nothing was, as far as is known.
+    /// The percentage of this node's data that the store has copied, or `None` if it is not known to have copied any.
     #[serde(skip)]
     pub copied: Option<u32>,
 }
@@ -82,31 +82,32 @@ pub struct SeatStatus {
 wire_struct!(SeatStatus { seat, state, store, since, copied });
 
 impl SeatStatus {
-    /// Whether its store has copied all that the node knows which says this. One that has not could not vote for a while.
+    /// Returns `true` if the store has copied all data of the reporting node. A store that has not would be unable to
+    /// vote for a while after taking its seat.
     pub fn has_copied(&self) -> bool {
         self.copied.is_some_and(|percent| percent >= 100)
     }
 
-    /// Whether its node votes, and is this one or linked to it.
+    /// Returns `true` if the seat's node votes, and is either this node or connected to it.
     pub fn is_up(&self) -> bool {
         matches!(self.state, SeatState::Own | SeatState::Connected)
     }
 }
 
-/// The state of a seat, as one node sees it.
+/// The state of a seat, as seen by one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SeatState {
-    /// The node itself sits there.
+    /// This node holds the seat.
     #[serde(rename = "self")]
     Own,
-    /// A link to it is up.
+    /// The seat's node is connected.
     Connected,
-    /// It has a holder, but no link is up.
+    /// The seat has a holder, which is not connected.
     Lost,
-    /// Nobody is seated there, as far as is known, or this node itself is and has not copied yet what it needs to vote.
+    /// The seat has no known holder, or this node holds it but must catch up before it can vote.
     Empty,
-    /// A node waits for it: the cluster has no such seat yet, or another store holds it.
+    /// A spare is waiting for the seat, which does not exist yet or is held by another store.
     Waiting,
 }
 

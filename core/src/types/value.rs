@@ -9,7 +9,9 @@ use serde::de::DeserializeOwned;
 use super::{Error, Lease, RequestId};
 use crate::codec::{Malformed, Reader, Wire, Writer, deserialize, well_formed, wire_struct};
 
-/// Any CBOR data item. It is encoded once, by the caller; nobody on the way decodes it.
+/// A value: any CBOR data item.
+///
+/// The caller encodes it once. Nodes store and forward the bytes without decoding them.
 ///
 /// ```
 /// use paxoskv_core::Value;
@@ -21,42 +23,46 @@ use crate::codec::{Malformed, Reader, Wire, Writer, deserialize, well_formed, wi
 pub struct Value(Arc<[u8]>);
 
 impl Value {
-    /// The value of any serde type.
+    /// Creates a value by serialising `value` as CBOR.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the type cannot be written as CBOR.
+    /// Returns [`Error::InvalidArgument`] if serialisation fails.
     pub fn new<T: Serialize + ?Sized>(value: &T) -> Result<Self, Error> {
         let mut bytes = Vec::with_capacity(128);
         ciborium::into_writer(value, &mut bytes).map_err(|error| Error::unwritable("value", error))?;
         Ok(Self(bytes.into()))
     }
 
-    /// The value for one CBOR data item; the bytes are kept as they are.
+    /// Creates a value from one CBOR data item. The bytes are kept unchanged.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the bytes are not exactly one well-formed item.
+    /// Returns [`Error::InvalidArgument`] if the bytes are not exactly one well-formed item, or if the item is nested
+    /// too deeply.
     pub fn from_cbor(bytes: impl Into<Arc<[u8]>>) -> Result<Self, Error> {
         let bytes = bytes.into();
-        well_formed(&bytes).map_err(|e| Error::invalid(format!("this value is not one CBOR item: {e}")))?;
+        well_formed(&bytes)
+            .map_err(|e| Error::invalid(format!("the value is not a single valid CBOR item: {e}")))?;
         Ok(Self(bytes))
     }
 
-    /// The value's encoding.
+    /// Returns the value's CBOR encoding.
     pub fn cbor(&self) -> &[u8] {
         &self.0
     }
 
-    /// The value as a serde type. Integers decode into floats, and whole floats into integers, because JSON and
-    /// JavaScript do not tell them apart.
+    /// Deserialises the value.
+    ///
+    /// Integers are accepted for floats, and whole floats for integers, because JSON and JavaScript do not distinguish
+    /// them.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where the value is of another type.
+    /// Returns [`Error::InvalidArgument`] if the value cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
         deserialize(self.cbor())
-            .map_err(|e| Error::invalid(format!("this value is not of the type asked for: {e}")))
+            .map_err(|e| Error::invalid(format!("cannot decode the value as the requested type: {e}")))
     }
 
-    /// `true`, which is what the cluster's own registers hold where only being chosen matters.
+    /// CBOR `true`: the value of internal registers for which it only matters that they are decided.
     pub(crate) fn yes() -> Self {
         Self([0xf5].as_slice().into())
     }
@@ -76,34 +82,36 @@ impl Wire for Value {
     fn write(&self, w: &mut Writer) {
         w.bytes(&self.0);
     }
-    /// Looks no further than the string: what is in it concerns the reader of the value alone, who decodes it with
-    /// care ([`Value::decode`]), as it may have been put by anyone.
+    /// Does not validate the contents. Any client may have written them, so [`Value::decode`] treats them as untrusted.
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         r.bytes().map(|bytes| Self(bytes.into()))
     }
 }
 
-/// What a register is asked to hold. Immutable; made once by the caller and kept through all retries.
+/// The content of a register: a value with its leases and request ID.
+///
+/// The caller creates an entry once and reuses it unchanged in every retry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Entry {
-    /// What was put.
+    /// The value that was put.
     pub value: Value,
-    /// The entry is in force until the first of these ends; for ever where there is none.
+    /// The entry is in force until any of these leases ends. Without leases it is permanent.
     pub leases: Vec<Lease>,
-    /// Whose put it is.
+    /// The ID of the put that created the entry.
     pub request: RequestId,
 }
 
 wire_struct!(Entry { value, leases, request });
 
 impl Entry {
-    /// The one entry that is ever proposed in the end register of a lease. So who knows that a lease has ended knows what was
-    /// chosen there.
+    /// Returns the only entry that is ever proposed in a lease's end register.
+    ///
+    /// Because there is only one, a node that knows that a lease has ended also knows which entry was chosen.
     pub fn of_end() -> Self {
         Self { value: Value::yes(), leases: Vec::new(), request: RequestId([0; 16]) }
     }
 
-    /// Whether the entry can never change once it is chosen.
+    /// Returns `true` if the entry has no leases, and so can never end once it is chosen.
     pub fn is_permanent(&self) -> bool {
         self.leases.is_empty()
     }
