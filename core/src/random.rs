@@ -1,29 +1,28 @@
-//! Random numbers from a seed: ChaCha with twelve rounds, in half the code that the crate rand_chacha takes.
+//! A seeded random number generator: ChaCha12, in half the code size of the rand_chacha crate.
 
 use std::fmt;
 
 use chacha20::ChaCha12Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 
-/// Makes them. A clone makes the same ones.
+/// A deterministic generator. A clone produces the same sequence.
 pub(crate) struct Random(ChaCha12Rng);
 
 impl Random {
-    /// Sources of one seed that have different numbers make different ones.
+    /// Different values of `source` give independent streams from the same seed.
     pub(crate) fn new(seed: [u8; 32], source: u64) -> Self {
         let mut random = ChaCha12Rng::from_seed(seed);
         random.set_stream(source);
         Self(random)
     }
 
-    /// A name that nobody else has.
+    /// 16 random bytes, for use as a unique ID.
     pub(crate) fn name(&mut self) -> [u8; 16] {
         let mut name = [0; 16];
         self.0.fill_bytes(&mut name);
         name
     }
 
-    /// Any number.
     pub(crate) fn number(&mut self) -> u64 {
         self.0.next_u64()
     }

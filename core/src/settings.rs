@@ -1,13 +1,13 @@
-//! Limits and times, each with a default and with bounds.
+//! A node's limits and timeouts, with their defaults and valid ranges.
 
 use std::time::Duration;
 
 use crate::wire::{OLDEST_PROTOCOL, PREVIOUS_PROTOCOL};
 
-/// The limits and times of a node. All nodes of a cluster should agree on the sizes, and all seats on the
-/// times of sessions.
+/// The limits and timeouts of a node.
 ///
-/// [`Builder::build`](crate::Builder::build) checks the bounds, and names the setting that is outside of them.
+/// Use the same sizes on all nodes of a cluster, and the same session timeouts on all seats.
+/// [`Builder::build`](crate::Builder::build) fails with an error that names any setting that is out of range.
 ///
 /// ```
 /// use std::time::Duration;
@@ -15,67 +15,104 @@ use crate::wire::{OLDEST_PROTOCOL, PREVIOUS_PROTOCOL};
 ///
 /// let settings = Settings { max_value: 64 << 10, heartbeat: Duration::MAX, ..Settings::default() };
 /// let built = Cluster::builder("demo").timer(memory::SystemTimer::new()).entropy([7; 32]).settings(settings).build();
-/// let error = built.err().expect("such a heartbeat never comes");
+/// let error = built.err().expect("the heartbeat is out of range");
 /// assert_eq!(error.to_string(), "the setting heartbeat must be from 10 to 3600000 ms");
 /// ```
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// The longest key, in bytes of its encoding. 4 KiB; from 64 bytes to 7 KiB.
+    /// The maximum size of an encoded key, in bytes.
+    ///
+    /// Default: 4 KiB. Range: 64 bytes to 7 KiB.
     pub max_key: usize,
-    /// The longest value, in bytes of its encoding. 1 MiB; from 64 bytes to 32 MiB.
+    /// The maximum size of an encoded value, in bytes.
+    ///
+    /// Default: 1 MiB. Range: 64 bytes to 32 MiB.
     pub max_value: usize,
-    /// The longest frame, in bytes. 4 MiB; at least a key, a value and 4 KiB, at most 64 MiB.
+    /// The maximum size of a frame, in bytes.
+    ///
+    /// Default: 4 MiB. Range: `max_key` + `max_value` + 4 KiB to 64 MiB.
     pub max_frame: usize,
-    /// Requests in flight at one node, its own and its observers'. 16,384; from 1 to 1,048,576.
+    /// The maximum number of requests in flight at this node, including those of its observers.
+    ///
+    /// Default: 16,384. Range: 1 to 1,048,576.
     pub max_requests: usize,
-    /// Links at one node. As many of them as the cluster has seats are kept for seats, so that observers never shut one
-    /// out. A transport has to allow [some more](Self::links_with_unauthenticated). 1,024; from 1 to 65,536.
+    /// The maximum number of links at this node. One link per seat is reserved, so observers cannot lock out a seat. A
+    /// transport must allow [some more](Self::links_with_unauthenticated).
+    ///
+    /// Default: 1,024. Range: 1 to 65,536.
     pub max_links: usize,
-    /// How often links are pinged; those of observers only while these are silent. 500 ms; from 10 ms to one hour.
+    /// The interval between pings on a link. Observers are pinged only while they are silent.
+    ///
+    /// Default: 500 ms. Range: 10 ms to 1 hour.
     pub heartbeat: Duration,
-    /// A link that is silent for so long is taken down; where pings are answered late, for up to three times as long. 3 s; from
-    /// 10 ms to one day.
+    /// How long a link may be silent before it is closed. The timeout is up to tripled on links with slow round trips.
+    ///
+    /// Default: 3 s. Range: 10 ms to 1 day.
     pub peer_timeout: Duration,
-    /// How long a quorum of seats must have suspected a node before they end its sessions, and what is bound to them
-    /// becomes vacant. All seats of a cluster should agree on it. 1 s; from 0, which ends sessions as soon as a link
-    /// breaks, to one day.
+    /// How long a quorum of seats must suspect a node before ending its sessions, which vacates the keys attached to
+    /// them. With 0, sessions end as soon as a link breaks. Use the same value on all seats.
+    ///
+    /// Default: 1 s. Range: 0 to 1 day.
     pub session_grace: Duration,
-    /// A session that has had no answer of a quorum for so long is suspended. Must be below
-    /// [`session_grace`](Self::session_grace), unless that is 0. 500 ms; from 10 ms to one day.
+    /// How long a session may go without a response from a quorum before it is suspended. Must be less than
+    /// [`session_grace`](Self::session_grace), unless that is 0.
+    ///
+    /// Default: 500 ms. Range: 10 ms to 1 day.
     pub suspend_after: Duration,
-    /// How long a key's home seat has for a forwarded request before this seat takes over. 500 ms; from 1 ms to one
-    /// hour.
+    /// How long a seat waits for a request that it forwarded to the key's home seat, before proposing it itself.
+    ///
+    /// Default: 500 ms. Range: 1 ms to 1 hour.
     pub forward_timeout: Duration,
-    /// How long the acceptors have before they are asked anew; doubles up to eight times that. 500 ms; from 1 ms to one
-    /// hour.
+    /// How long to wait for acceptors before sending a query again. The wait doubles with each retry, up to 8 times
+    /// this value.
+    ///
+    /// Default: 500 ms. Range: 1 ms to 1 hour.
     pub retry_after: Duration,
-    /// The first pause, at random up to this, of a proposer that was outbid; doubles up to 64 times that. 10 ms; from 0
-    /// to one minute.
+    /// The upper limit of a proposer's first random backoff after it was outbid. The limit doubles with each attempt,
+    /// up to 64 times this value.
+    ///
+    /// Default: 10 ms. Range: 0 to 1 minute.
     pub backoff: Duration,
-    /// An entry that was accepted here and has not been learned for so long is finished in the background. 1 s; from 10 ms to
-    /// one hour.
+    /// How long an entry may stay accepted but not learned before this seat finishes its register in the background.
+    ///
+    /// Default: 1 s. Range: 10 ms to 1 hour.
     pub finish_after: Duration,
-    /// Learned marks wait at most this long for another batch to go with. 50 ms; from 0 to one hour.
+    /// How long the write that marks an entry as learned may be delayed, so that it can join another batch.
+    ///
+    /// Default: 50 ms. Range: 0 to 1 hour.
     pub lazy_write: Duration,
-    /// When a node waits for its seat, which another store holds, and that has been away for so long, the node gets the seat,
-    /// as by [`Cluster::replace`](crate::Cluster::replace). All seats of a cluster should agree on it. `None`: such a node is
-    /// refused; from 10 ms to one day. Right for stores in memory, which never come back.
+    /// How long a seat's store must be unreachable before a node that is waiting for the seat replaces it, as with
+    /// [`Cluster::replace`](crate::Cluster::replace). With `None`, such a node is refused. This suits in-memory stores,
+    /// which never come back. Use the same value on all seats.
+    ///
+    /// Default: `None`. Range: 10 ms to 1 day.
     pub auto_replace: Option<Duration>,
-    /// So many names of vacant keys are kept at least. Where there are more, and half of all keys are vacant, the cluster forgets them.
-    /// 100,000, which take some 30 MB; from 0, which forgets them again and again, to 2⁶⁰.
+    /// The number of vacant keys at which compaction starts, provided that at least half of all keys are vacant. With
+    /// 0, compaction runs as often as [`keep_names_for`](Self::keep_names_for) allows.
+    ///
+    /// Default: 100,000, which take about 30 MB. Range: 0 to `usize::MAX >> 4`.
     pub keep_names: usize,
-    /// How long names of vacant keys are kept at least, and how often they are forgotten at most. Whoever watches many keys, and was away for
-    /// longer, gets the whole list again. Ten minutes; from 10 ms to one day.
+    /// The minimum time for which vacant keys are retained, and the minimum interval between compactions. A prefix
+    /// watcher that was disconnected for longer gets a full listing again.
+    ///
+    /// Default: 10 minutes. Range: 10 ms to 1 day.
     pub keep_names_for: Duration,
-    /// Whether only the node in seat 1 founds a cluster, with as many seats as it was told, and the others join whatever they find. For
-    /// nodes that can take any seat, like the tabs of a page; others would have to wait for that one node. `false`.
+    /// Whether only seat 1 bootstraps the cluster, using its own cluster size, while other nodes join the cluster that
+    /// they find. This is for nodes that can take any seat, such as browser tabs. Nodes with fixed seats would have to
+    /// wait for seat 1.
+    ///
+    /// Default: `false`.
     pub first_seat_founds: bool,
-    /// Whether this node ends with [`Error::Outdated`](crate::Error::Outdated) once it meets a node that speaks a newer protocol, so that
-    /// those can take over its seat and its store. Else the two refuse each other. For pages, which get the new release by reloading.
-    /// `false`.
+    /// Whether this node stops with [`Error::Outdated`](crate::Error::Outdated) when it meets a node with a newer,
+    /// incompatible protocol, so that newer nodes can take over its seat and store. Otherwise the two refuse each
+    /// other. This is for web pages, which upgrade by reloading.
+    ///
+    /// Default: `false`.
     pub yields_to_newer: bool,
-    /// Whether this node also speaks version 6 of the protocol, beside versions 7 and 8. Switch it off where the program around the node
-    /// cannot work beside nodes of version 6. They are then refused, or [make way](Self::yields_to_newer). `true`.
+    /// Whether this node supports protocol version 6, in addition to versions 7 and 8. Disable it if your program
+    /// cannot work alongside nodes of version 6. They are then refused, or [stop](Self::yields_to_newer).
+    ///
+    /// Default: `true`.
     pub speaks_version_before: bool,
 }
 
@@ -83,10 +120,10 @@ const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(60 * 60);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The least for times at which something is done again and again: with less, a node would do nothing else.
+/// The minimum for periodic intervals. With less, a node would be busy with nothing else.
 const LEAST: Duration = Duration::from_millis(10);
 
-/// No time of a state machine is longer than this, some 270 years, so that sums of its times and the clock's do not
+/// The upper limit of any duration in the state machine, about 270 years, so that adding it to the clock cannot
 /// overflow.
 const NEVER: Duration = Duration::from_secs(1 << 33);
 
@@ -117,15 +154,15 @@ impl Default for Settings {
     }
 }
 
-/// Links whose other end has not said yet whether it is a seat.
+/// The allowance for links whose peer has not yet identified itself.
 const UNAUTHENTICATED: usize = 64;
 
-/// A setting's name, its value, and the least and the most that it may be.
+/// A setting's name, value, minimum and maximum.
 type Bound<T> = (&'static str, T, T, T);
 
 impl Settings {
-    /// How many links a transport has to allow: a node that connects when there are enough can still say whether it is
-    /// a seat.
+    /// Returns the number of links that a transport must allow: [`max_links`](Self::max_links) plus an allowance for
+    /// unauthenticated ones, so that a seat can still connect and identify itself when the limit is reached.
     pub fn links_with_unauthenticated(&self) -> usize {
         self.max_links.saturating_add(UNAUTHENTICATED)
     }
@@ -135,7 +172,7 @@ impl Settings {
         if self.speaks_version_before { OLDEST_PROTOCOL } else { PREVIOUS_PROTOCOL }
     }
 
-    /// How often a seat checks whether a lease is over.
+    /// How often a seat checks for expired leases.
     pub(crate) fn look_every(&self) -> Duration {
         (self.session_grace / 4).clamp(Duration::from_millis(20), Duration::from_millis(250))
     }
@@ -167,7 +204,7 @@ impl Settings {
         ]
     }
 
-    /// Checks all that a node is built with; the text names the setting that is wrong.
+    /// Validates the settings of a new node. The error names the invalid setting.
     pub(crate) fn check_bounds(&self) -> Result<(), String> {
         for (name, size, least, most) in self.sizes() {
             if !(least..=most).contains(&size) {
@@ -184,14 +221,16 @@ impl Settings {
         self.check()
     }
 
-    /// Checks what a state machine needs: that the settings go together, and that it neither overflows nor does one
-    /// thing for ever. A model check sets times that no node that people run may have.
+    /// Checks only what the state machine needs: that the settings are consistent, and cause neither overflow nor a
+    /// busy loop. The model check uses durations outside the public ranges.
     pub(crate) fn check(&self) -> Result<(), String> {
         if self.max_frame < self.max_key.saturating_add(self.max_value).saturating_add(4096) {
-            return Err("the setting max_frame must hold a key, a value and 4 KiB".into());
+            return Err("the setting max_frame must be at least max_key + max_value + 4 KiB".into());
         }
         if self.suspend_after >= self.session_grace && !self.session_grace.is_zero() {
-            return Err("a session must be suspended before its grace is over: the setting suspend_after must be below session_grace".into());
+            return Err("the setting suspend_after must be below session_grace, so that a session is \
+                        suspended before it can end"
+                .into());
         }
         for (name, time, least, _) in self.times() {
             let least = if least == LEAST { least } else { Duration::ZERO };
@@ -203,7 +242,7 @@ impl Settings {
     }
 }
 
-/// A time in whole milliseconds; the largest number where it has more.
+/// A duration in whole milliseconds, saturating at `u64::MAX`.
 pub(crate) fn millis(time: Duration) -> u64 {
     time.as_secs().saturating_mul(1_000).saturating_add(time.subsec_millis().into())
 }

@@ -1,72 +1,72 @@
-//! The port to durable storage: a map from bytes to bytes that is read once and written in batches.
+//! The interface to durable storage: a map from bytes to bytes that is read once and written in batches.
 //!
-//! A seat must remember through any crash what it has answered, so the contract is strict: when
-//! [`apply`](Storage::apply) succeeds, the whole batch is on stable storage; when it fails, the seat votes on nothing
-//! more with this store until it is opened anew.
+//! A seat's promises and votes must survive any crash, so the contract is strict. When [`apply`](Storage::apply)
+//! succeeds, the whole batch must be on stable storage. When it fails, the seat stops voting until the store is opened
+//! again.
 
 use std::future::Future;
 
 use crate::types::Opening;
 
-/// One record: `key` is overwritten with `value`.
+/// A key-value pair in a store. Writing it replaces any record with the same key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Compared as bytes; at most 8 KiB.
+    /// The key, which is compared bytewise. At most 8 KiB.
     pub key: Vec<u8>,
-    /// At most the frame limit.
+    /// The value. At most [`max_frame`](crate::Settings::max_frame) bytes.
     pub value: Vec<u8>,
 }
 
-/// All that a store holds, when it is opened.
+/// The contents of a store at the time it is opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Loaded {
-    /// Which opening this is: 1 for a new store.
+    /// The number of this opening, which is 1 for a new store.
     pub opening: Opening,
-    /// Its records, in any order.
+    /// All records, in any order.
     pub records: Vec<Record>,
 }
 
-/// Changes that become durable together or not at all.
+/// A set of changes that must become durable atomically.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Batch {
-    /// The store's opening must be this when the batch is applied, else it fails with
-    /// [`StorageError::TakenOver`] and changes nothing. Checked in the same transaction.
+    /// The opening that the store must be at, checked in the same transaction. If it differs, the batch must fail with
+    /// [`StorageError::TakenOver`] and change nothing.
     pub opening: Opening,
     /// Records to write.
     pub puts: Vec<Record>,
-    /// Keys of records to remove; those that are not there are ignored.
+    /// The keys of records to remove. Missing keys are ignored.
     pub removes: Vec<Vec<u8>>,
 }
 
-/// Why storage failed.
+/// The error of a [`Storage`] operation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StorageError {
-    /// Another process has opened the store since.
+    /// Another process has opened the store since this one did.
     #[error(
         "another process has taken this store over (it is at opening {found}, this process opened it as {expected})"
     )]
     TakenOver {
-        /// The store's opening.
+        /// The store's current opening.
         found: Opening,
-        /// The opening of this process.
+        /// The opening at which this process opened the store.
         expected: Opening,
     },
-    /// Another process has the store open, and goes on.
+    /// The store cannot be opened, because another process is using it.
     #[error("{0}")]
     InUse(String),
-    /// The medium failed, is full, or holds what is not a store.
+    /// The medium failed, is full, or does not contain a valid store.
     #[error("{0}")]
     Failed(String),
 }
 
-/// Keeps a seat's records.
+/// Durable storage for a seat's records.
 ///
 /// ```
 /// use std::collections::BTreeMap;
 /// use paxoskv_core::storage::{Batch, Loaded, Record, Storage, StorageError};
 /// use paxoskv_core::Opening;
 ///
-/// /// A store that lives as long as this value: right for trials. One that lasts writes to a disk, and waits for that.
+/// /// A volatile store for experiments. A durable one would write to disk and sync before returning.
 /// #[derive(Default)]
 /// struct Volatile {
 ///     opening: Opening,
@@ -91,20 +91,22 @@ pub enum StorageError {
 /// }
 /// ```
 ///
-/// `core/examples/own_storage.rs` has one that keeps its records in a file.
+/// See `core/examples/own_storage.rs` for an implementation that keeps its records in a file.
 pub trait Storage {
-    /// Opens the store: counts the opening up, durably, and reads everything, **in one transaction**. From then on no
-    /// batch of an earlier opening succeeds, so what was read is what the store holds. Called once, first.
+    /// Opens the store: durably increments its opening and reads all records, **in one transaction**.
+    ///
+    /// Batches of earlier openings must fail from then on, so that the records read remain current. This is called
+    /// once, before any batch is applied.
     fn open(&mut self) -> impl Future<Output = Result<Loaded, StorageError>>;
 
-    /// Makes a batch durable: all of it or nothing. Batches come one at a time, in order.
+    /// Applies a batch atomically and durably. Batches are applied one at a time, in order.
     ///
-    /// A batch with nothing to write only asserts the opening: it need not touch the disk, and where nobody else can
-    /// open the store while this process has it, it is done at once.
+    /// An empty batch only checks the opening and need not touch the disk. If no other process can open the store while
+    /// this one has it open, an empty batch can succeed immediately.
     fn apply(&mut self, batch: Batch) -> impl Future<Output = Result<(), StorageError>>;
 }
 
-/// No storage: what an observer has.
+/// The storage of an observer, which stores nothing. Applying a batch fails.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoStorage;
 
@@ -113,6 +115,6 @@ impl Storage for NoStorage {
         Ok(Loaded::default())
     }
     async fn apply(&mut self, _: Batch) -> Result<(), StorageError> {
-        Err(StorageError::Failed("a seat needs a storage: give the builder one".into()))
+        Err(StorageError::Failed("a seat needs storage: set it with Builder::storage".into()))
     }
 }

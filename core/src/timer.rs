@@ -1,14 +1,14 @@
-//! The port to the clock.
+//! The interface to the clock.
 
 use std::future::Future;
 use std::time::Duration;
 
-/// A moment, as both of a machine's clocks have it.
+/// A point in time, on both the monotonic clock and the wall clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Moment {
-    /// By the clock that never goes back: [`Timer::now`].
+    /// The monotonic time. See [`Timer::now`].
     pub steady: Duration,
-    /// Since 1970: [`Timer::unix`].
+    /// The time since the Unix epoch. See [`Timer::unix`].
     pub unix: Duration,
 }
 
@@ -25,10 +25,10 @@ impl Moment {
     }
 }
 
-/// Reads the wall clock on any thread: see [`Timer::wall_clock`].
+/// A function that reads the wall clock from any thread. See [`Timer::wall_clock`].
 pub type WallClock = Box<dyn Fn() -> Duration + Send + Sync>;
 
-/// Tells the time, and when some time has passed.
+/// A source of time and sleeps for a node.
 ///
 /// ```
 /// use std::future::Future;
@@ -52,7 +52,7 @@ pub type WallClock = Box<dyn Fn() -> Duration + Send + Sync>;
 ///         Some(Box::new(|| SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()))
 ///     }
 ///     async fn sleep_until(&self, at: Duration) {
-///         // Far-off moments are slept towards in steps.
+///         // Sleep in steps, because `at` may be beyond the system timer's range.
 ///         while let Some(left) = at.checked_sub(self.now()).filter(|left| !left.is_zero()) {
 ///             futures_timer::Delay::new(left.min(Duration::from_secs(3600))).await;
 ///         }
@@ -60,20 +60,24 @@ pub type WallClock = Box<dyn Fn() -> Duration + Send + Sync>;
 /// }
 /// ```
 pub trait Timer {
-    /// Time since some fixed moment. Never goes back; whether it goes on while a machine sleeps is up to the clock.
-    /// Safety never depends on it.
+    /// Returns the monotonic time since an arbitrary fixed point.
+    ///
+    /// It must never decrease, but may stop during system sleep. Agreement never depends on it.
     fn now(&self) -> Duration;
 
-    /// Time since 1970 by the machine's clock, which somebody may set, forward or back. Deadlines of keys go by it, and
-    /// a jump ahead of [`now`](Self::now) counts as time that the machine slept. Agreement never depends on it.
+    /// Returns the wall-clock time since the Unix epoch, which may jump in either direction.
+    ///
+    /// The deadlines of keys use this clock. A forward jump relative to [`now`](Self::now) counts as time spent in
+    /// system sleep. Agreement never depends on it.
     fn unix(&self) -> Duration;
 
-    /// A function that gives the same time as [`now`](Self::now), wherever it is called: the handles of a node call it on
-    /// their own, on any thread, when a call begins and when somebody asks whether a lock is still held. The timer itself
-    /// belongs to the driver and need not be `Send`.
+    /// Returns a function that reads the same clock as [`now`](Self::now) from any thread.
     ///
-    /// On native targets the default continues from `now` with [`std::time::Instant`]. A timer whose time runs at
-    /// another rate, such as a simulated one, must override it.
+    /// A node's handles call it when a call starts and to check whether a lock is still held. The timer itself belongs
+    /// to the driver and need not be `Send`.
+    ///
+    /// On native targets, the default continues from `now` using [`std::time::Instant`]. A timer that runs at another
+    /// rate, such as a simulated one, must override it.
     #[cfg(not(target_family = "wasm"))]
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static {
         // In this order the clock is never behind `now`, so a lock never appears to be held for too long.
@@ -81,17 +85,21 @@ pub trait Timer {
         move || base.saturating_add(start.elapsed())
     }
 
-    /// A function that gives the same time as [`now`](Self::now). This target has no system clock for a default.
+    /// Returns a function that reads the same clock as [`now`](Self::now). There is no default, because this target has
+    /// no system clock.
     #[cfg(target_family = "wasm")]
     fn clock(&self) -> impl Fn() -> Duration + Send + Sync + 'static;
 
-    /// A function that gives the same time as [`unix`](Self::unix) on any thread. With it, a lock reports its loss as
-    /// soon as the machine wakes from sleep. Without it, which is the default, the driver has to run first.
+    /// Returns a function that reads the same clock as [`unix`](Self::unix) from any thread.
+    ///
+    /// With it, a lock reports its loss as soon as the machine wakes from sleep. With `None`, the default, the loss is
+    /// reported only after the driver has run.
     fn wall_clock(&self) -> Option<WallClock> {
         None
     }
 
-    /// Resolves once [`now`](Self::now) is past that moment, which may be further off than the machine's own timers
-    /// reach: up to [`Duration::MAX`].
+    /// Waits until [`now`](Self::now) reaches `at`.
+    ///
+    /// `at` can be as large as [`Duration::MAX`], which is beyond the range of most system timers.
     fn sleep_until(&self, at: Duration) -> impl Future<Output = ()>;
 }

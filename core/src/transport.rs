@@ -1,95 +1,94 @@
-//! The port to other nodes: links that carry frames.
+//! The interface to the network: links that carry frames between nodes.
 //!
-//! A transport finds peers, keeps links to them, and carries frames. It may lose, repeat, delay and reorder frames:
-//! the protocol is safe all the same. It knows nothing of what is in a frame. The layer above decides whether the node at
-//! the other end of a link is welcome, and closes the link with a [`CloseReason`] if it is not.
+//! A transport finds peers, maintains links to them and carries opaque frames. It may lose, duplicate, delay and
+//! reorder frames without affecting safety. The layer above decides whether to accept the peer on a link, and otherwise
+//! closes the link with a [`CloseReason`].
 
 use std::task::{Context, Poll};
 
 pub use crate::deprecated::transport::*;
 use crate::types::Incarnation;
 
-/// A link between two nodes, named by the transport; never used again for another link.
+/// Identifies a link between two nodes. The transport assigns the IDs and must never reuse one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LinkId(pub u64);
 
-/// What happens on a transport.
+/// An event reported by a [`Transport`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A link is up: frames may be sent on it.
+    /// A link was established, and frames can be sent on it.
     Up {
-        /// Its name.
+        /// The new link.
         link: LinkId,
-        /// Whether this side opened it.
+        /// Whether this side opened the link.
         dialed: bool,
-        /// Whether the transport itself knows, without a message from the peer, whether that is alive: then silence is no
-        /// sign of death, and the link may be silent for seven times as long as others. Browser tabs attest to one another.
+        /// Whether the transport can tell that the peer is alive without receiving from it, as it can for browser tabs.
+        /// Such a link may be silent for seven times as long as others.
         attested: bool,
     },
-    /// A frame came in.
+    /// A frame was received.
     Frame {
-        /// On this link.
+        /// The link on which it arrived.
         link: LinkId,
-        /// The bytes of one frame.
+        /// The complete frame.
         bytes: Vec<u8>,
     },
-    /// A link is down, for ever. Comes once for each link that was up, also where this side closed it.
+    /// A link was closed permanently. Reported exactly once for each link that was up, even if this side closed it.
     Down {
-        /// Its name.
+        /// The closed link.
         link: LinkId,
-        /// Why, for people.
+        /// A human-readable reason.
         reason: String,
-        /// Whether the node at the other end has left, for certain and for ever: what is bound to its incarnation ends at
-        /// once.
+        /// Whether the peer is certain to have exited. If so, the sessions of its incarnation end without a grace
+        /// period.
         gone: bool,
     },
-    /// A node has ended, for certain and for ever, whether there was a link to it or not. What is bound to it ends once a quorum of seats
-    /// knows.
+    /// A node is certain to have exited, whether or not there was a link to it. Its sessions end once a quorum of seats
+    /// knows this.
     Left {
-        /// Which.
+        /// The incarnation that exited.
         incarnation: Incarnation,
     },
-    /// An address cannot be reached, or the node there turned the connection away before there was a link (a wrong
-    /// secret, say). The transport tries again by itself.
+    /// An address is unreachable, or its node rejected the connection before a link was established, for example
+    /// because of a wrong secret. The transport retries automatically.
     Unreachable {
-        /// The address that was dialed; empty where the other side dialed.
+        /// The address that was dialled, or empty for an incoming connection.
         address: String,
-        /// Why, for people.
+        /// A human-readable reason.
         reason: String,
-        /// Whether a node is there and refuses this one, rather than none being there.
+        /// `true` if a node answered and refused this one, and `false` if none answered.
         refused: bool,
     },
 }
 
-/// Why a link is closed from this side, which tells the transport whether to dial its address again.
+/// Why this side closes a link. It tells the transport whether to dial the address again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CloseReason {
-    /// The node is leaving.
+    /// This node is leaving the cluster.
     Leaving,
-    /// The other end is this node itself: its address need not be dialed again.
+    /// The link leads to this node itself. The address need not be dialled again.
     Itself,
-    /// The same node has another link, which is kept: the address need not be dialed again while that is up.
+    /// There is another link to the same node. The address need not be dialled again while that link is up.
     Duplicate {
         /// The link that is kept.
         kept: LinkId,
     },
-    /// The nodes refuse one another: dial again, but not soon.
+    /// One node refused the other. Dial again after a long delay.
     Refused(String),
-    /// The peer was silent for too long, or sent what is no frame: dial again.
+    /// The peer timed out or sent a malformed frame. Dial again.
     Faulty(String),
 }
 
 /// Carries frames between nodes.
 ///
-/// All methods but [`poll_event`](Self::poll_event) and [`poll_flush`](Self::poll_flush) return at once; what cannot
-/// be sent for the moment waits in a bounded queue, and is dropped where that is full.
+/// No method may block. Frames that cannot be sent immediately wait in a bounded queue, and are dropped if it is full.
 ///
 /// ```
 /// use std::collections::VecDeque;
 /// use std::task::{Context, Poll, Waker};
 /// use paxoskv_core::transport::{CloseReason, Event, LinkId, Transport};
 ///
-/// /// A transport whose frames lead nowhere, with the events that somebody gives it.
+/// /// A transport that discards all frames and reports the events in its queue.
 /// #[derive(Default)]
 /// struct Scripted {
 ///     events: VecDeque<Event>,
@@ -103,7 +102,7 @@ pub enum CloseReason {
 ///     fn dial(&mut self, _: &[String]) {}
 ///     fn send(&mut self, _: LinkId, _: Vec<u8>) {}
 ///     fn close(&mut self, link: LinkId, _: CloseReason) {
-///         // Each link that was up goes down once, also where this side has closed it.
+///         // Every link must report `Down` once, even if this side closed it.
 ///         let reason = "closed by this side".to_owned();
 ///         self.events.push_back(Event::Down { link, reason, gone: false });
 ///         self.waker.take().map(Waker::wake);
@@ -123,29 +122,31 @@ pub enum CloseReason {
 /// }
 /// ```
 ///
-/// `core/examples/own_transport.rs` has one that links two nodes.
+/// See `core/examples/own_transport.rs` for an implementation that connects two nodes.
 pub trait Transport {
-    /// Where other nodes can reach this one, in this transport's notation; may grow as links come up.
+    /// Returns the addresses at which other nodes can reach this one, in this transport's format. The list may grow as
+    /// links come up.
     fn addresses(&self) -> Vec<String>;
 
-    /// Keep a link to the nodes at these addresses, from now on. Addresses known already, and those in another transport's
-    /// notation, are ignored.
+    /// Starts to maintain links to the nodes at these addresses. Known addresses, and those in another transport's
+    /// format, are ignored.
     fn dial(&mut self, addresses: &[String]);
 
-    /// Send a frame. On a link that is down, it is dropped.
+    /// Sends a frame, or drops it if the link is down.
     fn send(&mut self, link: LinkId, frame: Vec<u8>);
 
-    /// Take a link down, after the frames sent on it so far have gone out or a short time has passed.
+    /// Closes a link once its queued frames have been sent, or after a short timeout.
     fn close(&mut self, link: LinkId, closing: CloseReason);
 
-    /// The next event.
+    /// Polls for the next event.
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event>;
 
-    /// Ready when all that was sent has gone out, links that are being closed are down, or a short time has passed.
+    /// Polls until all queued frames have been sent and all closing links are down, or a short timeout has passed.
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()>;
 }
 
-/// No transport: what a cluster of one needs, and what [`Builder::transport`](crate::Builder::transport) starts from.
+/// A transport without links, which is enough for a single-node cluster. It is the builder's initial transport, to
+/// which [`Builder::transport`](crate::Builder::transport) adds others.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoTransport;
 
@@ -164,7 +165,7 @@ impl Transport for NoTransport {
     }
 }
 
-/// Two transports as one. Joined again, it is any number of them.
+/// Combines two transports into one. Nest it to combine more.
 #[derive(Debug)]
 pub struct Joined<A, B> {
     even: A,
@@ -173,7 +174,7 @@ pub struct Joined<A, B> {
 }
 
 impl<A, B> Joined<A, B> {
-    /// Links of the first get even names, links of the second odd ones.
+    /// Combines two transports. The links of `even` get even IDs, and those of `odd` get odd IDs.
     pub fn new(even: A, odd: B) -> Self {
         Self { even, odd, odd_first: false }
     }
@@ -211,8 +212,8 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
             CloseReason::Duplicate { kept } if kept.0 % 2 == link.0 % 2 => {
                 CloseReason::Duplicate { kept: LinkId(kept.0 / 2) }
             }
-            // The link that is kept belongs to the other transport, which cannot say when it is down: so this
-            // address is dialed again from time to time.
+            // The kept link belongs to the other transport, so this one will not learn when it closes. Let it redial
+            // the address periodically instead.
             CloseReason::Duplicate { .. } => CloseReason::Refused("linked by another transport".into()),
             other => other,
         };
@@ -224,7 +225,7 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        // In turn, so that neither starves the other.
+        // Alternate, so that neither transport starves the other.
         self.odd_first = !self.odd_first;
         for odd in [self.odd_first, !self.odd_first] {
             let event = if odd {

@@ -1,14 +1,16 @@
-//! Gathering items into a row.
+//! Collecting an iterator into a `Vec` with little generated code.
 
-/// An iterator whose items can be gathered into a row.
+/// Extends iterators with a replacement for `collect::<Vec<_>>()` that generates less code on WebAssembly.
 ///
 /// ```
 /// use paxoskv_sorted::Gather;
 /// assert_eq!((1..6).filter(|n| n % 2 == 1).gather(), [1, 3, 5]);
 /// ```
 pub trait Gather: Iterator + Sized {
-    /// The items in a row, as `collect` gathers them. In browsers they are put there one by one: most of the code of
-    /// `collect` makes room in advance, and it is there anew for each kind of iterator.
+    /// Collects the items into a `Vec`.
+    ///
+    /// On native targets this calls `collect`. On WebAssembly it pushes the items one at a time, because most of the
+    /// code of `collect` preallocates, and is instantiated for every iterator type.
     fn gather(self) -> Vec<Self::Item> {
         if cfg!(target_family = "wasm") { one_by_one(self) } else { self.collect() }
     }

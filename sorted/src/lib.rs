@@ -1,9 +1,9 @@
-//! Sorted maps and sets whose code is small, and rows that are gathered by code that is small.
+//! Sorted maps and sets, sorting and collecting, optimised for code size on WebAssembly.
 //!
-//! Natively these are the standard library's. What browsers download is another matter: the code of a B-tree is eight
-//! kilobytes for each type that is kept in one, of which PaxosKV has dozens, and together they were a quarter of the
-//! download. Here a map is a sorted row of boxes, with an item in each. The code that moves boxes is the same whatever is in
-//! them, so it is there once. An item that comes or goes moves the boxes behind its own, four bytes each.
+//! On native targets, `Map` and `Set` are the standard library's B-trees. A B-tree adds 8 kB of code for each element
+//! type, and with the dozens of types in PaxosKV that would be a quarter of the browser download. On WebAssembly, a map
+//! is therefore a sorted `Vec` of boxed entries. The code that moves boxes does not depend on their contents, so all
+//! maps share it. Insertion and removal take linear time, moving four bytes for each later entry.
 
 mod gather;
 #[cfg(any(test, target_family = "wasm"))]
@@ -13,10 +13,10 @@ mod set;
 mod sort;
 
 pub use gather::Gather;
-/// A map whose items are found and never listed: natively a hash table.
+/// A map for lookups, with unspecified iteration order. On native targets it is a hash table.
 #[cfg(not(target_family = "wasm"))]
 pub use hashbrown::HashMap as Table;
-/// A map whose items are found and never listed.
+/// A map for lookups, with unspecified iteration order.
 #[cfg(target_family = "wasm")]
 pub use map::Map as Table;
 #[cfg(not(target_family = "wasm"))]
@@ -107,7 +107,7 @@ mod tests {
                     prop_assert_eq!(ours.get(&key), theirs.get(&key));
                 }
             }
-            // The standard one panics where there is no range.
+            // `BTreeMap::range` panics on an inverted range.
             let backwards = match (start, end) {
                 (Bound::Excluded(start), Bound::Excluded(end)) => start >= end,
                 (Bound::Included(start) | Bound::Excluded(start), Bound::Included(end) | Bound::Excluded(end)) => start > end,

@@ -1,4 +1,4 @@
-//! The map that is small.
+//! A sorted map with small code size.
 
 #![allow(
     missing_docs,
@@ -12,8 +12,8 @@ use std::hash::{Hash, Hasher};
 use std::ops::{Bound, RangeBounds};
 use std::{slice, vec};
 
-/// The place of an item in a row of so many, or the place where it would go. `compare` gives the order of the item at a
-/// place and the item looked for. This code is there once for all maps.
+/// Binary search over `items` positions: the index of the match, or the insertion point. `compare` orders the item at
+/// an index against the target. Not generic, so that all maps share the code.
 #[inline(never)]
 fn find(items: usize, compare: &dyn Fn(usize) -> Ordering) -> Result<usize, usize> {
     let (mut start, mut end) = (0, items);
@@ -28,7 +28,7 @@ fn find(items: usize, compare: &dyn Fn(usize) -> Ordering) -> Result<usize, usiz
     Err(start)
 }
 
-/// A map whose items are sorted by key.
+/// A map sorted by key, with a subset of the `BTreeMap` API.
 #[derive(Clone)]
 pub struct Map<K, V> {
     items: Vec<Box<(K, V)>>,
@@ -97,8 +97,8 @@ impl<K, V> Map<K, V> {
         }
     }
 
-    /// Puts an item where it was found, or where it was not found; says what it takes the place of. What is not inlined
-    /// is the same code for every map, and there once.
+    /// Replaces the entry at `Ok(index)` and returns the old one, or inserts at `Err(index)`. Not inlined, so that the
+    /// identical code of all maps can be merged.
     #[inline(never)]
     fn replace(&mut self, place: Result<usize, usize>, item: Box<(K, V)>) -> Option<Box<(K, V)>> {
         match place {
@@ -110,7 +110,6 @@ impl<K, V> Map<K, V> {
         }
     }
 
-    /// Takes the item out that is here in the row.
     #[inline(never)]
     fn take(&mut self, at: usize) -> Box<(K, V)> {
         self.items.remove(at)
@@ -118,7 +117,7 @@ impl<K, V> Map<K, V> {
 }
 
 impl<K: Ord, V> Map<K, V> {
-    /// The place of a key in the row, or the place where it would go.
+    /// The index of the key, or its insertion point.
     fn find<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
     where
         K: Borrow<Q>,
@@ -167,7 +166,7 @@ impl<K: Ord, V> Map<K, V> {
         self.find(key).ok().map(|at| *self.take(at))
     }
 
-    /// Takes the items from this key on out, the key included.
+    /// Removes and returns all entries whose keys are greater than or equal to `key`.
     pub fn split_off<Q: Ord + ?Sized>(&mut self, key: &Q) -> Self
     where
         K: Borrow<Q>,
@@ -180,7 +179,7 @@ impl<K: Ord, V> Map<K, V> {
         Entry { map: self, key }
     }
 
-    /// The items whose keys are in a range, in order.
+    /// Returns an iterator over the entries whose keys are in `range`, in key order.
     pub fn range<Q: Ord, R: RangeBounds<Q>>(&self, range: R) -> impl Iterator<Item = (&K, &V)>
     where
         K: Borrow<Q>,
@@ -199,7 +198,7 @@ impl<K: Ord, V> Map<K, V> {
     }
 }
 
-/// A key in a map, there or not.
+/// An entry of a [`Map`], which may be occupied or vacant.
 pub struct Entry<'a, K, V> {
     map: &'a mut Map<K, V>,
     key: K,
@@ -227,7 +226,7 @@ impl<'a, K: Ord, V> Entry<'a, K, V> {
     }
 }
 
-/// The items of a map in order.
+/// An iterator over a map's entries, in key order.
 pub struct Iter<'a, K, V>(slice::Iter<'a, Box<(K, V)>>);
 
 impl<'a, K, V> Iterator for Iter<'a, K, V> {
@@ -238,7 +237,7 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
     }
 }
 
-/// The items of a map in order, their values to be changed.
+/// An iterator over a map's entries, in key order, with mutable values.
 pub struct IterMut<'a, K, V>(slice::IterMut<'a, Box<(K, V)>>);
 
 impl<'a, K, V> Iterator for IterMut<'a, K, V> {
@@ -250,7 +249,7 @@ impl<'a, K, V> Iterator for IterMut<'a, K, V> {
     }
 }
 
-/// The items of a map that is taken apart, in order.
+/// An owning iterator over a map's entries, in key order.
 pub struct IntoIter<K, V>(vec::IntoIter<Box<(K, V)>>);
 
 impl<K, V> Iterator for IntoIter<K, V> {

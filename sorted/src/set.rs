@@ -1,4 +1,4 @@
-//! The set that is small: a map of nothing.
+//! A sorted set with small code size, built on a map with `()` values.
 
 #![allow(
     missing_docs,
@@ -10,7 +10,7 @@ use std::fmt;
 
 use super::map::{IntoIter, Iter, Map};
 
-/// A set whose members are sorted.
+/// A sorted set, with a subset of the `BTreeSet` API.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Set<K>(Map<K, ()>);
 
@@ -61,7 +61,7 @@ impl<K: Ord> Set<K> {
         self.0.remove(key).is_some()
     }
 
-    /// Takes all members of another set over.
+    /// Moves all elements of `other` into this set, leaving `other` empty.
     pub fn append(&mut self, other: &mut Self) {
         self.extend(std::mem::take(other));
     }

@@ -2,8 +2,9 @@
 
 use std::cmp::Ordering;
 
-/// Sorts a row; equal items may change places. The standard library's code for this is three kilobytes for each type, which is too much
-/// for what browsers download.
+/// Sorts a slice with a comparison function. The sort is unstable.
+///
+/// On WebAssembly this is a heapsort, because the standard library's sort adds 3 kB of code for each element type.
 pub fn sort_by<T>(row: &mut [T], order: impl FnMut(&T, &T) -> Ordering) {
     #[cfg(not(target_family = "wasm"))]
     row.sort_unstable_by(order);
@@ -14,7 +15,7 @@ pub fn sort_by<T>(row: &mut [T], order: impl FnMut(&T, &T) -> Ordering) {
 /// Williams, "Algorithm 232: Heapsort" (1964).
 #[cfg(any(test, target_family = "wasm"))]
 fn heap_sort<T>(row: &mut [T], mut order: impl FnMut(&T, &T) -> Ordering) {
-    // In the first half of the steps the row becomes a heap. In the second the largest item goes to the end each time.
+    // The first `len / 2` steps build the heap. Each later step moves the largest remaining item to the end.
     for step in (0..row.len() + row.len() / 2).rev() {
         let (mut at, end) = match step.checked_sub(row.len()) {
             Some(parent) => (parent, row.len()),

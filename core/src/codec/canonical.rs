@@ -1,21 +1,21 @@
-//! RFC 8949 §4.2.1, core deterministic encoding: one sequence of bytes for each data item.
+//! Core deterministic encoding (RFC 8949 §4.2.1), which gives each data item exactly one byte sequence.
 //!
-//! Heads, lengths and floats in their shortest form, definite lengths only, map keys sorted by their encoded bytes,
-//! big numbers that fit 64 bits as plain integers (§3.4.3). The rewriting goes from bytes to bytes, because
-//! ciborium's own value type cannot tell `undefined` from `null`, and its canonical helper sorts map keys
-//! shorter-first (the older RFC 7049 order).
+//! Heads, lengths and floats take their shortest form, all lengths are definite, map keys are sorted by their encoded
+//! bytes, and bignums that fit in 64 bits become plain integers (§3.4.3). The conversion works directly on bytes,
+//! because ciborium's value type cannot distinguish `undefined` from `null`, and its canonical helper sorts shorter map
+//! keys first (the older RFC 7049 order).
 
 use super::head::shortest;
 use super::{Head, Malformed, Reader, Writer};
 use crate::sorted::Map;
 
-/// The NaN that stands for all of them: f9 7e00.
+/// The canonical NaN.
 const NAN: &[u8] = &[0xf9, 0x7e, 0x00];
 
-/// Rewrites one data item deterministically.
+/// Converts one data item to deterministic encoding.
 ///
 /// # Errors
-/// Where the bytes are not exactly one well-formed item, nest too deep, or hold a map with a key twice.
+/// Fails if the bytes are not exactly one well-formed item, are nested too deeply, or contain a duplicate map key.
 pub(crate) fn canonical(bytes: &[u8]) -> Result<Vec<u8>, Malformed> {
     let mut r = Reader::new(bytes);
     let mut w = Writer::new();
@@ -24,8 +24,8 @@ pub(crate) fn canonical(bytes: &[u8]) -> Result<Vec<u8>, Malformed> {
     Ok(w.finish())
 }
 
-/// Whether these are the bytes of one data item in this encoding. Most keys are a text or a number, which is seen without
-/// writing them again.
+/// Whether the bytes are one data item in deterministic encoding. Strings and unsigned integers, which most keys are,
+/// are checked without re-encoding.
 pub(crate) fn is_canonical(bytes: &[u8]) -> bool {
     let Some((head, len)) = Head::read(bytes) else { return false };
     let rest = &bytes[len..];
@@ -46,7 +46,7 @@ pub(crate) fn well_formed(bytes: &[u8]) -> Result<(), Malformed> {
     r.end()
 }
 
-/// Goes past one well-formed data item.
+/// Skips one well-formed data item.
 pub(crate) fn skip(r: &mut Reader<'_>) -> Result<(), Malformed> {
     match r.head()? {
         Head::Break => return Err(r.malformed("a data item")),
@@ -98,7 +98,7 @@ fn map(r: &mut Reader<'_>, w: &mut Writer, len: Option<usize>) -> Result<(), Mal
         item(r, &mut value)?;
         match pairs.insert(key.finish(), value.finish()) {
             None => Ok(()),
-            Some(_) => Err(r.malformed("a map whose keys differ")),
+            Some(_) => Err(r.malformed("a map without duplicate keys")),
         }
     })?;
     w.map(pairs.len());
@@ -109,7 +109,7 @@ fn map(r: &mut Reader<'_>, w: &mut Writer, len: Option<usize>) -> Result<(), Mal
     Ok(())
 }
 
-/// A big number: a plain integer where 64 bits hold it, else the tag over its bytes without leading zeros.
+/// Writes a bignum as a plain integer if it fits in 64 bits, otherwise as its tag and bytes without leading zeros.
 fn big(r: &mut Reader<'_>, w: &mut Writer, tag: u64) -> Result<(), Malformed> {
     let Head::Bytes(len) = r.peek()? else {
         w.head(Head::Tag(tag));
@@ -144,11 +144,11 @@ mod tests {
             ("1800", "00"),                                       // a longer head than needed
             ("fb3ff8000000000000", "f93e00"),                     // 1.5 as a double
             ("fb7ff8000000000001", "f97e00"),                     // a NaN with a payload
-            ("5f4101420203ff", "43010203"),                       // a byte string in pieces
+            ("5f4101420203ff", "43010203"),                       // a chunked byte string
             ("9f01ff", "8101"),                                   // an array of indefinite length
             ("a2616201616102", "a2616102616201"),                 // map keys out of order
             ("a26161011820f5", "a21820f5616101"),                 // by encoded bytes, not by length
-            ("c24101", "01"),                                     // a big number that is none
+            ("c24101", "01"),                                     // a bignum that fits in 64 bits
             ("c3420000", "20"),                                   // and a negative one
             ("c249010000000000000000", "c249010000000000000000"), // 2^64 stays big
             ("f7", "f7"),                                         // undefined is not null
@@ -167,7 +167,7 @@ mod tests {
             assert!(canonical(&hex(bad)).is_err() && !is_canonical(&hex(bad)), "{bad}");
         }
         assert!(well_formed(&hex("0000")).is_err());
-        // `false` in two bytes, and what has no shorter form.
+        // Simple values below 32 are not well-formed in two bytes.
         for simple in ["f814", "f818", "81f800"] {
             assert!(canonical(&hex(simple)).is_err() && well_formed(&hex(simple)).is_err(), "{simple}");
         }

@@ -1,8 +1,8 @@
-//! Types that have one encoding: what nodes say to each other and keep on disk.
+//! The encoding of protocol messages and stored records.
 
 use super::{Head, Malformed, Reader, Writer};
 
-/// A type with one encoding.
+/// A type with a fixed CBOR encoding.
 pub(crate) trait Wire: Sized {
     fn write(&self, w: &mut Writer);
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed>;
@@ -102,7 +102,7 @@ impl<T: Wire> Wire for Vec<T> {
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         let len = r.array()?;
-        // Grown as members arrive: an announced length allocates nothing.
+        // Do not preallocate: the declared length is untrusted.
         let mut items = Vec::new();
         for _ in 0..len {
             items.push(T::read(r)?);
@@ -111,7 +111,7 @@ impl<T: Wire> Wire for Vec<T> {
     }
 }
 
-/// A struct is an array of its fields, in the order given here.
+/// Implements `Wire` for a struct, as an array of its fields in the order listed.
 macro_rules! wire_struct {
     ($name:ident { $($field:ident),* $(,)? }) => {
         impl $crate::codec::Wire for $name {
@@ -127,7 +127,7 @@ macro_rules! wire_struct {
     };
 }
 
-/// An enum is an array of a number, given here for ever, and the fields of that variant.
+/// Implements `Wire` for an enum, as an array of the variant's tag and its fields. Tags must never change.
 macro_rules! wire_enum {
     ($name:ident, $what:literal { $($tag:literal => $variant:ident { $($field:ident),* $(,)? }),* $(,)? }) => {
         impl $crate::codec::Wire for $name {
@@ -143,7 +143,7 @@ macro_rules! wire_enum {
             }
             fn read(r: &mut $crate::codec::Reader<'_>) -> Result<Self, $crate::codec::Malformed> {
                 let (len, tag) = (r.array()?, r.uint()?);
-                // One check for all, since enums are long, and the package for browsers is to be short.
+                // A single length check for all variants keeps the browser package small.
                 let fields = match tag {
                     $($tag => <[&str]>::len(&[$(stringify!($field)),*]),)*
                     _ => 0,

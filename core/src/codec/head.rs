@@ -2,8 +2,10 @@
 
 use ciborium_ll::{Decoder, Encoder, Header};
 
-/// The head of a data item (RFC 8949 §3): what it is, and for numbers all of it. Lengths are in bytes for strings, in
-/// members for arrays, in pairs for maps; where there is none, a [`Head::Break`] ends the item.
+/// The head of a CBOR data item (RFC 8949 §3): its type, and its value or length.
+///
+/// Lengths count bytes for strings, elements for arrays and pairs for maps. A length of `None` is indefinite, and a
+/// [`Head::Break`] ends the item.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Head {
     /// The integer n.
@@ -18,13 +20,13 @@ pub enum Head {
     Array(Option<usize>),
     /// A map.
     Map(Option<usize>),
-    /// A tag; the item that it is about follows.
+    /// A tag, which applies to the item that follows.
     Tag(u64),
-    /// `false`, `true`, `null`, `undefined` and the like.
+    /// A simple value, such as `false`, `true`, `null` or `undefined`.
     Simple(u8),
-    /// A number with a point; written as short as it is exact.
+    /// A floating-point number, written in the shortest form that is exact.
     Float(f64),
-    /// The end of an item without a length.
+    /// The end of an indefinite-length item.
     Break,
 }
 
@@ -38,7 +40,7 @@ impl Head {
     /// `undefined`
     pub const UNDEFINED: Self = Self::Simple(23);
 
-    /// `true` or `false`.
+    /// Returns [`Head::TRUE`] or [`Head::FALSE`].
     #[must_use]
     pub fn boolean(yes: bool) -> Self {
         if yes { Self::TRUE } else { Self::FALSE }
@@ -46,7 +48,7 @@ impl Head {
 }
 
 impl Head {
-    /// The head that the input begins with, and its length in bytes; `None` where there is none.
+    /// Parses the head at the start of `input`, and returns it with its length in bytes. `None` if it is invalid.
     pub(super) fn read(input: &[u8]) -> Option<(Self, usize)> {
         let first = *input.first()?;
         let (number, len) = match (first >> 5, first & 0x1f) {
@@ -67,7 +69,7 @@ impl Head {
         Some((head, len))
     }
 
-    /// The number in the head that the input begins with, and the head's length in bytes.
+    /// Parses the argument of the head at the start of `input`, and returns it with the head's length in bytes.
     pub(super) fn read_number(input: &[u8]) -> Option<(u64, usize)> {
         Some(match *input.first()? & 0x1f {
             short @ ..24 => (u64::from(short), 1),
@@ -89,7 +91,7 @@ impl Head {
         }
     }
 
-    /// Floats, and the end of an item without a length.
+    /// Parses a float or a break.
     #[cold]
     fn read_rare(input: &[u8]) -> Option<(Self, usize)> {
         let mut decoder = Decoder::from(input);
@@ -101,7 +103,7 @@ impl Head {
         Some((head, decoder.offset()))
     }
 
-    /// Appends the head, as short as it can be.
+    /// Appends the head in its shortest form.
     pub(super) fn write(self, output: &mut Vec<u8>) {
         let (major, number) = match self {
             Self::Positive(n) => (0, n),
@@ -113,7 +115,7 @@ impl Head {
             Self::Tag(tag) => (6, tag),
             Self::Simple(n) => (7, u64::from(n)),
             Self::Float(x) => {
-                // A `Vec` takes all that is written to it, so there is no error to report.
+                // Writing to a `Vec` cannot fail.
                 Encoder::from(output).push(Header::Float(x)).ok();
                 return;
             }
@@ -127,7 +129,7 @@ impl Head {
     }
 }
 
-/// Appends the shortest head of this major type with this number.
+/// Appends the shortest head with this major type and argument.
 pub(super) fn write_number(output: &mut Vec<u8>, major: u8, number: u64) {
     let major = major << 5;
     if number < 24 {
@@ -144,7 +146,7 @@ pub(super) fn write_number(output: &mut Vec<u8>, major: u8, number: u64) {
     output.extend_from_slice(bytes);
 }
 
-/// The length in bytes of the shortest head with this number.
+/// The length in bytes of the shortest head with this argument.
 pub(super) fn shortest(number: u64) -> usize {
     match number {
         ..24 => 1,
@@ -155,7 +157,7 @@ pub(super) fn shortest(number: u64) -> usize {
     }
 }
 
-/// The bytes after the first one.
+/// The `N` bytes after the initial byte.
 fn bytes<const N: usize>(input: &[u8]) -> Option<[u8; N]> {
     input.get(1..=N)?.try_into().ok()
 }
@@ -167,7 +169,7 @@ mod tests {
 
     use super::*;
 
-    /// The head as the crate ciborium-ll has it, which is what callers' keys and values are written with.
+    /// Parses the head with ciborium-ll, which encodes callers' keys and values.
     fn reference(input: &[u8]) -> Option<(Head, usize)> {
         let mut decoder = Decoder::from(input);
         let head = match decoder.pull().ok()? {
@@ -195,7 +197,7 @@ mod tests {
     proptest! {
         #[test]
         fn heads_are_read_as_another_reader_does(input in prop::collection::vec(any::<u8>(), 0..12)) {
-            // By their text, in which one NaN is like another.
+            // Compare the debug output, in which all NaNs are equal.
             prop_assert_eq!(format!("{:?}", Head::read(&input)), format!("{:?}", reference(&input)));
         }
 

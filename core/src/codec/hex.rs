@@ -1,20 +1,20 @@
-//! Bytes as text.
+//! Hexadecimal encoding.
 
 use std::fmt::{self, Write as _};
 
-/// Bytes that are shown in hexadecimal, two small letters or digits each.
+/// Displays bytes as lower-case hexadecimal, two digits per byte.
 ///
 /// ```
 /// use paxoskv_core::codec::Hex;
 /// assert_eq!(Hex(&[0, 0xAB]).to_string(), "00ab");
 /// assert_eq!(Hex::decode("00AB"), Some(vec![0, 0xab]));
 /// ```
-// A few lines: in the package for browsers the crate data-encoding, which tickets use, would take 10 kB for it, gzipped.
+// The data-encoding crate, which tickets use, would add 10 kB (gzipped) to the browser package.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hex<'a>(pub &'a [u8]);
 
 impl Hex<'_> {
-    /// The bytes that a text of hexadecimal digits stands for, of either case; none where it is something else.
+    /// Decodes hexadecimal text of either case. Returns `None` if it has an odd length or any other character.
     #[must_use]
     pub fn decode(text: &str) -> Option<Vec<u8>> {
         let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());

@@ -1,13 +1,12 @@
-//! CBOR for what goes over the wire, to disk, and between people, browsers and the cluster.
+//! CBOR encoding for the wire protocol, for storage, and for keys and values.
 //!
-//! What nodes say and store is described in full by the order of fields in the types (`docs/internals/formats.md`): a
-//! struct is
-//! an array of its fields. What users put is any CBOR at all; [`Reader`] and [`Writer`] are what JSON and
-//! tickets are converted with.
+//! The format of messages and records is fully determined by the field order of their types: a struct is an array of
+//! its fields (`docs/internals/formats.md`). Keys and values can be any CBOR. [`Reader`] and [`Writer`] are also used
+//! to convert JSON and tickets.
 //!
-//! Reading trusts nothing: a length is checked against what is left of the input before anything is allocated, nesting
-//! is bounded by [`MAX_DEPTH`], and [`Reader::end`] makes an error of bytes left over. Malformed input costs its sender
-//! the connection and never more.
+//! All input is untrusted. Lengths are checked against the remaining input before anything is allocated, nesting is
+//! limited to [`MAX_DEPTH`], and [`Reader::end`] rejects trailing bytes. Malformed input closes the sender's connection
+//! and has no other effect.
 //!
 //! ```
 //! use paxoskv_core::codec::{Head, Reader, Writer};

@@ -1,9 +1,9 @@
-//! Names in messages for people.
+//! Quoting of names in error and log messages.
 
 use std::fmt::{self, Write as _};
 
-/// A name in quotes. It may come from anybody, so control characters in it are replaced, and it cannot begin a line of a log.
-// `{:?}` would do, but its tables of Unicode take 3 kB of the package for browsers, gzipped.
+/// Displays an untrusted name in quotes. Control characters are replaced, so that it cannot forge a log line.
+// `{:?}` would work, but its Unicode tables add 3 kB (gzipped) to the browser package.
 pub(crate) struct Quoted<'a>(pub(crate) &'a str);
 
 impl fmt::Display for Quoted<'_> {

@@ -1,17 +1,17 @@
-//! Reading CBOR that is not trusted.
+//! A reader for untrusted CBOR.
 
 use std::borrow::Cow;
 
 use super::Head;
 
-/// How deep items may nest, the outermost one included.
+/// The maximum nesting depth, counting the outermost item.
 pub const MAX_DEPTH: usize = 64;
 
-/// Bytes that are not what they should be.
+/// The error for input that is not valid CBOR or does not have the expected structure.
 ///
-/// It is one word, which costs little wherever something is read and the error is handed on.
+/// The details are boxed, so that the error is one word in size and cheap to propagate.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("malformed CBOR at byte {}: {}", .0.at, .0.what)]
+#[error("malformed CBOR at byte {}: expected {}", .0.at, .0.what)]
 pub struct Malformed(Box<Fault>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,30 +22,32 @@ struct Fault {
     what: &'static str,
 }
 
-/// Reads CBOR from a slice, with lengths and nesting checked. After an error nothing more can be read.
+/// Reads CBOR from a slice, checking lengths and nesting depth.
+///
+/// After an error the position is unspecified, and the reader should be discarded.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
     input: &'a [u8],
     at: usize,
-    /// How many items the next one is in.
+    /// The number of items that enclose the next one.
     depth: usize,
 }
 
 impl<'a> Reader<'a> {
-    /// From the start of this input.
+    /// Creates a reader at the start of `input`.
     #[must_use]
     pub fn new(input: &'a [u8]) -> Self {
         Self { input, at: 0, depth: 0 }
     }
 
-    /// What is wrong here, for callers that expect more than this reader does.
+    /// Creates an error at the current position. `what` describes what was expected, such as `"an array"`.
     #[must_use]
     #[cold]
     pub fn malformed(&self, what: &'static str) -> Malformed {
         Malformed(Box::new(Fault { at: self.at, what }))
     }
 
-    /// How many bytes have been read.
+    /// Returns the number of bytes read so far.
     #[must_use]
     pub fn position(&self) -> usize {
         self.at
@@ -55,33 +57,33 @@ impl<'a> Reader<'a> {
         self.input.get(self.at..).unwrap_or_default()
     }
 
-    /// The next head.
+    /// Reads the next head.
     ///
     /// # Errors
-    /// [`Malformed`] where there is none.
+    /// Returns [`Malformed`] if the input has ended or the head is invalid.
     pub fn head(&mut self) -> Result<Head, Malformed> {
         let (head, len) = Head::read(self.rest()).ok_or_else(|| self.malformed("a data item"))?;
         self.at += len;
         Ok(head)
     }
 
-    /// The next head, without going past it.
+    /// Returns the next head without consuming it.
     ///
     /// # Errors
-    /// [`Malformed`] where there is none.
+    /// Returns [`Malformed`] if the input has ended or the head is invalid.
     pub fn peek(&self) -> Result<Head, Malformed> {
         self.clone().head()
     }
 
-    /// Whether `null` comes next. If so, it goes past it.
+    /// Consumes the next item if it is `null`, and returns whether it was.
     pub(super) fn null(&mut self) -> bool {
         let is_null = self.rest().first() == Some(&0xf6);
         self.at += usize::from(is_null);
         is_null
     }
 
-    /// The number in the next head, if that is of this major type (RFC 8949 §3.1) and has one. Most heads are known before they
-    /// are read, and short.
+    /// Reads the next head's argument if the head has this major type (RFC 8949 §3.1) and an argument. This is the fast
+    /// path: callers usually know the type, and most heads are one byte long.
     #[inline]
     fn number(&mut self, major: u8) -> Option<u64> {
         let first = *self.input.get(self.at)?;
@@ -100,15 +102,15 @@ impl<'a> Reader<'a> {
         Some(number)
     }
 
-    /// The length in the next head, likewise.
+    /// Like `number`, for a length.
     fn length(&mut self, major: u8) -> Option<usize> {
         self.number(major).and_then(|len| usize::try_from(len).ok())
     }
 
-    /// The length of an array, which cannot be longer than what is left: each member takes a byte at least.
+    /// Reads the head of a definite-length array and returns its length.
     ///
     /// # Errors
-    /// [`Malformed`] where something else comes.
+    /// Returns [`Malformed`] if the next item is anything else, or declares more elements than there are bytes left.
     pub fn array(&mut self) -> Result<usize, Malformed> {
         match self.length(4) {
             Some(len) if len <= self.rest().len() => Ok(len),
@@ -116,26 +118,26 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The head of an array of this length.
+    /// Reads the head of an array of exactly `len` elements.
     ///
     /// # Errors
-    /// [`Malformed`] where something else comes.
+    /// Returns [`Malformed`] if the next item is anything else.
     pub fn array_of(&mut self, len: usize) -> Result<(), Malformed> {
-        if self.array()? == len { Ok(()) } else { Err(self.malformed("an array of another length")) }
+        if self.array()? == len { Ok(()) } else { Err(self.malformed("an array of a different length")) }
     }
 
-    /// An unsigned integer.
+    /// Reads an unsigned integer.
     ///
     /// # Errors
-    /// [`Malformed`] where something else comes.
+    /// Returns [`Malformed`] if the next item is anything else.
     pub fn uint(&mut self) -> Result<u64, Malformed> {
         self.number(0).ok_or_else(|| self.malformed("an unsigned integer"))
     }
 
-    /// A byte string of definite length.
+    /// Reads a definite-length byte string.
     ///
     /// # Errors
-    /// [`Malformed`] where something else comes, or less than was announced.
+    /// Returns [`Malformed`] if the next item is anything else or is truncated.
     pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
         match self.length(2) {
             Some(len) => self.take(len),
@@ -143,10 +145,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A text string of definite length.
+    /// Reads a definite-length text string.
     ///
     /// # Errors
-    /// [`Malformed`] where something else comes, less than was announced, or what is not UTF-8.
+    /// Returns [`Malformed`] if the next item is anything else, is truncated or is not UTF-8.
     pub fn text(&mut self) -> Result<&'a str, Malformed> {
         match self.length(3) {
             Some(len) => self.utf8(len),
@@ -154,10 +156,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The whole of a byte string whose head was read, pieces of indefinite length put together.
+    /// Reads the contents of a byte string whose head has been read. If `len` is `None`, its chunks are concatenated.
     ///
     /// # Errors
-    /// [`Malformed`] where it ends too early, or a piece is something else.
+    /// Returns [`Malformed`] if the string is truncated, or a chunk is not a definite-length byte string.
     pub fn bytes_of(&mut self, len: Option<usize>) -> Result<Cow<'a, [u8]>, Malformed> {
         if let Some(len) = len {
             return self.take(len).map(Cow::Borrowed);
@@ -167,15 +169,15 @@ impl<'a> Reader<'a> {
             match self.head()? {
                 Head::Break => return Ok(Cow::Owned(whole)),
                 Head::Bytes(Some(len)) => whole.extend_from_slice(self.take(len)?),
-                _ => return Err(self.malformed("a piece of the byte string")),
+                _ => return Err(self.malformed("a chunk of the byte string")),
             }
         }
     }
 
-    /// The whole of a text string whose head was read, pieces of indefinite length put together.
+    /// Reads the contents of a text string whose head has been read. If `len` is `None`, its chunks are concatenated.
     ///
     /// # Errors
-    /// [`Malformed`] where it ends too early, or a piece is something else or not UTF-8.
+    /// Returns [`Malformed`] if the string is truncated or not UTF-8, or a chunk is not a definite-length text string.
     pub fn text_of(&mut self, len: Option<usize>) -> Result<Cow<'a, str>, Malformed> {
         if let Some(len) = len {
             return self.utf8(len).map(Cow::Borrowed);
@@ -185,15 +187,15 @@ impl<'a> Reader<'a> {
             match self.head()? {
                 Head::Break => return Ok(Cow::Owned(whole)),
                 Head::Text(Some(len)) => whole.push_str(self.utf8(len)?),
-                _ => return Err(self.malformed("a piece of the text string")),
+                _ => return Err(self.malformed("a chunk of the text string")),
             }
         }
     }
 
-    /// So many bytes as they are.
+    /// Consumes `len` raw bytes.
     fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
         let bytes =
-            self.rest().get(..len).ok_or_else(|| self.malformed("as many bytes as the head announces"))?;
+            self.rest().get(..len).ok_or_else(|| self.malformed("as many bytes as the length declares"))?;
         self.at += len;
         Ok(bytes)
     }
@@ -202,12 +204,13 @@ impl<'a> Reader<'a> {
         std::str::from_utf8(self.take(len)?).map_err(|_| self.malformed("UTF-8 text"))
     }
 
-    /// Reads the members of an array, or the pairs of a map, whose head was read, one at each call of `one`.
+    /// Reads the contents of an array or map whose head has been read, calling `one` for each element or pair.
     ///
-    /// An announced length allocates nothing, and one that is too long ends where the input does.
+    /// Nothing is allocated for the declared length. If it is too large, reading fails at the end of the input.
     ///
     /// # Errors
-    /// What `one` returns, or [`Malformed`] where the members nest too deep or have no end.
+    /// Returns the first error from `one`, or [`Malformed`] if the nesting exceeds [`MAX_DEPTH`] or an
+    /// indefinite-length item is not terminated.
     pub fn members(
         &mut self,
         len: Option<usize>,
@@ -235,10 +238,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads what is in an item, such as what follows a tag, one level deeper.
+    /// Runs `inner` one nesting level deeper, for example to read the item that follows a tag.
     ///
     /// # Errors
-    /// What `inner` returns, or [`Malformed`] where that nests too deep.
+    /// Returns the error from `inner`, or [`Malformed`] if the nesting exceeds [`MAX_DEPTH`].
     pub fn nested<T>(
         &mut self,
         inner: impl FnOnce(&mut Self) -> Result<T, Malformed>,
@@ -252,10 +255,10 @@ impl<'a> Reader<'a> {
         Ok(read)
     }
 
-    /// That nothing is left.
+    /// Checks that all input has been consumed.
     ///
     /// # Errors
-    /// [`Malformed`] where something is.
+    /// Returns [`Malformed`] if bytes remain.
     pub fn end(&self) -> Result<(), Malformed> {
         if self.rest().is_empty() { Ok(()) } else { Err(self.malformed("the end of the input")) }
     }
@@ -265,7 +268,7 @@ impl<'a> Reader<'a> {
 mod tests {
     use super::*;
 
-    /// How deep the arrays of one member nest.
+    /// The nesting depth of single-element arrays.
     fn depth(bytes: &[u8]) -> Result<usize, Malformed> {
         fn item(r: &mut Reader<'_>) -> Result<usize, Malformed> {
             let Head::Array(len) = r.head()? else { return Ok(1) };

@@ -3,24 +3,24 @@
 use super::Head;
 use super::head::write_number;
 
-/// Writes CBOR into a growing buffer. That what is written makes whole items is up to the caller.
+/// Writes CBOR to a growable buffer. The caller is responsible for writing complete items.
 #[derive(Clone, Debug, Default)]
 pub struct Writer(Vec<u8>);
 
 impl Writer {
-    /// With nothing in it.
+    /// Creates an empty writer.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// With nothing in it, and room for so many bytes.
+    /// Creates an empty writer with capacity for at least `bytes` bytes.
     #[must_use]
     pub fn with_room(bytes: usize) -> Self {
         Self(Vec::with_capacity(bytes))
     }
 
-    /// Writes the head of this major type with this number (RFC 8949 §3.1). Most numbers are small.
+    /// Writes a head with this major type and argument (RFC 8949 §3.1), with a fast path for small arguments.
     #[inline]
     fn number(&mut self, major: u8, number: u64) {
         if number < 24 {
@@ -30,17 +30,17 @@ impl Writer {
         }
     }
 
-    /// Writes one head, as short as it can be.
+    /// Writes a head in its shortest form.
     pub fn head(&mut self, head: Head) {
         head.write(&mut self.0);
     }
 
-    /// Writes the head of an array of so many members.
+    /// Writes the head of an array of `len` elements.
     pub fn array(&mut self, len: usize) {
         self.number(4, len as u64);
     }
 
-    /// Writes the head of a map of so many pairs.
+    /// Writes the head of a map of `len` pairs.
     pub fn map(&mut self, len: usize) {
         self.number(5, len as u64);
     }
@@ -61,29 +61,29 @@ impl Writer {
         self.utf8(text.as_bytes());
     }
 
-    /// Writes a text string, of which only the bytes are known.
+    /// Writes a text string from bytes that must be valid UTF-8.
     pub(crate) fn utf8(&mut self, text: &[u8]) {
         self.number(3, text.len() as u64);
         self.raw(text);
     }
 
-    /// Appends bytes that are CBOR already.
+    /// Appends bytes that are already encoded.
     pub fn raw(&mut self, cbor: &[u8]) {
         self.0.extend_from_slice(cbor);
     }
 
-    /// The bytes that were written so far.
+    /// Returns the bytes written so far.
     #[must_use]
     pub fn written(&self) -> &[u8] {
         &self.0
     }
 
-    /// Begins anew, in the same room.
+    /// Clears the buffer, keeping its capacity.
     pub fn clear(&mut self) {
         self.0.clear();
     }
 
-    /// What was written.
+    /// Consumes the writer and returns its buffer.
     #[must_use]
     pub fn finish(self) -> Vec<u8> {
         self.0

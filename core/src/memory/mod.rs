@@ -1,4 +1,4 @@
-//! Ports in memory: for examples, tests, and nodes that need not remember.
+//! In-memory storage and transport, and a system timer: for examples, tests and nodes that need no durability.
 
 mod network;
 mod storage;

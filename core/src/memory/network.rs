@@ -1,4 +1,4 @@
-//! A network in memory: nodes of one process, linked by name.
+//! An in-memory network between the nodes of one process.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -6,13 +6,13 @@ use std::task::{Context, Poll, Waker};
 
 use crate::transport::{CloseReason, Event, LinkId, Transport};
 
-/// Links all nodes that dial each other's names. Nothing is lost, and nothing takes time.
+/// An in-memory network on which nodes dial each other by name. Frames arrive immediately and are never lost.
 ///
 /// ```
 /// use paxoskv_core::memory::Network;
 /// let network = Network::new();
 /// let (one, two) = (network.endpoint("one"), network.endpoint("two"));
-/// // each goes into the builder of a node; `.dial(["one".to_string()])` on the other links the two
+/// // Pass each endpoint to a node's builder. `.dial(["one".to_string()])` on the second connects them.
 /// # drop((one, two));
 /// ```
 #[derive(Clone, Debug, Default)]
@@ -36,15 +36,17 @@ struct End {
 }
 
 impl Network {
-    /// A network with nobody on it.
+    /// Creates a network without endpoints.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The place on the network that has that name. A place that was dropped can be taken again.
+    /// Creates an endpoint whose address is `name`.
+    ///
+    /// A name can be reused. If an endpoint of that name still exists, it is replaced and its links are closed.
     pub fn endpoint(&self, name: &str) -> MemoryTransport {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        state.drop_end(name, "a newcomer has the name");
+        state.drop_end(name, "replaced by a new endpoint of the same name");
         state.next_end += 1;
         let number = state.next_end;
         state.ends.insert(name.to_owned(), End { number, ..End::default() });
@@ -99,7 +101,7 @@ impl State {
     }
 }
 
-/// One node's place on a [`Network`].
+/// One node's endpoint on a [`Network`]. Dropping it closes its links.
 #[derive(Debug)]
 pub struct MemoryTransport {
     network: Arc<Mutex<State>>,
@@ -117,7 +119,7 @@ impl Drop for MemoryTransport {
     fn drop(&mut self) {
         let mut state = self.state();
         if state.ends.get(&self.name).is_some_and(|end| end.number == self.number) {
-            state.drop_end(&self.name, "the node is gone");
+            state.drop_end(&self.name, "the endpoint was dropped");
         }
     }
 }

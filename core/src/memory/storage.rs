@@ -1,4 +1,4 @@
-//! A store in memory.
+//! In-memory storage.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -6,8 +6,10 @@ use crate::sorted::{Gather, Table};
 use crate::storage::{Batch, Loaded, Record, Storage, StorageError};
 use crate::types::Opening;
 
-/// A store that lives as long as its last clone. A seat that restarts with a new one does not remember what it
-/// voted, so it comes back as another store, which the cluster refuses in that seat.
+/// An in-memory store. Clones share the data, which lives until the last clone is dropped.
+///
+/// A node that restarts with a new `MemoryStorage` has lost its votes. It counts as a different store, so the cluster
+/// refuses it in its old seat until the old store is replaced.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryStorage(Arc<Mutex<State>>);
 
@@ -18,7 +20,7 @@ struct State {
 }
 
 impl MemoryStorage {
-    /// An empty store.
+    /// Creates an empty store.
     pub fn new() -> Self {
         Self::default()
     }
@@ -31,7 +33,7 @@ impl Storage for MemoryStorage {
         let records = state.records.iter();
         let mut records =
             records.map(|(key, value)| Record { key: key.clone(), value: value.clone() }).gather();
-        // So that a node which is started again does the same again.
+        // Sort, so that restarts are deterministic.
         records.sort_unstable_by(|one, other| one.key.cmp(&other.key));
         Ok(Loaded { opening: state.opening, records })
     }

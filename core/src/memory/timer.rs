@@ -1,20 +1,20 @@
-//! The system's clock.
+//! A timer that uses the system clock.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::timer::{Timer, WallClock};
 
-/// The longest sleep in one piece: the system has no name for moments that are very far off.
+/// The longest single sleep. `Instant` cannot represent times far in the future.
 const LONGEST: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Tells the time by [`Instant`], on any native executor.
+/// A [`Timer`] based on [`Instant`] and [`SystemTime`]. It works with any native executor.
 #[derive(Clone, Copy, Debug)]
 pub struct SystemTimer {
     start: Instant,
 }
 
 impl SystemTimer {
-    /// A clock that starts at zero.
+    /// Creates a timer whose monotonic clock starts at zero.
     pub fn new() -> Self {
         Self { start: Instant::now() }
     }
