@@ -43,7 +43,7 @@ pub struct Batch {
 pub enum StorageError {
     /// Another process has opened the store since this one did.
     #[error(
-        "another process has taken this store over (it is at opening {found}, this process opened it as {expected})"
+        "another process has taken this store over (its opening counter is {found}, expected {expected})"
     )]
     TakenOver {
         /// The store's current opening.
