@@ -1,4 +1,4 @@
-//! The names of release c282ff8, as aliases of the current API. `docs/reference/compatibility.md` lists what has no
+//! Deprecated aliases for names from an earlier release. `docs/reference/compatibility.md` lists the names that have no
 //! alias.
 #![allow(deprecated)]
 
@@ -63,7 +63,7 @@ pub(crate) mod recipes {
     pub type Register = crate::recipes::Registering;
 }
 
-// `Put::bound_to_key_in` took a `Result`, as the `_cbor` methods do.
+// For callers that pass a `Result` to `Put::bound_to_key_in`, and for the `_cbor` methods.
 impl Sealed for Result<Key, Error> {}
 impl Sealed for Result<Value, Error> {}
 

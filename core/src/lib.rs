@@ -1,13 +1,32 @@
-//! The core of PaxosKV: write-once registers by Basic Paxos, without I/O, for native and wasm32.
+//! The core of PaxosKV, a replicated key-value store for locks, leader election and unique names.
 //!
-//! `put(key, value)` associates a key with a value, once; whoever puts later gets the value that was chosen. Every
-//! key is a row of registers, its generations, and every register is one instance of single-decree Paxos. More than
-//! half of a cluster's seats have to be up; any crash, restart, partition or repeated message may cost time, but
-//! never a promise.
+//! Keys are write-once: the first put wins, and later puts return the winner's value until that entry ends. Each
+//! generation of a key is a register, decided by one instance of single-decree Paxos. A cluster makes progress while a
+//! majority of its *seats* (voting members' slots) are up. Crashes, restarts, partitions and duplicated messages can
+//! delay a call, but do not affect safety.
+//!
+//! This crate performs no network or disk I/O, and runs on any executor, natively or on wasm32.
+//!
+//! # Getting started
+//!
+//! Most programs use the `paxoskv` crate, whose `paxoskv::native` starts a node with storage and networking. To supply
+//! your own [`Storage`], [`Transport`] and [`Timer`], use [`Cluster::builder`]. Either way, you make calls through a
+//! [`Cluster`], whose documentation has a complete example. See [`recipes`] for locks and elections.
+//!
+//! # Guarantees
+//!
+//! * **Agreement.** Within one generation of a key, every put and get that returns a value returns the same value.
+//! * **Linearizability.** Puts, gets and erases form one linearizable history (Herlihy and Wing, 1990).
+//! * **Durability.** No reply is sent until the state behind it is durable.
+//! * **Consistency under partition.** A put waits for a quorum, indefinitely unless it has a timeout. A put that times
+//!   out may still take effect.
+//!
+//! Members are trusted to follow the protocol, but their input is validated: a malformed message closes the sender's
+//! connection.
 //!
 //! # Layers
 //!
-//! Each names only those below it; those on one line do not name one another.
+//! A module depends only on modules below it. Modules on the same line do not depend on each other.
 //!
 //! ```text
 //! deprecated
@@ -25,38 +44,21 @@
 //! random
 //! ```
 //!
-//! | layer | what it is |
+//! | Layer | Contents |
 //! |---|---|
-//! | `deprecated` | aliases for the names of earlier releases; any module may re-export its own |
-//! | [`recipes`] | locks, elections, barriers, names |
-//! | `api` | [`Cluster`], which callers hold, and its calls |
-//! | `driver` | the future between the replica and the world: group commit |
-//! | [`replica`] | one node's state machine, without I/O |
-//! | [`transport`], [`storage`], [`Timer`] | the ports; [`memory`] has simple ones for all three |
-//! | [`wire`] | the messages that nodes send to one another |
-//! | [`paxos`] | the algorithm, to be read beside the paper |
-//! | `types`: [`Key`], [`Value`], [`Lease`], [`Ballot`], [`Roster`] | the nouns |
-//! | [`codec`] | CBOR, and how each type is written in it |
+//! | `deprecated` | Aliases for names from earlier releases; any module may re-export its own |
+//! | [`recipes`] | Locks, elections, barriers and unique names |
+//! | `api` | The [`Cluster`] handle and its calls |
+//! | `driver` | The future that connects the replica to I/O and performs group commit |
+//! | [`replica`] | One node's state machine, without I/O |
+//! | [`transport`], [`storage`], [`Timer`] | The I/O traits; [`memory`] has simple implementations of all three |
+//! | [`wire`] | The messages that nodes exchange |
+//! | [`paxos`] | The algorithm, in the terms of the paper |
+//! | `types`: [`Key`], [`Value`], [`Lease`], [`Ballot`], [`Roster`] | Shared data types |
+//! | [`codec`] | The CBOR encoding of each type |
 //!
-//! A newcomer starts with [`paxos`], whose files use the paper's words, and goes on to [`replica`], whose head says how it
-//! is driven, which invariant it keeps, and which machine does what. Why all of it is safe stands in
-//! `docs/internals/protocol.md` at
-//! the project's root.
-//!
-//! # Using it
-//!
-//! A node is put together from its ports by [`Cluster::builder`]; the crate `paxoskv` has ports for native programs and
-//! puts them together with `paxoskv::native`. See [`Cluster`] for an example that runs.
-//!
-//! # What is promised
-//!
-//! * Agreement and write-once: within a generation, all puts and gets that return a value return the same value.
-//! * put, get and erase form one linearizable history (Herlihy and Wing, 1990).
-//! * A put waits for a quorum, for as long as it takes unless given a timeout; then it may or may not have happened.
-//! * Nothing is answered that is not durable first.
-//!
-//! Members are trusted to follow the protocol; their bytes are not trusted: malformed input costs its sender the
-//! connection.
+//! To read the implementation, start with [`paxos`]. Continue with [`replica`], which documents how it is driven, its
+//! invariant and its components. The safety argument is in the repository's `docs/internals/protocol.md`.
 
 mod api;
 pub mod codec;
@@ -75,7 +77,7 @@ pub mod transport;
 mod types;
 pub mod wire;
 
-// The tests' virtual time serves tests inside of this crate, too, under the name that it has outside.
+// Unit tests share the integration tests' `virtual_time` module, which refers to this crate by its external name.
 #[cfg(test)]
 extern crate self as paxoskv_core;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The arguments of calls: keys and values.
+//! Conversion of arguments to keys and values.
 
 use serde::Serialize;
 
@@ -8,26 +8,26 @@ pub(super) mod sealed {
     pub trait Sealed {}
 }
 
-/// An argument for a key: a reference to anything that serde can write, or a [`Key`] that was made before, from
-/// CBOR for example.
+/// A type that can be passed as a key: a reference to any [`Serialize`] type, or an already encoded [`Key`].
 ///
-/// A key that cannot be CBOR is an [`Error::InvalidArgument`] of the call, when that is awaited.
+/// If the key cannot be encoded as CBOR, the call fails with [`Error::InvalidArgument`] when awaited. This trait is
+/// sealed.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be given for a key",
-    note = "a key is a reference to something that implements `serde::Serialize`, or a `Key`"
+    message = "`{Self}` cannot be used as a key",
+    note = "pass a reference to a type that implements `serde::Serialize`, or a `Key`"
 )]
 pub trait IntoKey: sealed::Sealed {
     #[doc(hidden)]
     fn into_key(self) -> Result<Key, Error>;
 }
 
-/// An argument for a value: a reference to anything that serde can write, or a [`Value`] that was made before,
-/// from CBOR for example.
+/// A type that can be passed as a value: a reference to any [`Serialize`] type, or an already encoded [`Value`].
 ///
-/// A value that cannot be CBOR is an [`Error::InvalidArgument`] of the call, when that is awaited.
+/// If the value cannot be encoded as CBOR, the call fails with [`Error::InvalidArgument`] when awaited. This trait is
+/// sealed.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be given for a value",
-    note = "a value is a reference to something that implements `serde::Serialize`, or a `Value`"
+    message = "`{Self}` cannot be used as a value",
+    note = "pass a reference to a type that implements `serde::Serialize`, or a `Value`"
 )]
 pub trait IntoValue: sealed::Sealed {
     #[doc(hidden)]

@@ -10,7 +10,7 @@ use super::watch::Items;
 use crate::types::{Error, KeyId, SavedKey};
 use crate::wire::{Op, Outcome};
 
-/// All keys as they were at one moment: see [`Cluster::backup`](crate::Cluster::backup).
+/// A stream of the keys in a consistent snapshot. Created by [`Cluster::backup`](crate::Cluster::backup).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct Backup {
     caller: Caller,
@@ -48,11 +48,11 @@ impl Stream for Backup {
     }
 }
 
-/// A backup on its way.
+/// The pagination state of a backup.
 struct Reading {
     call: Call,
     page: std::vec::IntoIter<SavedKey>,
-    /// The number that the seat has given it.
+    /// The seat's ID for the snapshot, known after the first page.
     number: Option<u64>,
     after: Option<KeyId>,
     more: bool,

@@ -1,4 +1,4 @@
-//! Buckets: what they are, and how a whole one is dropped.
+//! Creating and dropping buckets.
 
 use std::future::IntoFuture;
 
@@ -7,16 +7,16 @@ use crate::codec::Quoted;
 use crate::types::{Bucket, Entry, Error, Key, KeyId, Lease, RequestId, Value};
 use crate::wire::{Op, Outcome};
 
-/// The kinds of buckets.
+/// Whether a bucket can be dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BucketKind {
-    /// It is there for ever.
+    /// A permanent bucket.
     Plain,
-    /// It can be [dropped](crate::Cluster::drop_bucket), and all its keys with it.
+    /// A bucket that can be [dropped](crate::Cluster::drop_bucket) together with all its keys.
     Droppable,
 }
 
-/// A bucket to be created: see [`Cluster::create_bucket`](crate::Cluster::create_bucket).
+/// A call that creates a bucket. Created by [`Cluster::create_bucket`](crate::Cluster::create_bucket).
 #[must_use = "a bucket is not created until this is awaited"]
 pub struct CreateBucket {
     pub(super) caller: Caller,
@@ -40,7 +40,7 @@ impl IntoFuture for CreateBucket {
     }
 }
 
-/// A bucket to be dropped: see [`Cluster::drop_bucket`](crate::Cluster::drop_bucket).
+/// A call that drops a bucket. Created by [`Cluster::drop_bucket`](crate::Cluster::drop_bucket).
 #[must_use = "a bucket is not dropped until this is awaited"]
 pub struct DropBucket {
     pub(super) caller: Caller,
@@ -58,7 +58,7 @@ impl DropBucket {
         if found.entry().is_permanent() {
             let name = bucket.name();
             return Err(Error::invalid(format!(
-                "bucket {} is a plain one, which cannot be dropped",
+                "bucket {} cannot be dropped: it was not created as droppable",
                 Quoted(name)
             )));
         }
@@ -74,23 +74,23 @@ impl IntoFuture for DropBucket {
     }
 }
 
-/// The id of the register that says what a bucket is.
+/// Returns the key that records a bucket's kind.
 fn bucket_register(bucket: &Bucket) -> KeyId {
-    let key = Key::new(bucket.name()).unwrap_or_else(|_| unreachable!("a text is CBOR"));
+    let key = Key::new(bucket.name()).unwrap_or_else(|_| unreachable!("a string always encodes as CBOR"));
     KeyId::new(Bucket::system("$bucket"), key)
 }
 
 fn named(bucket: Result<Bucket, Error>) -> Result<Bucket, Error> {
     match bucket? {
         bucket if bucket == Bucket::default() => {
-            Err(Error::invalid("the bucket without a name is always there, and plain"))
+            Err(Error::invalid("the default bucket cannot be created or dropped"))
         }
         bucket => Ok(bucket),
     }
 }
 
 impl Call {
-    /// Has the kind of a bucket decided; gives the decision, which another may have proposed.
+    /// Proposes a bucket's kind and returns the chosen entry, which may be another proposer's.
     async fn decide_bucket(&self, bucket: &Bucket, kind: BucketKind) -> Result<Entry, Error> {
         let (value, name) = match kind {
             BucketKind::Plain => ("plain", self.cluster.random()),
@@ -109,7 +109,7 @@ impl Call {
         }
     }
 
-    /// The leases that all keys of a bucket carry. It is a plain one unless somebody has decided otherwise.
+    /// Returns the leases that every key in the bucket carries. Creates the bucket as plain if it does not exist.
     pub(super) async fn leases_of_bucket(&self, bucket: &Bucket) -> Result<Vec<Lease>, Error> {
         if bucket.is_system() || *bucket == Bucket::default() {
             return Ok(Vec::new());

@@ -1,4 +1,4 @@
-//! How a node is put together from its ports.
+//! Node construction.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -13,12 +13,12 @@ use crate::timer::{Moment, Timer};
 use crate::transport::{Joined, NoTransport, Transport};
 use crate::types::{Error, Seat};
 
-/// No clock yet: a node cannot be built without one.
+/// The timer type of a [`Builder`] until [`Builder::timer`] is called. A node cannot be built with it.
 #[derive(Clone, Copy, Debug)]
 pub struct NoTimer;
 
-/// Puts a node together: see [`Cluster::builder`].
-#[must_use = "a builder does nothing until it builds"]
+/// Configures and builds a node. Created by [`Cluster::builder`].
+#[must_use = "a builder does nothing until `build` is called"]
 pub struct Builder<S, T, C> {
     plan: Plan,
     storage: S,
@@ -26,7 +26,7 @@ pub struct Builder<S, T, C> {
     timer: C,
 }
 
-/// The parts of a node that are no ports.
+/// The options that do not affect the builder's type.
 struct Plan {
     cluster: Option<String>,
     cluster_size: Option<u8>,
@@ -38,7 +38,7 @@ struct Plan {
 }
 
 impl Plan {
-    /// The cluster's size, where it is known, and the seat.
+    /// Validates and returns the cluster size, if known, and the seat.
     fn place(&self) -> Result<(Option<u8>, Option<Seat>), Error> {
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE)).filter(|_| !self.spare);
         if size.is_some_and(|size| Seat::new(size).is_none()) {
@@ -54,13 +54,14 @@ impl Plan {
     }
 }
 
-/// The seats of a cluster unless set.
+/// The default number of seats.
 const CLUSTER_SIZE: u8 = 3;
 
 impl Cluster {
-    /// Starts putting together a node of the cluster of that name. Every node needs a [`timer`](Builder::timer) and
-    /// [`entropy`](Builder::entropy); a seat needs a [`storage`](Builder::storage), and a node that is not the whole
-    /// cluster a [`transport`](Builder::transport).
+    /// Returns a builder for a node of the named cluster.
+    ///
+    /// Every node needs a [`timer`](Builder::timer) and [`entropy`](Builder::entropy). A node with a seat also needs
+    /// [`storage`](Builder::storage), and one that talks to other nodes needs a [`transport`](Builder::transport).
     pub fn builder(name: impl Into<String>) -> Builder<NoStorage, NoTransport, NoTimer> {
         let plan = Plan {
             cluster: Some(name.into()),
@@ -76,62 +77,70 @@ impl Cluster {
 }
 
 impl<S, T, C> Builder<S, T, C> {
-    /// How many seats the cluster has when it begins, 1 to 31; 3 unless set. An observer that does not say takes part in any.
+    /// Sets the number of seats at bootstrap, from 1 to 31. The default is 3.
+    ///
+    /// An observer that does not set this joins a cluster of any size.
     pub fn cluster_size(mut self, size: u8) -> Self {
         self.plan.cluster_size = Some(size);
         self
     }
 
-    /// Joins a cluster that is there, of whatever size, and never takes part in founding one. If the cluster has no such seat yet,
-    /// the node waits for it, and copies what is decided: see [`Cluster::resize`].
+    /// Makes the node a spare, which joins an existing cluster of any size and never takes part in a bootstrap.
+    ///
+    /// If the node's seat does not exist yet, the node copies the data while it waits for [`Cluster::resize`] or
+    /// [`Cluster::replace_with`].
     pub fn spare(mut self) -> Self {
         self.plan.spare = true;
         self
     }
 
-    /// Which seat this node takes, from 1 on; none makes it an observer, which votes on nothing and asks the seats.
+    /// Sets the node's seat (a voting member's slot), numbered from 1.
+    ///
+    /// Without a seat, the node is an observer: it does not vote, and forwards its calls to seats.
     pub fn seat(mut self, seat: u8) -> Self {
         self.plan.seat = Some(seat);
         self
     }
 
-    /// For an observer: take part in whatever cluster is found first, whatever its name.
+    /// Lets an observer join the first cluster that it finds, regardless of the name.
     pub fn any_cluster(mut self) -> Self {
         self.plan.cluster = None;
         self
     }
 
-    /// Where the seat keeps what it must remember.
+    /// Sets the storage for the seat's durable state.
     pub fn storage<S2: Storage>(self, storage: S2) -> Builder<S2, T, C> {
         let Self { plan, transport, timer, .. } = self;
         Builder { plan, storage, transport, timer }
     }
 
-    /// How other nodes are reached. Called several times, all of these transports are used at once.
+    /// Adds a transport for reaching other nodes. If you add several, the node uses all of them.
     pub fn transport<T2: Transport>(self, added: T2) -> Builder<S, Joined<T, T2>, C> {
         let Self { plan, storage, transport, timer } = self;
         Builder { plan, storage, transport: Joined::new(transport, added), timer }
     }
 
-    /// The clock, by which the node's times and the timeouts of its calls run.
+    /// Sets the timer that drives the protocol's timers and call timeouts.
     pub fn timer<C2: Timer>(self, timer: C2) -> Builder<S, T, C2> {
         let Self { plan, storage, transport, .. } = self;
         Builder { plan, storage, transport, timer }
     }
 
-    /// 32 bytes from a real random source, others at each start: names of requests are made of them.
+    /// Sets the seed from which request IDs are generated.
+    ///
+    /// It must come from a real random source, and be different on every start.
     pub fn entropy(mut self, seed: [u8; 32]) -> Self {
         self.plan.entropy = Some(seed);
         self
     }
 
-    /// Limits and times other than the defaults.
+    /// Overrides the default limits and timeouts.
     pub fn settings(mut self, settings: Settings) -> Self {
         self.plan.settings = settings;
         self
     }
 
-    /// Addresses of other nodes, in the notation of any of the transports. One that answers is enough.
+    /// Adds addresses of other nodes, in the format of any of the transports. One reachable address is enough.
     pub fn dial(mut self, addresses: impl IntoIterator<Item = String>) -> Self {
         self.plan.dial.extend(addresses);
         self
@@ -139,19 +148,21 @@ impl<S, T, C> Builder<S, T, C> {
 }
 
 impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
-    /// The handle, and the node itself: a future to be spawned on any executor. It is `Send` where the storage, the
-    /// transport and the timer are. It ends well when the node has left, or all handles are dropped.
+    /// Builds the node, returning its handle and its driver.
+    ///
+    /// The driver is a future that runs the node: spawn it on any executor. It is `Send` if the storage, transport and
+    /// timer are. It resolves to `Ok(())` after [`Cluster::leave`], or once all handles are dropped.
     ///
     /// # Errors
-    /// Here [`Error::InvalidArgument`] where parts are missing or make no sense together, or a [setting](Settings) is
-    /// outside of its bounds; from the driver [`Error::Storage`] where the storage fails, or belongs to another seat or
-    /// cluster.
+    /// [`Error::InvalidArgument`] if options are missing or inconsistent, or a [setting](Settings) is out of range.
+    ///
+    /// The driver fails with [`Error::Storage`] if the storage fails, or belongs to another seat or cluster.
     pub fn build(self) -> Result<(Cluster, impl Future<Output = Result<(), Error>>), Error> {
         let Self { plan, storage, transport, timer } = self;
-        let entropy = plan.entropy.ok_or_else(|| Error::invalid("a node needs entropy: 32 random bytes"))?;
+        let entropy = plan.entropy.ok_or_else(|| Error::invalid("missing entropy: set 32 random bytes"))?;
         let (cluster_size, seat) = plan.place()?;
         plan.settings.check_bounds().map_err(Error::invalid)?;
-        // Two streams of one seed: one for the handle, one for the replica.
+        // The handle and the replica use separate streams of the same seed.
         let random = Random::new(entropy, 1);
         let published = Arc::new(Published::new(Arc::new(timer.clock()), timer.wall_clock()));
         published.set_clocks(Moment { steady: timer.now(), unix: timer.unix() });

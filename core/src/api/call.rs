@@ -1,4 +1,4 @@
-//! A call on its way: how long it may take, and what it asks of the driver.
+//! Deadlines, cancellation and requests to the driver, shared by all calls.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,21 +13,21 @@ use crate::driver::{Command, Deadline};
 use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease};
 use crate::wire::{Op, Outcome, Version};
 
-/// The future of a call: boxed, so that its code is there once, and `Send`.
+/// The future of a call. Boxed to avoid duplicating its code in every caller.
 pub(crate) type BoxFuture<T> = Pin<Box<dyn Future<Output = Result<T, Error>> + Send>>;
 
 /// How long a call may take.
 #[derive(Clone, Copy)]
 pub(crate) enum Limit {
-    /// As long as it takes.
+    /// No timeout.
     None,
-    /// This long, from when it begins.
+    /// A timeout, measured from the start of the call.
     Within(Duration),
-    /// As long as the call that it is a step of.
+    /// The deadline of the enclosing call.
     Until(Deadline),
 }
 
-/// A call that has not begun: what all calls have in common.
+/// The options common to all calls, before the call starts.
 #[derive(Clone)]
 pub(crate) struct Caller {
     pub(crate) cluster: Cluster,
@@ -39,7 +39,7 @@ impl Caller {
         Self { cluster: cluster.clone(), limit: Limit::None }
     }
 
-    /// The call begins: from now on its time runs.
+    /// Starts the call, fixing its deadline.
     pub(crate) fn begin(self) -> Call {
         let due = match self.limit {
             Limit::None => Deadline::NEVER,
@@ -50,11 +50,13 @@ impl Caller {
     }
 }
 
-/// The method of a call that sets its timeout.
+/// Defines a builder's `timeout` method.
 macro_rules! timeout_method {
     ($($field:ident).+) => {
-        /// Gives up after this long, for the whole call with all its steps, by the clock of the node's timer. The call
-        /// begins when its future is first polled. [`Duration::MAX`](std::time::Duration::MAX) is as good as none.
+        /// Sets a timeout for the whole call, including all its steps. By default there is none.
+        ///
+        /// It is measured by the node's timer from when the call is first polled.
+        /// [`Duration::MAX`](std::time::Duration::MAX) means no timeout.
         pub fn timeout(mut self, timeout: std::time::Duration) -> Self {
             self.$($field).+.limit = $crate::api::call::Limit::Within(timeout);
             self
@@ -62,10 +64,10 @@ macro_rules! timeout_method {
     };
 }
 
-/// The method of a call that can be a step of another one.
+/// Defines a builder's `due` method.
 macro_rules! due_method {
     ($($field:ident).+) => {
-        /// Makes the call a step of another one, with whose time it ends.
+        /// Makes this call a step of another, sharing its deadline.
         pub(crate) fn due(mut self, due: $crate::driver::Deadline) -> Self {
             self.$($field).+.limit = $crate::api::call::Limit::Until(due);
             self
@@ -73,11 +75,12 @@ macro_rules! due_method {
     };
 }
 
-/// The method of a call that names the bucket of its key.
+/// Defines a builder's `bucket` method.
 macro_rules! bucket_method {
     ($($field:ident).+) => {
-        /// Means the bucket of that name; without this, the bucket without a name. A name that no bucket can have is
-        /// an error of the call, when that is awaited.
+        /// Uses the named bucket instead of the default one, whose name is empty.
+        ///
+        /// The call fails if the name starts with `$` or is too long.
         pub fn bucket(mut self, name: &str) -> Self {
             self.$($field).+ = $crate::types::Bucket::new(name);
             self
@@ -85,10 +88,10 @@ macro_rules! bucket_method {
     };
 }
 
-/// The method of a call that recipes use.
+/// Defines a builder's `library` method, for recipes.
 macro_rules! library_method {
     ($($field:ident).+) => {
-        /// Means one of the cluster's own buckets.
+        /// Uses a system bucket.
         pub(crate) fn library(mut self, bucket: &'static str) -> Self {
             self.$($field).+ = Ok($crate::types::Bucket::system(bucket));
             self
@@ -98,7 +101,7 @@ macro_rules! library_method {
 
 pub(crate) use {bucket_method, due_method, library_method, timeout_method};
 
-/// The key that a call is about, as it was given.
+/// A call's bucket and key. Errors in either are deferred until the call runs.
 #[derive(Clone)]
 pub(super) struct Target {
     pub(super) bucket: Result<Bucket, Error>,
@@ -111,7 +114,7 @@ impl Target {
     }
 }
 
-/// A call that has begun.
+/// A running call.
 #[derive(Clone)]
 pub(crate) struct Call {
     pub(crate) cluster: Cluster,
@@ -119,7 +122,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// A call of one more operation, and what came of it.
+    /// Runs one operation within the call's deadline.
     pub(super) async fn run(&self, op: Op) -> Result<Outcome, Error> {
         let shared = &self.cluster.shared;
         if let Some(known) = shared.known.outcome(&op).filter(|_| !shared.commands.is_closed()) {
@@ -169,7 +172,7 @@ impl Call {
         }
     }
 
-    /// The time by a seat's clock, in milliseconds since 1970.
+    /// Reads a seat's clock, in milliseconds since the Unix epoch.
     pub(super) async fn clock(&self) -> Result<u64, Error> {
         match self.run(Op::Clock {}).await? {
             Outcome::Clock { unix_ms } => Ok(unix_ms),
@@ -177,7 +180,7 @@ impl Call {
         }
     }
 
-    /// The state of a key that an operation finds.
+    /// Runs a read or watch operation and returns the key's state.
     pub(crate) async fn state(&self, op: Op) -> Result<State, Error> {
         match self.run(op).await? {
             Outcome::Value { entry, generation, .. } => {
@@ -188,7 +191,7 @@ impl Call {
         }
     }
 
-    /// The key that the call is about, if that is a good one.
+    /// Validates the target, and warns if its key is ambiguous.
     pub(super) fn key_id(&self, target: Target) -> Result<KeyId, Error> {
         let id = KeyId::new(target.bucket?, target.key?);
         check_size("key", id.key().len(), self.cluster.shared.settings.max_key)?;
@@ -197,8 +200,8 @@ impl Call {
     }
 }
 
-/// Names a call in traces and logs. Its key is there as a hash, since more people read logs than should read keys. The hash has
-/// no secret: somebody who guesses a key can recognise it.
+/// Creates the call's tracing span. The key is hashed, because logs often have a wider audience than the data. The hash
+/// is not keyed, so a guessed key can be confirmed.
 fn span_of(op: &Op) -> Span {
     let (name, id) = match op {
         Op::Put { id, .. } => ("put", id),
@@ -217,12 +220,12 @@ pub(super) fn check_size(what: &str, size: usize, limit: usize) -> Result<(), Er
 }
 
 pub(super) fn unexpected(outcome: &Outcome) -> Error {
-    // To show all of it would take the code that shows any message, which browsers would have to download.
+    // Formatting the whole outcome would add the `Debug` code of every message to the browser build.
     let what = match outcome {
         Outcome::Failed { error } => error.code(),
-        _ => "what answers another query",
+        _ => "wrong response type",
     };
-    Error::invalid(format!("a seat answered something else than was asked: {what}"))
+    Error::invalid(format!("unexpected response from a seat: {what}"))
 }
 
 impl super::Shared {
@@ -234,7 +237,7 @@ impl super::Shared {
         self.commands.unbounded_send(command).map_err(|_| Error::Closed)
     }
 
-    /// Waits for the answer to a call; where the future is dropped before, the call is cancelled.
+    /// Waits for a call's reply. Dropping the future cancels the call.
     pub(super) async fn answer<T>(
         &self,
         call: CallId,
@@ -256,7 +259,7 @@ struct CancelOnDrop<'a> {
 impl Drop for CancelOnDrop<'_> {
     fn drop(&mut self) {
         if self.armed {
-            // Where the driver is gone, so is the call.
+            // If the driver has stopped, there is nothing to cancel.
             self.shared.send(Command::Cancel { call: self.call }).ok();
         }
     }

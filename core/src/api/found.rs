@@ -1,4 +1,4 @@
-//! The entry of a key, and its state, as calls find them.
+//! The results of reads.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use crate::types::{Entry, Error, Generation, Lease, SessionId, Value};
 use crate::wire::Version;
 
-/// A value that a get found, with its generation.
+/// A key's value, with its generation and leases.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
     entry: Entry,
@@ -23,60 +23,60 @@ impl Found {
         &self.entry
     }
 
-    /// The same with what its owner has answered.
+    /// Returns a copy with the value replaced.
     pub(crate) fn with_answer(&self, value: Value) -> Self {
         Self::new(Entry { value, ..self.entry.clone() }, self.generation)
     }
 
-    /// The same with a fencing token that is not its generation.
+    /// Replaces the generation with a derived fencing token.
     pub(crate) fn with_token(self, token: Generation) -> Self {
         Self { generation: token, ..self }
     }
 
-    /// The value.
+    /// Decodes the value.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where it is of another type.
+    /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         self.entry.value.decode()
     }
 
-    /// The value, as CBOR.
+    /// Returns the value as CBOR.
     pub fn cbor(&self) -> &[u8] {
         self.entry.value.cbor()
     }
 
-    /// The fencing token: higher for each new owner of the key.
+    /// Returns the entry's generation. It increases with each new entry of the key, so it serves as a fencing token.
     pub fn generation(&self) -> Generation {
         self.generation
     }
 
-    /// The leases that the entry is bound to: it is in force until the first of them ends, and for ever where there is
-    /// none.
+    /// Returns the entry's leases. The entry lasts until the first of them ends, and is permanent if there are none.
     pub fn leases(&self) -> &[Lease] {
         &self.entry.leases
     }
 
-    /// The session that the entry is bound to, if any.
+    /// Returns the session that the entry is attached to, if any.
     pub fn owner(&self) -> Option<SessionId> {
         self.entry.leases.iter().find_map(Lease::session)
     }
 
-    /// When it was put, since 1970, by the clock of whoever put it: where it is bound to a session and to nothing else, as locks
-    /// and offices are.
+    /// Returns when the entry was put, as time since the Unix epoch by the writer's clock.
+    ///
+    /// Returns `None` unless the entry's only lease is a session, as is the case for locks and leaderships.
     pub fn held_since(&self) -> Option<Duration> {
-        // Where a lease is named after the request, that has a number and no time.
+        // If a lease is named after the request, the request ID holds a counter instead of a timestamp.
         let is_alone = matches!(*self.entry.leases, [Lease::Session { .. }]);
         is_alone.then(|| Duration::from_millis(self.entry.request.unix_ms()))
     }
 }
 
-/// A key's state, as a watcher sees it.
+/// The state of a key, as reported by a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct State {
-    /// The key's generation: that of its entry, or of the next one.
+    /// The generation of the current entry or, if the key is vacant, of the next one.
     pub generation: Generation,
-    /// The key's value; `None` where the key is vacant.
+    /// The current entry, or `None` if the key is vacant.
     pub found: Option<Found>,
 }
 

@@ -1,4 +1,4 @@
-//! Gets, and what they find.
+//! Gets and owner lookups.
 
 use std::future::{IntoFuture, ready};
 
@@ -7,7 +7,7 @@ use super::found::Found;
 use crate::types::{Error, KeyId, SessionId};
 use crate::wire::{Op, Version};
 
-/// A get to be awaited: see [`Cluster::get`](crate::Cluster::get).
+/// A get and its options. Created by [`Cluster::get`](crate::Cluster::get).
 #[must_use = "a get does nothing until it is awaited"]
 pub struct Get {
     pub(super) caller: Caller,
@@ -26,20 +26,21 @@ impl Get {
     bucket_method!(target.bucket);
     library_method!(target.bucket);
 
-    /// Asks nobody: finds what one seat has learned. An absent key may have a value all the same, and an erasable one
-    /// may be erased already.
+    /// Reads what one seat has learned, without consulting a quorum. An observer still has to ask a seat.
+    ///
+    /// The result can be stale: a key reported as vacant may have a value, and a returned entry may already have ended.
     pub fn local(mut self) -> Self {
         self.local = true;
         self
     }
 
-    /// Where the key has no value, waits until it has one.
+    /// If the key is vacant, waits until it has a value.
     pub fn wait(mut self) -> Self {
         self.wait = true;
         self
     }
 
-    /// The value, if it is there for good and was seen here before. To find it takes none of what a call takes.
+    /// The fast path for a cached permanent value, which skips setting up a call.
     fn known(&self) -> Option<Found> {
         let Target { bucket: Ok(bucket), key: Ok(key) } = &self.target else { return None };
         let shared = &self.caller.cluster.shared;
@@ -58,7 +59,7 @@ impl Get {
             if state.found.is_some() || !self.wait {
                 return Ok(state.found);
             }
-            // One seat tells that there is something new; a quorum is asked what that is.
+            // The watch only signals a change at one seat. The next iteration reads the key again.
             let after = Version { generation: state.generation, valued: false };
             call.state(Op::Watch { id, after }).await?;
         }
@@ -76,7 +77,7 @@ impl IntoFuture for Get {
     }
 }
 
-/// A query for the owner of a key, to be awaited: see [`Cluster::owner`](crate::Cluster::owner).
+/// A lookup of a key's session. Created by [`Cluster::owner`](crate::Cluster::owner).
 #[must_use = "this does nothing until it is awaited"]
 pub struct Owner {
     pub(super) caller: Caller,

@@ -20,7 +20,7 @@ pub struct Listed {
     pub found: Found,
 }
 
-/// The keys of a bucket: see [`Cluster::keys`](crate::Cluster::keys).
+/// A stream of the keys in a bucket. Created by [`Cluster::keys`](crate::Cluster::keys).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct Keys {
     caller: Caller,
@@ -28,7 +28,7 @@ pub struct Keys {
     prefix: String,
     after: Option<Key>,
     items: Option<Items<Listed>>,
-    /// Gives the item that another one stands for, if any.
+    /// Maps or filters each item, for recipes that list their own keys.
     meaning: fn(Listed) -> Option<Listed>,
 }
 
@@ -48,13 +48,13 @@ impl Keys {
     bucket_method!(bucket);
     library_method!(bucket);
 
-    /// Begins after that key, which need not be there: to go on with a listing.
+    /// Starts after `key`, which need not exist. Use this to resume a listing.
     pub fn after(mut self, key: Key) -> Self {
         self.after = Some(key);
         self
     }
 
-    /// Gives what the items stand for in their place.
+    /// Maps each item through `meaning`, skipping those for which it returns `None`.
     pub(crate) fn meaning(mut self, meaning: fn(Listed) -> Option<Listed>) -> Self {
         self.meaning = meaning;
         self
@@ -98,7 +98,7 @@ impl Stream for Keys {
     }
 }
 
-/// A listing on its way, page by page.
+/// The pagination state of a listing.
 struct Listing {
     call: Call,
     prefix: String,

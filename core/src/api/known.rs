@@ -1,5 +1,5 @@
-//! Values that this node's handles have seen and that never change: entries without leases. To ask for one of them again
-//! asks nobody, and is right whatever has become of the cluster.
+//! A cache of permanent entries (those without leases). They never change, so the cache needs no invalidation and is
+//! correct even without a quorum.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -7,10 +7,10 @@ use crate::sorted::Table;
 use crate::types::{Entry, Generation, KeyId};
 use crate::wire::{Op, Outcome};
 
-/// So many of them are remembered at least, and twice as many at most. What was asked for lately is.
+/// The capacity of each half of the cache. The most recently used entries are kept, up to twice this many.
 const MOST: usize = 1_024;
 
-/// Longer values are not remembered, so that all of them take a few megabytes at most.
+/// The largest cached value, in bytes. This limits the cache to a few megabytes.
 const LONGEST: usize = 4 << 10;
 
 #[derive(Default)]
@@ -19,7 +19,7 @@ pub(super) struct Known(Mutex<Entries>);
 #[derive(Default)]
 struct Entries {
     recent: Table<KeyId, (Generation, Entry)>,
-    /// Those that were the recent ones before.
+    /// The previous `recent` table. A hit moves the entry back to `recent`.
     older: Table<KeyId, (Generation, Entry)>,
 }
 
@@ -33,14 +33,14 @@ impl Entries {
 }
 
 impl Known {
-    /// The outcome of an operation, where that is known.
+    /// Answers an operation from the cache, if possible.
     pub(super) fn outcome(&self, op: &Op) -> Option<Outcome> {
         let (Op::Put { id, turn: None, .. } | Op::Get { id } | Op::Peek { id }) = op else { return None };
         let (generation, entry) = self.entry(id.bytes())?;
         Some(Outcome::Value { entry, generation, won: false })
     }
 
-    /// The entry of the key whose id has these bytes, where that is known.
+    /// Looks up an entry by its encoded key ID.
     pub(super) fn entry(&self, id: &[u8]) -> Option<(Generation, Entry)> {
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = entries.recent.get(id) {
@@ -51,7 +51,7 @@ impl Known {
         Some(known)
     }
 
-    /// Remembers what came of an operation on a key, if that can never change.
+    /// Caches the outcome if it is a permanent entry that is small enough.
     pub(super) fn remember(&self, id: KeyId, outcome: &Outcome) {
         if let Outcome::Value { entry, generation, .. } = outcome
             && entry.is_permanent()

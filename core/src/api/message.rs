@@ -1,4 +1,4 @@
-//! Messages from member to member.
+//! Messages between sessions.
 
 use std::future::IntoFuture;
 use std::pin::Pin;
@@ -15,9 +15,12 @@ use crate::types::{Error, SessionId, Value};
 use crate::wire::{Mail, Op, Outcome};
 
 impl Cluster {
-    /// Sends a message to a session, of any node, whose owner finds it in [`Session::messages`]. It gets there once or not at all,
-    /// and messages may overtake one another. Resolves once it has arrived in the session's mailbox, which has room for a
-    /// thousand.
+    /// Sends a message to a session of any node, whose owner receives it from [`Session::messages`].
+    ///
+    /// Delivery is at most once, and messages can be reordered. Resolves when the message is in the session's mailbox,
+    /// which holds up to 1,000 messages.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -40,24 +43,27 @@ impl Cluster {
     /// ```
     ///
     /// # Errors
-    /// When awaited: [`Error::LeaseEnded`] where the session has ended, and the message was not taken;
-    /// [`Error::Overloaded`] where its mailbox is full; [`Error::Timeout`] with [`Effect::Once`](crate::Effect::Once) where it is
-    /// not known whether it arrived; [`Error::InvalidArgument`], [`Error::TooLarge`].
+    /// * [`Error::LeaseEnded`] if the session has ended and did not receive the message.
+    /// * [`Error::Overloaded`] if its mailbox is full.
+    /// * [`Error::Timeout`] with [`Effect::Once`](crate::Effect::Once) if it is unknown whether the message arrived.
+    /// * [`Error::InvalidArgument`] or [`Error::TooLarge`] if the message cannot be encoded or is too large.
     pub fn send(&self, to: SessionId, message: impl IntoValue) -> SendMessage {
         SendMessage { caller: self.caller(), to, message: message.into_value() }
     }
 
-    /// Sends a request to a session, of any node, and resolves to the answer of whoever [receives](Session::messages) it there. An
-    /// [election](crate::recipes::Election::call) finds out whom to ask.
+    /// Sends a request to a session of any node, and resolves to the [answer](Received::answer).
+    ///
+    /// The request arrives in [`Session::messages`]. To reach the current leader of an election, use
+    /// [`Election::call`](crate::recipes::Election::call).
     ///
     /// # Errors
-    /// As [`send`](Self::send), and [`Error::Refused`] where the request was received, and will not be answered.
+    /// The errors of [`send`](Self::send), and [`Error::Refused`] if the request was received but will not be answered.
     pub fn call(&self, to: SessionId, request: impl IntoValue) -> CallMember {
         CallMember { caller: self.caller(), to, request: request.into_value() }
     }
 }
 
-/// A message to be sent: see [`Cluster::send`].
+/// An outgoing message. Created by [`Cluster::send`].
 #[must_use = "a message is not sent until this is awaited"]
 pub struct SendMessage {
     caller: Caller,
@@ -77,7 +83,7 @@ impl IntoFuture for SendMessage {
     }
 }
 
-/// A request to be sent: see [`Cluster::call`].
+/// An outgoing request. Created by [`Cluster::call`].
 #[must_use = "a request is not sent until this is awaited"]
 pub struct CallMember {
     caller: Caller,
@@ -112,7 +118,9 @@ async fn send(call: Call, to: SessionId, value: Value, asks: bool) -> Result<Opt
 }
 
 impl Session {
-    /// Messages to this session, each of which one reader gets. Ends with the session.
+    /// Streams the messages sent to this session, until the session ends.
+    ///
+    /// If there are several streams, each message goes to only one of them.
     pub fn messages(&self) -> Messages {
         let (n, call) = (self.id().n, Call { cluster: self.cluster().clone(), due: Deadline::NEVER });
         Box::pin(stream::unfold(call, move |call| async move {
@@ -126,47 +134,50 @@ impl Session {
     }
 }
 
-/// A stream of messages: see [`Session::messages`].
+/// A stream of incoming messages. Created by [`Session::messages`].
 pub type Messages = Pin<Box<dyn Stream<Item = Received> + Send>>;
 
-/// A message that was received. If its sender waits for an answer, it hears that there will be none when this is dropped.
+/// An incoming message or request.
+///
+/// Dropping a request without answering it fails the sender's call with [`Error::Refused`].
 #[derive(Debug)]
 pub struct Received {
     from: SessionId,
     value: Value,
-    /// Until it is answered.
+    /// Identifies a request until it is answered. `None` for a one-way message.
     number: Option<u64>,
     cluster: Cluster,
 }
 
 impl Received {
-    /// A session of the sender, for messages to it.
+    /// Returns the sending node's own session, to which you can send messages.
     pub fn sender(&self) -> SessionId {
         self.from
     }
 
-    /// Its value.
+    /// Decodes the message.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where it is of another type.
+    /// [`Error::InvalidArgument`] if the message cannot be decoded as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         self.value.decode()
     }
 
-    /// Its value, as CBOR.
+    /// Returns the message as CBOR.
     pub fn cbor(&self) -> &[u8] {
         self.value.cbor()
     }
 
-    /// Whether its sender waits for an answer.
+    /// Returns `true` if the sender expects an answer.
     pub fn is_request(&self) -> bool {
         self.number.is_some()
     }
 
-    /// Answers a request. Of a message that is none, nobody hears the answer.
+    /// Answers the request. For a one-way message, the answer is discarded.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`], [`Error::TooLarge`]: the sender hears that there is no answer then.
+    /// [`Error::InvalidArgument`] or [`Error::TooLarge`] if the answer cannot be encoded or is too large. The sender is
+    /// then notified that there is no answer.
     pub async fn answer(mut self, answer: impl IntoValue) -> Result<(), Error> {
         let (value, call) =
             (answer.into_value()?, Call { cluster: self.cluster.clone(), due: Deadline::NEVER });
@@ -183,7 +194,7 @@ impl Drop for Received {
         if let Some(number) = self.number {
             let (op, (reply, _)) = (Op::Answer { number, value: None }, oneshot::channel());
             let call = self.cluster.shared.next_call();
-            // Where the driver is gone, the sender hears of that.
+            // If the driver has stopped, the sender is notified of that instead.
             self.cluster.shared.send(Command::Call { call, op, due: Deadline::NEVER, reply }).ok();
         }
     }

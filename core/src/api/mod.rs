@@ -1,13 +1,9 @@
-//! The handle to the cluster, which callers clone and share, and the calls that it makes.
+//! The [`Cluster`] handle and its calls.
 //!
-//! | file | what |
-//! |---|---|
-//! | `builder` | how a node is put together from its ports |
-//! | `call` | a call on its way: its timeout, its steps, what it asks of the driver |
-//! | `known` | values that never change, and need not be asked for again |
-//! | `ambiguous_keys` | warnings about keys that another language would encode differently |
-//! | `argument` | what can be given for a key and for a value |
-//! | `put`, `get`, `erase`, `bucket`, `session`, `message`, `status`, `keys`, `watch`, `backup` | one kind of call each |
+//! `builder` constructs a node. `call` has what all calls share: deadlines, cancellation and requests to the driver.
+//! `argument` converts their arguments, `found` has the results of reads, `known` caches permanent values, and
+//! `ambiguous_keys` warns about keys that another language would encode differently. Each of the other modules
+//! implements one kind of call.
 
 mod ambiguous_keys;
 mod argument;
@@ -60,34 +56,61 @@ pub use session::{Monitor, OpenSession, Session};
 pub use status::{StatusCall, Statuses};
 pub use watch::{Watch, WatchPrefix};
 
-/// A member's, or an observer's, hold on the cluster. Cheap to clone; all clones are one node.
+/// A handle to a node, through which a program uses the cluster.
+///
+/// The node either holds a *seat* (a voting member's slot) or is an observer, which forwards its calls to seats. The
+/// API is the same for both. Handles are cheap to clone, and all clones refer to the same node. The node runs until
+/// [`leave`](Self::leave) is called or the last handle is dropped. Sessions, guards and pending calls hold handles too.
+///
+/// | Task | Methods |
+/// |---|---|
+/// | Write and read | [`put`](Self::put), [`get`](Self::get), [`erase`](Self::erase), [`keys`](Self::keys) |
+/// | Follow changes | [`watch`](Self::watch), [`watch_prefix`](Self::watch_prefix) |
+/// | Lock or elect | [`lock`](Self::lock), [`election`](Self::election), [`register`](Self::register) |
+/// | Tie keys to a node's lifetime | [`session`](Self::session), [`open_session`](Self::open_session) |
+/// | Operate the cluster | [`status`](Self::status), [`resize`](Self::resize), [`backup`](Self::backup) |
 ///
 /// # Calls
 ///
-/// A call is built, then awaited: `cluster.put("leader", &me).bound_to(&session).timeout(secs).await?`. It waits for a
-/// quorum for as long as it takes, unless given a timeout, which holds for the whole call. To drop a call's future is
-/// to cancel it. A put that was cancelled or timed out may or may not have happened; to ask again is safe.
+/// Most methods return a builder, which does nothing until it is awaited:
+/// `cluster.put("leader", &me).bound_to(&session).timeout(limit).await?`. Builders implement [`IntoFuture`], so call
+/// `into_future` to pass one to a function that takes a future.
 ///
-/// Keys and values are references to whatever serde can write, or a [`Key`](crate::Key) and a [`Value`](crate::Value)
-/// that were made before. A bucket is given by its name, with `.bucket(name)`. A wrong argument is an
-/// [`Error::InvalidArgument`] or an [`Error::TooLarge`] when the call is awaited.
+/// Keys and values are references to any [`Serialize`](serde::Serialize) type, or an already encoded
+/// [`Key`](crate::Key) or [`Value`](crate::Value). Calls use the default bucket unless you select one with
+/// `.bucket(name)`.
 ///
-/// All calls can end in [`Error::Closed`], where the node has left, in [`Error::Overloaded`], in [`Error::Storage`] and
-/// [`Error::Refused`], where it has stopped for that reason, and with a timeout in [`Error::NoQuorum`] and
-/// [`Error::Timeout`]. The calls below name what else they can end in.
+/// # Timeouts and cancellation
+///
+/// There is no default timeout: without a quorum, a call waits indefinitely. A timeout covers all steps of the call.
+/// Dropping a call's future cancels it. A put that timed out or was cancelled **may still take effect**, and is safe to
+/// retry.
+///
+/// # Errors
+///
+/// In addition to the errors listed for each method, a call can fail with:
+///
+/// * [`Error::NoQuorum`] or [`Error::Timeout`] if its timeout elapses.
+/// * [`Error::InvalidArgument`] or [`Error::TooLarge`] if an argument is invalid. This is reported when the call is
+///   awaited.
+/// * [`Error::Overloaded`] if too many requests are in flight.
+/// * [`Error::Closed`] if the node has left the cluster.
+/// * [`Error::Storage`] or [`Error::Refused`] if its storage has failed or the seats have refused it.
+///
+/// # Examples
 ///
 /// ```
 /// use futures::executor::LocalPool;
 /// use futures::task::LocalSpawnExt;
 /// use paxoskv_core::{Cluster, memory};
 ///
-/// // A cluster of one, on memory. `driver` is the node: a future for any executor.
+/// // A single-seat cluster with in-memory storage. `driver` runs the node, on any executor.
 /// let (cluster, driver) = Cluster::builder("demo")
 ///     .cluster_size(1)
 ///     .seat(1)
 ///     .storage(memory::MemoryStorage::new())
 ///     .timer(memory::SystemTimer::new())
-///     .entropy([7; 32]) // of a real random source, outside of examples
+///     .entropy([7; 32]) // use a real random source in production
 ///     .build()?;
 /// let mut pool = LocalPool::new();
 /// pool.spawner().spawn_local(async { driver.await.expect("memory does not fail") })?;
@@ -111,7 +134,7 @@ pub(crate) struct Shared {
     commands: mpsc::UnboundedSender<Command>,
     next_call: AtomicU64,
     random: Mutex<Random>,
-    /// The next name of a lease.
+    /// The next lease name; see `name_of_lease`.
     next_lease: Mutex<u128>,
     settings: Settings,
     published: Arc<Published>,
@@ -134,7 +157,7 @@ impl Cluster {
         published: Arc<Published>,
     ) -> (Self, mpsc::UnboundedReceiver<Command>) {
         let (commands, inbox) = mpsc::unbounded();
-        // Others may have the same number, and none of them the random name before it.
+        // The low 32 bits are a counter. The random prefix keeps this node's names distinct from other nodes'.
         let first_lease = u128::from_be_bytes(random.name()) & !u128::from(u32::MAX);
         let shared = Shared {
             name,
@@ -151,32 +174,38 @@ impl Cluster {
         (Self { shared: Arc::new(shared) }, inbox)
     }
 
-    /// The name that the node was given for its cluster.
+    /// Returns the cluster name that this node was built with, which is empty after [`Builder::any_cluster`].
     pub fn name(&self) -> &str {
         &self.shared.name
     }
 
-    /// Associates a key with a value, once: a later put of the same key finds the value that was chosen.
+    /// Writes `value` to `key` if the key is vacant, and resolves to the value that was chosen.
+    ///
+    /// A put never overwrites. If the key already has a value, the put succeeds and returns that value; [`Chosen::won`]
+    /// distinguishes the two cases. The entry is permanent unless it is given a lease: see [`Put`].
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] for what cannot be CBOR, [`Error::TooLarge`]; a put that is bound to
-    /// something, or into a droppable bucket, can end in [`Error::LeaseEnded`].
+    /// * [`Error::InvalidArgument`] if the key or value cannot be encoded as CBOR.
+    /// * [`Error::TooLarge`] if either exceeds its limit in [`Settings`].
+    /// * [`Error::LeaseEnded`] if one of the entry's leases has ended, including that of a droppable bucket.
     pub fn put(&self, key: impl IntoKey, value: impl IntoValue) -> Put {
         Put::new(self.caller(), Target::new(key.into_key()), value.into_value())
     }
 
-    /// The value that was chosen for a key, if any. May run a round of Paxos.
+    /// Reads a key, resolving to `None` if it is vacant.
+    ///
+    /// The read is linearizable and may run a round of Paxos. [`Get::local`] is faster, but can be stale.
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`], [`Error::TooLarge`].
+    /// [`Error::InvalidArgument`] if the key cannot be encoded as CBOR, or [`Error::TooLarge`] if it is too long.
     pub fn get(&self, key: impl IntoKey) -> Get {
         Get::new(self.caller(), Target::new(key.into_key()))
     }
 
-    /// The value that was chosen for a key, or `default` where there is none.
+    /// Reads and decodes a key's value, returning `default` if the key is vacant.
     ///
     /// # Errors
-    /// As [`get`](Self::get), and [`Error::InvalidArgument`] where the value is of another type.
+    /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the value cannot be decoded as `V`.
     pub async fn get_or<V: DeserializeOwned>(&self, key: impl IntoKey, default: V) -> Result<V, Error> {
         match self.get(key).await? {
             Some(found) => found.value(),
@@ -184,42 +213,51 @@ impl Cluster {
         }
     }
 
-    /// Ends the entry that a key has now, if it was put as [`erasable`](Put::erasable); the key is vacant then, and
-    /// may be put anew. Resolves to false where there was no entry.
+    /// Erases a key's entry, so that the key can be written again. Resolves to `false` if it was already vacant.
+    ///
+    /// The entry must be [erasable](Put::erasable). To retry without erasing a newer entry, use [`Erase::only`].
     ///
     /// # Errors
-    /// When awaited: as [`get`](Self::get), and [`Error::InvalidArgument`] where the entry is not erasable.
+    /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the entry is not erasable.
     pub fn erase(&self, key: impl IntoKey) -> Erase {
         Erase { caller: self.caller(), target: Target::new(key.into_key()), generation: None }
     }
 
-    /// The session that a key's entry is bound to; `None` where the key is vacant, or bound to none.
+    /// Looks up the session that a key is attached to. Resolves to `None` if the key is vacant or has no session.
     ///
     /// # Errors
-    /// When awaited: as [`get`](Self::get).
+    /// The errors of [`get`](Self::get).
     pub fn owner(&self, key: impl IntoKey) -> Owner {
         Owner { caller: self.caller(), target: Target::new(key.into_key()) }
     }
 
-    /// Opens a session, to bind keys to. Resolves once a quorum of seats has heard of this node.
+    /// Opens a new [`Session`], to which keys can be attached. Dropping the session ends it. Resolves once a quorum of
+    /// seats has acknowledged this node.
     pub fn open_session(&self) -> OpenSession {
         OpenSession { caller: self.caller(), own: false }
     }
 
-    /// The session of this node itself: one for all its handles, opened when it is first asked for, and anew should it
-    /// have ended. It ends with the node.
+    /// Returns the node's own [`Session`], which all its handles share.
+    ///
+    /// The session is opened on first use. If it has ended, the next call opens a new one. Unlike a session from
+    /// [`open_session`](Self::open_session), it stays open when the returned value is dropped, and normally lasts as
+    /// long as the node.
     pub fn session(&self) -> OpenSession {
         OpenSession { caller: self.caller(), own: true }
     }
 
-    /// Resolves when a session, of whatever node, has ended: so that what was bound to it can be put anew.
+    /// Waits until a session of any node has ended. The keys that were attached to it are then vacant.
     pub fn monitor(&self, session: SessionId) -> Monitor {
         Monitor { caller: self.caller(), session }
     }
 
-    /// The states of a key, now and as they change: the value in generation 0, vacant in generation 1, and so on, each
-    /// later than the one before. Begins with what a quorum says, then tells what one seat learns. A slow reader skips
-    /// states, but never the last.
+    /// Watches a key, yielding its current state and then its changes.
+    ///
+    /// The first state comes from a linearizable read, and later ones as one seat learns them. States arrive in order:
+    /// for example a value in generation 0, vacant in generation 1, then a value in generation 1. A slow reader can
+    /// skip states, but never misses the latest. The stream ends only after an error.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -233,14 +271,14 @@ impl Cluster {
     /// use futures::StreamExt;
     ///
     /// let mut states = cluster.watch("leader");
-    /// assert_eq!(states.next().await.expect("it has no end")?.found, None);
+    /// assert_eq!(states.next().await.expect("the watch is open")?.found, None);
     ///
     /// cluster.put("leader", "anna").erasable().await?;
-    /// let state = states.next().await.expect("it has no end")?;
+    /// let state = states.next().await.expect("the watch is open")?;
     /// assert_eq!(state.found.expect("there is a leader").value::<String>()?, "anna");
     ///
     /// cluster.erase("leader").await?;
-    /// let state = states.next().await.expect("it has no end")?;
+    /// let state = states.next().await.expect("the watch is open")?;
     /// assert_eq!((state.generation.0, state.found), (1, None));
     /// # Ok::<(), paxoskv_core::Error>(())
     /// # })?;
@@ -250,23 +288,31 @@ impl Cluster {
         Watch::new(self.caller(), Target::new(key.into_key()))
     }
 
-    /// The states of all text keys that begin with `prefix`, or of all keys of the bucket where it is empty: first the
-    /// values that one seat has learned, then changes as it learns of them. For each key the states come in order, and
-    /// the last is never missed. The watcher remembers every key of which it has given a state.
+    /// Watches the string keys that start with `prefix`, or every key in the bucket if it is empty.
+    ///
+    /// The stream first yields the current values that one seat has learned, then changes as the seat learns them. Each
+    /// key's states arrive in order, and the latest is never missed. The stream remembers every key that it has
+    /// reported, so its memory use grows with the number of distinct keys.
     pub fn watch_prefix(&self, prefix: &str) -> WatchPrefix {
         WatchPrefix::new(self.caller(), prefix)
     }
 
-    /// The text keys that begin with `prefix`, or all keys of the bucket where it is empty, as far as one seat has
-    /// learned them. A listing is not one instant: keys that are put meanwhile may or may not be in it.
+    /// Lists the string keys that start with `prefix`, or every key in the bucket if it is empty.
+    ///
+    /// The listing reflects what one seat has learned, so it can be stale. It is not a snapshot: keys written during
+    /// the listing may or may not appear.
     pub fn keys(&self, prefix: &str) -> Keys {
         Keys::new(self.caller(), prefix)
     }
 
-    /// All keys of all buckets, with their values and fencing tokens, as they were at one moment. Meanwhile puts wait, for some
-    /// milliseconds. Then the seat that made the copy keeps it for a minute after it was read last, and makes one at a time.
+    /// Streams a consistent snapshot of all keys in all buckets, with their values and fencing tokens.
     ///
-    /// Entries that are bound to sessions are left out: their keys are vacant, and their next tokens are higher.
+    /// Puts pause for some milliseconds while the snapshot is taken. A seat keeps one snapshot at a time, and discards
+    /// it a minute after the last read.
+    ///
+    /// Entries attached to sessions are omitted: their keys are saved as vacant, with a higher next token.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -289,41 +335,47 @@ impl Cluster {
     /// ```
     ///
     /// # Errors
-    /// In the stream: [`Error::Refused`] where the seat that made the copy does not have it any more.
+    /// The stream yields [`Error::Refused`] if the seat no longer has the snapshot.
     pub fn backup(&self) -> Backup {
         Backup::new(self.caller())
     }
 
-    /// Decides the kind of a bucket before the first put into it does; resolves to its kind, which another call may have
-    /// decided before.
+    /// Creates a bucket if it does not exist, and resolves to its actual kind, which may differ from `kind`.
+    ///
+    /// A put into an unknown bucket creates it as [`BucketKind::Plain`], so create a droppable one before writing to
+    /// it.
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] or [`Error::TooLarge`] for a name that no bucket can have.
+    /// [`Error::InvalidArgument`] if the name is empty or starts with `$`, or [`Error::TooLarge`] if it is too long.
     pub fn create_bucket(&self, name: &str, kind: BucketKind) -> CreateBucket {
         CreateBucket { caller: self.caller(), bucket: Bucket::new(name), kind }
     }
 
-    /// Drops a droppable bucket: all its keys are vacant in one instant. Resolves to false where there is no such
-    /// bucket. Its name can be used anew.
+    /// Drops a droppable bucket, atomically making all its keys vacant. Resolves to `false` if the bucket does not
+    /// exist. The name can be reused.
     ///
     /// # Errors
-    /// When awaited: as [`create_bucket`](Self::create_bucket), and [`Error::InvalidArgument`] where it is a plain one.
+    /// The errors of [`create_bucket`](Self::create_bucket), and [`Error::InvalidArgument`] if the bucket is plain.
     pub fn drop_bucket(&self, name: &str) -> DropBucket {
         DropBucket { caller: self.caller(), bucket: Bucket::new(name) }
     }
 
-    /// Takes a store out of its seat for good, since its disk is lost or the seat is to move. The seat is empty then, and a
-    /// node that is started there with a new store gets it.
+    /// Permanently removes the store that holds `seat`, for example after a disk failure or to move the seat.
+    ///
+    /// The seat is then empty, and goes to a node that is started in it with a new store.
+    ///
+    /// # Examples
     ///
     /// ```no_run
     /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
-    /// cluster.replace(2).await?; // the disk of seat 2 has died
+    /// cluster.replace(2).await?; // seat 2's disk has failed
     /// # Ok(())
     /// # }
     /// ```
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] where nobody holds the seat, or where the others that are up are no quorum.
+    /// [`Error::InvalidArgument`] if the seat does not exist or is empty, or if the other seats that are up do not form
+    /// a quorum.
     pub fn replace(&self, seat: u8) -> ChangeSeats {
         ChangeSeats {
             caller: self.caller(),
@@ -331,36 +383,47 @@ impl Cluster {
         }
     }
 
-    /// Like [`replace`](Self::replace), but gives the seat to the [spare](crate::Builder::spare) that waits for seat `waiting`. Start
-    /// that node again with the same store; `paxoskv node --spare` does so by itself, unless it has a shell.
+    /// Like [`replace`](Self::replace), but gives the seat to the [spare](crate::Builder::spare) that is waiting for
+    /// seat `waiting`. Afterwards, restart the spare with the same store. `paxoskv node --spare` restarts
+    /// automatically, unless it runs a shell.
+    ///
+    /// # Examples
     ///
     /// ```no_run
     /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
-    /// cluster.replace_with(2, 4).await?; // a node waits for seat 4 of three
+    /// cluster.replace_with(2, 4).await?; // the cluster has three seats, and a spare waits for seat 4
     /// # Ok(())
     /// # }
     /// ```
     ///
     /// # Errors
-    /// When awaited: as `replace`, and [`Error::InvalidArgument`] where no node waits for that seat.
+    /// The errors of [`replace`](Self::replace), and [`Error::InvalidArgument`] if no spare is waiting for that seat.
     pub fn replace_with(&self, seat: u8, waiting: u8) -> ChangeSeats {
         let change = roster::Change::Replace { seat, removed: None, heir: Some((waiting, None)) };
         ChangeSeats { caller: self.caller(), change }
     }
 
-    /// Gives the cluster more seats or fewer, from 1 to 31. Nodes that were started for the new seats beforehand wait for them,
-    /// and copy what is there. Seats beyond the new size lose their stores for good.
+    /// Changes the number of seats, to between 1 and 31.
+    ///
+    /// Before growing the cluster, start a [spare](crate::Builder::spare) for each new seat, so that it can copy the
+    /// data. Shrinking permanently removes the stores in the seats above the new size.
+    ///
+    /// # Examples
     ///
     /// ```no_run
     /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
-    /// cluster.resize(5).await?; // nodes wait for the seats 4 and 5
+    /// cluster.resize(5).await?; // spares are waiting for seats 4 and 5
     /// # Ok(())
     /// # }
     /// ```
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] where the seats that would be up are no quorum of the new size. A cluster of three seats or
-    /// more grows only where one more than a quorum would be up, unless it does so [without spares](ChangeSeats::without_spares).
+    /// [`Error::InvalidArgument`] if:
+    ///
+    /// * `seats` is out of range.
+    /// * The seats that are up would not form a quorum of the new size.
+    /// * A cluster of three or more seats would grow without enough spares to survive one failure.
+    ///   [`ChangeSeats::without_spares`] skips this check.
     pub fn resize(&self, seats: u8) -> ChangeSeats {
         ChangeSeats {
             caller: self.caller(),
@@ -368,32 +431,37 @@ impl Cluster {
         }
     }
 
-    /// The state of the cluster: as this seat sees it, or for an observer as a seat sees it.
+    /// Fetches the cluster's status as this seat sees it. An observer asks a seat for its view.
     pub fn status(&self) -> StatusCall {
         StatusCall { caller: self.caller() }
     }
 
-    /// The state of the cluster as this node sees it, now and whenever it changes; a slow reader misses what lies
-    /// between. Ends when the node has left.
+    /// Streams this node's view of the cluster: the current status, then each change, until the node leaves. A slow
+    /// reader skips intermediate statuses.
     pub fn statuses(&self) -> Statuses {
         Statuses { waiting: self.waiting(Topic::Status), seen: 0 }
     }
 
-    /// Counts of the requests, ballots and batches of this node since it started, as of a moment ago.
+    /// Returns this node's request, ballot and batch counts since it started. They can lag slightly.
     pub fn counters(&self) -> Counters {
         self.shared.published.counters()
     }
 
-    /// Resolves when this node, which was never a member, was refused by every seat that it could reach.
+    /// Waits until this node, without ever having joined, has been refused by every seat that it could reach, and
+    /// returns the reason.
+    ///
+    /// This never resolves for a node that is accepted, so race it against other work.
     pub async fn refused(&self) -> Error {
         let mut waiting = self.waiting(Topic::Refusal);
         poll_fn(|cx| waiting.poll(cx, |state| state.refused())).await
     }
 
-    /// Says goodbye to all peers and stops the driver, after all that is under way is durable.
+    /// Shuts the node down cleanly: notifies its peers, waits until pending writes are durable, and stops the driver.
+    ///
+    /// This ends the node's sessions, and so releases its locks. Later calls on any handle fail with [`Error::Closed`].
     pub async fn leave(&self) {
         let (done, left) = oneshot::channel();
-        // Both fail only where the driver is gone already, which is what is wanted.
+        // Both fail only if the driver has already stopped.
         self.shared.send(Command::Leave { done }).ok();
         left.await.ok();
     }
@@ -406,8 +474,8 @@ impl Cluster {
         Waiting::new(self.shared.published.clone(), topic)
     }
 
-    /// A name for a request that leases are named after. These are numbered, so that stores remember in little room which of
-    /// them have ended.
+    /// Returns an ID for a request that leases are named after. The IDs are consecutive, so that stores can record
+    /// compactly which leases have ended.
     fn name_of_lease(&self) -> [u8; 16] {
         let mut next = self.shared.next_lease.lock().unwrap_or_else(PoisonError::into_inner);
         let name = *next;
@@ -415,7 +483,7 @@ impl Cluster {
         name.to_be_bytes()
     }
 
-    /// The id of a request that no lease is named after. It says when it was made.
+    /// Returns a timestamped ID for a request that no lease is named after.
     fn new_request(&self) -> RequestId {
         RequestId::at(self.shared.published.unix_ms(), self.random())
     }

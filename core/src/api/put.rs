@@ -1,4 +1,4 @@
-//! Puts, and what the life of what they put is bound to.
+//! Puts and their leases.
 
 use std::future::IntoFuture;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -16,21 +16,30 @@ use crate::settings::millis;
 use crate::types::{Bucket, Entry, Error, Generation, Lease, RequestId, SessionId, Value, each_once};
 use crate::wire::{Op, Outcome, Turn};
 
-/// A put to be awaited: see [`Cluster::put`](crate::Cluster::put).
+/// A put and its options. Created by [`Cluster::put`](crate::Cluster::put).
 ///
-/// Unless it is bound to something, an entry stays for ever. It can be bound to several things at once; the first of them
-/// that ends makes the key vacant, in the same instant as all else that is bound to it.
+/// An entry is permanent unless it has a *lease*, which is anything that can end it:
+///
+/// | Method | The entry ends when |
+/// |---|---|
+/// | [`erasable`](Self::erasable) | It is erased |
+/// | [`bound_to`](Self::bound_to) | A session ends |
+/// | [`bound_to_key`](Self::bound_to_key) | Another key becomes vacant |
+/// | [`expires_in`](Self::expires_in), [`until`](Self::until) | A deadline passes |
+///
+/// Leases can be combined. The first to end makes the key vacant, atomically with all other keys that share that lease.
+/// Leases apply only if this put wins: they never change an existing entry.
 #[must_use = "a put does nothing until it is awaited"]
 #[derive(Clone)]
 pub struct Put {
     caller: Caller,
     target: Target,
     value: Result<Value, Error>,
-    /// None where no lease is named after the request.
+    /// Set only if a lease is named after the request.
     request: Option<RequestId>,
     leases: Vec<Lease>,
     parents: Vec<Target>,
-    /// How long the entry lasts, from when a seat is asked for the time.
+    /// The time to live, measured from when a seat's clock is read.
     lasts: Option<Duration>,
     turn: Option<Turn>,
 }
@@ -51,11 +60,11 @@ impl Put {
 
     timeout_method!(caller);
     due_method!(caller);
-    // A bucket comes to be with its first key, unless it was created before.
+    // The first put into an unknown bucket creates it.
     bucket_method!(target.bucket);
     library_method!(target.bucket);
 
-    /// Lets anyone [`erase`](crate::Cluster::erase) the entry.
+    /// Allows any client to [`erase`](crate::Cluster::erase) the entry.
     pub fn erasable(mut self) -> Self {
         let request = self.name_request();
         self.leases.push(Lease::own_latch(request));
@@ -66,32 +75,35 @@ impl Put {
         *self.request.get_or_insert_with(|| RequestId(self.caller.cluster.name_of_lease()))
     }
 
-    /// The key becomes vacant once this session has ended: it was closed, or a quorum of seats has suspected its node
-    /// for longer than the grace.
+    /// Attaches the entry to a session, so that the key becomes vacant when the [`Session`] ends.
     pub fn bound_to(self, session: &Session) -> Self {
         self.bound_to_peer(session.id())
     }
 
-    /// Like [`bound_to`](Self::bound_to), for a session of any node, by its name.
+    /// Like [`bound_to`](Self::bound_to), but takes the ID of a session, which can belong to any node.
     pub fn bound_to_peer(mut self, session: SessionId) -> Self {
         self.leases.push(session.lease());
         self
     }
 
-    /// The key becomes vacant once that key does, in the same instant. It stays for ever if that one does. Where that
-    /// key has no value, the put ends in [`Error::LeaseEnded`].
+    /// Attaches the entry to the current entry of `key` in the default bucket, so that both keys become vacant
+    /// atomically.
+    ///
+    /// A permanent parent adds no lease. If `key` is vacant, the put fails with [`Error::LeaseEnded`].
     pub fn bound_to_key(self, key: impl IntoKey) -> Self {
         self.bound_to_key_in("", key)
     }
 
-    /// Like [`bound_to_key`](Self::bound_to_key), for a key of the bucket of that name.
+    /// Like [`bound_to_key`](Self::bound_to_key), for a key in the named bucket.
     pub fn bound_to_key_in(mut self, bucket: &str, key: impl IntoKey) -> Self {
         self.parents.push(Target { bucket: Bucket::new(bucket), key: key.into_key() });
         self
     }
 
-    /// The key becomes vacant once the clocks of a quorum of seats are past that moment: never before it by their
-    /// clocks, but perhaps some time later. Where this machine's clock may be wrong, use [`expires_in`](Self::expires_in).
+    /// Expires the entry once the clocks of a quorum of seats have passed `moment`.
+    ///
+    /// By those clocks, expiry can be late but never early. If the local clock may be wrong, use
+    /// [`expires_in`](Self::expires_in).
     pub fn until(mut self, moment: SystemTime) -> Self {
         let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
         let unix_ms = millis(since);
@@ -100,15 +112,17 @@ impl Put {
         self
     }
 
-    /// The key becomes vacant after this time, like [`until`](Self::until) a moment that a seat has fixed by its own clock. A node
-    /// without a seat asks for it first, which takes one more round trip.
+    /// Expires the entry after `time`.
+    ///
+    /// This is like [`until`](Self::until), with the deadline computed from a seat's clock. On an observer, reading
+    /// that clock costs an extra round trip.
     pub fn expires_in(mut self, time: Duration) -> Self {
         self.name_request();
         self.lasts = Some(time);
         self
     }
 
-    /// Waits until another's entry has ended, in a queue at one seat, and never answers with it.
+    /// Queues at one seat until the current entry ends, instead of returning it. A permanent entry is still returned.
     pub(crate) fn in_turn(mut self, turn: Turn) -> Self {
         self.turn = Some(turn);
         self
@@ -124,7 +138,7 @@ impl Put {
         for parent in self.parents {
             let id = call.key_id(parent)?;
             match call.state(Op::Get { id }).await?.found {
-                // Leases of an entry never change.
+                // An entry's leases never change, so copying them ties the two entries together.
                 Some(found) => self.leases.extend_from_slice(found.leases()),
                 None => return Err(Error::LeaseEnded),
             }
@@ -150,7 +164,7 @@ impl IntoFuture for Put {
     }
 }
 
-/// The outcome of a put: the value that the key has, which may be another's.
+/// The result of a put: the key's value, which may have been written by another put.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chosen {
     found: Found,
@@ -162,30 +176,33 @@ impl Chosen {
         Self { found: Found::new(entry, generation), won }
     }
 
-    /// The value that was chosen.
+    /// Decodes the chosen value.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where it is of another type.
+    /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
         self.found.value()
     }
 
-    /// The value that was chosen, as CBOR.
+    /// Returns the chosen value as CBOR.
     pub fn cbor(&self) -> &[u8] {
         self.found.cbor()
     }
 
-    /// The fencing token: higher for each new owner of the key.
+    /// Returns the entry's generation. It increases with each new entry of the key, so it serves as a fencing token.
     pub fn generation(&self) -> Generation {
         self.found.generation()
     }
 
-    /// Whether it is this put's own entry that was chosen.
+    /// Returns `true` if this put's entry was chosen.
+    ///
+    /// A retry is a new put, so it returns `false` if the earlier attempt took effect. After a timeout, compare the
+    /// value instead.
     pub fn won(&self) -> bool {
         self.won
     }
 
-    /// The key's value and generation, as a get finds them.
+    /// Returns the chosen entry, as a get would.
     pub fn found(&self) -> &Found {
         &self.found
     }

@@ -1,4 +1,4 @@
-//! Another store for a seat, and more seats or fewer.
+//! Reconfiguration: replacing a seat's store and resizing the cluster.
 
 use std::future::IntoFuture;
 
@@ -9,34 +9,34 @@ use crate::types::{
 };
 use crate::wire::{Op, Outcome};
 
-/// A change of who sits where: see [`Cluster::replace`](crate::Cluster::replace) and
-/// [`Cluster::resize`](crate::Cluster::resize).
+/// A membership change. Created by [`Cluster::replace`](crate::Cluster::replace),
+/// [`Cluster::replace_with`](crate::Cluster::replace_with) and [`Cluster::resize`](crate::Cluster::resize).
 #[must_use = "nothing changes until this is awaited"]
 pub struct ChangeSeats {
     pub(super) caller: Caller,
     pub(super) change: Change,
 }
 
-/// What is to change.
 #[derive(Clone, Copy)]
 pub(super) enum Change {
-    /// The store in this seat is to leave it. Which store is meant is fixed at first: later, the one that sits there could be
+    /// Removes the store in `seat`. The first attempt records that store in `removed`, so that a retry cannot remove
     /// its successor.
     Replace {
         seat: u8,
         removed: Option<StoreId>,
-        /// The spare that gets the seat: the seat that it waits for, and its store.
+        /// The spare that takes over: the seat that it is waiting for, and its store.
         heir: Option<(u8, Option<StoreId>)>,
     },
-    /// The cluster is to have so many seats.
+    /// Changes the number of seats.
     Resize { size: u8, needs_spares: bool },
 }
 
 impl ChangeSeats {
     timeout_method!(caller);
 
-    /// Lets the cluster grow although no nodes wait for the new seats. Until these are filled, the loss of one store may be the loss
-    /// of the quorum.
+    /// Lets the cluster grow even if no spares are waiting for the new seats.
+    ///
+    /// Until those seats are filled, losing a single store can cost the cluster its quorum.
     pub fn without_spares(mut self) -> Self {
         if let Change::Resize { needs_spares, .. } = &mut self.change {
             *needs_spares = false;
@@ -57,13 +57,13 @@ impl ChangeSeats {
                 let request = RequestId(call.cluster.random());
                 let entry = Entry { value: value.clone(), leases: Vec::new(), request };
                 match call.run(Op::Put { id, entry, within: Some(Generation(0)), turn: None }).await? {
-                    // Or else another change came first.
+                    // A different value means that a concurrent change won.
                     Outcome::Value { entry, .. } => is_decided = entry.value == value,
                     other => return Err(unexpected(&other)),
                 }
                 latest = latest.next();
             }
-            // What follows a roster is known to seats that vote under it, and to nobody before.
+            // Only seats that vote under a roster can answer for its successor, so this waits for it to take effect.
             let following = call.run(Op::Get { id: NextRoster::register(latest) }).await;
             let is_latest = matches!(
                 following.map_err(|error| error.with_effect(Effect::Unknown))?,
@@ -77,13 +77,13 @@ impl ChangeSeats {
 }
 
 impl Change {
-    /// The roster that is to follow the one in that status; `None` if all is as it is to be.
+    /// Returns the roster to propose next, or `None` if `status` already reflects the change.
     fn next(&mut self, status: &Status) -> Result<Option<NextRoster>, Error> {
         match self {
             Self::Replace { removed: Some(store), heir, .. } if !status.seats_store(Some(*store)) => {
                 match heir {
                     Some((waiting, store)) if !status.seats_store(*store) => Err(Error::invalid(format!(
-                        "another change came first: the node that waits for seat {waiting} has not got this seat"
+                        "a concurrent membership change won: the spare for seat {waiting} did not get this seat"
                     ))),
                     _ => Ok(None),
                 }
@@ -110,7 +110,7 @@ impl Change {
     }
 }
 
-/// The store in a seat that can do without it: others are up, and are a quorum.
+/// Returns the store in `seat`, provided that the other seats that are up form a quorum.
 fn store_in(status: &Status, seat: u8) -> Result<StoreId, Error> {
     let (size, quorum) = (status.cluster_size, status.needed());
     let held = status.seats.iter().find(|other| other.seat.get() == seat && u32::from(seat) <= size);
@@ -122,13 +122,14 @@ fn store_in(status: &Status, seat: u8) -> Result<StoreId, Error> {
     };
     let others = status.up() - usize::from(held.is_up());
     if others < quorum {
-        let why = format!("{quorum} other seats have to be up to replace seat {seat}, and {others} are");
-        return Err(Error::invalid(why));
+        return Err(Error::invalid(format!(
+            "cannot replace seat {seat}: {quorum} other seats have to be up (currently up: {others})"
+        )));
     }
     Ok(store)
 }
 
-/// The store of the node that waits for a seat which the cluster does not have.
+/// Returns the store of the spare that is waiting for `seat`, which must be above the cluster's size.
 fn waiting_for(status: &Status, seat: u8) -> Result<StoreId, Error> {
     let waits = |other: &&SeatStatus| {
         other.state == SeatState::Waiting && other.seat.get() == seat && !status.seats_store(other.store)
@@ -136,13 +137,15 @@ fn waiting_for(status: &Status, seat: u8) -> Result<StoreId, Error> {
     let waiting = status.seats.iter().find(waits).filter(|_| u32::from(seat) > status.cluster_size);
     waiting.and_then(|waiting| waiting.store).ok_or_else(|| {
         let why =
-            format!("no node waits for a new seat {seat}: start one with `paxoskv node {seat} --spare`");
+            format!("no spare is waiting for new seat {seat}: start one with `paxoskv node {seat} --spare`");
         Error::invalid(why)
     })
 }
 
-/// A cluster can have that size if enough of its seats are up. One that waits for its seat counts only where one seat decides
-/// alone, since others might accept the change when it is gone again; and only once it has copied all, since it could not vote before.
+/// Checks that a quorum of the new size is up.
+///
+/// A spare counts only in a single-seat cluster, because otherwise other seats could accept the change after the spare
+/// has gone. It must also have caught up, because it cannot vote until then.
 fn check_size(status: &Status, size: u8) -> Result<(), Error> {
     if Seat::new(size).is_none() {
         return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)));
@@ -157,11 +160,13 @@ fn check_size(status: &Status, size: u8) -> Result<(), Error> {
     if up >= quorum {
         return Ok(());
     }
-    let who = if status.cluster_size == 1 { " that know all keys" } else { " of those that there are now" };
-    Err(Error::invalid(format!("for a cluster of {size} seats, {quorum}{who} have to be up, and {up} are")))
+    let who = if status.cluster_size == 1 { "seats with all the data" } else { "of the existing seats" };
+    Err(Error::invalid(format!(
+        "cannot resize to {size} seats: {quorum} {who} have to be up (currently up: {up})"
+    )))
 }
 
-/// A cluster that outlives the loss of one store must do so while it grows, too.
+/// Checks that a cluster that tolerates one failure still does so while it grows.
 fn check_spares(status: &Status, size: u8) -> Result<(), Error> {
     let is_new = |seat: u8| u32::from(seat) > status.cluster_size && seat <= size;
     let spares = status.seats.iter().filter(|of| of.state == SeatState::Waiting && is_new(of.seat.get()));
@@ -169,7 +174,8 @@ fn check_spares(status: &Status, size: u8) -> Result<(), Error> {
         return Ok(());
     }
     Err(Error::invalid(format!(
-        "one failure would stop a cluster of {size} seats: start nodes for the new seats first, with `paxoskv node {size} --spare`"
+        "one failure would stop a cluster of {size} seats: start nodes for the new seats first, \
+         with `paxoskv node {size} --spare`"
     )))
 }
 

@@ -1,4 +1,4 @@
-//! Sessions. Keys can be bound to them, so that they are vacant once their owner has left or is suspected.
+//! Sessions: leases that end when their node closes them or fails.
 
 use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
@@ -13,11 +13,24 @@ use super::{Cluster, Shared};
 use crate::driver::{Command, Deadline, Topic, Waiting};
 use crate::types::{Effect, Error, SessionId, SessionState};
 
-/// A hold on a session of this node. Keys that were put [`bound_to`](crate::Put::bound_to) it are vacant, all in one
-/// instant, once it has ended: when it is closed or dropped, when its node leaves, or when a quorum of seats has
-/// suspected the node for as long as [`session_grace`](crate::Settings::session_grace).
+/// A lease that ties keys to the lifetime of this node.
 ///
-/// A session is not a connection: links may break and come back, as long as within the grace.
+/// Create one with [`Cluster::open_session`], and attach keys to it with [`Put::bound_to`](crate::Put::bound_to). When
+/// the session ends, all its keys become vacant atomically. It ends when:
+///
+/// * It is [closed](Self::close) or dropped. Dropping does not end the node's own [`Cluster::session`].
+/// * Its node leaves the cluster.
+/// * A quorum of seats has suspected the node for [`session_grace`](crate::Settings::session_grace).
+/// * Any node calls [`Cluster::end_session`] on it.
+///
+/// # Suspension
+///
+/// A session is not a connection: it survives a disconnection that is shorter than the grace period. If no quorum
+/// acknowledges the node for [`suspend_after`](crate::Settings::suspend_after), the session is *suspended*: the cluster
+/// may soon end it, and the node may not be able to find out. A suspended session can resume with its keys intact, but
+/// an ended one never does. Use [`states`](Self::states) to follow both.
+///
+/// # Examples
 ///
 /// ```
 /// # use futures::executor::LocalPool;
@@ -29,20 +42,20 @@ use crate::types::{Effect, Error, SessionId, SessionState};
 /// # pool.spawner().spawn_local(async { driver.await.expect("memory does not fail") })?;
 /// # pool.run_until(async {
 /// let session = cluster.open_session().await?;
-/// cluster.put("here", "I am").bound_to(&session).await?;
-/// assert_eq!(cluster.owner("here").await?, Some(session.id()));
+/// cluster.put("worker/1", "online").bound_to(&session).await?;
+/// assert_eq!(cluster.owner("worker/1").await?, Some(session.id()));
 ///
 /// session.close().await?;
-/// assert_eq!(cluster.get("here").await?, None);
+/// assert_eq!(cluster.get("worker/1").await?, None);
 /// # Ok::<(), paxoskv_core::Error>(())
 /// # })?;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-#[must_use = "a session that is dropped has ended"]
+#[must_use = "dropping a session ends it"]
 pub struct Session {
     id: SessionId,
     cluster: Cluster,
-    /// Whether it ends with this hold on it; the node's own does not.
+    /// Whether dropping this value ends the session. False for the node's own session.
     owned: bool,
 }
 
@@ -53,7 +66,7 @@ impl fmt::Debug for Session {
 }
 
 impl Session {
-    /// Its name, by which any node can bind keys to it and monitor it.
+    /// Returns the session's ID, with which any node can attach keys to it, monitor it or send it messages.
     pub fn id(&self) -> SessionId {
         self.id
     }
@@ -62,12 +75,14 @@ impl Session {
         &self.cluster
     }
 
-    /// How it is, as far as this node knows.
+    /// Returns the session's state, as far as this node knows.
     pub fn state(&self) -> SessionState {
         self.cluster.shared.published.session(self.id.n)
     }
 
-    /// How it is, now and whenever that changes; a slow reader misses what lies between. Ends after it has ended.
+    /// Streams the session's current state and then each change.
+    ///
+    /// A slow reader skips intermediate states. The stream finishes after reporting that the session has ended.
     pub fn states(&self) -> impl Stream<Item = SessionState> + Send + Unpin + use<> {
         let mut waiting = self.waiting();
         let mut seen: Option<SessionState> = None;
@@ -87,7 +102,7 @@ impl Session {
         Waiting::new(self.cluster.shared.published.clone(), Topic::Session(self.id.n))
     }
 
-    /// Resolves once `wanted` finds something in the state.
+    /// Resolves once `wanted` returns `Some` for the session's state.
     pub(crate) fn until<T, F: Fn(SessionState) -> Option<T>>(
         &self,
         wanted: F,
@@ -96,20 +111,26 @@ impl Session {
         poll_fn(move |cx| waiting.poll_session(cx, &wanted))
     }
 
-    /// Resolves when it has ended, for ever.
+    /// Waits until this node knows that the session has ended.
+    ///
+    /// A node that is cut off may learn this long after its keys have become vacant. To stop work in time, watch
+    /// [`states`](Self::states) for a suspension.
     pub async fn ended(&self) {
         self.until(|state| state.ended.then_some(())).await;
     }
 
-    /// Ends it; resolves when that is decided. To drop the session has the same effect, some time later.
+    /// Ends the session, and waits until the cluster has chosen that end. Its keys are then vacant.
+    ///
+    /// This waits indefinitely for a quorum. Dropping a session from [`Cluster::open_session`] ends it in the
+    /// background instead.
     ///
     /// # Errors
-    /// [`Error::Closed`] where the node has left.
+    /// [`Error::Closed`] if the node has left.
     pub async fn close(self) -> Result<(), Error> {
         self.close_until(Deadline::NEVER).await
     }
 
-    /// Ends it as a step of another call.
+    /// Ends the session within another call's deadline.
     pub(crate) async fn close_until(self, due: Deadline) -> Result<(), Error> {
         Call { cluster: self.cluster.clone(), due }.end(self.id.lease()).await
     }
@@ -118,19 +139,19 @@ impl Session {
 impl Drop for Session {
     fn drop(&mut self) {
         if self.owned {
-            // Where the driver is gone, so is the session.
+            // If the driver has stopped, the session ends anyway.
             self.cluster.shared.send(Command::CloseSession { n: self.id.n }).ok();
         }
     }
 }
 
-/// The session of a node itself, once somebody has asked for it.
+/// The node's own session, opened on first use.
 #[derive(Default)]
 pub(super) struct OwnSession(Mutex<Option<SessionId>>);
 
 impl OwnSession {
-    /// The session, unless it has ended. Where there is none, it is `opened` from now on. Nothing comes in between, so
-    /// all that ask at one time are given the same.
+    /// Returns the current session, first replacing it with `opened` if it is missing or has ended. This is atomic, so
+    /// concurrent callers get the same session.
     pub(super) fn settle(
         &self,
         opened: Option<SessionId>,
@@ -144,11 +165,11 @@ impl OwnSession {
     }
 }
 
-/// A session to be opened: see [`Cluster::open_session`] and [`Cluster::session`].
+/// A call that opens a session. Created by [`Cluster::open_session`] and [`Cluster::session`].
 #[must_use = "a session is not opened until this is awaited"]
 pub struct OpenSession {
     pub(super) caller: Caller,
-    /// Whether it is the node's own, of which there is one.
+    /// Whether to return the node's own session instead of a new one.
     pub(super) own: bool,
 }
 
@@ -184,7 +205,7 @@ impl OpenSession {
     }
 }
 
-/// Closes a session that was opened for a call whose future is dropped before it has taken the answer.
+/// Closes the new session if the call's future is dropped before it receives the reply.
 struct Opening<'a> {
     shared: &'a Shared,
     answer: oneshot::Receiver<Result<SessionId, Error>>,
@@ -208,7 +229,7 @@ impl IntoFuture for OpenSession {
     }
 }
 
-/// A wait for the end of a session: see [`Cluster::monitor`].
+/// A call that waits for a session to end. Created by [`Cluster::monitor`].
 #[must_use = "this does nothing until it is awaited"]
 pub struct Monitor {
     pub(super) caller: Caller,
@@ -228,11 +249,13 @@ impl IntoFuture for Monitor {
 }
 
 impl Cluster {
-    /// Ends a session of any node, and resolves when that is decided. Its owner learns of it afterwards, like the holder of a lock that
-    /// is [stolen](crate::recipes::Lock::steal). So this is for sessions that their owners have given up.
+    /// Ends a session of any node, and waits until the cluster has chosen that end.
+    ///
+    /// The owner finds out only afterwards, like the holder of a [stolen](crate::recipes::Lock::steal) lock, so use
+    /// this for sessions that their owners have abandoned.
     ///
     /// # Errors
-    /// [`Error::Closed`] and [`Error::Overloaded`].
+    /// [`Error::Closed`] if this node has left, or [`Error::Overloaded`] if too many requests are in flight.
     pub fn end_session(&self, session: SessionId) -> impl Future<Output = Result<(), Error>> + Send + use<> {
         let call = self.caller().begin();
         async move { call.end(session.lease()).await }
@@ -243,8 +266,11 @@ impl Cluster {
         self.shared.published.session(n).ended
     }
 
-    /// The [numbers](SessionId::n) of the sessions that this node has opened and not dropped, but for [its own](Self::session). Each lock has
-    /// one, also while it is waited for. A node that is about to stand still can ask another to [end](Self::end_session) them.
+    /// Returns the [numbers](SessionId::n) of the sessions that this node has opened and not dropped, excluding [its
+    /// own](Self::session).
+    ///
+    /// Every lock has a session, including while it is being waited for. A node that is about to be paused can ask
+    /// another to [end](Self::end_session) these sessions.
     pub fn open_sessions(&self) -> Vec<u64> {
         let own = self.shared.own_session.settle(None, |_| false).map(|own| own.n);
         let mut all = self.shared.published.sessions();

@@ -1,4 +1,4 @@
-//! The state of the cluster, once or as it changes.
+//! Cluster status.
 
 use std::future::IntoFuture;
 use std::pin::Pin;
@@ -13,8 +13,8 @@ use crate::driver::{Command, Waiting};
 use crate::types::{Error, KeyId, Status, StoreId};
 use crate::wire::{Op, Outcome};
 
-/// A status to be awaited: see [`Cluster::status`](crate::Cluster::status).
-#[must_use = "a status does nothing until it is awaited"]
+/// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
+#[must_use = "a status request does nothing until it is awaited"]
 pub struct StatusCall {
     pub(super) caller: Caller,
 }
@@ -37,21 +37,23 @@ impl IntoFuture for StatusCall {
 }
 
 impl Cluster {
-    /// How many vacant keys there are whose names are yet to be forgotten, as one seat knows it: see
+    /// Returns the number of vacant keys awaiting compaction, as one seat sees it. See
     /// [`Settings::keep_names`](crate::Settings::keep_names).
     ///
     /// # Errors
-    /// [`Error::Closed`] and [`Error::Overloaded`].
+    /// [`Error::Closed`] if this node has left, or [`Error::Overloaded`] if too many requests are in flight.
     pub async fn vacant_keys(&self) -> Result<u64, Error> {
         match self.caller().begin().run(Op::Peek { id: KeyId::of_vacancies() }).await? {
             Outcome::Value { entry, .. } => entry.value.decode(),
-            // The seat is of an earlier release.
+            // Seats of earlier releases do not report this count.
             _ => Ok(0),
         }
     }
 
-    /// Where the node of a store, as a [status](Self::status) names it, has said last that it can be reached: addresses in the notations
-    /// of its transports. There are none where this node has not heard of any, or has left.
+    /// Returns the addresses last advertised by the node that has `store`, in the formats of its transports.
+    ///
+    /// Store IDs are listed in the [`status`](Self::status). The result is empty if this node knows no address, or has
+    /// left.
     pub async fn addresses(&self, store: StoreId) -> Vec<String> {
         let (reply, addresses) = oneshot::channel();
         self.shared.send(Command::Addresses { store, reply }).ok();
@@ -59,7 +61,7 @@ impl Cluster {
     }
 }
 
-/// The states of a cluster, as one node sees them: see [`Cluster::statuses`](crate::Cluster::statuses).
+/// A stream of one node's view of the cluster. Created by [`Cluster::statuses`](crate::Cluster::statuses).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct Statuses {
     pub(super) waiting: Waiting,

@@ -1,4 +1,4 @@
-//! Calls leave nothing behind, and share one session.
+//! Tests of call cleanup, watches, erases and the node's own session.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use futures::{FutureExt, StreamExt};
 use crate::Cluster;
 use crate::virtual_time::World;
 
-/// A cluster of one, whose writes take some time, so that calls are under way together.
+/// A single-seat cluster with slow writes, so that calls overlap.
 fn world() -> (World, Cluster) {
     let mut world = World::new();
     let cluster = world.slow(Duration::from_millis(50));
@@ -30,7 +30,7 @@ fn what_is_polled_and_dropped_leaves_nothing_behind() {
     assert_eq!(cluster.shared.published.waiting(), before);
 }
 
-/// The beginning of a watch takes several pages. What one of them has told may be over before the next one comes.
+/// The initial listing spans several pages, and an entry can end before the next page is fetched.
 #[test]
 fn a_watcher_of_many_keys_is_told_of_one_that_ends_while_it_begins() {
     let mut world = World::new();
@@ -73,8 +73,7 @@ fn the_own_session_is_one_however_many_ask_at_once() {
     assert_eq!(one.take().unwrap().id(), other.take().unwrap().id());
 }
 
-/// The own session has ended. A thread that has opened another one finds that, and before it has made its own the new
-/// one, a second thread comes with a third.
+/// The node's own session has ended, and two threads race to install a replacement.
 #[cfg(not(target_family = "wasm"))]
 #[test]
 fn of_two_threads_that_open_the_own_session_one_is_first() {
@@ -90,8 +89,8 @@ fn of_two_threads_that_open_the_own_session_one_is_first() {
     let one = own.settle(Some(session(1)), |id| {
         let own = own.clone();
         std::thread::spawn(move || sender.send(own.settle(Some(session(2)), has_ended)));
-        // It must not come to anything until this is done, so waiting for it is in vain.
-        assert!(settled.recv_timeout(Duration::from_millis(50)).is_err(), "it came in between");
+        // The second thread must block until this closure returns.
+        assert!(settled.recv_timeout(Duration::from_millis(50)).is_err(), "it did not block");
         has_ended(id)
     });
     assert_eq!((one, settled.recv().unwrap()), (Some(session(1)), Some(session(1))));

@@ -11,10 +11,10 @@ use crate::sorted::{Gather, Map};
 use crate::types::{Bucket, Error, Generation, Key, KeyId};
 use crate::wire::{Change, Cursor, Op, Outcome, Version};
 
-/// A stream of this crate: boxed, so that its code is there once, and `Send`.
+/// The stream of a call. Boxed to avoid duplicating its code in every caller.
 pub(super) type Items<T> = Pin<Box<dyn Stream<Item = Result<T, Error>> + Send>>;
 
-/// The states of one key: see [`Cluster::watch`](crate::Cluster::watch).
+/// A stream of one key's states. Created by [`Cluster::watch`](crate::Cluster::watch).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct Watch {
     caller: Caller,
@@ -23,7 +23,7 @@ pub struct Watch {
     states: Option<Items<State>>,
 }
 
-/// How far a watch of one key has come.
+/// The progress of a single-key watch.
 struct At {
     call: Call,
     id: KeyId,
@@ -32,7 +32,7 @@ struct At {
 }
 
 impl At {
-    /// Begins with what a quorum says; from there on, what one seat learns.
+    /// The first state comes from a linearizable read, and later ones from one seat.
     async fn next(&mut self) -> Result<State, Error> {
         loop {
             let id = self.id.clone();
@@ -57,7 +57,7 @@ impl Watch {
     bucket_method!(target.bucket);
     library_method!(target.bucket);
 
-    /// Tells of states of that generation and later ones only.
+    /// Skips states whose generation is lower than `generation`.
     pub fn from(mut self, generation: Generation) -> Self {
         self.from = generation;
         self
@@ -88,7 +88,7 @@ impl Stream for Watch {
     }
 }
 
-/// The states of many keys: see [`Cluster::watch_prefix`](crate::Cluster::watch_prefix).
+/// A stream of the states of keys with a prefix. Created by [`Cluster::watch_prefix`](crate::Cluster::watch_prefix).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct WatchPrefix {
     caller: Caller,
@@ -107,7 +107,8 @@ impl WatchPrefix {
     bucket_method!(bucket);
     library_method!(bucket);
 
-    /// Tells in the beginning of keys that have become vacant, too: for whoever has watched them before, and was away.
+    /// Includes keys that have become vacant in the initial listing, so that a returning watcher learns what ended
+    /// while it was away.
     pub fn with_vacant(mut self) -> Self {
         self.with_vacant = true;
         self
@@ -151,31 +152,32 @@ impl Stream for WatchPrefix {
     }
 }
 
-/// So many keys are asked for between two requests for changes.
+/// The maximum number of missing keys to read between two requests for changes.
 const AT_A_TIME: usize = 64;
 
-/// How far a watch of many keys has come.
+/// The progress of a prefix watch.
 struct Following {
     call: Call,
     bucket: Bucket,
     prefix: String,
     after: Option<Cursor>,
     page: std::vec::IntoIter<Change>,
-    /// How far each key has come, since another seat may report it again, or not know it yet; and the last list that has named it.
+    /// Each key's latest version, and the last listing that included it. The version filters out duplicate and stale
+    /// states after a switch to another seat.
     known: Map<Key, (Version, u32)>,
-    /// How many lists were begun, and whether the last one goes on.
+    /// The number of full listings started. `is_listing` is set while the latest is in progress.
     list: u32,
     is_listing: bool,
-    /// Keys with values that the last list does not name. They may be vacant, and forgotten.
+    /// Keys that had values but are absent from the latest listing. They may be vacant and compacted.
     missing: Vec<Key>,
     with_vacant: bool,
-    /// Whether the changes that come are still the state in the beginning, of which only values are given.
+    /// Whether the initial listing, which reports only values, is still in progress.
     beginning: bool,
     more: bool,
 }
 
 impl Following {
-    /// The state of a key, if it is news.
+    /// Records a key's state, and returns it if it should be reported.
     fn take_in(&mut self, key: Key, state: State) -> Option<(Key, State)> {
         let (version, list) = (state.version(), self.list);
         let known = self.known.entry(key.clone()).or_default();
@@ -185,11 +187,11 @@ impl Following {
             return None;
         }
         known.0 = version;
-        // A list has keys that were vacant before, in a later generation where names were forgotten.
+        // A listing repeats keys that were already vacant, with a higher generation after a compaction.
         if self.is_listing && !self.with_vacant && !version.valued && !before.valued {
             return None;
         }
-        // An entry that is over was never seen.
+        // The initial listing omits the end of an entry that was never reported.
         (!self.beginning || version.valued || before.valued).then_some((key, state))
     }
 
@@ -206,7 +208,7 @@ impl Following {
                 let all = self.known.iter().filter(|(_, known)| is_missing(known));
                 self.missing = all.map(|(key, _)| key.clone()).gather();
             }
-            // A few at a time: a seat that has missed much names them itself, a little later.
+            // Read only a few at a time: a seat that is catching up will soon report the rest itself.
             for _ in 0..AT_A_TIME {
                 let Some(key) = self.missing.pop() else { break };
                 if self.known.get(&key).is_some_and(|known| known.1 == self.list) {
