@@ -11,12 +11,12 @@ use crate::api::{Cluster, Get, Put, Session};
 use crate::driver::Deadline;
 use crate::types::{Effect, Error, Generation, Grant, Key, SessionId};
 
-/// How many parties a barrier can have.
+/// The maximum number of parties.
 const PARTIES: u32 = 4_096;
 
 const BUCKET: &str = "$barrier";
 
-/// A barrier: see [`Cluster::barrier`].
+/// A handle to a named, single-use barrier. Created by [`Cluster::barrier`].
 #[derive(Clone, Debug)]
 pub struct Barrier {
     cluster: Cluster,
@@ -25,8 +25,11 @@ pub struct Barrier {
 }
 
 impl Cluster {
-    /// The barrier of that name: it opens, once and for ever, when so many parties wait at it at one time, from 1 to
-    /// 4,096. All of them must name the same number.
+    /// Returns a handle to the named barrier, which opens when `parties` callers are waiting at the same time.
+    ///
+    /// Once open, the barrier stays open permanently. `parties` must be from 1 to 4,096, and the same for all callers.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -55,20 +58,20 @@ impl Cluster {
 }
 
 impl Barrier {
-    /// Waits until all have come. A party that is lost while it waits has not come, and takes its place anew when it is
-    /// back.
+    /// Waits until all parties have arrived.
     ///
-    /// Resolves to the fencing token of the place that was taken, 0 where there was none to take.
+    /// A party whose session is suspended or ends gives up its slot, and arrives again once it reconnects. Resolves to
+    /// the fencing token of the slot that this party took, or to 0 if all slots were taken.
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] for a number of parties that is not from 1 to 4,096.
+    /// [`Error::InvalidArgument`] if the number of parties is not from 1 to 4,096.
     pub fn wait(&self) -> BarrierWait {
         BarrierWait { caller: self.cluster.caller(), barrier: self.clone() }
     }
 }
 
-/// A wait at a barrier: see [`Barrier::wait`].
-#[must_use = "nobody waits until this is awaited"]
+/// A call that waits at a barrier. Created by [`Barrier::wait`].
+#[must_use = "a barrier wait does nothing until it is awaited"]
 pub struct BarrierWait {
     caller: Caller,
     barrier: Barrier,
@@ -85,7 +88,7 @@ impl IntoFuture for BarrierWait {
         Box::pin(async move {
             let Barrier { name, parties, .. } = self.barrier;
             if !(1..=PARTIES).contains(&parties) {
-                return Err(Error::invalid(format!("a barrier is for 1 to {PARTIES} parties")));
+                return Err(Error::invalid(format!("a barrier must have 1 to {PARTIES} parties")));
             }
             let call = self.caller.begin();
             let party = Party { cluster: call.cluster, due: call.due, name, parties };
@@ -94,7 +97,7 @@ impl IntoFuture for BarrierWait {
     }
 }
 
-/// One party that waits.
+/// One waiting party.
 struct Party {
     cluster: Cluster,
     due: Deadline,
@@ -117,12 +120,13 @@ impl Party {
             if let Some(token) = passed {
                 return Ok(token);
             }
-            // The old place has to be vacant before another is taken, or one party would count for two.
+            // Vacate the old place before taking another, or this party would count twice.
             session.close_until(self.due).await?;
         }
     }
 
-    /// The fencing token of the place, once the barrier is open; `None` where there was no place and one may be now.
+    /// Returns the place's fencing token once the barrier opens, or `None` to retry because a place may have become
+    /// free.
     async fn wait_with(&self, session: &Session) -> Result<Option<Generation>, Error> {
         let open = self.key("open");
         let mut taken = Vec::new();
@@ -130,7 +134,7 @@ impl Party {
             let place = self.key(place);
             let chosen = self.put(&place).bound_to(session).await?;
             if chosen.won() {
-                // Of those who take a place, the last sees all.
+                // The last party to take a place sees all the others.
                 if self.all_are_there().await? {
                     self.put(&open).await?;
                 }
@@ -146,8 +150,8 @@ impl Party {
             }
             taken.push((Key::new(&place)?, chosen.generation()));
         }
-        // A party may have to be replaced before the barrier opens: one that is lost later, or has been since it was
-        // found there.
+        // All places are taken. Wait for the barrier to open, or for a place to become vacant, which may already have
+        // happened since it was read.
         let opened = pin!(self.get(&open).wait().into_future());
         let mut changes = self.cluster.watch_prefix(&self.key("")).library(BUCKET).with_vacant();
         let vacant = pin!(async {
@@ -164,7 +168,7 @@ impl Party {
         }
     }
 
-    /// Whether `owner` is a session of the same node as `own` that nobody uses any more. Its end may be undecided yet.
+    /// Whether `owner` is a dropped session of the same node as `own`. Its end may not have been chosen yet.
     fn was_dropped_here(&self, owner: SessionId, own: &Session) -> bool {
         owner.incarnation == own.id().incarnation && self.cluster.has_dropped(owner.n)
     }
@@ -181,7 +185,7 @@ impl Party {
         self.cluster.get(key).library(BUCKET).due(self.due)
     }
 
-    /// Whether all places are taken at one time: by the same in two looks, one after the other.
+    /// Whether all places were taken at the same time, shown by two consecutive scans with equal generations.
     async fn all_are_there(&self) -> Result<bool, Error> {
         let first = self.generations().await?;
         Ok(first.is_some() && first == self.generations().await?)

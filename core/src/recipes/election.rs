@@ -9,11 +9,14 @@ use crate::types::{Error, Value};
 use crate::wire::Turn;
 
 holding! {
-    /// An office that is held until it is released, dropped or lost: see [`Election::campaign`].
-    Leadership, "the office"
+    /// The leadership of an election. Created by awaiting [`Election::campaign`].
+    ///
+    /// Dropping it resigns. Leadership can also be lost while this value exists: run the leader's work concurrently
+    /// with [`lost`](Self::lost), and pass the [`token`](Self::token) to any resource that only the leader may change.
+    Leadership, "the leadership"
 }
 
-/// An election: see [`Cluster::election`].
+/// A handle to a named election. Created by [`Cluster::election`].
 #[derive(Clone, Debug)]
 pub struct Election {
     cluster: Cluster,
@@ -21,7 +24,16 @@ pub struct Election {
 }
 
 impl Cluster {
-    /// The election of that name: one leader at a time, whose value all can see.
+    /// Returns a handle to the named election, which has at most one leader at a time.
+    ///
+    /// Candidates call [`campaign`](Election::campaign) with a value, such as their address. Any node can
+    /// [read](Election::leader) the leader's value, [observe](Election::observe) changes of leader, or
+    /// [call](Election::call) the leader. Creating the handle does not contact the cluster.
+    ///
+    /// Leadership has the same guarantees as a [lock](Self::lock), including its fencing token. It is an
+    /// application-level role: the cluster itself has no leader.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -35,13 +47,13 @@ impl Cluster {
     /// use std::time::Duration;
     ///
     /// let election = cluster.election("chief");
-    /// let office = election.campaign("http://10.0.0.1:8080").timeout(Duration::from_secs(10)).await?;
-    /// // Everybody finds the leader's value; its generation is the leader's fencing token.
+    /// let leadership = election.campaign("http://10.0.0.1:8080").timeout(Duration::from_secs(10)).await?;
+    /// // Any node can read the leader's value. Its generation is the leader's fencing token.
     /// let leader = election.leader().await?.expect("there is a leader");
     /// assert_eq!(leader.value::<String>()?, "http://10.0.0.1:8080");
-    /// assert_eq!(leader.generation(), office.token());
-    /// // A leader works until the office is lost, as in `select(work, office.lost())`, or gives it up.
-    /// office.release().await?;
+    /// assert_eq!(leader.generation(), leadership.token());
+    /// // A leader works until it is deposed, as in `select(work, leadership.lost())`, or resigns.
+    /// leadership.release().await?;
     /// assert_eq!(election.leader().await?, None);
     /// # Ok::<(), paxoskv_core::Error>(())
     /// # })?;
@@ -51,32 +63,43 @@ impl Cluster {
         Election { cluster: self.clone(), name: name.into() }
     }
 
-    /// The elections that have a leader, as far as one seat has learned: with the leaders' values, fencing tokens and sessions.
+    /// Lists the elections that have a leader, as far as one seat has learned them.
+    ///
+    /// Each item has the election's name as its key, and the leader's value, fencing token and session.
     pub fn elections(&self) -> Keys {
         self.keys("").library("$election")
     }
 }
 
 impl Election {
-    /// Stands for election with a value, for those who [`observe`](Self::observe) it, and waits until elected.
+    /// Joins the election as a candidate, and waits until elected.
+    ///
+    /// Once elected, `value` is visible through [`leader`](Self::leader) and [`observe`](Self::observe). Dropping the
+    /// future withdraws the candidacy. After losing leadership, drop the [`Leadership`] and campaign again.
     ///
     /// # Errors
-    /// When awaited: [`Error::InvalidArgument`] for a value that cannot be CBOR, [`Error::TooLarge`].
+    /// [`Error::InvalidArgument`] if the value cannot be encoded as CBOR, or [`Error::TooLarge`] if it or the
+    /// election's name is too large.
     pub fn campaign(&self, value: impl IntoValue) -> Campaign {
         let (caller, name) = (self.cluster.caller(), self.name.clone());
         Campaign { caller, name, value: value.into_value() }
     }
 
-    /// The leader's value, with its token as the generation; `None` where there is none.
+    /// Reads the current leader's value, whose generation is the leader's fencing token.
+    ///
+    /// Resolves to `None` if there is no leader. Use [`Get::wait`] to wait for one.
     pub fn leader(&self) -> Get {
         self.cluster.get(&self.name).library("$election")
     }
 
-    /// Asks whoever is in office, and waits for a leader where there is none. Resolves to the answer, with the leader's token as
-    /// the generation.
+    /// Sends a request to the leader, first waiting for one if necessary. Resolves to the answer, whose generation is
+    /// the leader's fencing token.
     ///
-    /// The leader finds requests in its office's [messages](Leadership::messages). Where a leader has not taken a
-    /// request, the next one gets it; where it may have, the call fails, since nobody else knows how far it has got.
+    /// The leader receives requests from [`Leadership::messages`]. If its session ends before it receives the request,
+    /// the request goes to the next leader. If it may have received the request, the call fails instead, so that no
+    /// request is handled twice.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -91,8 +114,8 @@ impl Election {
     ///
     /// let election = cluster.election("adder");
     /// let leads = async {
-    ///     let office = election.campaign("me").await?;
-    ///     let request = office.messages().next().await.expect("this leader is in office");
+    ///     let leadership = election.campaign("me").await?;
+    ///     let request = leadership.messages().next().await.expect("still the leader");
     ///     let (one, other): (u32, u32) = request.value()?;
     ///     request.answer(&(one + other)).await
     /// };
@@ -105,22 +128,25 @@ impl Election {
     /// ```
     ///
     /// # Errors
-    /// When awaited: [`Error::Timeout`] with [`Effect::Once`](crate::Effect::Once) where a leader was lost that may have taken the
-    /// request, [`Error::Refused`] where it has and will not answer, [`Error::Overloaded`] where too many wait for it;
-    /// [`Error::InvalidArgument`], [`Error::TooLarge`].
+    /// * [`Error::Timeout`] with [`Effect::Once`](crate::Effect::Once) if a leader that may have received the request
+    ///   was lost.
+    /// * [`Error::Refused`] if the leader received the request but will not answer.
+    /// * [`Error::Overloaded`] if too many requests are waiting for the leader.
+    /// * [`Error::InvalidArgument`] or [`Error::TooLarge`] if the request cannot be encoded or is too large.
     pub fn call(&self, request: impl IntoValue) -> CallLeader {
         let (caller, name) = (self.cluster.caller(), self.name.clone());
         CallLeader { caller, name, request: request.into_value() }
     }
 
-    /// The leaders, now and as they change.
+    /// Watches the election, yielding the current leader and then each change, as [`Cluster::watch`] does. A vacant
+    /// state means that there is no leader.
     pub fn observe(&self) -> Watch {
         self.cluster.watch(&self.name).library("$election")
     }
 }
 
-/// A campaign to be awaited: see [`Election::campaign`].
-#[must_use = "nobody stands for election until this is awaited"]
+/// A candidacy, which resolves to a [`Leadership`]. Created by [`Election::campaign`].
+#[must_use = "a campaign does nothing until it is awaited"]
 pub struct Campaign {
     caller: Caller,
     name: String,
@@ -136,8 +162,8 @@ impl Campaign {
         let put = call.cluster.put(&self.name, value).library("$election").in_turn(Turn::Last);
         match wait_for(&call.cluster, call.due, &Opened::default(), put).await? {
             Try::Granted(holding) => Ok(Leadership(holding)),
-            // Nobody but campaigns puts there, and only what can end.
-            _ => Err(Error::invalid("this office is taken for ever, so there is no use in waiting")),
+            // Only campaigns write this key, and their entries are never permanent.
+            _ => Err(Error::invalid("cannot campaign: this election has a permanent leader")),
         }
     }
 }
@@ -150,8 +176,8 @@ impl IntoFuture for Campaign {
     }
 }
 
-/// A request to a leader, to be awaited: see [`Election::call`].
-#[must_use = "nobody is asked until this is awaited"]
+/// A request to an election's leader. Created by [`Election::call`].
+#[must_use = "a request is not sent until this is awaited"]
 pub struct CallLeader {
     caller: Caller,
     name: String,
@@ -165,13 +191,13 @@ impl CallLeader {
         let (request, call) = (self.request?, self.caller.begin());
         loop {
             let leader = call.cluster.get(&self.name).library("$election").wait().due(call.due).await?;
-            // Only campaigns put there, and each has a session.
+            // Only campaigns write this key, and each has a session.
             let Some((leader, session)) = leader.and_then(|leader| Some((leader.clone(), leader.owner()?)))
             else {
-                return Err(Error::invalid("this office is held for ever, by nobody who could be asked"));
+                return Err(Error::invalid("cannot call the leader: its entry has no session"));
             };
             match call.cluster.call(session, request.clone()).due(call.due).await {
-                // Its session has ended before it took the request.
+                // The leader's session ended before it received the request, so try the next leader.
                 Err(Error::LeaseEnded) => {}
                 answer => return answer.map(|answer| leader.with_answer(answer)),
             }

@@ -1,4 +1,4 @@
-//! Locks, offices and names are held by virtue of a session.
+//! The common part of locks, leaderships and names: each is held through a session.
 
 use std::future::IntoFuture;
 use std::sync::{Mutex, PoisonError};
@@ -10,11 +10,12 @@ use crate::api::{Chosen, Cluster, Messages, Put, Session};
 use crate::driver::Deadline;
 use crate::types::{Effect, Error, Generation, Grant, Loss, SessionId, SessionState};
 
-/// Something that is held by virtue of a session of its own, until it is released, dropped or lost. A
-/// [`LockGuard`](super::LockGuard), a [`Leadership`](super::Leadership) and a
-/// [`NameRegistration`](super::NameRegistration) can each be made into one.
+/// A claim that is held through its own session until it is released, dropped or lost.
+///
+/// [`LockGuard`](super::LockGuard), [`Leadership`](super::Leadership) and [`NameRegistration`](super::NameRegistration)
+/// all convert into this type, so that code can handle them alike.
 #[derive(Debug)]
-#[must_use = "what is dropped is not held"]
+#[must_use = "dropping this releases it immediately"]
 pub struct Holding {
     session: Session,
     grant: Grant,
@@ -26,101 +27,118 @@ impl Holding {
         Self { session, grant, token }
     }
 
-    /// Holds by a session from now on, for a recipe of one's own, which has its own fencing tokens. `None` where the session is suspended, or
-    /// has ended.
+    /// Wraps a session for use in a custom recipe. The holding is lost as soon as the session is suspended or ends.
+    ///
+    /// Returns `None` if the session is already suspended or has ended. The [`token`](Self::token) is 0, so the recipe
+    /// must provide its own fencing tokens.
     pub fn by(session: Session) -> Option<Self> {
         Grant::new(session.state()).map(|grant| Self::new(session, grant, Generation(0)))
     }
 
-    /// The same with another fencing token.
     pub(super) fn with_token(self, token: Generation) -> Self {
         Self { token, ..self }
     }
 
-    /// The fencing token: higher for each holder.
+    /// Returns the fencing token, which increases with each holder.
     pub fn token(&self) -> Generation {
         self.token
     }
 
-    /// The session that this is bound to.
+    /// Returns the session through which this is held.
     pub fn session(&self) -> &Session {
         &self.session
     }
 
-    /// Whether it is still held, as far as this node can know. True never longer than until it may be lost, also where
-    /// the node's driver was not run for a while; but a lock can be [stolen](crate::recipes::Lock::steal).
+    /// Returns `true` if this is still held, as far as this node can know.
+    ///
+    /// This reads the clock, so it turns `false` in time even if the driver has not been polled. It cannot detect a
+    /// [steal](crate::recipes::Lock::steal) until the node is notified.
     pub fn is_held(&self) -> bool {
         self.grant.loss(self.session.state()).is_none()
     }
 
-    /// Resolves when it is lost: with [`Loss::Suspended`] before anybody else can be granted it, or with
-    /// [`Loss::Ended`]. A loss is final, also where the session comes back.
+    /// Waits until this is lost, and returns the reason.
+    ///
+    /// [`Loss::Suspended`] means that the node lost contact with a quorum, and is reported before anyone else can be
+    /// granted the claim, unless the process is paused. [`Loss::Ended`] means that the session has ended. A loss is
+    /// final, even if the session resumes.
     pub fn lost(&self) -> impl Future<Output = Loss> + use<> {
         let grant = self.grant;
         self.session.until(move |state| grant.loss(state))
     }
 
-    /// The messages to its session, until it is released or lost.
+    /// Streams the messages sent to the session, until this is released or lost.
     pub fn messages(&self) -> Messages {
         Box::pin(self.session.messages().take_until(self.lost()))
     }
 
-    /// Gives it up; resolves when that is decided. To drop it has the same effect, some time later.
+    /// Releases this, and waits until the cluster has chosen the release. Dropping releases it in the background.
     ///
     /// # Errors
-    /// [`Error::Closed`] where the node has left.
+    /// [`Error::Closed`] if the node has left.
     pub async fn release(self) -> Result<(), Error> {
         self.session.close().await
     }
 
-    /// Gives it up as a step of another call.
+    /// Releases this within another call's deadline.
     pub(super) async fn close_until(self, due: Deadline) -> Result<(), Error> {
         self.session.close_until(due).await
     }
 }
 
-/// A kind of holding: a type of its own for each, so that a lock cannot be given for an office.
+/// Defines a newtype around `Holding`, so that a lock cannot be passed where a leadership is expected.
 macro_rules! holding {
     ($(#[$doc:meta])* $name:ident, $what:literal) => {
         $(#[$doc])*
         #[derive(Debug)]
-        #[must_use = "what is dropped is not held"]
+        #[must_use = "dropping this releases it immediately"]
         pub struct $name(pub(crate) $crate::recipes::Holding);
 
         impl $name {
-            #[doc = concat!("The fencing token: higher for each holder of ", $what, ".")]
+            #[doc = concat!("Returns the fencing token, which increases with each holder of ", $what, ".")]
+            ///
+            /// Send it with every request to the protected resource: see [fencing tokens](crate::recipes).
             pub fn token(&self) -> $crate::types::Generation {
                 self.0.token()
             }
 
-            #[doc = concat!("The session that ", $what, " is bound to.")]
+            #[doc = concat!("Returns the session through which ", $what, " is held.")]
             pub fn session(&self) -> &$crate::api::Session {
                 self.0.session()
             }
 
-            #[doc = concat!("Whether ", $what, " is still held, as far as this node can know, by the clock of its timer.")]
-            /// True never longer than until it may be lost, also where the node's driver was not run for a while.
+            #[doc = concat!("Returns `true` if ", $what, " is still held, as far as this node can know.")]
+            ///
+            /// This reads the node's timer, so it turns `false` in time even if the driver has not been polled. The
+            /// process can still be paused right after the check, so only the [`token`](Self::token) makes a write
+            /// safe.
             pub fn is_held(&self) -> bool {
                 self.0.is_held()
             }
 
-            #[doc = concat!("Resolves when ", $what, " is lost:")]
-            /// with [`Loss::Suspended`](crate::Loss::Suspended) before anybody else can be granted it, or with
-            /// [`Loss::Ended`](crate::Loss::Ended). A loss is final, also where the session comes back.
+            #[doc = concat!("Waits until ", $what, " is lost, and returns the reason.")]
+            ///
+            /// * [`Loss::Suspended`](crate::Loss::Suspended): the node lost contact with a quorum. This is reported
+            ///   before anyone else can take over, unless the process is paused.
+            /// * [`Loss::Ended`](crate::Loss::Ended): the session has ended, and there may already be a new holder.
+            ///
+            /// A loss is final, even if the session resumes. Stop the protected work and drop this value, so that
+            /// others can take over.
             pub async fn lost(&self) -> $crate::types::Loss {
                 self.0.lost().await
             }
 
-            #[doc = concat!("The messages to the session of ", $what, ", until that is released or lost.")]
+            #[doc = concat!("Streams the messages sent to the holder, until ", $what, " is released or lost.")]
             pub fn messages(&self) -> $crate::api::Messages {
                 self.0.messages()
             }
 
-            #[doc = concat!("Gives ", $what, " up; resolves when that is decided.")]
-            /// To drop it has the same effect, some time later.
+            #[doc = concat!("Releases ", $what, ", and waits until the cluster has chosen the release.")]
+            ///
+            /// This waits indefinitely for a quorum. Dropping the value releases it in the background instead.
             ///
             /// # Errors
-            /// [`Error::Closed`](crate::Error::Closed) where the node has left.
+            /// [`Error::Closed`](crate::Error::Closed) if the node has left.
             pub async fn release(self) -> Result<(), $crate::types::Error> {
                 self.0.release().await
             }
@@ -136,16 +154,16 @@ macro_rules! holding {
 
 pub(super) use holding;
 
-/// The outcome of a try to be granted something.
+/// The outcome of one acquisition attempt.
 pub(super) enum Try {
     Granted(Holding),
-    /// Another has it.
+    /// Someone else holds it.
     Taken(Chosen),
-    /// The own session did not last.
+    /// The attempt's session was suspended or ended.
     Interrupted,
 }
 
-/// The outcome of a try whose put has come back.
+/// The outcome of an attempt whose put has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
     Granted,
@@ -153,9 +171,8 @@ enum Verdict {
     Interrupted,
 }
 
-/// Decides what a put grants, by how the session is after it: a node that was suspended in between may have been
-/// suspected by a quorum, so another may have been granted the same since, and the put's
-/// win may be older than that.
+/// Interprets a put's result, given the session's state afterwards. A win does not count if the node was suspended in
+/// the meantime: a quorum may since have ended the session and granted the key to someone else.
 fn verdict(grant: Grant, after: SessionState, won: bool) -> Verdict {
     match grant.loss(after) {
         Some(_) => Verdict::Interrupted,
@@ -164,10 +181,10 @@ fn verdict(grant: Grant, after: SessionState, won: bool) -> Verdict {
     }
 }
 
-/// The session by which something is to be held, once that is open.
+/// The current attempt's session, once it is open.
 pub(super) type Opened = Mutex<Option<SessionId>>;
 
-/// Tries to be granted what a put stands for, with a session of its own, until then.
+/// Makes one attempt: opens a session and runs `put` attached to it.
 pub(super) async fn try_for(
     cluster: &Cluster,
     due: Deadline,
@@ -192,7 +209,7 @@ pub(super) async fn try_for(
     })
 }
 
-/// Awaits a put for as long as the grant is not lost.
+/// Runs a put, returning `None` if the grant is lost first.
 pub(super) async fn put_unless_lost(
     session: &Session,
     grant: Grant,
@@ -201,13 +218,13 @@ pub(super) async fn put_unless_lost(
     let lost = std::pin::pin!(session.until(move |state| grant.loss(state)));
     match select(put.into_future(), lost).await {
         Either::Left((Err(Error::LeaseEnded), _)) | Either::Right(_) => Ok(None),
-        // Nothing comes of it any more: the session is dropped with the call.
+        // The put has no lasting effect, because the session is dropped with the call.
         Either::Left((Err(error), _)) => Err(error.with_effect(Effect::None)),
         Either::Left((Ok(chosen), _)) => Ok(Some(chosen)),
     }
 }
 
-/// Tries until the own session lasts. With a put that waits for its turn it is granted then, or taken for ever.
+/// Retries until an attempt is not interrupted. A queued put is then either granted or has found a permanent entry.
 pub(super) async fn wait_for(
     cluster: &Cluster,
     due: Deadline,
@@ -224,7 +241,7 @@ pub(super) async fn wait_for(
 
 #[cfg(test)]
 thread_local! {
-    /// Taken out by the test that shows what this rule is for.
+    /// Disabled by the mutation test that shows why the check is needed.
     pub(super) static CHECKS_BEFORE_GRANT: std::cell::Cell<bool> = const { std::cell::Cell::new(true) };
 }
 

@@ -11,11 +11,17 @@ use crate::types::{Effect, Error, Key, Value};
 use crate::wire::Turn;
 
 holding! {
-    /// A lock that is held until it is released, dropped or lost: see [`Cluster::lock`].
+    /// A held lock. Created by awaiting [`Cluster::lock`].
+    ///
+    /// Dropping the guard releases the lock. Unlike a local mutex, the lock can also be lost while the guard exists:
+    /// run the protected work concurrently with [`lost`](Self::lost), and pass the [`token`](Self::token) to the
+    /// resource.
     LockGuard, "the lock"
 }
 
-/// A lock to be awaited: see [`Cluster::lock`].
+/// A lock request and its options. Created by [`Cluster::lock`].
+///
+/// Await it to wait for the lock, or call [`try_now`](Self::try_now) or [`steal`](Self::steal).
 #[must_use = "a lock is not taken until it is awaited"]
 pub struct Lock {
     caller: Caller,
@@ -25,10 +31,27 @@ pub struct Lock {
 }
 
 impl Cluster {
-    /// The lock of that name, to be awaited: one holder at a time, in the whole cluster.
+    /// Acquires the named cluster-wide lock, waiting until it is free.
     ///
-    /// Those who wait stand in a queue at one seat each, and one of them goes on when the holder releases the lock or
-    /// is lost; nobody polls, and there is no stampede.
+    /// The lock is exclusive unless you request it as [`shared`](Lock::shared). It is held until the [`LockGuard`] is
+    /// released or dropped, or the lock is lost. It is not reentrant: a second request from the same node waits like
+    /// any other.
+    ///
+    /// Each waiter queues at one seat, and one waiter proceeds when the holder releases the lock or fails. There is no
+    /// polling and no thundering herd. Dropping the future leaves the queue.
+    ///
+    /// # Losing the lock
+    ///
+    /// If the node loses contact with a quorum, [`LockGuard::lost`] resolves before the cluster can grant the lock to
+    /// anyone else. This assumes that clocks run at about the same rate, the process is not paused, and nobody
+    /// [steals](Lock::steal) the lock. To be safe without these assumptions, have the protected resource check the
+    /// [fencing token](LockGuard::token).
+    ///
+    /// # Errors
+    /// When awaited, [`Error::InvalidArgument`] if the [`held_by`](Lock::held_by) value cannot be encoded as CBOR, or
+    /// [`Error::TooLarge`] if it or the name is too large.
+    ///
+    /// # Examples
     ///
     /// ```
     /// # use futures::executor::LocalPool;
@@ -55,14 +78,16 @@ impl Cluster {
         Lock { caller: self.caller(), name: name.into(), holder: (&true).into_value(), shared: false }
     }
 
-    /// The locks that are held, as far as one seat has learned: the keys are their names, the values what their holders say of
-    /// [themselves](Lock::held_by), the generations their fencing tokens, and the owners their sessions. A lock that is held
-    /// [shared](Lock::shared) is there once for each holder. A caller that waits for them to leave is there as well.
+    /// Lists the held locks, as far as one seat has learned them.
+    ///
+    /// In each item, the key is the lock's name, the value is the holder's [description](Lock::held_by), the generation
+    /// is its fencing token, and the owner is its session. A [shared](Lock::shared) lock appears once per holder. An
+    /// exclusive request that is waiting for shared holders to leave also appears.
     pub fn locks(&self) -> Keys {
         self.keys("").library(BUCKET).meaning(holder)
     }
 
-    /// Those of the [holders](Self::locks) that have their locks [shared](Lock::shared).
+    /// Like [`locks`](Self::locks), but lists only the [shared](Lock::shared) holders.
     pub fn shared_locks(&self) -> Keys {
         self.keys("").library(BUCKET).meaning(sharer)
     }
@@ -71,48 +96,54 @@ impl Cluster {
 impl Lock {
     timeout_method!(caller);
 
-    /// Names the holder for others, who find it in [`Cluster::locks`]. `true` unless set.
+    /// Sets the description of the holder that [`Cluster::locks`] shows. The default is the value `true`.
     pub fn held_by(mut self, holder: impl IntoValue) -> Self {
         self.holder = holder.into_value();
         self
     }
 
-    /// Has the lock together with all others who want it shared: for those who only read. A caller that wants it alone waits until all
-    /// of them have left, and those that come later wait behind that one.
+    /// Requests the lock in shared mode, in which any number of readers can hold it at once.
     ///
-    /// The fencing token is higher than that of each earlier holder, alone or not. So whatever is read has to refuse only
-    /// tokens that are lower than the highest of a holder that was *alone*.
+    /// An exclusive request waits until all shared holders have left, and later shared requests wait behind it.
     ///
-    /// From the first time on that a lock is wanted shared, everybody who takes it needs some round trips more.
+    /// A shared holder's fencing token is higher than that of every earlier holder, shared or exclusive. Since shared
+    /// holders overlap, a resource should reject a reader's token only if an *exclusive* holder has presented a higher
+    /// one.
+    ///
+    /// Once a lock has been requested in shared mode, every later acquisition of it takes extra round trips.
     pub fn shared(mut self) -> Self {
         self.shared = true;
         self
     }
 
-    /// Takes the lock if nobody has it, or if it is wanted shared and nobody has it alone.
+    /// Acquires the lock if it is available, and returns `None` instead of waiting for the holder.
+    ///
+    /// A shared request succeeds unless an exclusive request holds the lock or is waiting for shared holders to leave.
+    /// This still waits for a quorum, so consider setting a [`timeout`](Self::timeout).
     ///
     /// # Errors
-    /// As to await the lock.
+    /// The errors of [`Cluster::lock`].
     pub async fn try_now(self) -> Result<Option<LockGuard>, Error> {
         self.run(Otherwise::GiveUp).await.map_err(|error| error.with_effect(Effect::None))
     }
 
-    /// Takes the lock from whoever has it. Those that wait go on waiting, but one that waits at another seat may get the lock for a
-    /// moment, and lose it.
+    /// Takes the lock from its current holders by ending their sessions.
     ///
-    /// The holder [learns of it](LockGuard::lost), up to 10 s later, and one that hangs goes on when it wakes up. So what is done under a
-    /// lock that can be stolen has to be safe by its [fencing token](LockGuard::token).
+    /// Other waiters keep waiting, although one that is queued at another seat may get the lock briefly and lose it.
+    ///
+    /// The previous holder is [notified](LockGuard::lost) only afterwards, up to 10 s later, and one that is paused
+    /// continues its work when it resumes. Steal only locks whose [fencing tokens](LockGuard::token) are checked.
     ///
     /// # Errors
-    /// As to await the lock. [`Error::InvalidArgument`] where it is wanted [shared](Self::shared).
+    /// The errors of [`Cluster::lock`], and [`Error::InvalidArgument`] if the request is [shared](Self::shared).
     pub async fn steal(self) -> Result<LockGuard, Error> {
         if self.shared {
-            return Err(Error::invalid("a lock is stolen to have it alone, not shared"));
+            return Err(Error::invalid("cannot steal a lock in shared mode"));
         }
         granted(self.run(Otherwise::Steal).await.map_err(|error| error.with_effect(Effect::Unknown))?)
     }
 
-    /// Boxed, so that the code is there once.
+    /// Boxed to avoid duplicating the code in every caller.
     fn run(self, otherwise: Otherwise) -> BoxFuture<Option<LockGuard>> {
         Box::pin(self.take(otherwise))
     }
@@ -140,7 +171,7 @@ impl Lock {
     }
 }
 
-/// Puts what stays for ever where those who want the lock alone put themselves. So they know that it can be shared.
+/// Writes a permanent marker to the lock's key. Exclusive requests find it there and switch to the shared protocol.
 async fn make_shareable(put: Put, otherwise: Otherwise) -> Result<Chosen, Error> {
     let chosen = put.clone().await?;
     match chosen.found().leases() {
@@ -150,9 +181,9 @@ async fn make_shareable(put: Put, otherwise: Otherwise) -> Result<Chosen, Error>
     }
 }
 
-/// A caller that waits for a lock gets it, unless there is an error.
+/// Unwraps the result of a wait, which is `None` only if the lock can never be released.
 fn granted(guard: Option<LockGuard>) -> Result<LockGuard, Error> {
-    guard.ok_or_else(|| Error::invalid("somebody has this lock for ever"))
+    guard.ok_or_else(|| Error::invalid("this lock is held permanently and cannot be acquired"))
 }
 
 impl IntoFuture for Lock {

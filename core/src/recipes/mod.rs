@@ -1,18 +1,25 @@
-//! Recipes: locks, elections, barriers and unique names, made of keys that live as long as a peer.
+//! Locks, elections, unique names and barriers, built from keys attached to sessions.
 //!
-//! Each of them is some keys bound to a session of its own, and what it grants has a **fencing token**: the next
-//! holder of the same has a higher one. Whatever acts for the holder should pass the token on, and whatever is acted
-//! upon should refuse lower ones than it has seen: a holder that stands still for long cannot know that it has lost.
-//!
-//! | recipe | what is granted |
+//! | Recipe | Result |
 //! |---|---|
-//! | [`Cluster::lock`] | a [`LockGuard`], to one at a time, in turn; or to [many](Lock::shared) |
-//! | [`Cluster::election`] | a [`Leadership`], with a value that all can see |
-//! | [`Cluster::register`] | a [`NameRegistration`], to one at a time |
-//! | [`Cluster::barrier`] | that all have come |
+//! | [`Cluster::lock`] | A [`LockGuard`], either exclusive or [shared](Lock::shared) |
+//! | [`Cluster::election`] | A [`Leadership`], with a value that every node can read |
+//! | [`Cluster::register`] | A [`NameRegistration`], if the name is free |
+//! | [`Cluster::barrier`] | Resolves when all parties have arrived |
 //!
-//! All waits take a timeout, which holds for the whole of it. A wait during which this node was cut off from the
-//! others begins anew, at the end of the queue.
+//! Each acquisition opens its own session, so what a node holds is released if the node fails.
+//!
+//! # Fencing tokens
+//!
+//! A holder that is paused cannot notice that it has lost its lock, and may write after its successor has started.
+//! Every acquisition therefore has a **fencing token**, which is higher than that of the previous holder. Send the
+//! token with each request to the protected resource, and have the resource reject any token lower than the highest
+//! that it has seen. `docs/recipes/locks.md` has examples.
+//!
+//! # Waiting
+//!
+//! Every wait accepts a timeout, which covers the whole wait. If the node's sessions are suspended during a wait,
+//! because it lost contact with a quorum, the wait restarts at the back of the queue.
 
 mod barrier;
 mod election;

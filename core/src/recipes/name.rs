@@ -7,12 +7,12 @@ use crate::api::{Cluster, Get, IntoValue};
 use crate::types::{Error, Key, Value};
 
 holding! {
-    /// A name that is held until it is released, dropped or lost: see [`Cluster::register`].
+    /// A registered name, held until it is released, dropped or lost. Created by [`Registering::try_now`].
     NameRegistration, "the name"
 }
 
-/// A name to be registered: see [`Cluster::register`].
-#[must_use = "a name is not registered until it is tried"]
+/// A request to register a name. Created by [`Cluster::register`].
+#[must_use = "a name is not registered until `try_now` is awaited"]
 pub struct Registering {
     caller: Caller,
     name: String,
@@ -20,13 +20,15 @@ pub struct Registering {
 }
 
 impl Cluster {
-    /// Registers a name, with a value that says where its bearer is found: one bearer at a time in the whole cluster,
-    /// until it gives the name up or is lost.
+    /// Prepares to register a name that is unique in the cluster. Call [`Registering::try_now`] to register it.
+    ///
+    /// `value` typically says how to reach the holder, and any node can read it with [`whereis`](Self::whereis). The
+    /// name becomes free when the holder releases it or fails.
     pub fn register(&self, name: impl Into<String>, value: impl IntoValue) -> Registering {
         Registering { caller: self.caller(), name: name.into(), value: value.into_value() }
     }
 
-    /// The value that a name was registered with; `None` where nobody bears it.
+    /// Looks up the value that a name is registered with. Resolves to `None` if the name is free.
     pub fn whereis(&self, name: &str) -> Get {
         self.get(name).library("$name")
     }
@@ -35,10 +37,11 @@ impl Cluster {
 impl Registering {
     timeout_method!(caller);
 
-    /// Registers the name, if nobody bears it; `None` where another does.
+    /// Registers the name, or returns `None` if it is taken.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] for a value that cannot be CBOR, [`Error::TooLarge`].
+    /// [`Error::InvalidArgument`] if the value cannot be encoded as CBOR, or [`Error::TooLarge`] if it or the name is
+    /// too large.
     pub async fn try_now(self) -> Result<Option<NameRegistration>, Error> {
         let value = self.value?;
         let call = self.caller.begin();

@@ -1,8 +1,8 @@
-//! Locks that many may hold at one time (`docs/internals/protocol.md#derived-operations`).
+//! Shared locks (`docs/internals/protocol.md#derived-operations`).
 //!
-//! Such a lock has a *gate*, the key `[name]`, and *places*, the keys `[name, 0]`, `[name, 1]` and so on. A holder that is alone
-//! keeps the gate, after all places have become vacant. A holder among others has a place, and has had the gate for as long as it
-//! took to take that.
+//! A shared lock has a *gate*, the key `[name]`, and *places*, the keys `[name, 0]`, `[name, 1]` and so on. An
+//! exclusive holder takes the gate, waits for all places to become vacant, and keeps the gate. A shared holder keeps
+//! the gate only while it takes a place.
 
 use std::pin::pin;
 
@@ -16,18 +16,18 @@ use crate::codec::{Reader, Writer};
 use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, Value};
 use crate::wire::{Op, Turn, Version};
 
-/// A lock that was wanted by many at least once, and can be since then.
+/// A lock that has been requested in shared mode at least once.
 pub(super) struct Shareable<'a> {
     pub(super) call: &'a Call,
     pub(super) name: &'a str,
     /// The holder's description of itself.
     pub(super) holder: Value,
-    /// Higher than all fencing tokens before.
+    /// Higher than every token issued before the lock became shareable.
     pub(super) first_token: u64,
 }
 
 impl Shareable<'_> {
-    /// Has the lock alone; `None` where it was only tried, and others have it.
+    /// Acquires the lock exclusively. Returns `None` if it is held and `otherwise` is `GiveUp`.
     pub(super) async fn alone(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         loop {
             let gate = match take(self.call, self.gate()?, self.put_gate()?, otherwise).await? {
@@ -49,7 +49,8 @@ impl Shareable<'_> {
         }
     }
 
-    /// Has the lock with others; `None` where it was only tried, and somebody has it alone.
+    /// Acquires the lock in shared mode. Returns `None` if an exclusive request has the gate and `otherwise` is
+    /// `GiveUp`.
     pub(super) async fn with_others(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         loop {
             let session = self.call.cluster.open_session().due(self.call.due).await?;
@@ -59,7 +60,7 @@ impl Shareable<'_> {
                 put = put.in_turn(Turn::Last);
             }
             let Some(gate) = put_unless_lost(&session, grant, put).await? else { continue };
-            // Only those who are on their way to a place let the gate be opened.
+            // Only shared requests put a latch on the gate.
             let latch = gate.found().leases().iter().find(|lease| matches!(lease, Lease::Latch { .. }));
             match latch {
                 None => return Ok(None),
@@ -68,7 +69,7 @@ impl Shareable<'_> {
                     let token = self.token(gate.generation());
                     let is_there = self.take_place(&session, grant, token).await?;
                     self.call.end(latch.clone()).await?;
-                    // A lock that was lost on the way is not handed out.
+                    // Do not return a lock that was lost during acquisition.
                     if is_there && grant.loss(session.state()).is_none() {
                         return Ok(Some(Holding::new(session, grant, token)));
                     }
@@ -89,7 +90,7 @@ impl Shareable<'_> {
         Generation(self.first_token.saturating_add(gate.0))
     }
 
-    /// Takes the first vacant place. Whoever does so has the gate, so nobody else takes one.
+    /// Takes the first vacant place. The caller holds the gate, so there is no contention.
     async fn take_place(&self, session: &Session, grant: Grant, token: Generation) -> Result<bool, Error> {
         let places = self.places().await?;
         let vacant = places.iter().position(|place| place.found.is_none()).unwrap_or(places.len());
@@ -99,7 +100,7 @@ impl Shareable<'_> {
         Ok(put.is_some_and(|put| put.won()))
     }
 
-    /// Waits until nobody has a place any more; or makes them leave, or says whether nobody has.
+    /// Returns whether all places are vacant, after waiting for or evicting their holders as `otherwise` requires.
     async fn leave_places(&self, otherwise: Otherwise) -> Result<bool, Error> {
         for (place, mut state) in self.places().await?.into_iter().enumerate() {
             while let Some(found) = &state.found {
@@ -114,7 +115,7 @@ impl Shareable<'_> {
         Ok(true)
     }
 
-    /// The states of all places that were ever taken. Before one is taken, all before it have been.
+    /// Reads every place that has ever been taken. Places are taken in order, so the first unused one ends the scan.
     async fn places(&self) -> Result<Vec<State>, Error> {
         let mut places = Vec::new();
         loop {
@@ -140,7 +141,7 @@ impl Shareable<'_> {
     }
 }
 
-/// The holder's description of itself, with a number for its fencing token.
+/// Encodes `[number, holder]`. The holder's fencing token is derived from `number`.
 fn with_number(number: u64, holder: &Value) -> Result<Value, Error> {
     let mut both = Writer::new();
     both.array(2);
@@ -149,13 +150,13 @@ fn with_number(number: u64, holder: &Value) -> Result<Value, Error> {
     Value::from_cbor(both.finish())
 }
 
-/// The holder that a key of the bucket of locks stands for, by the lock's name and with its fencing token.
+/// Converts an entry of the lock bucket to a holder, with the lock's name as key and the fencing token as generation.
 pub(super) fn holder(listed: Listed) -> Option<Listed> {
     let mut key = Reader::new(listed.key.cbor());
     let is_gate = match key.array() {
         Ok(1) => true,
         Ok(2) => false,
-        // A lock that only one at a time has wanted so far; otherwise its key stays.
+        // The lock's own key: either an exclusive holder, or the permanent marker of a shareable lock.
         _ => return listed.found.owner().is_some().then_some(listed),
     };
     let mut both = Reader::new(listed.found.cbor());
@@ -168,7 +169,7 @@ pub(super) fn holder(listed: Listed) -> Option<Listed> {
     (!is_entering).then_some(Listed { key: Key::new(key.text().ok()?).ok()?, found })
 }
 
-/// The same for a key that is a place.
+/// Like `holder`, but only for shared holders.
 pub(super) fn sharer(listed: Listed) -> Option<Listed> {
     Reader::new(listed.key.cbor()).array_of(2).ok().and_then(|()| holder(listed))
 }

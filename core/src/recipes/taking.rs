@@ -1,4 +1,4 @@
-//! A lock's key, which one at a time can have: to wait for it, to try, or to take it from whoever has it.
+//! Exclusive acquisition of a key: by waiting, trying once or stealing.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -14,10 +14,10 @@ use crate::api::call::Call;
 use crate::types::{Error, Key};
 use crate::wire::Turn;
 
-/// The bucket of locks.
+/// The system bucket for locks.
 pub(super) const BUCKET: &str = "$lock";
 
-/// The way to go on where another has the lock.
+/// What to do if someone else holds the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Otherwise {
     Wait,
@@ -25,7 +25,7 @@ pub(super) enum Otherwise {
     Steal,
 }
 
-/// Takes a key that one at a time can have.
+/// Acquires `key` exclusively with `put`.
 pub(super) async fn take(call: &Call, key: Key, put: Put, otherwise: Otherwise) -> Result<Try, Error> {
     let own = Opened::default();
     let put = match otherwise {
@@ -43,7 +43,8 @@ pub(super) async fn take(call: &Call, key: Key, put: Put, otherwise: Otherwise) 
     }
 }
 
-/// Ends the session of each holder, once the own put was sent. Whoever polls the put polls this, too, so it needs no waker.
+/// Ends each holder's session, starting once this attempt's put has been sent. It is polled together with the put, so
+/// the first wait needs no waker.
 async fn end_holders(call: &Call, key: Key, own: &Opened) -> Error {
     let own = || *own.lock().unwrap_or_else(PoisonError::into_inner);
     poll_fn(|_| if own().is_some() { Poll::Ready(()) } else { Poll::Pending }).await;

@@ -1,4 +1,4 @@
-//! Grants: when a holder knows that it may have lost, and when a waiter has to begin anew.
+//! Tests of lock loss, fairness and shared locks.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -14,15 +14,15 @@ use crate::timer::Timer;
 use crate::types::Error;
 use crate::virtual_time::World;
 
-/// A node waits for a lock, is suspended meanwhile and comes back; the holder gives up the lock. Whether the lock came
-/// to be held by virtue of the session that the waiting began with.
+/// A waiter is suspended and resumes, and then the holder releases the lock. Returns the guard, and whether it was
+/// granted in the waiter's original session.
 fn waits_through_a_suspension() -> Result<(bool, LockGuard), Error> {
     let mut world = World::new();
     let [one, two, _three] = [1, 2, 3].map(|seat| world.seat(seat));
     let held = world.run(one.lock("a"))?;
     let waiting = world.begin(two.lock("a"));
     world.pass(Duration::from_millis(200));
-    // Nobody is answered for longer than `suspend_after`, nor suspected for as long as the grace.
+    // Longer than `suspend_after`, but shorter than the grace period.
     world.timer.jump(Duration::from_millis(600));
     world.pass(Duration::from_millis(100));
     world.run(held.release())?;
@@ -33,7 +33,7 @@ fn waits_through_a_suspension() -> Result<(bool, LockGuard), Error> {
 
 #[test]
 fn a_pending_lock_of_a_suspended_session_is_not_granted() {
-    // It begins anew, and is granted the lock in a session that was not suspended.
+    // The wait restarts, and the lock is granted in a new session.
     let (in_first_session, guard) = waits_through_a_suspension().unwrap();
     assert!(!in_first_session && guard.session().state().suspensions <= 1);
 
@@ -43,7 +43,7 @@ fn a_pending_lock_of_a_suspended_session_is_not_granted() {
     assert!(in_first_session, "the rule makes no difference");
 }
 
-/// The driver is not run meanwhile, so it can say nothing.
+/// The driver is not polled, so it cannot publish a suspension.
 #[test]
 fn whether_something_is_held_goes_by_the_timer_that_was_given() {
     let mut world = World::new();
@@ -56,7 +56,7 @@ fn whether_something_is_held_goes_by_the_timer_that_was_given() {
     assert!(!guard.is_held());
 }
 
-/// Clients that give a lock back and want it again at once, all at one seat: how often each was granted it in a minute.
+/// Clients at one seat release a lock and immediately request it again. All must get it equally often.
 #[test]
 fn a_lock_goes_around_however_greedy_its_holders_are() {
     let mut world = World::new();
@@ -77,11 +77,11 @@ fn a_lock_goes_around_however_greedy_its_holders_are() {
     assert!(least > 100 && most <= least + 1, "{grants:?}");
 }
 
-/// The holders of a lock, by what they were told, at every moment at which anybody is granted it.
+/// Tracks who believes that they hold the lock, and checks mutual exclusion at every grant.
 #[derive(Default)]
 struct Holders {
     guards: Vec<(bool, u64, Rc<LockGuard>)>,
-    /// The highest token of a holder that was alone, and of any.
+    /// The highest exclusive token, and the highest token of any kind.
     tokens: (u64, u64),
     granted: [u32; 2],
 }
@@ -107,7 +107,7 @@ impl Holders {
     }
 }
 
-/// Some want a lock alone and some with others; they give up at any moment, and are suspended now and then.
+/// Mixes exclusive and shared requests with random timeouts and periodic suspensions.
 #[test]
 fn whoever_has_a_lock_alone_is_alone() {
     for seed in 0..6 {
@@ -167,7 +167,7 @@ fn a_lock_is_shared_until_somebody_wants_it_alone() {
     let [reader, other] = readers.map(|reader| reader.take().unwrap());
     assert!(reader.token() > first && other.token() > first && reader.token() != other.token());
 
-    // One that waits to have it alone lets nobody pass.
+    // A waiting exclusive request blocks later shared requests.
     let writer = world.begin(one.lock("a").held_by("second"));
     world.pass(Duration::from_secs(1));
     let late = world.begin(three.lock("a").shared());
@@ -195,10 +195,10 @@ fn a_lock_is_shared_until_somebody_wants_it_alone() {
     assert_eq!(world.run(two.lock("a").shared().steal()).unwrap_err().code(), "InvalidArgument");
 }
 
-/// Whichever seat is the home of the lock's key, and however many wait there to have it alone.
+/// Holds for any home seat of the lock's key, and any number of exclusive waiters there.
 #[test]
 fn who_wants_a_lock_shared_for_the_first_time_gets_its_turn() {
-    // Nothing takes time here but what callers do, so one of the seats is always too late.
+    // There is no network or disk latency here, so one of the seats always loses the race.
     for (name, seat) in ["a", "b", "c", "d"].into_iter().flat_map(|name| [(name, 1), (name, 2)]) {
         let mut world = World::new();
         let seats = [1, 2, 3].map(|seat| world.seat(seat));
