@@ -1,7 +1,7 @@
-//! A storage of one's own: all records in one file, which is replaced with each batch.
+//! A custom `Storage` that keeps all records in one file, and replaces the file for each batch.
 //!
-//! That is slow where there are many records, but it keeps the contract: a batch is on the disk, all of it or nothing,
-//! when `apply` succeeds, and a store that was opened anew takes no batch of an earlier opening.
+//! This is slow with many records, but it meets the contract: a batch is atomic, it is durable when `apply` succeeds,
+//! and a reopened store rejects batches from an earlier opening.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -21,7 +21,7 @@ struct FileStorage {
     folder: PathBuf,
     opening: Opening,
     records: Records,
-    /// Held for as long as this storage lives, so that no other process opens the same folder.
+    /// Held while this storage exists, so that no other process can open the same directory.
     lock: Option<File>,
 }
 
@@ -46,7 +46,7 @@ impl FileStorage {
         }
     }
 
-    /// The new file takes the place of the old one once it is on the disk, whole.
+    /// Syncs a new file, then atomically renames it over the old one.
     fn write(&self) -> io::Result<()> {
         let mut bytes = Vec::new();
         ciborium::into_writer(&(self.opening.0, &self.records), &mut bytes).map_err(io::Error::other)?;
@@ -62,11 +62,11 @@ fn failed(error: io::Error) -> StorageError {
     StorageError::Failed(error.to_string())
 }
 
-// These block the thread while the disk writes. A node that has other things to do writes on a thread of its own.
+// These methods block the executor during disk I/O. A production implementation would use a separate thread.
 impl Storage for FileStorage {
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         self.read().map_err(failed)?;
-        // The opening goes up durably before anything is read from the store that a seat could speak of.
+        // The new opening number must be durable before the seat can act on any record.
         self.opening = self.opening.next();
         self.write().map_err(failed)?;
         let records =
@@ -79,7 +79,7 @@ impl Storage for FileStorage {
             return Err(StorageError::TakenOver { found: self.opening, expected: batch.opening });
         }
         if batch.puts.is_empty() && batch.removes.is_empty() {
-            return Ok(()); // it only asserts the opening, which nobody else can raise while this process has the lock
+            return Ok(()); // an empty batch only checks the opening, which cannot change while the lock is held
         }
         self.records.extend(batch.puts.into_iter().map(|record| (record.key, record.value)));
         batch.removes.iter().for_each(|key| drop(self.records.remove(key)));
@@ -87,14 +87,14 @@ impl Storage for FileStorage {
     }
 }
 
-/// Starts a node on a folder, puts a value, and stops; gives the value that the key has.
+/// Starts a node in a directory, puts a value and stops. Returns the chosen value.
 fn run(folder: PathBuf, value: &str) -> Result<String, Box<dyn Error>> {
     let (cluster, driver) = Cluster::builder("demo")
         .cluster_size(1)
         .seat(1)
         .storage(FileStorage::new(folder))
         .timer(SystemTimer::new())
-        .entropy([7; 32]) // of a real random source, outside of examples
+        .entropy([7; 32]) // use a real random source in production
         .build()?;
     let mut pool = LocalPool::new();
     let node = pool.spawner().spawn_local_with_handle(driver)?;
@@ -109,7 +109,7 @@ fn run(folder: PathBuf, value: &str) -> Result<String, Box<dyn Error>> {
 fn main() -> Result<(), Box<dyn Error>> {
     let folder = std::env::temp_dir().join(format!("paxoskv-own-storage-{}", std::process::id()));
     let first = run(folder.clone(), "blue")?;
-    // A second start finds what the first has chosen.
+    // After a restart, the key still has the first value.
     let second = run(folder.clone(), "green")?;
     println!("{first}, and after a restart {second}");
     assert_eq!((first.as_str(), second.as_str()), ("blue", "blue"));

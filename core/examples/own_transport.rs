@@ -1,7 +1,7 @@
-//! A transport of one's own: two nodes, linked by a pair of channels.
+//! A custom `Transport` that connects two nodes with a pair of channels.
 //!
-//! A transport finds peers and carries frames between them. It knows nothing of what is in a frame, and may lose,
-//! repeat, delay and reorder them. This one has one link, which is up from the start.
+//! A transport finds peers and carries opaque frames between them. It may lose, duplicate, delay and reorder frames.
+//! This one has a single link, which is up from the start.
 
 use std::collections::VecDeque;
 use std::error::Error;
@@ -15,11 +15,11 @@ use paxoskv_core::memory::{MemoryStorage, SystemTimer};
 use paxoskv_core::transport::{CloseReason, Event, LinkId};
 use paxoskv_core::{Cluster, Transport};
 
-/// Links are named by the transport; a name is never used again for another link.
+/// The transport assigns link IDs, and must never reuse one.
 const LINK: LinkId = LinkId(1);
 
 struct Pipe {
-    /// Bounded: what a slow peer does not read is dropped, and sent again by the protocol.
+    /// Bounded: frames to a slow peer are dropped, and the protocol retransmits them.
     to_peer: Option<Sender<Vec<u8>>>,
     from_peer: Receiver<Vec<u8>>,
     events: VecDeque<Event>,
@@ -36,7 +36,7 @@ fn pipe() -> [Pipe; 2] {
 }
 
 impl Pipe {
-    /// A link goes down once, and for ever.
+    /// Reports the link as down, at most once. A link never comes back up.
     fn go_down(&mut self, reason: &str) {
         if self.to_peer.take().is_some() {
             self.events.push_back(Event::Down { link: LINK, reason: reason.into(), gone: false });
@@ -46,7 +46,7 @@ impl Pipe {
 
 impl Transport for Pipe {
     fn addresses(&self) -> Vec<String> {
-        Vec::new() // nobody can dial this
+        Vec::new() // this transport cannot be dialled
     }
 
     fn dial(&mut self, _: &[String]) {}
@@ -92,7 +92,7 @@ fn main() -> Result<(), Box<dyn Error>> {
             .storage(MemoryStorage::new())
             .transport(pipe)
             .timer(SystemTimer::new())
-            .entropy([seat; 32]) // of a real random source, outside of examples
+            .entropy([seat; 32]) // use a real random source in production
             .build()?;
         let driver = async {
             if let Err(error) = driver.await {

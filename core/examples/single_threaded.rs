@@ -1,7 +1,7 @@
-//! A node on one thread, with ports that are not `Send`, and with no runtime but an executor of the `futures` crate.
+//! A single-threaded node with storage that is not `Send`, running on an executor from the `futures` crate.
 //!
-//! The driver is a future like any other. It is `Send` where its ports are, and asks for nothing where they are not:
-//! this is how a browser tab runs one.
+//! The driver is an ordinary future. It is `Send` if its storage, transport and timer are, but does not require that. A
+//! browser tab runs its node in the same way.
 
 use std::cell::Cell;
 use std::error::Error;
@@ -13,7 +13,7 @@ use paxoskv_core::memory::{MemoryStorage, SystemTimer};
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
 use paxoskv_core::{Cluster, Storage};
 
-/// A store that counts its writes in an `Rc`, which must not go to another thread.
+/// Counts its writes in an `Rc`, which makes it `!Send`.
 struct Counted {
     inner: MemoryStorage,
     writes: Rc<Cell<u32>>,
@@ -37,10 +37,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         .seat(1)
         .storage(Counted { inner: MemoryStorage::new(), writes: writes.clone() })
         .timer(SystemTimer::new())
-        .entropy([7; 32]) // of a real random source, outside of examples
+        .entropy([7; 32]) // use a real random source in production
         .build()?;
 
-    // One thread runs the node and the program that uses it, in turn.
+    // The node and the application share one thread.
     let mut pool = LocalPool::new();
     pool.spawner().spawn_local(async {
         if let Err(error) = driver.await {

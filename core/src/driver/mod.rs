@@ -1,16 +1,16 @@
-//! The future between the node and the world: it feeds the [`Replica`] what its ports bring, and carries out what the
-//! replica wants.
+//! The future that runs a node: it feeds I/O events and commands to the [`Replica`], and executes its outputs.
 //!
-//! | file | what |
+//! | Module | Contents |
 //! |---|---|
-//! | `command` | commands of handles to the driver |
-//! | `pending` | calls that wait for their answers, and when their time is over |
-//! | `sources` | in which order the driver asks for what has happened |
-//! | `running` | what each input and each output means |
-//! | `published` | what the driver publishes to all handles, and how they wait for it |
+//! | `command` | Commands from handles to the driver |
+//! | `pending` | Calls awaiting replies, and their deadlines |
+//! | `sources` | Fair polling of the event sources |
+//! | `running` | Dispatch of inputs and outputs |
+//! | `published` | State that handles can read and wait on |
 //!
-//! Group commit happens here: all that is ready is handed to the replica before a turn ends, and what it caused becomes
-//! durable in one batch. While a batch is under way the replica goes on; what that causes goes with the next.
+//! The driver implements group commit. In each turn it passes all ready inputs to the replica, and persists the
+//! resulting writes as one batch. The replica keeps running while a batch is in flight, and its new writes go into the
+//! next batch.
 
 mod command;
 mod pending;
@@ -38,7 +38,7 @@ use crate::timer::Timer;
 use crate::transport::Transport;
 use crate::types::Error;
 
-/// How many inputs a turn takes in at most, so that answers are not held back by a flood of questions.
+/// The maximum number of inputs per turn, so that a flood of requests cannot delay replies.
 const TURN: usize = 512;
 
 pub(crate) struct Driver<S, T, C> {
@@ -51,7 +51,7 @@ pub(crate) struct Driver<S, T, C> {
     pub(crate) dial: Vec<String>,
 }
 
-/// Says that the node is closed however the driver ends, also where it is dropped.
+/// Marks the node as closed however the driver ends, including by being dropped.
 struct CloseOnDrop(Arc<Published>);
 
 impl Drop for CloseOnDrop {
@@ -92,7 +92,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                     sleeping.set(self.timer.sleep_until(at).fuse());
                 }
             }
-            // A turn ends when nothing more is ready, or when it has become long.
+            // A turn ends when nothing more is ready, or after `TURN` inputs.
             let mut taken = 0;
             while taken < TURN {
                 let ready = poll_fn(|cx| {
@@ -120,7 +120,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
 
 type Commands = futures::stream::Fuse<mpsc::UnboundedReceiver<Command>>;
 
-/// The next command; that all handles were dropped is reported once.
+/// Polls for the next command. Reports `NoHandles` only once.
 fn poll_command(commands: &mut Commands, cx: &mut Context<'_>) -> Poll<Ready> {
     if commands.is_done() {
         return Poll::Pending;
@@ -128,7 +128,7 @@ fn poll_command(commands: &mut Commands, cx: &mut Context<'_>) -> Poll<Ready> {
     commands.poll_next_unpin(cx).map(|command| command.map_or(Ready::NoHandles, Ready::Command))
 }
 
-/// Lets other tasks of the same executor run: a driver that always has something to do would never wait otherwise.
+/// Yields to the executor, so that a busy driver does not starve other tasks.
 async fn yield_now() {
     let mut yielded = false;
     poll_fn(|cx| {
@@ -141,7 +141,7 @@ async fn yield_now() {
     .await;
 }
 
-/// A fused future may be polled once it has ended; it says then that it is not ready.
+/// Polls a fused future, treating a terminated one as pending.
 trait PollUnlessDone: FusedFuture {
     fn poll_unless_done(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         if self.is_terminated() { Poll::Pending } else { self.poll(cx) }

@@ -1,7 +1,7 @@
-//! Calls that wait for their answers, and when their time is over.
+//! Calls awaiting replies, and their deadlines.
 //!
-//! The replica keeps to a call's timeout, too, and knows best what it came to. But an answer that it has made waits for
-//! the disk, which may be slow, or hang: so the driver sees to it that no call waits longer than its timeout.
+//! The replica also enforces timeouts, and reports more precise errors. But its replies wait for the disk, which can be
+//! slow or hang, so the driver enforces each deadline as well.
 
 use std::time::Duration;
 
@@ -12,14 +12,14 @@ use crate::sorted::{Map, Set};
 use crate::types::{CallId, Error, SessionId};
 use crate::wire::Outcome;
 
-/// Where an answer goes.
+/// The channel for a call's reply.
 pub(super) enum Reply {
     Outcome(oneshot::Sender<Outcome>),
     Session(oneshot::Sender<Result<SessionId, Error>>),
 }
 
 impl Reply {
-    /// Fails the call; a caller that has stopped waiting does not want to know.
+    /// Fails the call. Does nothing if the caller has stopped waiting.
     pub(super) fn fail(self, error: Error) {
         match self {
             Self::Outcome(reply) => drop(reply.send(Outcome::Failed { error })),
@@ -28,11 +28,10 @@ impl Reply {
     }
 }
 
-/// The calls that wait.
 #[derive(Default)]
 pub(super) struct Pending {
     replies: Map<CallId, (Deadline, Reply)>,
-    /// Those whose time ends, in the order in which it does.
+    /// The calls that have a deadline, earliest first.
     due: Set<(Duration, CallId)>,
 }
 
@@ -52,12 +51,12 @@ impl Pending {
         Some(reply)
     }
 
-    /// When the first call's time is over.
+    /// Returns the earliest deadline.
     pub(super) fn next_due(&self) -> Option<Duration> {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// Takes out a call whose time is over.
+    /// Removes and returns a call whose deadline has passed.
     pub(super) fn take_overdue(&mut self, now: Duration) -> Option<(CallId, Reply)> {
         let (_, call) = *self.due.first().filter(|(at, _)| *at <= now)?;
         Some((call, self.remove(call)?))

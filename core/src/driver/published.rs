@@ -1,7 +1,7 @@
-//! The state that the driver publishes to all handles of its node, and how they wait for changes of it.
+//! State that the driver publishes to its node's handles, and a way to wait for changes.
 //!
-//! Each future that waits has a slot of its own, which it gives back when it is done or dropped: so a task that polls
-//! a thousand futures and drops them leaves nothing behind. A change wakes those that wait for a change of that kind.
+//! Each waiting future registers its waker in its own slot, and frees the slot when it completes or is dropped, so
+//! abandoned futures leak nothing. A change wakes only the waiters on its topic.
 
 use std::cell::Cell;
 use std::sync::atomic::AtomicU64;
@@ -16,17 +16,17 @@ use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
 use crate::types::{Counters, Effect, Error, SessionState, Status};
 
-/// Tells the time of the node's timer, on any thread.
+/// Reads the node's timer from any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;
 
-/// The part of the state whose changes are waited for.
+/// The part of the state that a waiter is interested in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Topic {
     /// The cluster's status.
     Status,
     /// Whether the node was refused.
     Refusal,
-    /// This session of the node.
+    /// The node's session with this number.
     Session(u64),
 }
 
@@ -34,7 +34,7 @@ pub(crate) enum Topic {
 pub(crate) struct Published {
     clock: Clock,
     wall_clock: Option<WallClock>,
-    /// How many milliseconds the clock that counts from 1970 is ahead of the other one.
+    /// The wall clock minus the steady clock, in milliseconds (wrapping).
     ahead: AtomicU64,
     state: Mutex<State>,
 }
@@ -42,7 +42,7 @@ pub(crate) struct Published {
 #[derive(Default)]
 pub(crate) struct State {
     status: Option<Status>,
-    /// Counts the statuses.
+    /// Incremented with each published status.
     version: u64,
     refused: Option<Error>,
     closed: bool,
@@ -53,13 +53,13 @@ pub(crate) struct State {
     /// Suspensions that a handle saw and the replica did not. They count all the same, since a loss is final.
     missed_suspensions: u64,
     counters: Counters,
-    /// Those that wait: each in its slot.
+    /// The wakers, by topic and slot number.
     waiting: Map<(Topic, u64), Waker>,
     last_slot: u64,
 }
 
 impl State {
-    /// The status, if it is a later one than that, and which it is.
+    /// Returns the status and its version, if it is newer than `version`.
     pub(crate) fn status_after(&self, version: u64) -> Option<(Status, u64)> {
         self.status.clone().filter(|_| self.version > version).map(|status| (status, self.version))
     }
@@ -72,8 +72,9 @@ impl State {
         self.closed
     }
 
-    /// How a session of this node is: one that is not published has ended, and with the node all have. The clock is
-    /// asked here, since a driver that was not run, on a busy thread, has published no suspension.
+    /// Returns a session's state. An unpublished session has ended, as have all sessions of a closed node.
+    ///
+    /// The deadline is checked here because a driver that is starved of CPU cannot publish a suspension.
     fn session(&self, n: u64, now: Moment) -> SessionState {
         let Some(state) = self.sessions.get(&n) else {
             return SessionState { suspended: true, suspensions: 0, ended: true };
@@ -89,7 +90,7 @@ impl State {
         }
     }
 
-    /// Takes those that wait for a topic, or for anything, out of their slots.
+    /// Removes and returns the wakers for a topic, or all wakers if it is `None`.
     fn take_waiting(&mut self, topic: Option<Topic>) -> Vec<Waker> {
         let Some(topic) = topic else {
             return std::mem::take(&mut self.waiting).into_values().gather();
@@ -105,17 +106,17 @@ impl Published {
         Self { clock, wall_clock, ahead: AtomicU64::new(0), state: Mutex::default() }
     }
 
-    /// Notes how the machine's two clocks differ.
+    /// Records the offset between the wall clock and the steady clock.
     pub(crate) fn set_clocks(&self, moment: Moment) {
         self.ahead.store(millis(moment.unix).wrapping_sub(millis(moment.steady)), Relaxed);
     }
 
-    /// The milliseconds since 1970, as the machine's clock was when the node looked at it last.
+    /// Returns milliseconds since the Unix epoch, using the last recorded offset.
     pub(crate) fn unix_ms(&self) -> u64 {
         millis(self.now()).wrapping_add(self.ahead.load(Relaxed))
     }
 
-    /// The time, as the node's timer tells it.
+    /// Reads the node's steady clock.
     pub(crate) fn now(&self) -> Duration {
         (self.clock)()
     }
@@ -185,7 +186,7 @@ impl Published {
         self.change(None, |state| state.closed = true);
     }
 
-    /// The error of a call whose time is over, as the cluster was seen last.
+    /// Returns the error for a timed-out call, based on the latest status.
     pub(super) fn timed_out(&self) -> Error {
         let state = self.state();
         state.status.as_ref().map_or(Error::Timeout { effect: Effect::None }, Status::timed_out)
@@ -199,18 +200,18 @@ impl Published {
         wakers.into_iter().for_each(Waker::wake);
     }
 
-    /// How many wait.
+    /// The number of registered wakers.
     #[cfg(test)]
     pub(crate) fn waiting(&self) -> usize {
         self.state().waiting.len()
     }
 }
 
-/// A place to wait for changes of a topic.
+/// A waiter on one topic.
 pub(crate) struct Waiting {
     published: Arc<Published>,
     topic: Topic,
-    /// The number of its slot, while it may be in one.
+    /// The slot number, while a waker may be registered.
     slot: Option<u64>,
 }
 
@@ -219,7 +220,7 @@ impl Waiting {
         Self { published, topic, slot: None }
     }
 
-    /// Ready once `check` finds something.
+    /// Ready once `check` returns `Some`.
     pub(crate) fn poll<R>(
         &mut self,
         cx: &mut Context<'_>,
@@ -243,7 +244,7 @@ impl Waiting {
         Poll::Pending
     }
 
-    /// Ready once `check` finds something in the state of the session that is waited for.
+    /// Like `poll`, but passes `check` the state of the topic's session.
     pub(crate) fn poll_session<R>(
         &mut self,
         cx: &mut Context<'_>,
@@ -330,7 +331,7 @@ mod tests {
         assert_eq!(published.waiting(), 1);
         published.close();
         assert_eq!((first.0.load(Ordering::Relaxed), second.0.load(Ordering::Relaxed)), (0, 1));
-        // It is woken once for each time that it waits.
+        // Waking frees the slot.
         assert_eq!(published.waiting(), 0);
     }
 

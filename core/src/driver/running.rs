@@ -1,4 +1,4 @@
-//! A node that runs: what each input and each output means to its ports and its handles.
+//! Dispatches events to the replica, and its outputs to the transport, storage and handles.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::timer::{Moment, Timer};
 use crate::transport::{Event, Transport};
 use crate::types::{Counters, Error, Status};
 
-/// Something that has happened.
+/// An event from one of the driver's sources.
 pub(super) enum Ready {
     Event(Event),
     Command(Command),
@@ -27,27 +27,26 @@ pub(super) enum Ready {
     Timer,
 }
 
-/// A node between its ports and its handles.
+/// The state of a running node.
 pub(super) struct Running<'a, T, C> {
     replica: Replica,
     transport: T,
     timer: &'a C,
     published: Arc<Published>,
-    /// The calls of the handles.
     pending: Pending,
-    /// Sessions that nobody uses any more, to be published no longer once this turn is over.
+    /// Dropped sessions, to be unpublished at the end of this turn.
     unused: Vec<u64>,
-    /// Callers that wait for the node to have left.
+    /// Callers waiting for `leave` to complete.
     leaving: Vec<oneshot::Sender<()>>,
     is_leaving: bool,
     failed: Option<Error>,
-    /// As it was published last.
+    /// The last published value.
     liveness: Liveness,
-    /// When the batch that is under way was begun.
+    /// When the batch in flight was started.
     persisting_since: Duration,
-    /// How many batches were made durable, and how long that took.
+    /// The number of persisted batches, and their total duration.
     persisted: (u64, Duration),
-    /// The line that was logged last about the cluster.
+    /// The last status line that was logged.
     logged: String,
 }
 
@@ -92,16 +91,15 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         self.failed.is_some() || self.is_leaving && self.replica.has_left()
     }
 
-    /// Says the last things, and what the node came to.
+    /// Flushes the transport and returns the driver's result.
     pub(super) async fn finish(mut self) -> Result<(), Error> {
         poll_fn(|cx| self.transport.poll_flush(cx)).await;
-        // Before any caller knows that the node has left.
+        // Publish the closed state before `leave` returns to its callers.
         self.published.close();
         drop(self.leaving);
         self.failed.map_or(Ok(()), Err)
     }
 
-    /// Takes in what has happened.
     pub(super) fn take(&mut self, ready: Ready) {
         match ready {
             Ready::Timer => self.handle(Input::Tick),
@@ -113,13 +111,13 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             }
             Ready::Applied(Err(why)) => {
                 let why = why.to_string();
-                error!(why, "storage failed: this seat votes no more");
+                error!(why, "storage failed: this seat has stopped voting");
                 self.failed = Some(Error::Storage { why: why.clone() });
                 self.handle(Input::PersistFailed { why });
             }
             Ready::Event(event) => self.take_event(event),
             Ready::Command(command) => self.take_command(command),
-            // Nobody can ever ask this node for anything again, so it leaves.
+            // No further calls are possible, so leave the cluster.
             Ready::NoHandles => {
                 self.is_leaving = true;
                 self.handle(Input::Leave);
@@ -139,7 +137,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             }
             Event::Left { incarnation } => self.handle(Input::Left { incarnation }),
             Event::Frame { link, bytes } => self.handle(Input::Frame { link, bytes }),
-            // Where the other side dialed, it was turned away, which says nothing about this node.
+            // An empty address means that this node refused an incoming connection, not that it was refused.
             Event::Unreachable { address, reason, refused: true } if !address.is_empty() => {
                 self.handle(Input::Refused { reason });
             }
@@ -178,7 +176,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         }
     }
 
-    /// Ends a turn and carries out what came of it; gives the batch to be made durable, if any.
+    /// Ends a turn, executes its outputs and fails overdue calls. Returns the batch to persist, if any.
     pub(super) fn end_turn(&mut self) -> Option<Batch> {
         let batch = self.carry_out_all();
         let now = self.timer.now();
@@ -188,7 +186,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             reply.fail(self.published.timed_out());
             self.handle(Input::Cancel { call });
         }
-        // There is one batch at a time.
+        // At most one batch is in flight, so the second pass cannot produce another.
         if timed_out { batch.or(self.carry_out_all()) } else { batch }
     }
 
@@ -210,7 +208,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
                 other => self.carry_out(other),
             }
         }
-        // Nobody asks for their states any more, and the replica tells of them no more.
+        // No handle reads these sessions any more, and the replica no longer reports them.
         self.unused.drain(..).for_each(|n| self.published.forget_session(n));
         batch
     }
@@ -223,7 +221,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Output::Dial(addresses) => self.transport.dial(&addresses),
             Output::Reply { call, outcome } => {
                 if let Some(Reply::Outcome(reply)) = self.pending.remove(call) {
-                    // A caller that has stopped waiting does not want it.
+                    // The caller may have stopped waiting.
                     reply.send(outcome).ok();
                 }
             }
@@ -245,7 +243,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     fn publish_status(&mut self, status: Status) {
-        // Observers that come and go are published, and not logged.
+        // The line omits observers, so their arrivals and departures are published but not logged.
         let line = status.to_string();
         if line != self.logged {
             info!("{line}");

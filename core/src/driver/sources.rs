@@ -1,38 +1,38 @@
-//! In which order the driver asks for what has happened.
+//! Fair polling of the driver's event sources.
 
 use std::task::Poll;
 
-/// Where something can come from.
+/// A source of events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
-    /// The batch under way is durable, or has failed.
+    /// The batch in flight is durable, or has failed.
     Storage,
-    /// A handle asks for something.
+    /// A handle sent a command.
     Commands,
-    /// Something has happened on the transport.
+    /// The transport has an event.
     Transport,
-    /// It is time to look at the clock.
+    /// The timer fired.
     Timer,
 }
 
 const ALL: [Source; 4] = [Source::Storage, Source::Commands, Source::Transport, Source::Timer];
 
-/// How often in a row one source is served while others may wait.
+/// The maximum number of consecutive events from one source while others may be ready.
 const SHARE: usize = 32;
 
-/// Serves all sources in turn, so that none of them starves the others: a flood of calls must not keep frames unread,
-/// for peers would drop the links, and a flood of frames must not keep calls waiting.
+/// Polls the sources round-robin, so that none starves the others. A flood of calls must not leave frames unread, or
+/// peers would drop their links, and a flood of frames must not delay calls.
 #[derive(Debug, Default)]
 pub(super) struct Sources {
-    /// The source that is served now, and how often it may still be.
+    /// The index of the current source, which has `left` events of its share remaining.
     current: usize,
     left: usize,
 }
 
 impl Sources {
-    /// The next thing that a source has; `ready` asks one source.
+    /// Returns the next event. `ready` polls a single source.
     pub(super) fn poll<R>(&mut self, mut ready: impl FnMut(Source) -> Poll<R>) -> Poll<R> {
-        // The current source comes once more after all others, in case it alone has more than its share.
+        // Poll the current source again after the others, in case it has used its share and no other is ready.
         for _ in 0..=ALL.len() {
             if self.left > 0 {
                 let polled = ready(ALL[self.current]);
@@ -52,7 +52,7 @@ impl Sources {
 mod tests {
     use super::*;
 
-    /// The sources that are served, in this many steps, where these always have something.
+    /// Returns the source served in each of `steps` polls, when those in `always` are always ready.
     fn served(always: &[Source], steps: usize) -> Vec<Source> {
         let mut sources = Sources::default();
         let ready = |source| if always.contains(&source) { Poll::Ready(source) } else { Poll::Pending };
