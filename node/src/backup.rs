@@ -1,9 +1,9 @@
-//! Backups in files, and new clusters made of them.
+//! Reading, writing and restoring backup files.
 //!
-//! A file has a line that says what it is, and then parts. Each part begins with its length and a CRC-32 over all parts so far,
-//! this one included, both of 4 bytes, big-endian; the rest is a frame of the wire format
-//! (`docs/internals/formats.md`). The first
-//! frame holds the cluster's status, each further one a page of keys. The last page says that it is the last.
+//! A backup consists of a title line followed by parts. Each part starts with its length and a running CRC-32 of all
+//! parts up to and including this one, both 4 bytes and big-endian. The rest of the part is a wire-format frame (see
+//! `docs/internals/formats.md`). The first frame holds the cluster's status, and each later frame holds a page of keys.
+//! The last page is marked, so truncation is detected.
 
 use std::io::{self, BufRead, Read, Write};
 use std::path::Path;
@@ -19,14 +19,16 @@ use crate::storage::{LogStorage, StorageError};
 /// The first line of a backup.
 const TITLE: &[u8] = b"PaxosKV backup 1\n";
 
-/// A part is no longer than this: a page, and a value of the largest size.
+/// The maximum length of a part in bytes. It fits a full page plus a value of the maximum size.
 const LONGEST_PART: u32 = 64 << 20;
 
-/// So many keys, or bytes of values, are written at a time.
+/// A page is written once it has `PAGE_KEYS` keys or more than `PAGE_BYTES` bytes of values.
 const PAGE_KEYS: usize = 1_000;
 const PAGE_BYTES: usize = 256 << 10;
 
-/// Writes a backup.
+/// A streaming writer for backup files.
+///
+/// The backup is invalid until [`finish`](Self::finish) is called.
 #[derive(Debug)]
 pub struct BackupWriter<W> {
     to: W,
@@ -36,10 +38,10 @@ pub struct BackupWriter<W> {
 }
 
 impl<W: Write> BackupWriter<W> {
-    /// Begins a backup of a cluster that is in this state.
+    /// Starts a backup by writing the title line and the cluster's status.
     ///
     /// # Errors
-    /// That it could not be written.
+    /// Returns an error if the underlying writer fails.
     pub fn new(to: W, status: Status) -> io::Result<Self> {
         let mut writer = Self { to, checksum: Hasher::new(), page: Vec::new(), bytes: 0 };
         writer.to.write_all(TITLE)?;
@@ -47,20 +49,20 @@ impl<W: Write> BackupWriter<W> {
         Ok(writer)
     }
 
-    /// Adds a key.
+    /// Adds a key to the backup. Keys are buffered and written in pages.
     ///
     /// # Errors
-    /// That it could not be written.
+    /// Returns an error if the underlying writer fails.
     pub fn add(&mut self, key: SavedKey) -> io::Result<()> {
         self.bytes += key.entry.as_ref().map_or(0, |entry| entry.value.cbor().len());
         self.page.push(key);
         if self.page.len() == PAGE_KEYS || self.bytes > PAGE_BYTES { self.end_page(true) } else { Ok(()) }
     }
 
-    /// Writes the end, without which it is no backup. Gives back where it was written to.
+    /// Writes the last page, flushes the underlying writer and returns it.
     ///
     /// # Errors
-    /// That it could not be written.
+    /// Returns an error if the underlying writer fails.
     pub fn finish(mut self) -> io::Result<W> {
         self.end_page(false)?;
         self.to.flush()?;
@@ -84,7 +86,9 @@ impl<W: Write> BackupWriter<W> {
     }
 }
 
-/// Reads a backup: its keys, in the order of listings. An error is the last item, and then none of the keys is to be used.
+/// An iterator over the keys of a backup, in listing order.
+///
+/// Iteration ends at the first error. In that case, discard the keys that were already read.
 #[derive(Debug)]
 pub struct BackupReader<R> {
     from: R,
@@ -95,26 +99,27 @@ pub struct BackupReader<R> {
 }
 
 impl<R: BufRead> BackupReader<R> {
-    /// Begins to read a backup.
+    /// Opens a backup and reads the cluster's status from it.
     ///
     /// # Errors
-    /// That it is none, or could not be read.
+    /// Returns [`io::ErrorKind::InvalidData`] if the input is damaged or is not a backup, and any error of the
+    /// underlying reader.
     pub fn new(mut from: R) -> io::Result<Self> {
         let mut title = Vec::new();
         from.by_ref().take(TITLE.len() as u64).read_to_end(&mut title)?;
         if title != TITLE {
-            return Err(damaged("it is no backup that this program knows"));
+            return Err(damaged("it is not a backup in a supported format"));
         }
         let mut checksum = Hasher::new();
         match read(&mut from, &mut checksum)? {
             Outcome::Status { status } => {
                 Ok(Self { from, checksum, status, page: Vec::new().into_iter(), more: true })
             }
-            _ => Err(damaged("it does not begin with the cluster's status")),
+            _ => Err(damaged("it does not start with the cluster's status")),
         }
     }
 
-    /// The cluster when the backup was made.
+    /// Returns the cluster's status at the time of the backup.
     pub fn status(&self) -> &Status {
         &self.status
     }
@@ -122,12 +127,12 @@ impl<R: BufRead> BackupReader<R> {
     fn next_page(&mut self) -> io::Result<()> {
         match read(&mut self.from, &mut self.checksum)? {
             Outcome::Backup { keys, more, .. } => (self.page, self.more) = (keys.into_iter(), more),
-            _ => return Err(damaged("a part of it is no list of keys")),
+            _ => return Err(damaged("a part of it is not a list of keys")),
         }
         if self.more || self.from.fill_buf()?.is_empty() {
             Ok(())
         } else {
-            Err(damaged("something follows its end"))
+            Err(damaged("it has trailing data"))
         }
     }
 }
@@ -154,7 +159,7 @@ impl<R: BufRead> Iterator for BackupReader<R> {
 /// Reads one part.
 fn read(from: &mut impl Read, checksum: &mut Hasher) -> io::Result<Outcome> {
     let cut = |error: io::Error| match error.kind() {
-        io::ErrorKind::UnexpectedEof => damaged("it is cut short"),
+        io::ErrorKind::UnexpectedEof => damaged("it is truncated"),
         _ => error,
     };
     let (mut length, mut expected) = ([0; 4], [0; 4]);
@@ -162,23 +167,23 @@ fn read(from: &mut impl Read, checksum: &mut Hasher) -> io::Result<Outcome> {
     from.read_exact(&mut expected).map_err(cut)?;
     let count = u32::from_be_bytes(length);
     if count > LONGEST_PART {
-        return Err(damaged("a part of it is changed"));
+        return Err(damaged("a part of it has an invalid length"));
     }
     let mut frame = Vec::new();
     from.take(count.into()).read_to_end(&mut frame)?;
     if frame.len() as u64 != u64::from(count) {
-        return Err(damaged("it is cut short"));
+        return Err(damaged("it is truncated"));
     }
     checksum.update(&length);
     checksum.update(&frame);
     if checksum.clone().finalize().to_be_bytes() != expected {
-        return Err(damaged("a part of it is changed"));
+        return Err(damaged("a part of it has a wrong checksum"));
     }
     let messages =
         read_frame(&frame).map_err(|error| damaged(&format!("a part of it is damaged: {error}")))?;
     match messages.into_iter().next() {
         Some(Message::Response { outcome, .. }) => Ok(outcome),
-        _ => Err(damaged("a part of it is no list of keys")),
+        _ => Err(damaged("a part of it is not a list of keys")),
     }
 }
 
@@ -186,24 +191,25 @@ fn damaged(why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, why.to_owned())
 }
 
-/// Makes a store in this folder, in seat 1 of a new cluster of that name, whose only seat that is. Other seats can be added once
-/// a node runs there (`paxoskv resize`).
+/// Creates a store in `folder` that holds `keys`, as the only seat of a new cluster named `cluster`.
 ///
-/// The folder may be there already, as a mounted volume is, and may have other files. If this is interrupted, it can be done again.
+/// Start a node in seat 1 on this directory, then add seats with `paxoskv resize`. The directory may already exist (a
+/// mounted volume, for example) and may contain other files. An interrupted restore can be retried.
 ///
 /// Fencing tokens continue from the system clock, above those of every earlier restore: see [`new_store_at`].
 ///
 /// # Errors
-/// [`StorageError::Failed`] where there is a store in the folder, or it cannot be written;
-/// [`StorageError::InUse`] where another process is making one.
+/// Returns [`StorageError::Failed`] if the directory already holds a store or cannot be written, and
+/// [`StorageError::InUse`] if another process is creating a store there.
 pub async fn restore(
     folder: &Path,
     cluster: &str,
     keys: impl IntoIterator<Item = SavedKey>,
 ) -> Result<(), StorageError> {
     let mut entropy = [0; 32];
-    getrandom::fill(&mut entropy)
-        .map_err(|error| StorageError::Failed(format!("the system gives no random numbers: {error}")))?;
+    getrandom::fill(&mut entropy).map_err(|error| {
+        StorageError::Failed(format!("cannot get random numbers from the system: {error}"))
+    })?;
     let now = UNIX_EPOCH.elapsed().unwrap_or_default();
     LogStorage::create(folder, new_store_at(cluster, entropy, now, keys)).await
 }

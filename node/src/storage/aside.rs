@@ -1,7 +1,8 @@
-//! Moves a store out of the way of a new one.
+//! Moves a store aside to make way for a new one.
 //!
-//! The files move one by one. A store that lacks its newest files would open, and vote as if it had never written them. So the
-//! folder that they move to has an unfinished name until all are there, and an opening that finds this name finishes the move.
+//! Files move one at a time, and a store that lacked its newest files would open and vote as if it had never written
+//! them. The destination directory therefore has a temporary name until the move is complete. Opening the store
+//! finishes any move that left this name behind.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -15,10 +16,11 @@ use super::read::failed;
 /// The reason why a store is [set aside](super::LogStorage::set_aside).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Aside {
-    /// It was taken out of its seat, and goes to the folder `taken-out`. A node that finds this folder bootstraps no cluster,
-    /// since there is one.
+    /// The store was removed from its seat. It moves to the subdirectory `taken-out`.
+    ///
+    /// A node that finds this subdirectory does not bootstrap a cluster, because one already exists.
     TakenOut,
-    /// It never had a seat, and goes to the folder `unused`.
+    /// The store never had a seat. It moves to the subdirectory `unused`.
     Unused,
 }
 
@@ -30,7 +32,7 @@ impl Aside {
         }
     }
 
-    /// The folder that the store in `dir` goes to.
+    /// Returns the directory that the store in `dir` is moved to.
     pub fn folder(self, dir: &Path) -> PathBuf {
         dir.join(self.name())
     }
@@ -39,12 +41,12 @@ impl Aside {
         dir.join(unfinished(self.name()))
     }
 
-    /// The store in `dir` is never opened again once this returns, unless the move is called off.
+    /// Durably marks the move as started. The store in `dir` never opens again unless the move is cancelled.
     pub(super) fn begin(self, dir: &Path) -> Result<(), StorageError> {
         fs::create_dir_all(self.unfinished(dir)).and_then(|()| sync_folder(dir)).map_err(not_moved(dir))
     }
 
-    /// Keeps the store after all. The caller has held the folder's lock since the move began, so no file has moved.
+    /// Cancels the move. The caller must have held the directory lock since `begin`, so that no file has moved.
     pub(super) fn call_off(self, dir: &Path) -> Result<(), StorageError> {
         let kept = fs::remove_dir(self.unfinished(dir)).and_then(|()| sync_folder(dir));
         kept.map_err(|error| failed("finish", &dir.display().to_string(), &error))
@@ -68,12 +70,12 @@ impl Aside {
     }
 }
 
-/// The move that was begun in a folder, and not finished.
+/// The unfinished move in `dir`, if any.
 pub(super) fn under_way(dir: &Path) -> Option<Aside> {
     [Aside::TakenOut, Aside::Unused].into_iter().find(|why| why.unfinished(dir).exists())
 }
 
-/// Finishes that move, if there is one. The caller holds the folder's lock.
+/// Finishes an unfinished move, if any. The caller must hold the directory lock.
 pub(super) fn finish(dir: &Path) -> Result<(), StorageError> {
     under_way(dir).map_or(Ok(()), |why| why.move_files(dir).map_err(not_moved(dir)))
 }
@@ -95,7 +97,7 @@ mod tests {
     fn a_store_that_was_made_by_half_is_none() {
         let folder = tempfile::tempdir().unwrap();
         let dir = folder.path();
-        // Each is a batch of its own.
+        // Each record fills a batch.
         let records = || (0..3).map(|n| Record { key: vec![n], value: vec![n; 1 << 20] });
         let interrupted = records().inspect(|record| assert!(record.key != [2], "the process crashes"));
         std::panic::catch_unwind(|| block_on(LogStorage::create(dir, interrupted))).unwrap_err();
@@ -116,7 +118,7 @@ mod tests {
             let puts = vec![Record { key: vec![1], value: vec![vote] }];
             storage.apply(Batch { opening, puts, removes: Vec::new() }).await.unwrap();
         }
-        // The process crashes when it has moved the files of the second opening.
+        // Simulate a crash after moving only the files of the second opening.
         Aside::TakenOut.begin(dir).unwrap();
         for name in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name()) {
             if name.to_string_lossy().starts_with("store-000002") {

@@ -1,4 +1,4 @@
-//! Stores of earlier versions, which were redb files. One is read once, and becomes a snapshot.
+//! Converts the redb store of an earlier release into a snapshot.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,7 +18,7 @@ use super::snapshot;
 const META: TableDefinition<'static, &[u8], &[u8]> = TableDefinition::new("paxoskv.meta");
 const RECORDS: TableDefinition<'static, &[u8], &[u8]> = TableDefinition::new("paxoskv.records");
 
-/// Makes the redb file in this folder a snapshot, if there is one.
+/// Replaces the directory's redb file, if there is one, with a snapshot.
 pub(super) fn convert(disk: &dyn Disk, folder: &Path) -> Result<(), StorageError> {
     let path = folder.join(OLD);
     let place = path.display().to_string();
@@ -27,12 +27,12 @@ pub(super) fn convert(disk: &dyn Disk, folder: &Path) -> Result<(), StorageError
     }
     let (from, records) = load(disk, folder, |builder| Ok(builder.open(&path)?))?;
     snapshot::write_records(disk, from, &records)?;
-    tracing::info!(store = place, records = records.len(), "the store has been converted to a log");
+    tracing::info!(store = place, records = records.len(), "converted the redb store to the log format");
     let removed = disk.remove(OLD).and_then(|()| disk.sync_names());
     removed.map_err(|error| failed("remove", &place, &error))
 }
 
-/// Reads the redb file and leaves it unchanged. redb repairs a file after a crash, so it is given a copy in memory.
+/// Reads the redb file without changing it. redb repairs a file after a crash, so it gets an in-memory copy.
 pub(super) fn read_old(disk: &dyn Disk, folder: &Path) -> Result<Vec<Record>, StorageError> {
     let bytes = std::fs::read(folder.join(OLD)).map_err(|error| failed("read", &disk.place(OLD), &error))?;
     let open = |builder: &Builder| {
@@ -44,7 +44,7 @@ pub(super) fn read_old(disk: &dyn Disk, folder: &Path) -> Result<Vec<Record>, St
     load(disk, folder, open).map(|(_, records)| records)
 }
 
-/// The redb file's place in the log and its records, unless other files in the folder supersede it.
+/// Returns the redb file's position in the log and its records. Fails if other files in the directory supersede it.
 fn load(
     disk: &dyn Disk,
     folder: &Path,
@@ -54,7 +54,7 @@ fn load(
     let names = disk.names().map_err(|error| failed("read", &folder.display().to_string(), &error))?;
     let files = Files::of(&names);
     if !files.segments.is_empty() {
-        let why = "there is a log beside it, so an older program has made it after it was converted once";
+        let why = "there is a log next to it, so an older release created it after the store was converted";
         return Err(damaged(&place, why));
     }
     // Some kinds of damage make redb panic.
@@ -62,9 +62,9 @@ fn load(
         catch_unwind(AssertUnwindSafe(|| read(open))).unwrap_or_else(|_| Err("reading it failed".into()));
     let (opening, records) = read.map_err(|why| damaged(&place, &why))?;
     let from = Place { opening, index: 0 };
-    // If there is a snapshot, it was converted, and then the machine stopped; or an older program has used it again.
+    // A snapshot exists if a conversion was interrupted, in which case an older release may have used the file since.
     if files.snapshot.is_some_and(|snapshot| snapshot > from) {
-        return Err(damaged(&place, "there is a later snapshot beside it"));
+        return Err(damaged(&place, "there is a newer snapshot next to it"));
     }
     Ok((from, records))
 }
@@ -74,7 +74,7 @@ fn read(
 ) -> Result<(Opening, Vec<Record>), String> {
     let text = |error: redb::Error| match error {
         redb::Error::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-            "it is cut short".to_owned()
+            "it is truncated".to_owned()
         }
         error => error.to_string(),
     };
@@ -87,7 +87,7 @@ fn read(
         let sealed = meta.get(key.as_bytes()).map_err(|error| text(error.into()))?;
         let number =
             sealed.as_ref().and_then(|sealed| unseal(key.as_bytes(), sealed.value())?.try_into().ok());
-        number.map(u64::from_le_bytes).ok_or_else(|| format!("its {key} is missing or changed"))
+        number.map(u64::from_le_bytes).ok_or_else(|| format!("its {key} is missing or corrupt"))
     };
     if number("format")? != 1 {
         return Err("its format is unknown".into());
@@ -103,7 +103,7 @@ fn read(
     Ok((opening, records))
 }
 
-/// A value follows its CRC-32, which is over the key's length, the key and the value.
+/// Verifies and strips a value's leading CRC-32, which covers the key's length, the key and the value.
 fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Option<&'a [u8]> {
     let (checksum, value) = sealed.split_first_chunk::<4>()?;
     let mut hasher = crc32fast::Hasher::new();

@@ -1,4 +1,4 @@
-//! The port of a store to a disk, and the folder on this machine behind it.
+//! The store's file system interface, and its implementation for a local directory.
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read};
@@ -10,39 +10,39 @@ use super::names::UNFINISHED;
 
 const LOCK: &str = "store.lock";
 
-/// A folder for a store's files.
+/// A directory that holds a store's files.
 pub(super) trait Disk: Send + Sync + 'static {
-    /// A file's name in errors.
+    /// A file's path, for error messages.
     fn place(&self, name: &str) -> String;
 
     /// The names of all files.
     fn names(&self) -> io::Result<Vec<String>>;
 
-    /// Makes an empty file, in place of any other of that name.
+    /// Creates an empty file, replacing any file of that name.
     fn create(&self, name: &str) -> io::Result<Box<dyn Output>>;
 
-    /// Opens a file to write parts of it again.
+    /// Opens an existing file for overwriting.
     fn open(&self, name: &str) -> io::Result<Box<dyn Output>>;
 
-    /// Reads a file from its beginning.
+    /// Opens a file for reading.
     fn read(&self, name: &str) -> io::Result<Box<dyn Read + Send>>;
 
-    /// Gives a file another name, in place of any other file of that name. A crash may undo it.
+    /// Renames a file, replacing any file named `to`. Not durable until `sync_names`.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
-    /// Removes a file. A crash may bring it back.
+    /// Removes a file. Not durable until `sync_names`.
     fn remove(&self, name: &str) -> io::Result<()>;
 
-    /// Returns when no crash can undo any more what was done to names.
+    /// Makes all earlier creations, renames and removals durable.
     fn sync_names(&self) -> io::Result<()>;
 }
 
-/// A file that is written.
+/// A file open for writing.
 pub(super) trait Output: Send {
-    /// Writes bytes at a place.
+    /// Writes `bytes` at offset `at`.
     fn write_at(&mut self, at: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Returns when all that was written is durable.
+    /// Makes all earlier writes durable.
     fn sync(&mut self) -> io::Result<()>;
 }
 
@@ -63,35 +63,35 @@ impl Output for File {
     }
 }
 
-/// Gives a whole file its name, durably.
+/// Durably renames a completed file from its temporary name to `name`.
 pub(super) fn publish(disk: &dyn Disk, name: &str) -> io::Result<()> {
     disk.rename(&unfinished(name), name)?;
     disk.sync_names()
 }
 
-/// The name that a file has until it is whole.
+/// A file's temporary name while it is being written.
 pub(super) fn unfinished(name: &str) -> String {
     format!("{name}{UNFINISHED}")
 }
 
-/// A folder on this machine, which no other process uses as a store.
+/// A local directory, locked against use by other processes.
 pub(super) struct Folder {
     path: PathBuf,
     _lock: Option<Lock>,
 }
 
-/// The lock on a store's folder.
+/// The lock on a store's directory.
 struct Lock(File);
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        // Closing the file is not enough: a child process that starts at this moment has a copy of it for a while.
+        // Closing the file is not enough: a child process forked at this moment briefly shares the descriptor.
         let _ = self.0.unlock();
     }
 }
 
 impl Folder {
-    /// Locks a folder; makes it first if there is none.
+    /// Locks a directory, creating it if necessary.
     pub(super) fn open(path: &Path) -> Result<Self, StorageError> {
         let place = path.display();
         let failed = |doing: &'static str| {
@@ -99,16 +99,16 @@ impl Folder {
                 StorageError::Failed(format!("cannot {doing} {}: {error}", path.display()))
             }
         };
-        make_folder(path).map_err(failed("make the folder"))?;
+        make_folder(path).map_err(failed("create the directory"))?;
         let file = private().create(true).truncate(false).open(path.join(LOCK));
-        let file = file.map_err(failed("open the lock of"))?;
+        let file = file.map_err(failed("open the lock file in"))?;
         match file.try_lock() {
             Ok(()) => Ok(Self { path: path.to_path_buf(), _lock: Some(Lock(file)) }),
             Err(TryLockError::WouldBlock) => Err(in_use(path)),
             Err(TryLockError::Error(error)) if error.kind() == io::ErrorKind::Unsupported => {
                 Err(StorageError::Failed(format!(
-                    "the file system of {place} has no locks, and without them two processes could write to the store: \
-                     keep it on another one"
+                    "the file system of {place} does not support locks, so two processes could write to the store: \
+                     use a different file system"
                 )))
             }
             Err(TryLockError::Error(error)) => Err(failed("lock")(error)),
@@ -119,13 +119,13 @@ impl Folder {
 /// Another process has the store open.
 fn in_use(path: &Path) -> StorageError {
     StorageError::InUse(format!(
-        "the store {} is in use by another process: stop that one first, or give this node a data folder of its own",
+        "the store {} is in use by another process: stop that process, or give this node its own data directory",
         path.display()
     ))
 }
 
 impl Folder {
-    /// A folder whose files are read, and which may be on a disk that cannot be written. No process may use it as a store.
+    /// Opens a directory for reading, even on a read-only file system. Fails if a process has the store open.
     pub(super) fn open_to_read(path: &Path) -> Result<Self, StorageError> {
         let file = File::open(path.join(LOCK)).ok();
         if file.as_ref().is_some_and(|file| matches!(file.try_lock(), Err(TryLockError::WouldBlock))) {
@@ -182,8 +182,8 @@ fn make_folder(path: &Path) -> io::Result<()> {
         builder.mode(0o700);
     }
     builder.create(path)?;
-    // The folders' own names have to survive a crash as well. An earlier start may have made them, and been stopped here; but
-    // of folders that were there already, this one may not be allowed to read some.
+    // The directory entries must survive a crash too. An earlier run may have created them and stopped before syncing,
+    // so sync every ancestor. Ignore errors for those that already existed, because they may be unreadable.
     for (n, parent) in path.ancestors().skip(1).enumerate() {
         let synced = sync_folder(parent);
         if n < made {
@@ -193,7 +193,7 @@ fn make_folder(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Options for files that only their owner can look into.
+/// Options for files that only their owner can access.
 fn private() -> OpenOptions {
     let mut options = OpenOptions::new();
     options.read(true).write(true);
@@ -206,10 +206,10 @@ fn private() -> OpenOptions {
 }
 
 pub(super) fn sync_folder(path: &Path) -> io::Result<()> {
-    // A relative path of one part has the empty path as its parent.
+    // The parent of a single-component relative path is empty.
     let path = if path.as_os_str().is_empty() { Path::new(".") } else { path };
     if cfg!(windows) {
-        return Ok(()); // There, folders cannot be opened, and renames are journaled.
+        return Ok(()); // Windows cannot open directories, and journals renames.
     }
     File::open(path)?.sync_all()
 }

@@ -1,35 +1,35 @@
-//! The bytes of a store's files: a header, and then frames.
+//! The format of a store's files: a header followed by frames.
 //!
-//! | bytes of the header | what |
+//! | Bytes | Header field |
 //! |---|---|
 //! | 8 | `PXKVSTOR` |
-//! | 4 | the version of the format: [`FORMAT`] |
+//! | 4 | Format version: [`FORMAT`] |
 //! | 4 | 1 for a segment, 2 for a snapshot |
-//! | 8, 8 | the opening, and the segment's number in it |
-//! | 8 | the length of the file that was reserved for a segment; 0 for a snapshot |
-//! | 8 | the number that the next batch had when a segment was made; 0 for a snapshot |
-//! | 8 | random: the salt |
-//! | 4 | CRC-32 of all this |
+//! | 8, 8 | The opening, and the segment's index within it |
+//! | 8 | A segment's preallocated length; 0 for a snapshot |
+//! | 8 | The next batch number when the segment was created; 0 for a snapshot |
+//! | 8 | Random salt |
+//! | 4 | CRC-32 of the preceding fields |
 //!
-//! Numbers are little-endian. The header fills a sector of 512 bytes, with zeros at its end. The frames follow:
+//! Integers are little-endian. The header is padded with zeros to one 512-byte sector. Frames follow:
 //!
-//! | bytes of a frame | what |
+//! | Bytes | Frame field |
 //! |---|---|
-//! | 4, 4 | the length of the body, twice |
+//! | 4, 4 | Body length, twice |
 //! | 4 | CRC-32 of the body |
-//! | … | the body: the batch's number (8 bytes; 0 in a snapshot), and changes; each byte exclusive-or a pad |
+//! | … | Body, XORed with a pad: the batch number (8 bytes; 0 in a snapshot), then the changes |
 //! | 1 | `FF` |
 //!
-//! A frame's first 12 bytes lie within one sector: a frame that does not find that much room begins at the next one.
+//! A frame's first 12 bytes never cross a sector boundary. If they would, the frame starts at the next sector.
 //!
-//! Why so: a segment is all zeros before it is written. When the machine stops in the middle of a write (a torn write), each
-//! sector of it is there or is zeros. The last batch can be torn, and was not acknowledged then; but where a batch that was
-//! acknowledged is changed, the store must not open. [`tail`] tells the two apart, and what it needs is:
+//! Segments are zero-filled in advance, so after a torn write each sector is either written or all zeros. A torn last
+//! batch was never acknowledged and can be dropped, but the store must not open if an acknowledged batch is corrupt.
+//! [`tail`] distinguishes the two cases by relying on these properties:
 //!
-//! * A sector that was written is not all zeros, whatever the callers' values are. This is what the pad is for. And a frame's
-//!   first sector has at least its lengths, so that no single changed byte makes that part all zeros.
-//! * The last byte is not zero, so a frame that was written to its end is as long as its lengths say.
-//! * A value cannot look like a frame where it is stored, since nobody who puts values knows the pad.
+//! * A written sector is never all zeros, whatever values clients put, because of the pad. A frame's first sector holds
+//!   at least both lengths, so no single corrupt byte can make that part all zeros.
+//! * A frame's last byte is not zero, so a fully written frame visibly has its stated length.
+//! * A stored value cannot look like a frame, because clients do not know the pad.
 
 use std::cmp::Ordering;
 use std::io::{self, Read};
@@ -41,13 +41,13 @@ use super::names::{Kind, Name};
 /// The version of the format that this code writes and reads.
 pub(super) const FORMAT: u32 = 1;
 
-/// A disk writes so many bytes whole, or not at all.
+/// The unit of atomic disk writes, in bytes.
 pub(super) const SECTOR: usize = 512;
 
 const MAGIC: &[u8; 8] = b"PXKVSTOR";
-/// The bytes of a header that are not always zero.
+/// The length of a header without its zero padding.
 const USED: usize = 60;
-/// Length, length, checksum.
+/// The length of a frame's head: the body length twice, then the checksum.
 const HEAD: usize = 12;
 const END: u8 = 0xFF;
 
@@ -55,20 +55,20 @@ const END: u8 = 0xFF;
 #[derive(Clone, Debug)]
 pub(super) struct Header {
     pub(super) name: Name,
-    /// The length of the file; 0 for a snapshot, which has a last frame.
+    /// The file's length in bytes. 0 for a snapshot, which ends with a marker instead.
     pub(super) length: u64,
-    /// The number of the next batch when a segment was made. So at least these batches are in what comes before it.
+    /// The next batch number when the segment was created. Earlier files must hold every batch below it.
     pub(super) next: u64,
     salt: u64,
     pad: Box<[u8; SECTOR]>,
 }
 
 impl Header {
-    /// A header with a salt of its own.
+    /// Creates a header with a random salt.
     pub(super) fn salted(name: Name, length: u64, next: u64) -> Result<Self, String> {
         let mut salt = [0; 8];
         getrandom::fill(&mut salt)
-            .map_err(|error| format!("this system gives no random numbers: {error}"))?;
+            .map_err(|error| format!("cannot get random numbers from the system: {error}"))?;
         Ok(Self::new(name, length, next, u64::from_le_bytes(salt)))
     }
 
@@ -102,27 +102,27 @@ impl Header {
         sector
     }
 
-    /// Reads the header of the file of that name.
+    /// Reads a header and checks that it matches the file's name.
     pub(super) fn read(source: &mut impl Read, name: Name) -> Result<Self, String> {
         let mut sector = [0; SECTOR];
         source.read_exact(&mut sector).map_err(|error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => "it is cut short".to_owned(),
+            io::ErrorKind::UnexpectedEof => "it is truncated".to_owned(),
             _ => error.to_string(),
         })?;
         if !sector.starts_with(MAGIC) {
-            return Err("it does not begin as such a file does".into());
+            return Err("its magic number is wrong".into());
         }
         let format = number(&sector, 8) as u32;
         if format != FORMAT {
             return Err(format!(
-                "it has format {format}, and this program knows format {FORMAT}: use the one that wrote it"
+                "it has format {format}, but this release supports format {FORMAT}: use the release that wrote it"
             ));
         }
         let header = Self::new(name, number(&sector, 32), number(&sector, 40), number(&sector, 48));
-        if header.encode() == sector { Ok(header) } else { Err("its header is changed".into()) }
+        if header.encode() == sector { Ok(header) } else { Err("its header is corrupt".into()) }
     }
 
-    /// Applies the pad to a body that begins there in the file, or takes it off.
+    /// Applies or removes the pad, for a body at file offset `at`.
     fn mask(&self, at: u64, body: &mut [u8]) {
         let apply =
             |part: &mut [u8], pad: &[u8]| part.iter_mut().zip(pad).for_each(|(byte, pad)| *byte ^= pad);
@@ -137,13 +137,13 @@ fn number(bytes: &[u8], at: usize) -> u64 {
     bytes.get(at..at + 8).and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_le_bytes)
 }
 
-/// The beginning of the frame after one that ends there.
+/// The offset of the frame that follows one ending at `end`.
 pub(super) fn frame_start(end: u64) -> u64 {
     let rest = SECTOR as u64 - end % SECTOR as u64;
     if rest < HEAD as u64 { end + rest } else { end }
 }
 
-/// A frame's bytes, to be written where it begins.
+/// Encodes a frame to be written at offset `start`.
 pub(super) fn frame(header: &Header, start: u64, body: &Body) -> Vec<u8> {
     let body = &body.0;
     let length = (body.len() as u32).to_le_bytes();
@@ -157,13 +157,13 @@ pub(super) fn frame(header: &Header, start: u64, body: &Body) -> Vec<u8> {
     bytes
 }
 
-/// The length of the frame of a body of so many bytes.
+/// The length of a frame whose body has `body` bytes.
 pub(super) fn frame_len(body: usize) -> usize {
     HEAD + body + 1
 }
 
-/// Reads the frame that begins at `start`, where the source stands. Gives its body, and where it ends; none if there is no
-/// whole frame.
+/// Reads a frame from `source`, which must be at offset `start`. Returns the body and the end offset, or `None` if
+/// there is no complete, valid frame.
 pub(super) fn read_frame(
     source: &mut impl Read,
     header: &Header,
@@ -176,7 +176,7 @@ pub(super) fn read_frame(
     };
     let mut body = Vec::new();
     source.by_ref().take(length).read_to_end(&mut body)?;
-    // The last byte may have any value: its place shows that the frame was written to its end.
+    // The last byte's value does not matter here. `tail` uses its position to detect a complete write.
     let ends = source.by_ref().take(1).read_to_end(&mut Vec::new())?;
     header.mask(start + HEAD as u64, &mut body);
     let is_whole =
@@ -190,18 +190,18 @@ fn lengths(head: &[u8]) -> Option<(u64, u64)> {
     (head.len() >= HEAD).then_some((u32::from_le_bytes(a).into(), u32::from_le_bytes(b).into()))
 }
 
-/// Checks the bytes behind the last whole frame of a segment. There may be nothing, or a batch whose write was torn. Anything
-/// else is damage, and the error says what shows it.
+/// Checks the bytes after a segment's last valid frame. They may be all zeros or a torn batch. Anything else is
+/// corruption, which the error describes.
 ///
-/// One batch is written at a time, and the next one only when it is durable. So behind the last whole frame at most one batch
-/// was written. Of that, sectors can be missing, or all from some byte on. Where a byte of a batch that was acknowledged is
-/// changed, the lengths disagree, or they agree and the frame goes to its end with no sector missing, or more follows.
+/// A batch is written only once the previous one is durable, so at most one batch follows the last valid frame. If it
+/// is torn, it lacks whole sectors or everything from some byte on. If instead an acknowledged batch has a corrupt
+/// byte, then its lengths disagree, or it reaches its end with no sector missing, or more data follows it.
 pub(super) fn tail(bytes: &[u8], start: u64, header: &Header) -> Result<(), &'static str> {
     let start = start as usize;
     let Some(rest) = bytes.get(start..) else { return Ok(()) };
     let Some(last) = rest.iter().rposition(|byte| *byte != 0) else { return Ok(()) };
     if (1..=last).any(|at| is_frame(bytes, start + at, header)) {
-        return Err("a batch in its middle is changed");
+        return Err("a batch before its last one is corrupt");
     }
     let next_sector = (SECTOR - start % SECTOR).min(rest.len());
     let (first, others) = rest.split_at(next_sector);
@@ -212,15 +212,15 @@ pub(super) fn tail(bytes: &[u8], start: u64, header: &Header) -> Result<(), &'st
     let written = others.get(..(last + 1).saturating_sub(next_sector)).unwrap_or_default();
     let misses_a_sector = || written.chunks(SECTOR).any(is_missing);
     match lengths(rest) {
-        // The frame's last byte is behind its head and its body, and there was room for it.
+        // The frame's last byte follows its head and body, and must lie within the file.
         Some((a, b)) if a == b && HEAD as u64 + a < rest.len() as u64 => {
             match (last as u64).cmp(&(HEAD as u64 + a)) {
                 Ordering::Less => Ok(()),
                 Ordering::Equal if misses_a_sector() => Ok(()),
-                _ => Err("its last batch is changed"),
+                _ => Err("its last batch is corrupt"),
             }
         }
-        _ => Err("its last batch is changed"),
+        _ => Err("its last batch is corrupt"),
     }
 }
 
@@ -230,14 +230,14 @@ fn is_frame(bytes: &[u8], at: usize, header: &Header) -> bool {
     is_possible && matches!(read_frame(&mut rest, header, at as u64), Ok(Some(_)))
 }
 
-/// A change, as it is read.
+/// A decoded change.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Change<'a> {
-    /// The record of this key has this value now.
+    /// Sets a record's value.
     Put(&'a [u8], &'a [u8]),
-    /// The record of this key is gone.
+    /// Removes a record.
     Remove(&'a [u8]),
-    /// The end of a snapshot: the number of the batch after it.
+    /// Ends a snapshot. `next` is the number of the first batch after it.
     End { next: u64 },
 }
 
@@ -245,7 +245,7 @@ const PUT: u8 = 1;
 const REMOVE: u8 = 2;
 const FINAL: u8 = 3;
 
-/// A frame's body while it is made.
+/// An encoded frame body.
 pub(super) struct Body(Vec<u8>);
 
 impl Body {
@@ -253,7 +253,7 @@ impl Body {
         Self(number.to_le_bytes().to_vec())
     }
 
-    /// A body that was read.
+    /// Wraps a body that was read from disk.
     pub(super) fn whole(body: Vec<u8>) -> Self {
         Self(body)
     }
@@ -286,7 +286,7 @@ impl Body {
         }
     }
 
-    /// Whether a frame can say how long it is.
+    /// Whether the body's length fits a frame's 32-bit length field.
     pub(super) fn fits(&self) -> bool {
         u32::try_from(self.0.len()).is_ok()
     }
@@ -296,7 +296,7 @@ impl Body {
     }
 }
 
-/// Reads a body: its number, and its changes.
+/// Decodes a body into its batch number and changes.
 pub(super) fn read_body(body: &[u8]) -> Option<(u64, Vec<Change<'_>>)> {
     let (number, mut rest) = body.split_first_chunk()?;
     let mut changes = Vec::new();

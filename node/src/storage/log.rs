@@ -1,4 +1,4 @@
-//! The log: batches that are appended to one segment after the other, and rewritten when most of it is old.
+//! The write-ahead log. Batches are appended to segments, which are periodically rewritten as a snapshot.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,17 +14,17 @@ use super::segment::Segment;
 use super::snapshot;
 use super::task::Task;
 
-/// Sizes in bytes, and how work beside the batches is done.
+/// The log's tuning parameters. Sizes are in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Plan {
-    /// The first segment of an opening. Each further one is twice as long as the one before.
+    /// The size of an opening's first segment. Each later one doubles, up to `largest_segment`.
     pub(super) first_segment: u64,
     pub(super) largest_segment: u64,
     /// A log shorter than this is not rewritten.
     pub(super) rewrite_at: u64,
-    /// More closed segments than this are rewritten, however short they are.
+    /// Having more closed segments than this triggers a rewrite, whatever their size.
     pub(super) most_segments: usize,
-    /// Do all work at once, in the caller's thread.
+    /// Run background work synchronously, on the caller's thread.
     pub(super) inline: bool,
 }
 
@@ -40,13 +40,13 @@ impl Default for Plan {
     }
 }
 
-/// A store that is open.
+/// An open store.
 pub(super) struct Log {
     disk: Arc<dyn Disk>,
     plan: Plan,
     opening: Opening,
     active: Segment,
-    /// The segment after this one, while it is made.
+    /// The next segment, which is preallocated in the background.
     spare: Option<Task<Segment>>,
     /// The number of the next batch.
     next: u64,
@@ -61,7 +61,7 @@ pub(super) struct Log {
 struct Rewriting {
     task: Task<u64>,
     stop: Arc<AtomicBool>,
-    /// The files that are rewritten, and the length of the segments among them.
+    /// The files being rewritten. `segments` is the total length of the segments among them, in bytes.
     files: Files,
     segments: u64,
 }
@@ -73,7 +73,7 @@ impl Drop for Rewriting {
 }
 
 impl Log {
-    /// Counts the opening up, durably, and reads all records.
+    /// Reads all records and durably increments the opening.
     pub(super) fn open(disk: Arc<dyn Disk>, plan: Plan) -> Result<(Self, Loaded), StorageError> {
         let folder_failed = |error: std::io::Error| failed("read", &disk.place(""), &error);
         let names = disk.names().map_err(folder_failed)?;
@@ -85,7 +85,7 @@ impl Log {
         let (records, extent) = read_records(&*disk, &files)?;
         make_durable(&*disk, &extent)?;
         if !files.replaced.is_empty() {
-            // It must be durable that there is a snapshot in their place.
+            // The snapshot's directory entry must be durable before the files that it replaces are removed.
             disk.sync_names().map_err(folder_failed)?;
             snapshot::remove(&*disk, files.replaced.iter().copied());
         }
@@ -129,10 +129,10 @@ impl Log {
         Ok(())
     }
 
-    /// Closes the segment that is written to, and goes on with the next one: the spare, or where there is none a new one that is
-    /// so long at least.
+    /// Closes the active segment and switches to the spare. Without a spare, creates a segment of at least `room`
+    /// bytes.
     fn begin_segment(&mut self, room: u64) -> Result<(), StorageError> {
-        // If the disk was full when the spare was made, there may be room by now.
+        // Preallocation may have failed on a full disk that has space again by now.
         let spare = self.spare.take().and_then(|spare| spare.wait().ok());
         let length = self.next_length().max(room);
         let fresh = match spare {
@@ -150,7 +150,7 @@ impl Log {
         (self.active.length() * 2).clamp(self.plan.first_segment, self.plan.largest_segment)
     }
 
-    /// Makes the next segment in good time, so that no batch waits for it.
+    /// Preallocates the next segment in the background, so that batches need not wait for it.
     fn make_spare(&mut self) {
         let (disk, at) = (self.disk.clone(), self.active.place().next());
         let (length, next) = (self.next_length(), self.next);
@@ -171,7 +171,7 @@ impl Log {
         self.rewritten();
     }
 
-    /// Notes that the log has been rewritten, where it has.
+    /// Applies the result of a background rewrite, if one has finished.
     fn rewritten(&mut self) {
         let Some(result) = self.rewriting.as_ref().and_then(|rewriting| rewriting.task.poll()) else {
             return;
@@ -187,7 +187,7 @@ impl Log {
                 self.rewrite_at = self.plan.rewrite_at.max(length);
             }
             Err(error) => {
-                tracing::warn!(%error, "the store's log could not be rewritten, and goes on growing until it can");
+                tracing::warn!(%error, "cannot rewrite the store's log; it will grow until a retry succeeds");
                 self.rewrite_at = self.extent.segments + self.plan.rewrite_at;
             }
         }

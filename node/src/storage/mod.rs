@@ -1,22 +1,24 @@
-//! A seat's storage on disk.
+//! Durable storage for a seat.
 //!
-//! A seat answers only what it will still know after a crash. So a batch that was reported durable must *be* durable, and a
-//! damaged store must be noticed before it votes. All records are in the core's memory, so the disk needs no index: a store is
-//! a write-ahead log in segments, one `fdatasync` a batch, and a snapshot (a checkpoint) that takes the place of older segments.
+//! A seat replies only once the state behind the reply would survive a crash. A batch reported as durable must
+//! therefore be on disk, and a damaged store must be detected before it votes.
 //!
-//! | file | what |
+//! The core keeps all records in memory, so the disk needs no index. A [`LogStorage`] is a segmented write-ahead log
+//! with one `fdatasync` per batch, plus a snapshot that replaces older segments.
+//!
+//! | Private module | Responsibility |
 //! |---|---|
-//! | `names` | the names of a store's files, and their order |
-//! | `frame` | their bytes; how a batch that was cut is told from damage |
-//! | `read` | reading them |
-//! | `segment` | one file of the log while it is written |
-//! | `snapshot` | rewriting |
-//! | `log` | the whole of it: opening, batches, segments |
-//! | `task` | work beside the batches |
-//! | `worker` | the thread that does all this |
-//! | `disk` | a folder, its lock, and what else is needed of a disk |
-//! | `aside` | moving a store out of the way |
-//! | `convert` | stores of earlier versions, which were redb files |
+//! | `names` | File names and their order |
+//! | `frame` | The file format, and distinguishing torn writes from corruption |
+//! | `read` | Recovery |
+//! | `segment` | Appending to one log file |
+//! | `snapshot` | Rewriting the log as a snapshot |
+//! | `log` | Openings, batches and segment rotation |
+//! | `task` | Background work |
+//! | `worker` | The storage thread |
+//! | `disk` | The file system interface and the directory lock |
+//! | `aside` | Moving a store aside |
+//! | `convert` | Converting the redb stores of earlier releases |
 
 mod aside;
 #[cfg(feature = "redb")]
@@ -44,57 +46,62 @@ pub use paxoskv_core::storage::*;
 
 use paxoskv_core::Opening;
 
-/// A store in a folder of its own.
+/// A durable store backed by a write-ahead log in its own directory.
 ///
-/// The folder has the log, `store-*.log`; a snapshot of what was in the log before, `store-*.snapshot`; and a lock,
-/// `store.lock`. The log is rewritten when what came after the snapshot is longer than the snapshot, and 4 MiB at least. Its
-/// files are reserved before they are written: 3 MiB at first, 32 MiB when much is written; a batch that is longer than these
-/// waits for more.
+/// The directory holds log segments (`store-*.log`), a snapshot of older segments (`store-*.snapshot`) and a lock file
+/// (`store.lock`). The log is rewritten as a new snapshot once its closed segments exceed both the current snapshot and
+/// 4 MiB, or number more than 32. Segments are preallocated: 3 MiB in total at first, growing to 32 MiB. A batch that
+/// does not fit waits for a larger segment.
 ///
-/// Writing waits for the disk, so it is done on a thread that belongs to this store; dropping the store waits for
-/// that thread and gives up the lock on the folder.
+/// Writes run on a dedicated thread. Dropping the store blocks until that thread exits, and releases the directory
+/// lock.
 ///
 /// ```no_run
 /// use paxoskv::storage::LogStorage;
 /// # fn main() -> Result<(), paxoskv_core::storage::StorageError> {
 /// let storage = LogStorage::open("/var/lib/paxoskv/seat-1".as_ref())?;
-/// // give it to `Cluster::builder(…).storage(storage)`
+/// // Pass it to `Cluster::builder(…).storage(storage)`.
 /// # drop(storage); Ok(()) }
 /// ```
 #[derive(Debug)]
 pub struct LogStorage {
     worker: Worker,
-    /// This opening, from when it is counted until the store fails.
+    /// The current opening. `None` before the store is opened and after it fails.
     opening: Option<Opening>,
 }
 
 impl LogStorage {
-    /// Takes a folder for a store; makes the folder (mode 0700 on Unix) if there is none. What is in it is read, or an empty
-    /// store made, when the core opens it.
+    /// Locks `dir` for a store, creating the directory (mode 0700 on Unix) if necessary.
+    ///
+    /// The records are loaded, or an empty store is created, when the core calls
+    /// [`Storage::open`](paxoskv_core::Storage::open). That call fails if a file is damaged, missing or in the wrong
+    /// format. A damaged store is never replaced by an empty one, because a seat that forgets its votes can break
+    /// consensus.
     ///
     /// # Errors
     ///
-    /// [`StorageError::InUse`] if another process has the store open, and [`StorageError::Failed`] if the folder cannot be made or locked,
-    /// as on a file system without locks. When the core opens it: if a file is damaged, missing or not a store's. A store is never replaced by an empty one: a seat that
-    /// forgets its votes can make a cluster disagree.
+    /// Returns [`StorageError::InUse`] if another process has the store open. Returns [`StorageError::Failed`] if the
+    /// directory cannot be created or locked (on a file system without locks, for example), or holds a redb store that
+    /// cannot be converted.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
         Ok(Self { worker: Worker::start(dir)?, opening: None })
     }
 
-    /// Makes a store of these records in a folder that has none: of all of them, or no store at all.
+    /// Atomically creates a store with these records, in a directory that has no store.
     pub(crate) async fn create(
         dir: &Path,
         records: impl Iterator<Item = Record>,
     ) -> Result<(), StorageError> {
         let has_none = || {
-            let why = format!("there is a store in {} already: choose another data folder", dir.display());
+            let why = format!("{} already contains a store: choose another data directory", dir.display());
             if dir.is_dir() && Self::exists(dir) { Err(StorageError::Failed(why)) } else { Ok(()) }
         };
-        // Opening would convert a store of an earlier version, and a node may make one until the folder is locked.
+        // Check before opening, which would convert a redb store, and again under the lock, because a node may have
+        // created a store in between.
         has_none()?;
         let mut storage = Self::open(dir)?;
         has_none()?;
-        // Until it is whole, whoever opens the folder next sets it aside.
+        // If this is interrupted, the next process to open the directory sets the partial store aside.
         Aside::Unused.begin(dir)?;
         let opening = storage.open().await?.opening;
         let mut records = records.peekable();
@@ -109,7 +116,9 @@ impl LogStorage {
         Aside::Unused.call_off(dir)
     }
 
-    /// Whether there is a store in this folder, or a folder that cannot be looked into.
+    /// Returns whether `dir` contains a store.
+    ///
+    /// Also returns `true` if listing the directory fails for any reason other than its absence.
     pub fn exists(dir: &Path) -> bool {
         let mut names = match std::fs::read_dir(dir) {
             Ok(entries) => entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()),
@@ -119,11 +128,12 @@ impl LogStorage {
             && aside::under_way(dir).is_none()
     }
 
-    /// All records of the store in a folder, which no process may have open, and which is left as it is.
+    /// Reads all records of the store in `dir` without modifying it.
     ///
     /// # Errors
     ///
-    /// [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if there is none, or if it is damaged.
+    /// Returns [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if the store is
+    /// missing or damaged.
     pub fn read(dir: &Path) -> Result<Vec<Record>, StorageError> {
         if !Self::exists(dir) {
             return Err(StorageError::Failed(format!("there is no store in {}", dir.display())));
@@ -140,12 +150,14 @@ impl LogStorage {
         read::read_records(&folder, &names::Files::of(&names)).map(|(records, _)| records)
     }
 
-    /// Moves the files of a store to a folder beside them, in place of earlier ones there. The next node that is started with `dir`
-    /// makes a new store. If a crash interrupts the move, that node finishes it.
+    /// Moves the store's files into the subdirectory for `why`, replacing its previous contents.
+    ///
+    /// The next node started on `dir` creates a new store. If a crash interrupts the move, that node finishes it first.
     ///
     /// # Errors
     ///
-    /// [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if a file cannot be moved.
+    /// Returns [`StorageError::InUse`] if a process has the store open, and [`StorageError::Failed`] if a file cannot
+    /// be moved.
     pub fn set_aside(dir: &Path, why: Aside) -> Result<(), StorageError> {
         let _locked = disk::Folder::open_to_read(dir)?;
         why.begin(dir)?;
@@ -160,20 +172,20 @@ impl LogStorage {
         self.worker.submit(job(reply));
         answer.await.unwrap_or_else(|_| {
             Err(StorageError::Failed(
-                "the storage thread has ended; restart the node to open the store again".into(),
+                "the storage thread has stopped; restart the node to open the store again".into(),
             ))
         })
     }
 }
 
-/// The store of an earlier version.
+/// The file name of an earlier release's redb store.
 const OLD: &str = "store.redb";
 
 #[cfg(not(feature = "redb"))]
 fn needs_redb(folder: &disk::Folder) -> StorageError {
     StorageError::Failed(format!(
-        "{} is from an earlier release, and this build cannot read it: use a build with the feature `redb`, such as \
-         the one from `cargo install --locked --path node`",
+        "{} is from an earlier release, and this build cannot read it: use a build with the feature `redb`, \
+         such as the one from `cargo install --locked --path node`",
         disk::Disk::place(folder, OLD)
     ))
 }
@@ -187,7 +199,8 @@ impl paxoskv_core::Storage for LogStorage {
 
     async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
         let is_empty = batch.puts.is_empty() && batch.removes.is_empty();
-        // No other process can open the store while this one has the lock, so the thread need not be asked.
+        // The lock stops other processes from opening the store, so an empty batch needs no check on the storage
+        // thread.
         if is_empty && self.opening == Some(batch.opening) {
             return Ok(());
         }

@@ -4,12 +4,11 @@ use std::fmt;
 
 use paxoskv_core::Opening;
 
-/// The place of a file in the order in which the store was written: the openings one after the other, and within an
-/// opening its segments.
+/// A file's position in the log, ordered by opening and then by segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Place {
     pub(super) opening: Opening,
-    /// The first segment of an opening is 1. A snapshot of 0 is older than all of them.
+    /// Segments are numbered from 1. A snapshot with index 0 precedes all segments of its opening.
     pub(super) index: u64,
 }
 
@@ -25,12 +24,11 @@ impl Place {
     }
 }
 
-/// The kinds of files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// A part of the log: batches, one after the other.
+    /// A sequence of batches.
     Segment,
-    /// All records as they are after the segment of the same place.
+    /// All records as of the end of the segment at the same position.
     Snapshot,
 }
 
@@ -43,10 +41,10 @@ impl Kind {
     }
 }
 
-/// Names of files that are not whole yet end with this. An opening removes them.
+/// The suffix of incomplete files. Opening the store removes them.
 pub(super) const UNFINISHED: &str = ".new";
 
-/// A file of a store. It displays as its name.
+/// A store file's kind and position. `Display` formats it as the file name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Name(pub(super) Kind, pub(super) Place);
 
@@ -58,14 +56,14 @@ impl fmt::Display for Name {
 }
 
 impl Name {
-    /// The file that is named so; none where the name is not of a store's file.
+    /// Parses a file name. Returns `None` if it does not belong to a store.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (stem, extension) = text.strip_prefix("store-")?.split_once('.')?;
         let (opening, index) = stem.split_once('-')?;
         let kind = [Kind::Segment, Kind::Snapshot].into_iter().find(|kind| kind.extension() == extension)?;
         let place = Place { opening: Opening(opening.parse().ok()?), index: index.parse().ok()? };
         let name = Self(kind, place);
-        // A number can be written in several ways, and only one of them is this store's.
+        // Accept only the canonical spelling of the numbers.
         (name.to_string() == text).then_some(name)
     }
 }
@@ -77,12 +75,12 @@ pub(super) struct Files {
     pub(super) snapshot: Option<Place>,
     /// The segments after it, in order.
     pub(super) segments: Vec<Place>,
-    /// Files that the snapshot replaces, the oldest first.
+    /// Files that the snapshot supersedes, oldest first.
     pub(super) replaced: Vec<Name>,
 }
 
 impl Files {
-    /// Sorts the files of a folder.
+    /// Classifies a directory's file names.
     pub(super) fn of(names: &[String]) -> Self {
         let mut all: Vec<Name> = names.iter().filter_map(|name| Name::parse(name)).collect();
         all.sort_by_key(|Name(_, place)| *place);
@@ -101,7 +99,7 @@ impl Files {
         files
     }
 
-    /// The last opening that has left a file; 0 in a new store.
+    /// The latest opening that left a file, or 0 for a new store.
     pub(super) fn opening(&self) -> Opening {
         self.segments.last().copied().max(self.snapshot).map_or(Opening::default(), |place| place.opening)
     }

@@ -12,26 +12,26 @@ use super::names::{Files, Kind, Name, Place};
 /// The error for a store that cannot be used.
 pub(super) fn damaged(place: &str, why: &str) -> StorageError {
     StorageError::Failed(format!(
-        "{place} is damaged or not a PaxosKV store: {why}. Bring back a good copy of its folder only if the seat has not \
-         voted since it was made; otherwise move the folder away and let the seat in anew with an empty store"
+        "{place} is damaged or not a PaxosKV store: {why}. Restore a copy of its directory only if the seat has not \
+         voted since the copy was made; otherwise move the directory away and replace the seat with an empty store"
     ))
 }
 
-/// The error for a disk that did not do what it should.
+/// The error for a failed I/O operation.
 pub(super) fn failed(doing: &str, place: &str, error: &std::io::Error) -> StorageError {
     StorageError::Failed(format!("the disk failed: cannot {doing} {place}: {error}"))
 }
 
-/// The extent of a store's files, as reading them shows it.
+/// The sizes and end position of a store's files, as found by reading them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Extent {
-    /// The number of the batch that comes next.
+    /// The next batch number.
     pub(super) next: u64,
-    /// Bytes of the snapshot.
+    /// The snapshot's length in bytes.
     pub(super) snapshot: u64,
-    /// Bytes of the segments, as far as they are written.
+    /// The written length of all segments, in bytes.
     pub(super) segments: u64,
-    /// The segment with the last batch, and where that begins.
+    /// The segment and offset of the last batch.
     pub(super) last: Option<(Place, u64)>,
 }
 
@@ -45,7 +45,7 @@ pub(super) fn read_changes(
     read_log(disk, files, extent, visit)
 }
 
-/// Reads the snapshot, if there is one: no two of its changes are about one record.
+/// Reads the snapshot, if there is one. It has at most one change per record.
 fn read_base(
     disk: &dyn Disk,
     files: &Files,
@@ -53,7 +53,7 @@ fn read_base(
 ) -> Result<Extent, StorageError> {
     let Some(place) = files.snapshot else { return Ok(Extent::default()) };
     let (next, snapshot) = read_snapshot(disk, place, visit)?;
-    // A segment after it was made before it was.
+    // The following segment is created before the snapshot, so it must exist.
     if files.segments.is_empty() && place.index > 0 {
         let name = Name(Kind::Segment, place.next()).to_string();
         return Err(damaged(&disk.place(&name), "it is missing"));
@@ -61,7 +61,7 @@ fn read_base(
     Ok(Extent { next, snapshot, ..Extent::default() })
 }
 
-/// Reads the segments, which come after that.
+/// Reads the segments after the snapshot.
 fn read_log(
     disk: &dyn Disk,
     files: &Files,
@@ -80,8 +80,8 @@ fn read_log(
     Ok(extent)
 }
 
-/// The records that are there after all changes of these files. Those of the snapshot come first, unless they have changed since:
-/// to look up only what has changed since takes a fraction of the time and the memory that looking up all would take.
+/// Returns the live records, starting with the snapshot's unchanged ones. Only keys changed since the snapshot are
+/// indexed, which takes a fraction of the time and memory of indexing them all.
 pub(super) fn read_records(disk: &dyn Disk, files: &Files) -> Result<(Vec<Record>, Extent), StorageError> {
     let mut records = Vec::new();
     let extent = read_base(disk, files, &mut |change| {
@@ -116,7 +116,7 @@ fn open(disk: &dyn Disk, name: Name) -> Result<(String, Box<dyn Read + Send>), S
     Ok((place, file))
 }
 
-/// Reads a snapshot. Gives the number of the batch after it, and its length.
+/// Reads a snapshot. Returns the next batch number and the snapshot's length.
 fn read_snapshot(
     disk: &dyn Disk,
     place: Place,
@@ -133,9 +133,9 @@ fn read_snapshot(
         let start = frame_start(at);
         std::io::copy(&mut file.by_ref().take(start - at), &mut std::io::sink()).map_err(disk_failed)?;
         let frame = read_frame(&mut file, &header, start).map_err(disk_failed)?;
-        let (body, end) = frame.ok_or_else(|| damage("a part of it is missing or changed"))?;
+        let (body, end) = frame.ok_or_else(|| damage("a part of it is missing or corrupt"))?;
         at = end;
-        let (_, changes) = read_body(&body).ok_or_else(|| damage("a part of it is no list of records"))?;
+        let (_, changes) = read_body(&body).ok_or_else(|| damage("a part of it is not a list of records"))?;
         for change in changes {
             match change {
                 Change::End { next } => return Ok((next, at)),
@@ -145,7 +145,7 @@ fn read_snapshot(
     }
 }
 
-/// Reads a segment, and adds it to what was read before.
+/// Reads a segment and advances `extent`.
 fn read_segment(
     disk: &dyn Disk,
     at: Place,
@@ -166,7 +166,7 @@ fn read_segment(
         .read_to_end(&mut bytes)
         .map_err(disk_failed)?;
     if bytes.len() as u64 != header.length {
-        return Err(damage("it is cut short, or has grown"));
+        return Err(damage("it was truncated or extended"));
     }
     if header.next > extent.next {
         return Err(damage(&format!("batches {} to {} are missing before it", extent.next, header.next - 1)));
@@ -181,7 +181,7 @@ fn read_segment(
             extent.segments += end;
             return Ok(());
         };
-        let (found, changes) = read_body(&body).ok_or_else(|| damage("a batch is no list of changes"))?;
+        let (found, changes) = read_body(&body).ok_or_else(|| damage("a batch is not a list of changes"))?;
         if found != extent.next {
             return Err(damage(&format!("batch {} is missing: {found} follows", extent.next)));
         }
@@ -191,10 +191,10 @@ fn read_segment(
     }
 }
 
-/// Writes the last batch once more where it is, so that it is on the disk.
+/// Rewrites the last batch in place and syncs it.
 ///
-/// The process that wrote it may have been killed before it was durable, or its disk may have failed to make it so; then it is
-/// in this machine's memory alone, but later batches build on it.
+/// Its writer may have been killed before the sync, or the sync may have failed. The batch is then only in the page
+/// cache, although later batches will depend on it.
 pub(super) fn make_durable(disk: &dyn Disk, extent: &Extent) -> Result<(), StorageError> {
     let Some((at, start)) = extent.last else { return Ok(()) };
     let name = Name(Kind::Segment, at);
@@ -204,7 +204,7 @@ pub(super) fn make_durable(disk: &dyn Disk, extent: &Extent) -> Result<(), Stora
     let read = read.and_then(|_| read_frame(&mut file, &header, start));
     let found = read.map_err(|error| failed("read", &place, &error))?;
     let Some((body, _)) = found else {
-        return Err(StorageError::Failed(format!("the disk has lost what it had of {place} a moment ago")));
+        return Err(StorageError::Failed(format!("the disk lost data in {place} between two reads")));
     };
     let written = disk.open(&name.to_string()).and_then(|mut file| {
         file.write_at(start, &frame(&header, start, &Body::whole(body)))?;

@@ -1,4 +1,4 @@
-//! One file of the log while it is written.
+//! Appending to one log file.
 
 use paxoskv_core::storage::StorageError;
 
@@ -7,8 +7,7 @@ use super::frame::{Body, Header, SECTOR, frame, frame_len, frame_start};
 use super::names::{Kind, Name, Place};
 use super::read::failed;
 
-/// So many bytes are reserved at a time. After each such piece the disk is asked to write it, so that a batch that is
-/// written meanwhile waits for one piece at most.
+/// The preallocation step in bytes. Each step is synced, so a concurrent batch waits for at most one step.
 const PIECE: usize = 256 << 10;
 
 /// A segment that batches can be written to.
@@ -21,8 +20,8 @@ pub(super) struct Segment {
 }
 
 impl Segment {
-    /// Makes a segment of zeros of that length, durably. The file gets its name when it is whole. `next` is the number of the
-    /// next batch at this moment.
+    /// Durably creates a zero-filled segment under a temporary name, then renames it. `next` is the current next batch
+    /// number.
     pub(super) fn create(disk: &dyn Disk, at: Place, length: u64, next: u64) -> Result<Self, StorageError> {
         let header = Header::salted(Name(Kind::Segment, at), length, next).map_err(StorageError::Failed)?;
         let name = header.name.to_string();
@@ -32,9 +31,9 @@ impl Segment {
             Ok(file)
         });
         let file = made.map_err(|error| {
-            // The rest of it takes room that the disk may not have.
+            // Free the space of the partial file, because the disk may be full.
             let _ = disk.remove(&unfinished(&name));
-            failed("make", &place, &error)
+            failed("create", &place, &error)
         })?;
         Ok(Self { file, header, place, end: SECTOR as u64 })
     }
@@ -58,25 +57,24 @@ impl Segment {
         self.header.name.1
     }
 
-    /// The number of bytes that are written.
+    /// The written length in bytes.
     pub(super) fn used(&self) -> u64 {
         self.end
     }
 
-    /// The number of bytes that there is room for.
+    /// The preallocated length in bytes.
     pub(super) fn length(&self) -> u64 {
         self.header.length
     }
 
-    /// Whether there is room for this.
     pub(super) fn has_room(&self, body: &Body) -> bool {
         frame_start(self.end) + frame_len(body.len()) as u64 <= self.header.length
     }
 
-    /// Writes a frame, and returns when it is durable.
+    /// Appends a frame and syncs it.
     pub(super) fn append(&mut self, body: &Body) -> Result<(), StorageError> {
         if !body.fits() {
-            return Err(StorageError::Failed("a batch is longer than 4 GiB".into()));
+            return Err(StorageError::Failed("a batch is larger than 4 GiB".into()));
         }
         let start = frame_start(self.end);
         let bytes = frame(&self.header, start, body);

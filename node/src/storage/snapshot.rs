@@ -1,4 +1,4 @@
-//! Rewriting: one file with the records that are in force, in place of a log that is mostly old.
+//! Snapshots, which replace a mostly obsolete log with one file of live records.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,18 +12,18 @@ use super::frame::{Body, Change, Header, frame, frame_start};
 use super::names::{Files, Kind, Name, Place};
 use super::read::{failed, read_changes};
 
-/// Bodies are about as long.
+/// The target size of a frame body in bytes.
 const FRAME: usize = 64 << 10;
-/// After so many bytes the disk is asked to write them, so that a batch that is written meanwhile does not wait long.
+/// The number of bytes between syncs, which limits how long a concurrent batch waits.
 const PIECE: usize = 1 << 20;
 
-/// A snapshot while it is written.
+/// A snapshot being written.
 struct Snapshot<'a> {
     disk: &'a dyn Disk,
     file: Box<dyn Output>,
     header: Header,
     place: String,
-    /// The bytes that are not written yet, and their place in the file.
+    /// Buffered bytes, which belong at file offset `written`.
     pending: Vec<u8>,
     written: u64,
     body: Body,
@@ -35,7 +35,7 @@ impl<'a> Snapshot<'a> {
         let header = Header::salted(Name(Kind::Snapshot, at), 0, 0).map_err(StorageError::Failed)?;
         let name = header.name.to_string();
         let place = disk.place(&name);
-        let file = disk.create(&unfinished(&name)).map_err(|error| failed("make", &place, &error))?;
+        let file = disk.create(&unfinished(&name)).map_err(|error| failed("create", &place, &error))?;
         let pending = header.encode().to_vec();
         Ok(Self { disk, file, header, place, pending, written: 0, body: Body::new(0), records: 0 })
     }
@@ -46,20 +46,20 @@ impl<'a> Snapshot<'a> {
         if self.body.len() >= FRAME { self.end_frame() } else { Ok(()) }
     }
 
-    /// Completes the file, durably, and gives it its name. Gives its length.
+    /// Syncs the file, renames it to its final name and returns its length.
     fn finish(mut self, next: u64) -> Result<u64, StorageError> {
         self.body.add(&Change::End { next });
         self.end_frame()?;
         self.write()?;
         let name = self.header.name.to_string();
-        publish(self.disk, &name).map_err(|error| failed("name", &self.place, &error))?;
+        publish(self.disk, &name).map_err(|error| failed("rename", &self.place, &error))?;
         Ok(self.written)
     }
 
     fn end_frame(&mut self) -> Result<(), StorageError> {
         let body = std::mem::replace(&mut self.body, Body::new(0));
         if !body.fits() {
-            return Err(StorageError::Failed("records are longer than 4 GiB".into()));
+            return Err(StorageError::Failed("a snapshot frame is larger than 4 GiB".into()));
         }
         let start = frame_start(self.written + self.pending.len() as u64);
         self.pending.resize((start - self.written) as usize, 0);
@@ -76,8 +76,8 @@ impl<'a> Snapshot<'a> {
     }
 }
 
-/// Writes a snapshot of records that come from elsewhere. The first batch after it has the number 1, so a snapshot that is
-/// lost is missed.
+/// Writes a snapshot of imported records. The next batch is number 1 rather than 0, so that losing the snapshot is
+/// detected.
 #[cfg(feature = "redb")]
 pub(super) fn write_records(disk: &dyn Disk, at: Place, records: &[Record]) -> Result<(), StorageError> {
     write(disk, at, |snapshot| {
@@ -87,7 +87,7 @@ pub(super) fn write_records(disk: &dyn Disk, at: Place, records: &[Record]) -> R
     .map(drop)
 }
 
-/// Writes a snapshot, which `fill` fills; it says which number the next batch has. Gives the snapshot's length.
+/// Writes a snapshot and returns its length. `fill` adds the records and returns the next batch number.
 fn write(
     disk: &dyn Disk,
     at: Place,
@@ -98,15 +98,15 @@ fn write(
         snapshot.finish(next)
     });
     made.inspect_err(|_| {
-        // The rest of it takes room that the disk may not have.
+        // Free the space of the partial file, because the disk may be full.
         let _ = disk.remove(&unfinished(&Name(Kind::Snapshot, at).to_string()));
     })
 }
 
-/// Writes a snapshot of what these files hold, up to the batch before `next`, and removes them. Gives its length. Fails as
-/// soon as it is to stop.
+/// Replaces `files`, which hold the batches before `next`, with a snapshot and returns its length. Fails as soon as
+/// `stop` is set.
 ///
-/// The files are read twice: to find each record's last value only the keys need to be in memory.
+/// The files are read twice, so that only keys need to be in memory to find each record's last value.
 pub(super) fn rewrite(
     disk: &dyn Disk,
     files: &Files,
@@ -143,7 +143,7 @@ pub(super) fn rewrite(
             if newest.get(key) == Some(&puts) { snapshot.add(key, value) } else { Ok(()) }
         })?;
         if extent.next != next || snapshot.records != newest.len() as u64 {
-            let why = "what was written is not what is read: the disk forgets, or another program has changed the store";
+            let why = "the log differs from what was written: the disk lost data, or another program changed the store";
             return Err(StorageError::Failed(why.into()));
         }
         Ok(next)
@@ -154,11 +154,11 @@ pub(super) fn rewrite(
     Ok(length)
 }
 
-/// Removes files that are not needed any more. One that stays is removed when the store is opened next.
+/// Removes obsolete files. Any that remain are removed when the store is next opened.
 pub(super) fn remove(disk: &dyn Disk, names: impl Iterator<Item = Name>) {
     for name in names {
         if let Err(error) = disk.remove(&name.to_string()) {
-            tracing::warn!(file = disk.place(&name.to_string()), %error, "an old file of the store could not be removed");
+            tracing::warn!(file = disk.place(&name.to_string()), %error, "cannot remove an old store file");
         }
     }
 }

@@ -1,18 +1,18 @@
-//! Work that is done beside the batches.
+//! Background work for the log.
 
 use std::sync::mpsc::{self, TryRecvError};
 use std::thread::{self, JoinHandle};
 
 use paxoskv_core::storage::StorageError;
 
-/// Work on a thread of its own. Dropping it waits for its end.
+/// Work on a dedicated thread. Dropping the task joins the thread.
 pub(super) struct Task<T> {
     result: mpsc::Receiver<Result<T, StorageError>>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl<T: Send + 'static> Task<T> {
-    /// Starts work; does it at once where `inline` says so, as tests want it.
+    /// Starts `work` on a new thread or, if `inline` is set (for tests), runs it immediately.
     pub(super) fn start(
         inline: bool,
         work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
@@ -52,5 +52,5 @@ impl<T> Drop for Task<T> {
 }
 
 fn ended() -> StorageError {
-    StorageError::Failed("a thread of the storage has ended, or could not be started".into())
+    StorageError::Failed("a background storage thread has stopped or could not be started".into())
 }

@@ -1,7 +1,7 @@
 //! The thread that reads and writes a store.
 //!
-//! The thread does one job after the other. It keeps the first failure, and answers all later jobs with it: after a failed
-//! write nobody knows what is on the disk until the store is opened again.
+//! Jobs run in order. After the first failure, every later job fails with the same error, because the disk's contents
+//! are unknown until the store is reopened.
 
 use std::path::Path;
 use std::sync::{Arc, mpsc};
@@ -17,13 +17,13 @@ use super::log::{Log, Plan};
 
 type Reply<T> = oneshot::Sender<Result<T, StorageError>>;
 
-/// A job, and where its result goes. The job is done even where nobody waits for its result any more.
+/// A job with its reply channel. The job runs even if the receiver has been dropped.
 pub(super) enum Job {
     Open(Reply<Loaded>),
     Apply(Batch, Reply<()>),
 }
 
-/// A handle of the thread. Dropping it waits for the thread's end.
+/// A handle to the storage thread. Dropping it joins the thread.
 #[derive(Debug)]
 pub(super) struct Worker {
     jobs: Option<mpsc::Sender<Job>>,
@@ -31,7 +31,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    /// Locks a folder, and starts the thread that works in it.
+    /// Locks a directory and starts its storage thread.
     pub(super) fn start(path: &Path) -> Result<Self, StorageError> {
         let folder = Folder::open(path)?;
         super::aside::finish(path)?;
@@ -45,7 +45,7 @@ impl Worker {
         Ok(Self { jobs: Some(jobs), thread: Some(thread) })
     }
 
-    /// Hands over a job. If the thread has ended, the job's reply is dropped, which its receiver sees.
+    /// Queues a job. If the thread has exited, the reply channel is dropped, which cancels its receiver.
     pub(super) fn submit(&self, job: Job) {
         if let Some(jobs) = &self.jobs {
             let _ = jobs.send(job);
@@ -56,14 +56,14 @@ impl Worker {
 impl Drop for Worker {
     fn drop(&mut self) {
         drop(self.jobs.take());
-        // The next process that opens the store finds it unlocked then.
+        // Joining ensures that the directory is unlocked when `drop` returns.
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }
     }
 }
 
-/// A program that cannot read an earlier version's store must not make an empty one beside it.
+/// A build that cannot read a redb store must not create an empty store next to it.
 #[cfg(not(feature = "redb"))]
 fn convert(folder: &Folder, path: &Path) -> Result<(), StorageError> {
     let names =
@@ -74,7 +74,7 @@ fn convert(folder: &Folder, path: &Path) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// A store, opened or not yet, and its first failure.
+/// A store, which may not be open yet, and its first failure.
 pub(super) struct Store {
     disk: Arc<dyn Disk>,
     plan: Plan,
@@ -90,7 +90,7 @@ impl Store {
     pub(super) fn open(&mut self) -> Result<Loaded, StorageError> {
         self.attempt(|store| {
             if store.log.is_some() {
-                return Err(StorageError::Failed("the store is open already".into()));
+                return Err(StorageError::Failed("the store is already open".into()));
             }
             let (log, loaded) = Log::open(store.disk.clone(), store.plan)?;
             store.log = Some(log);

@@ -1,18 +1,18 @@
-//! Files that are cut, changed or lost: what was acknowledged is there, or there is a clear error.
+//! Truncated, corrupt and missing files: acknowledged data survives, or opening fails with a clear error.
 
 use paxoskv_core::storage::StorageError;
 
 use super::faulty::Faulty;
 use super::{Records, after, batch, content, is_long_tier, store};
 
-/// A store with a snapshot, closed segments and an open one, of several openings; and what it holds.
+/// Returns a store with a snapshot and segments from several openings, and its records.
 fn filled() -> (Faulty, Records) {
     let (disk, mut expected) = (Faulty::default(), Records::new());
     for run in 0..6_u8 {
         let mut store = store(&disk);
         let opening = store.open().unwrap().opening;
         for n in 0..=[0, 6, 12, 18, 3, 3][usize::from(run)] {
-            // Zeros, too, for more than a sector.
+            // Include runs of zeros longer than a sector.
             let (key, value) = ([run, n % 7], vec![n.saturating_sub(9); 37 * usize::from(n)]);
             let batch = batch(opening, &[(&key, &value), (b"last", &[run, n])], &[&[run, n / 2]]);
             store.apply(&batch).unwrap();
@@ -33,7 +33,7 @@ fn is_refused(disk: &Faulty, expected: &Records, what: &str) -> bool {
         }
         Err(StorageError::Failed(error)) => {
             assert!(
-                error.contains("the test's disk/store-") && error.contains("move the folder away"),
+                error.contains("the test's disk/store-") && error.contains("move the directory away"),
                 "{what}: {error}"
             );
             true
@@ -84,7 +84,7 @@ fn a_file_that_is_cut_or_grows_is_an_error() {
 #[test]
 fn a_file_that_is_lost_is_an_error() {
     let (disk, expected) = filled();
-    // Also where the next segment is there in good time, and the last opening has written nothing yet.
+    // Also test a store whose latest opening has written nothing yet.
     let opened = disk.copy();
     store(&opened).open().unwrap();
     for disk in [disk, opened] {
@@ -110,7 +110,7 @@ fn a_changed_byte_in_the_last_acknowledged_batch_is_an_error_also_where_the_next
     drop(store);
     let written = disk.bytes(name);
     let end = acknowledged.iter().rposition(|byte| *byte != 0).unwrap() + 1;
-    // Of the second batch one sector is missing, the second one of its own.
+    // The second batch lacks its second sector.
     let missing = end.next_multiple_of(512)..end.next_multiple_of(512) + 512;
     for at in 512..end - 1 {
         let copy = disk.copy();
@@ -130,7 +130,7 @@ fn a_value_that_looks_like_a_batch_does_not_hide_that_a_write_was_torn() {
     let opening = store.open().unwrap().opening;
     store.apply(&batch(opening, &[(b"a", &[1; 40])], &[])).unwrap();
     let (name, before) = ("store-000001-000001.log", disk.bytes("store-000001-000001.log"));
-    // Somebody puts what another store's file has.
+    // A client puts the contents of a store file as a value.
     let image = before[512..700].to_vec();
     store.apply(&batch(opening, &[(b"b", &image.repeat(6))], &[])).unwrap();
     drop(store);
@@ -152,7 +152,7 @@ fn a_batch_that_is_cut_at_any_byte_is_gone_or_whole() {
         store.apply(&first).unwrap();
         let name = "store-000001-000001.log";
         let before = disk.bytes(name);
-        // Zeros in a value must not look like what is missing.
+        // Zeros in a value must not look like missing sectors.
         let second = batch(opening, &[(b"b", &vec![0; length])], &[]);
         store.apply(&second).unwrap();
         let written = disk.bytes(name);
@@ -242,7 +242,7 @@ fn bytes_that_are_all_changed_alike_are_an_error() {
 #[test]
 fn a_file_of_another_program_or_version_is_refused() {
     let (disk, _) = filled();
-    for (at, what) in [(0, "does not begin"), (8, "has format"), (12, "header is changed")] {
+    for (at, what) in [(0, "magic number"), (8, "has format"), (12, "header is corrupt")] {
         let copy = disk.copy();
         let last = copy.list().pop().unwrap();
         copy.change(&last, |bytes| bytes[at] ^= 2);

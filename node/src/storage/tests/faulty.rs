@@ -1,4 +1,4 @@
-//! A disk in memory that can fail, and whose machine can stop at any moment.
+//! An in-memory disk with fault injection.
 
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read};
@@ -13,18 +13,16 @@ use super::super::frame::SECTOR;
 /// A fault that happens at a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// The machine stops: nothing works any more until it is started again. Of what was not durable, some is there then.
+    /// Power fails, and all operations fail until recovery. A random part of the unsynced data survives.
     PowerCut,
-    /// The process is killed: what it has written is there for the next one, durable or not.
+    /// The process is killed. The next process sees all of its writes, synced or not.
     Kill,
-    /// The disk is full: no operation works until the fault is taken away.
+    /// The disk is full: every write fails until recovery.
     Full,
-    /// Nothing that was written can be made durable. As with Linux, it can be read from memory all the same, and a later sync does
-    /// not try again.
+    /// Syncs fail. As on Linux, the data stays readable from the page cache, and a later sync does not retry it.
     SyncFails,
 }
 
-/// The disk.
 #[derive(Clone, Default)]
 pub(super) struct Faulty(Arc<Mutex<State>>);
 
@@ -32,20 +30,20 @@ pub(super) struct Faulty(Arc<Mutex<State>>);
 struct State {
     files: Vec<File>,
     names: BTreeMap<String, usize>,
-    /// The names that survive for sure, and what was done to them since.
+    /// The durable directory entries. `pending` has the unsynced changes to them.
     durable: BTreeMap<String, usize>,
     pending: Vec<(String, Option<usize>)>,
     steps: usize,
     fault: Option<(usize, Fault)>,
-    /// Files cannot get names that end with this.
+    /// Renaming a file to a name with this suffix fails.
     forbidden: Option<String>,
-    /// The bytes that are read of a file from the second time on.
+    /// A file's name, and the bytes that it holds after its next read.
     forgotten: Option<(String, Vec<u8>)>,
 }
 
 #[derive(Clone, Default)]
 struct File {
-    /// The bytes that are read.
+    /// The contents that reads return.
     now: Vec<u8>,
     durable: Vec<u8>,
     /// The parts that the next sync writes.
@@ -62,28 +60,28 @@ impl Faulty {
         Self(Arc::new(Mutex::new(self.state().clone())))
     }
 
-    /// Lets the step after so many others fail, and those after it.
+    /// Injects `fault` after `steps` more operations.
     pub(super) fn fail_after(&self, steps: usize, fault: Fault) {
         let mut state = self.state();
         state.fault = Some((state.steps + steps, fault));
     }
 
-    /// A file has other bytes when it is read for the second time.
+    /// Replaces a file's contents after its next read.
     pub(super) fn forget_after_reading(&self, name: &str, bytes: Vec<u8>) {
         self.state().forgotten = Some((name.into(), bytes));
     }
 
-    /// From now on, files cannot get names that end so.
+    /// Makes renames to names with this suffix fail.
     pub(super) fn forbid(&self, end: &str) {
         self.state().forbidden = Some(end.into());
     }
 
-    /// The number of operations that were to change something.
+    /// The number of attempted write operations.
     pub(super) fn steps(&self) -> usize {
         self.state().steps
     }
 
-    /// Ends a fault: the machine is started again, or the disk works again.
+    /// Clears the fault. After a power cut, this also discards a random part of the unsynced data.
     pub(super) fn recover(&self, random: &mut Rng) {
         let mut state = self.state();
         if !matches!(state.fault.take(), Some((_, Fault::PowerCut))) {
@@ -106,7 +104,7 @@ impl Faulty {
         self.state().names.keys().cloned().collect()
     }
 
-    /// The bytes of a file; nothing where there is none.
+    /// A file's contents, or no bytes if it does not exist.
     pub(super) fn bytes(&self, name: &str) -> Vec<u8> {
         let state = self.state();
         state.names.get(name).map_or_else(Vec::new, |file| state.files[*file].now.clone())
@@ -130,7 +128,7 @@ impl Faulty {
 }
 
 impl File {
-    /// Each sector is as it was when it was durable, or as it was written last, or in rare cases partly so.
+    /// Simulates a power cut: each sector keeps its durable or its latest contents, or is occasionally torn.
     fn forget(&mut self, random: &mut Rng) {
         let length = if random.bool() { self.now.len() } else { self.durable.len() };
         let mut kept = self.durable.clone();
@@ -147,7 +145,7 @@ impl File {
             }
             sector[..length].copy_from_slice(&written[..length]);
             if bytewise {
-                break; // All from this byte on is missing.
+                break; // Everything from this byte on is missing.
             }
         }
         *self = Self { now: kept.clone(), durable: kept, dirty: Vec::new() };
@@ -155,7 +153,7 @@ impl File {
 }
 
 impl State {
-    /// Counts an operation. It is done also where it fails by a power cut: nobody knows how far it came.
+    /// Counts an operation. One that a power cut interrupts still takes effect, although it reports failure.
     fn step(&mut self) -> io::Result<()> {
         self.steps += 1;
         match self.fault {

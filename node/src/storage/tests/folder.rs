@@ -1,4 +1,4 @@
-//! The log in a folder of this machine, with work done beside the batches.
+//! The log in a real directory, with background threads.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The log on a disk that fails, forgets and is changed.
+//! Tests of the log on a disk that fails, loses writes and corrupts data.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test that cannot go on has failed")]
 
 mod bytes;
@@ -53,7 +53,7 @@ fn after(records: &Records, batch: &Batch) -> Records {
     records
 }
 
-/// Opens the store on a disk once, and gives what it holds.
+/// Opens the store and returns its records.
 fn content(disk: &Faulty) -> Result<Records, StorageError> {
     store(disk).open().map(|loaded| records(&loaded))
 }

@@ -1,5 +1,4 @@
-//! The machine stops, or the disk is full, at any moment: what was acknowledged is there, and nothing else but the batch that
-//! was under way.
+//! Power cuts and full disks at every step: all acknowledged batches survive, plus at most the batch in flight.
 
 use fastrand::Rng;
 use paxoskv_core::Opening;
@@ -27,10 +26,10 @@ fn random_batch(random: &mut Rng, opening: Opening) -> Batch {
     made
 }
 
-/// Runs of a store, each of which ends by one of the faults. Returns how many batches were acknowledged.
+/// Runs a store repeatedly, ending each run with one of the faults. Returns the number of acknowledged batches.
 fn runs(seed: u64, faults: &[Fault]) -> usize {
     let (mut random, disk) = (Rng::with_seed(seed), Faulty::default());
-    // The records that the store may hold, and the last opening that was told.
+    // The possible sets of records, and the last reported opening.
     let (mut possible, mut opening, mut acknowledged) = (vec![Records::new()], Opening::default(), 0);
     for run in 0..8 {
         disk.fail_after(random.usize(0..90), faults[random.usize(..faults.len())]);
@@ -199,7 +198,7 @@ fn a_disk_that_loses_a_batch_between_two_readings_is_an_error() {
     let copy = disk.copy();
     copy.forget_after_reading(name, before.clone());
     let error = super::content(&copy).unwrap_err().to_string();
-    assert!(error.contains("has lost what it had"), "{error}");
+    assert!(error.contains("between two reads"), "{error}");
 }
 
 #[test]
