@@ -1,7 +1,8 @@
-//! Passes: what a script or a page may do that must not have the cluster's secret.
+//! Access tokens for the HTTP API.
 //!
-//! A pass says what its holder may do, and bears a code that only a holder of the secret can have made (HMAC-SHA-256, RFC 2104).
-//! So any node of the cluster can check it, nothing is stored, and nobody can change it. HTTP takes passes:
+//! A [`Pass`] grants limited access to a script or page that must not hold the cluster secret. It consists of claims
+//! signed with the secret (HMAC-SHA-256, RFC 2104), so any node can verify it without storing anything, and its holder
+//! cannot alter it.
 //!
 //! ```
 //! use paxoskv::pass::{Pass, Action};
@@ -18,7 +19,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! A pass cannot be taken back before its time. Whoever must do that gives the cluster another secret.
+//! A pass cannot be revoked before it expires, except by changing the cluster secret.
 
 use data_encoding::BASE64URL_NOPAD;
 use hmac::{Hmac, KeyInit, Mac};
@@ -26,62 +27,62 @@ use paxoskv_links::Secret;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
-/// What a pass begins with.
+/// The prefix of an encoded pass.
 const START: &str = "pass1.";
 
-/// The purpose of the key that signs passes.
+/// The label from which the signing key is derived.
 const PURPOSE: &[u8] = b"paxoskv pass 1\0";
 
-/// What a pass permits. A claim that a node does not know is refused.
+/// The claims of an access token. A token with an unknown claim is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Pass {
-    /// Whether it permits to change anything.
+    /// Whether the pass permits writes as well as reads.
     pub write: bool,
-    /// The bucket that it is for.
+    /// The bucket that `prefixes` applies to. Ignored if `prefixes` is empty.
     #[serde(default)]
     pub bucket: String,
-    /// What the names of keys and locks have to begin with; where there are none it permits all of every bucket.
+    /// The permitted prefixes of key and lock names. If empty, the pass applies to every name in every bucket.
     #[serde(default)]
     pub prefixes: Vec<String>,
-    /// Until when it is good, in seconds since 1970; for ever where this is `None`.
+    /// The expiry time in seconds since the Unix epoch, or `None` if the pass never expires.
     pub until: Option<u64>,
 }
 
-/// What somebody wants to do.
+/// The kind of access that a request needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// To see what is there.
+    /// Reading, listing or watching.
     Read,
-    /// To change it.
+    /// Any change, including taking a lock.
     Write,
 }
 
-/// Why a pass is of no use.
+/// The reason why a pass was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadPass {
-    /// It is no pass, or was changed, or is of another cluster.
-    #[error("this is no pass of this cluster: `paxoskv ticket --for 30d` makes one")]
+    /// The pass is malformed, was altered, or was signed with another secret.
+    #[error("this pass is not valid for this cluster: create one with `paxoskv ticket --for 30d`")]
     Forged,
-    /// Its time is over.
-    #[error("this pass was good until a time that is over: `paxoskv ticket --for 30d` makes another one")]
+    /// The pass has expired.
+    #[error("this pass has expired: create a new one with `paxoskv ticket --for 30d`")]
     Expired,
 }
 
 impl Pass {
-    /// Permits to read everything, for ever.
+    /// Returns a pass that permits reading everything and never expires.
     #[must_use]
     pub fn read_only() -> Self {
         Self { write: false, bucket: String::new(), prefixes: Vec::new(), until: None }
     }
 
-    /// Permits everything, for ever.
+    /// Returns a pass that permits everything and never expires.
     #[must_use]
     pub fn full() -> Self {
         Self { write: true, ..Self::read_only() }
     }
 
-    /// The pass as text, to be handed out.
+    /// Signs the pass and returns it as a bearer token.
     #[must_use]
     pub fn sign(&self, secret: &Secret) -> String {
         let claims = serde_json::to_vec(self).unwrap_or_default();
@@ -89,10 +90,11 @@ impl Pass {
         format!("{START}{}.{}", BASE64URL_NOPAD.encode(&claims), BASE64URL_NOPAD.encode(&code))
     }
 
-    /// The pass that a text is, at that time in seconds since 1970.
+    /// Verifies a token and returns its claims. `unix` is the current time in seconds since the Unix epoch.
     ///
     /// # Errors
-    /// [`BadPass`] where it is none, or its time is over.
+    /// Returns [`BadPass::Forged`] if the token is malformed or not signed with `secret`, and [`BadPass::Expired`] if
+    /// it has expired.
     pub fn verify(text: &str, secret: &Secret, unix: u64) -> Result<Self, BadPass> {
         let read = || {
             let (claims, shown) = text.strip_prefix(START)?.split_once('.')?;
@@ -105,14 +107,16 @@ impl Pass {
         if pass.until.is_some_and(|until| unix >= until) { Err(BadPass::Expired) } else { Ok(pass) }
     }
 
-    /// Whether its holder has the say over what was taken with another pass: it may do everything, or the same.
+    /// Returns whether this pass may renew or release a session, lock or leadership that was acquired with `other`.
+    ///
+    /// It must permit writes, and either be unrestricted or have the same bucket and prefixes.
     #[must_use]
     pub fn covers(&self, other: &Self) -> bool {
         let is_same = self.prefixes == other.prefixes && self.bucket == other.bucket;
         self.write && (self.prefixes.is_empty() || is_same)
     }
 
-    /// Whether it permits that, for a key or a lock of that name.
+    /// Returns whether the pass permits `action` on the key or lock `name` in `bucket`. Expiry is not checked.
     #[must_use]
     pub fn permits(&self, action: Action, bucket: &str, name: &str) -> bool {
         let is_in = self.prefixes.is_empty()
@@ -124,7 +128,7 @@ impl Pass {
 fn code(secret: &Secret, claims: &[u8]) -> Hmac<Sha256> {
     let key = secret.key(PURPOSE);
     let mut code =
-        Hmac::<Sha256>::new_from_slice(&key).unwrap_or_else(|_| unreachable!("any length will do"));
+        Hmac::<Sha256>::new_from_slice(&key).unwrap_or_else(|_| unreachable!("HMAC accepts any key length"));
     code.update(claims);
     code
 }

@@ -1,6 +1,6 @@
-//! Who may do what.
+//! Authentication and authorisation.
 //!
-//! A cluster without a secret is open to all on its machine, since it listens there alone. With a secret each request needs a
+//! A cluster without a secret listens only on loopback, and permits every request. With a secret, each request needs a
 //! [pass](crate::pass).
 
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -14,19 +14,20 @@ use super::problem::Problem;
 use crate::json;
 use crate::pass::{Action, BadPass, Pass};
 
-/// See the [module](self).
+/// Checks requests against the cluster secret, if there is one.
 #[derive(Clone)]
 pub(super) struct Access(pub(super) Option<Secret>);
 
 impl Access {
-    /// The pass that a request shows.
+    /// Verifies the request's bearer token.
     pub(super) fn pass(&self, headers: &HeaderMap) -> Result<Pass, Problem> {
         let Some(secret) = &self.0 else { return Ok(Pass::full()) };
         let refused = |why: String| Problem::new(StatusCode::UNAUTHORIZED, "Refused", why);
         let shown = headers.get(header::AUTHORIZATION).map(HeaderValue::to_str);
         let shown = shown.and_then(Result::ok).and_then(|shown| shown.strip_prefix("Bearer "));
         let Some(text) = shown else {
-            let why = "this cluster has a secret, so requests need a pass: `paxoskv ticket --for 30d` makes one, to be sent as `Authorization: Bearer …`";
+            let why = "this cluster has a secret, so requests need a pass (access token): create one with \
+                       `paxoskv ticket --for 30d` and send it as `Authorization: Bearer …`";
             return Err(refused(why.into()));
         };
         let unix = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
@@ -35,13 +36,13 @@ impl Access {
         checked.find(is_known).unwrap_or(Err(BadPass::Forged)).map_err(|why| refused(why.to_string()))
     }
 
-    /// The pass of a request that may change something, whatever that is.
+    /// Returns the request's pass if it permits writes, whatever its prefixes.
     pub(super) fn writer(&self, headers: &HeaderMap) -> Result<Pass, Problem> {
         let pass = self.pass(headers)?;
-        if pass.write { Ok(pass) } else { Err(Problem::forbidden("the pass permits to read alone")) }
+        if pass.write { Ok(pass) } else { Err(Problem::forbidden("the pass is read-only")) }
     }
 
-    /// Checks that a request may do that with a name: of a key, of a lock, or the beginning of some keys.
+    /// Checks that the request may perform `action` on `name`, which is a key, a lock or a key prefix.
     pub(super) fn check(
         &self,
         headers: &HeaderMap,
@@ -53,13 +54,13 @@ impl Access {
         match pass.permits(action, bucket, name) {
             true => Ok(pass),
             false => {
-                let what = if action == Action::Write { "change" } else { "read" };
-                Err(Problem::forbidden(format!("the pass does not permit to {what} {name:?}")))
+                let what = if action == Action::Write { "writing" } else { "reading" };
+                Err(Problem::forbidden(format!("the pass does not permit {what} {name:?}")))
             }
         }
     }
 
-    /// Checks that a request may do that with a key, and gives the key.
+    /// Parses a key and checks that the request may perform `action` on it.
     pub(super) fn key(
         &self,
         headers: &HeaderMap,
@@ -69,7 +70,7 @@ impl Access {
     ) -> Result<Key, Problem> {
         Bucket::new(bucket)?;
         let key = Key::from_cbor(&json::from_argument(typed)?)?;
-        // What is no text begins with nothing.
+        // A key that is not a string is checked as the empty name.
         self.check(headers, action, bucket, Reader::new(key.cbor()).text().as_deref().unwrap_or_default())?;
         Ok(key)
     }

@@ -1,4 +1,4 @@
-//! Values on their way in and out: JSON for people, CBOR and bytes for those who want them as they are.
+//! Request and response bodies: JSON, CBOR or raw bytes.
 
 use std::time::Duration;
 
@@ -13,16 +13,16 @@ use serde::de::DeserializeOwned;
 use super::problem::Problem;
 use crate::json;
 
-/// How long a request's body may take to come.
+/// The time limit for receiving a request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Whether the value of a put was chosen, where the body has nothing but the value.
+/// The header that reports whether a put won.
 pub(super) const WON: HeaderName = HeaderName::from_static("paxoskv-won");
 
-/// The fencing token of a value whose body has nothing but the value.
+/// The header that carries the fencing token when the body is a bare value.
 pub(super) const GENERATION: HeaderName = HeaderName::from_static("paxoskv-generation");
 
-/// What a client wants a value as, by its `Accept`.
+/// The response format that the `Accept` header selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     Json,
@@ -47,49 +47,50 @@ impl Form {
     }
 }
 
-/// The query of a request.
+/// Parses the query string.
 pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
     let read = Query::try_from_uri(uri);
     read.map(|Query(query)| query).map_err(|rejection| Problem::invalid(rejection.body_text()))
 }
 
-/// The value that a request brings.
+/// Reads the request body as a value, according to its `Content-Type`.
 pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Result<Value, Problem> {
-    // JSON may be longer than the CBOR for it, whose length is checked later.
+    // JSON can be longer than its CBOR encoding. The exact limit is checked later, on the CBOR.
     let read = tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, limit.saturating_mul(4))).await;
     let bytes = match read {
         Ok(Ok(bytes)) => bytes,
         Ok(Err(error)) => {
-            let why = format!("the value cannot be read, or is over the limit of {limit} bytes: {error}");
+            let why = format!("the value is unreadable or exceeds the limit of {limit} bytes: {error}");
             return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "TooLarge", why));
         }
         Err(_) => {
-            let why = "the value took too long to come";
+            let why = "timed out reading the request body";
             return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "Timeout", why));
         }
     };
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
-    let text =
-        || str::from_utf8(&bytes).map_err(|error| Problem::invalid(format!("the value is no text: {error}")));
+    let text = || {
+        str::from_utf8(&bytes).map_err(|error| Problem::invalid(format!("the value is not UTF-8: {error}")))
+    };
     let cbor = match kind.split(';').next().unwrap_or_default().trim() {
         "application/json" => json::from_text(text()?)?,
         "application/cbor" => bytes.to_vec(),
         "application/octet-stream" => json::byte_string(&bytes),
         "text/plain" => json::to_cbor(&text()?.into())?,
-        // What curl says of `-d`, and other clients of nothing.
+        // `curl -d` sends the form type by default. Other clients send no type.
         "" | "application/x-www-form-urlencoded" if !bytes.is_empty() => json::from_argument(text()?)?,
         "" | "application/x-www-form-urlencoded" => {
             return Err(Problem::invalid("the request has no value: send one as its body"));
         }
         other => {
-            let why = format!("a value is JSON, CBOR, text or an octet-stream, and not {other}");
+            let why = format!("unsupported content type {other}: use JSON, CBOR, text or an octet-stream");
             return Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "InvalidArgument", why));
         }
     };
     Ok(Value::from_cbor(cbor)?)
 }
 
-/// The answer with a value alone. Its fencing token is in a header.
+/// A response whose body is the bare value, with the fencing token in a header.
 pub(super) fn bare(found: &Found, form: Form) -> Result<Response, Problem> {
     let (kind, body) = match form {
         Form::Bytes => ("application/octet-stream", bytes(found.cbor())?),
@@ -99,7 +100,7 @@ pub(super) fn bare(found: &Found, form: Form) -> Result<Response, Problem> {
     Ok((headers, body).into_response())
 }
 
-/// The bytes of a byte string, or of a text.
+/// The content of a CBOR byte string or text string.
 fn bytes(cbor: &[u8]) -> Result<Vec<u8>, Problem> {
     let mut r = Reader::new(cbor);
     let read = match r.head() {

@@ -1,6 +1,6 @@
-//! What this node holds for clients that have no node of their own: sessions, locks and offices.
+//! Sessions, locks and leaderships that this node holds on behalf of HTTP clients.
 //!
-//! It ends some time after the client has renewed it last, and with this node.
+//! Each ends when its TTL passes without a renewal, or when this node stops.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,13 +16,13 @@ use super::TIMEOUT;
 use super::problem::Problem;
 use crate::pass::Pass;
 
-/// How much a node holds for clients.
+/// The maximum number of sessions held for clients.
 const MOST: usize = 10_000;
 
 /// What a client holds.
 pub(super) enum What {
     Session(Session),
-    /// A lock or an office.
+    /// A lock or a leadership.
     Holding(Holding),
 }
 
@@ -41,7 +41,7 @@ impl What {
         }
     }
 
-    /// Resolves once the client does not hold it any more, whatever it does.
+    /// Resolves when the session ends, or the lock or leadership is lost.
     async fn lost(&self) {
         match self {
             Self::Session(session) => session.ended().await,
@@ -57,7 +57,7 @@ impl What {
     }
 }
 
-/// How a client's hold goes on.
+/// The deadline of a client's hold, unless it has been released.
 #[derive(Clone, Copy)]
 enum Hold {
     Until(Instant),
@@ -65,17 +65,17 @@ enum Hold {
 }
 
 struct Client {
-    /// The path of what it holds.
+    /// Identifies what is held: `session`, `lock NAME` or `election NAME`.
     path: String,
     pass: Pass,
     what: Arc<What>,
     ttl: Duration,
     hold: watch::Sender<Hold>,
-    /// Resolves, with nothing, once it was given up.
+    /// Closed once the release has finished.
     done: watch::Receiver<()>,
 }
 
-/// All that clients hold here, by the sessions that it is bound to.
+/// Everything held for clients, by session ID.
 #[derive(Clone, Default)]
 pub(super) struct Held(Arc<Mutex<HashMap<SessionId, Client>>>);
 
@@ -91,7 +91,7 @@ impl Held {
         }
     }
 
-    /// Holds something for the client with that pass, until it is lost, given up, or not renewed in time.
+    /// Holds `what` for the client until it is lost, released, or not renewed within `ttl`.
     pub(super) fn keep(&self, path: String, pass: Pass, what: What, ttl: Duration) -> SessionId {
         let (id, what) = (what.session().id(), Arc::new(what));
         let (hold, mut state) = watch::channel(Hold::Until(Instant::now() + ttl));
@@ -109,16 +109,16 @@ impl Held {
                 }
             }
             all.clients().remove(&id);
-            // Nobody else has it now.
+            // This is now the only reference.
             if let Some(Err(error)) = give_up(what).await {
-                tracing::debug!(%id, %error, "what a client held could not be given up");
+                tracing::debug!(%id, %error, "cannot release an HTTP client's session");
             }
             drop(finish);
         });
         id
     }
 
-    /// A client's time is over. A renewal may have come at the last moment, and been told that it was in time.
+    /// Removes an expired client, unless a last-moment renewal has already been acknowledged.
     fn remove_unless_renewed(&self, id: SessionId, state: &watch::Receiver<Hold>) -> bool {
         let mut clients = self.clients();
         let is_over = !state.has_changed().unwrap_or(false);
@@ -128,13 +128,13 @@ impl Held {
         is_over
     }
 
-    /// A client goes on holding something; for how long from now on.
+    /// Renews a hold and returns its TTL.
     pub(super) fn renew(&self, id: SessionId, pass: &Pass) -> Result<Duration, Problem> {
         let clients = self.clients();
         let client = clients.get(&id).filter(|client| client.what.is_held()).ok_or_else(gone)?;
         client.check(pass)?;
         let until = Instant::now() + client.ttl;
-        // What was given up stays so.
+        // A released hold cannot be renewed.
         let renewed = client.hold.send_if_modified(|hold| {
             let is_held = matches!(hold, Hold::Until(_));
             if is_held {
@@ -145,7 +145,7 @@ impl Held {
         if renewed { Ok(client.ttl) } else { Err(gone()) }
     }
 
-    /// A client gives something up; resolves once that is decided.
+    /// Releases a hold and waits until the release is chosen.
     pub(super) async fn give_up(&self, id: SessionId, path: &str, pass: &Pass) -> Result<(), Problem> {
         let mut done = {
             let clients = self.clients();
@@ -155,7 +155,7 @@ impl Held {
             client.done.clone()
         };
         timeout(TIMEOUT, done.changed()).await.map(drop).map_err(|_| {
-            let why = "it is given up, and others get it once there is a quorum";
+            let why = "the release timed out, but will take effect once there is a quorum";
             Problem::new(StatusCode::GATEWAY_TIMEOUT, "Timeout", why)
         })
     }
@@ -166,17 +166,17 @@ async fn give_up(what: Arc<What>) -> Option<Result<(), Error>> {
 }
 
 impl Client {
-    /// Whoever holds something has the say over it, and those who may do everything.
+    /// Requires a write pass that is unrestricted or has the holder's scope.
     fn check(&self, pass: &Pass) -> Result<(), Problem> {
         match pass.covers(&self.pass) {
             true => Ok(()),
-            false => Err(Problem::forbidden("this is held with a pass of other rights")),
+            false => Err(Problem::forbidden("this session belongs to a pass with different permissions")),
         }
     }
 }
 
 fn gone() -> Problem {
     Problem::absent(
-        "this node holds nothing of that name any more: it was given up, lost, or not renewed in time",
+        "this node holds no such session, lock or leadership: it was released, lost, or not renewed in time",
     )
 }

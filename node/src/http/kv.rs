@@ -15,7 +15,7 @@ use super::{Flag, MOST_BYTES, Served, Time, within};
 use crate::json::{self as cbor, objects};
 use crate::pass::Action;
 
-/// How many keys a page of a listing has, unless fewer are asked for.
+/// The default and maximum number of keys in a page.
 const PAGE: usize = 1_000;
 
 #[derive(Default, Deserialize)]
@@ -30,7 +30,7 @@ pub(super) struct PutQuery {
     timeout: Option<Time>,
 }
 
-/// Associates a key with a value, once. Tells the value that the key has.
+/// Puts a value unless the key has one, and returns the key's value.
 pub(super) async fn put(
     State(served): State<Served>,
     Path(key): Path<String>,
@@ -56,7 +56,7 @@ pub(super) async fn put(
         put = put.bound_to_key_in(&query.bucket, parent);
     }
     let chosen = put.await.map_err(Problem::of_change)?;
-    // It is done, whatever the client would like to have back.
+    // The put has taken effect, so fall back to JSON if the value cannot be sent in the requested format.
     let bare = match Form::wanted(&head.headers) {
         Form::Json => None,
         form => body::bare(chosen.found(), form).ok(),
@@ -77,7 +77,7 @@ pub(super) struct GetQuery {
     timeout: Option<Time>,
 }
 
-/// The value of a key.
+/// Returns a key's value.
 pub(super) async fn get(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -89,7 +89,7 @@ pub(super) async fn get(
     let get = |within| served.cluster.get(key.clone()).bucket(&query.bucket).timeout(within);
     let now = get(within(query.timeout));
     let mut found = if query.local.0 { now.local() } else { now }.await?;
-    // The time to wait begins once it is known that there is something to wait for.
+    // The `wait` period starts only once the key is known to be vacant.
     if let (None, Some(wait)) = (&found, query.wait) {
         found = match get(within(Some(wait))).wait().await {
             Err(Error::Timeout { .. }) => None,
@@ -112,7 +112,7 @@ pub(super) struct DeleteQuery {
     timeout: Option<Time>,
 }
 
-/// Erases what was put as erasable.
+/// Erases an erasable entry.
 pub(super) async fn delete(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -128,7 +128,7 @@ pub(super) async fn delete(
     match erase.await {
         Ok(true) => Ok(Json(json!({ "erased": true })).into_response()),
         Ok(false) => Err(Problem::absent(format!("{name} has no value"))),
-        // The key is a good one, so it is the entry that cannot be erased.
+        // The key is valid, so the error means that the entry is not erasable.
         Err(Error::InvalidArgument { why }) => {
             Err(Problem::new(StatusCode::CONFLICT, "InvalidArgument", why))
         }
@@ -146,7 +146,7 @@ struct KeysQuery {
     timeout: Option<Time>,
 }
 
-/// A page of the keys that begin with a prefix. `next` names the one to go on after, where there are more.
+/// Lists a page of the keys with a prefix. If there are more, `next` is the cursor to pass as `after`.
 pub(super) async fn keys(
     State(served): State<Served>,
     uri: Uri,
@@ -173,7 +173,7 @@ pub(super) async fn keys(
     Ok(Json(json!({ "keys": page, "next": null })).into_response())
 }
 
-/// A key as it is typed where it must be that one and no other: 1.0 is the integer 1 in JSON.
+/// Encodes a key so that it parses back exactly. Plain JSON would turn the float 1.0 into the integer 1.
 fn exactly(key: &Key) -> String {
     match Reader::new(key.cbor()).text() {
         Ok(text) => json!(text).to_string(),

@@ -18,12 +18,12 @@ use super::{MOST_BYTES, Served, TIMEOUT, Time, within};
 use crate::json::objects;
 use crate::pass::{Action, Pass};
 
-/// How long a client holds something after it was renewed last, unless it says another time; and the bounds of that.
+/// The default, minimum and maximum TTL.
 const USUAL: Duration = Duration::from_secs(10);
 const SHORTEST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(3600);
 
-/// Who waits for less than this does not stand in line.
+/// A request with a shorter `wait` than this tries once and does not queue.
 const NO_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(Default, Deserialize)]
@@ -32,9 +32,9 @@ struct HoldQuery {
     ttl: Option<Time>,
     wait: Option<Time>,
     session: Option<String>,
-    /// Who holds it, for people who ask.
+    /// A label for the holder, shown in listings.
     by: Option<String>,
-    /// A lock that is wanted together with others.
+    /// Whether to take the lock in shared mode.
     shared: bool,
 }
 
@@ -44,7 +44,8 @@ impl HoldQuery {
     }
 
     fn session(&self) -> Result<SessionId, Problem> {
-        let session = self.session.as_ref().ok_or_else(|| Problem::invalid("say which: ?session=…"))?;
+        let session =
+            self.session.as_ref().ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
         Ok(session.parse()?)
     }
 }
@@ -55,7 +56,7 @@ struct SessionsQuery {
     bucket: String,
 }
 
-/// Opens a session, to bind keys to.
+/// Opens a session that keys can be attached to.
 pub(super) async fn open(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     let query: HoldQuery = body::query(request.uri())?;
     let pass = served.access.writer(request.headers())?;
@@ -67,7 +68,7 @@ pub(super) async fn open(State(served): State<Served>, request: Request) -> Resu
         .into_response())
 }
 
-/// Renews a session, and with it what is bound to it: a lock and an office have one of their own.
+/// Renews a session. Each lock and leadership has its own session, and is renewed in the same way.
 pub(super) async fn renew(
     State(served): State<Served>,
     Path(id): Path<String>,
@@ -77,7 +78,7 @@ pub(super) async fn renew(
     Ok(Json(json!({ "session": id, "ttl_ms": millis(ttl) })).into_response())
 }
 
-/// Ends a session. All that was bound to it is vacant then.
+/// Closes a session, which makes its keys vacant.
 pub(super) async fn close(
     State(served): State<Served>,
     Path(id): Path<String>,
@@ -87,7 +88,7 @@ pub(super) async fn close(
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
-/// Takes a lock, in turn with others.
+/// Acquires a lock, queueing behind other waiters.
 pub(super) async fn lock(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -97,7 +98,7 @@ pub(super) async fn lock(
     let pass = served.access.check(request.headers(), Action::Write, "", &name)?;
     let _room = served.room.for_request()?;
     served.held.check_room()?;
-    let by = query.by.as_deref().unwrap_or("a client of HTTP");
+    let by = query.by.as_deref().unwrap_or("an HTTP client");
     let (mut lock, wait) = (served.cluster.lock(&name).held_by(by), within(query.wait));
     if query.shared {
         lock = lock.shared();
@@ -110,23 +111,23 @@ pub(super) async fn lock(
             guard => Some(guard?),
         }
     };
-    let taken = || Problem::new(StatusCode::CONFLICT, "Taken", format!("another holds the lock {name:?}"));
+    let taken = || Problem::new(StatusCode::CONFLICT, "Taken", format!("the lock {name:?} is already held"));
     Ok(hold(&served, format!("lock {name}"), pass, guard.ok_or_else(taken)?.into(), &query))
 }
 
-/// The locks that are held, and the tokens of those who hold them.
+/// Lists the held locks with their fencing tokens.
 pub(super) async fn locks(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     served.access.check(request.headers(), Action::Read, "", "")?;
     list(served.cluster.locks(), "locks").await
 }
 
-/// The elections that have a leader.
+/// Lists the elections that have a leader.
 pub(super) async fn elections(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     served.access.check(request.headers(), Action::Read, "", "")?;
     list(served.cluster.elections(), "elections").await
 }
 
-/// The sessions that hold locks, offices, or keys of a bucket.
+/// Lists the sessions that hold locks, leaderships, or keys of a bucket.
 pub(super) async fn sessions(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     let SessionsQuery { bucket } = body::query(request.uri())?;
     served.access.check(request.headers(), Action::Read, &bucket, "")?;
@@ -139,7 +140,7 @@ pub(super) async fn sessions(State(served): State<Served>, request: Request) -> 
         let mut keys = keys.timeout(TIMEOUT);
         while let Some(listed) = keys.next().await {
             let listed = listed?;
-            // Keys that belong to nobody take time, too.
+            // Keys without an owner count towards the limit, because scanning them takes time too.
             bytes += listed.key.cbor().len() + listed.found.cbor().len();
             if bytes > MOST_BYTES {
                 break;
@@ -150,7 +151,7 @@ pub(super) async fn sessions(State(served): State<Served>, request: Request) -> 
     Ok(Json(json!({ "sessions": objects::sessions(held), "more": bytes > MOST_BYTES })).into_response())
 }
 
-/// All of them, or so many that the answer is no longer than it may be.
+/// Lists the entries, truncated to `MOST_BYTES` of values.
 async fn list(keys: Keys, what: &str) -> Result<Response, Problem> {
     let (mut keys, mut all, mut bytes) = (keys.timeout(TIMEOUT), Vec::new(), 0);
     while let Some(listed) = keys.next().await {
@@ -164,7 +165,7 @@ async fn list(keys: Keys, what: &str) -> Result<Response, Problem> {
     Ok(Json(json!({ what: all })).into_response())
 }
 
-/// Gives a lock up.
+/// Releases a lock.
 pub(super) async fn unlock(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -173,7 +174,7 @@ pub(super) async fn unlock(
     give_up(&served, Path(name), "lock", request).await
 }
 
-/// Stands for election with a value, and waits until elected.
+/// Campaigns with a value and waits until elected.
 pub(super) async fn campaign(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -186,7 +187,8 @@ pub(super) async fn campaign(
     served.held.check_room()?;
     let value = body::value(&head.headers, body, served.max_value).await?;
     let (election, mut wait) = (served.cluster.election(&name), within(query.wait));
-    let taken = || Problem::new(StatusCode::CONFLICT, "Taken", format!("another is in the office {name:?}"));
+    let taken =
+        || Problem::new(StatusCode::CONFLICT, "Taken", format!("the election {name:?} already has a leader"));
     if wait < NO_WAIT {
         if election.leader().timeout(TIMEOUT).await?.is_some() {
             return Err(taken());
@@ -199,7 +201,7 @@ pub(super) async fn campaign(
     }
 }
 
-/// The leader's value, with its fencing token.
+/// Returns the leader's value and fencing token.
 pub(super) async fn leader(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -207,11 +209,11 @@ pub(super) async fn leader(
 ) -> Result<Response, Problem> {
     served.access.check(request.headers(), Action::Read, "", &name)?;
     let found = served.cluster.election(&name).leader().timeout(TIMEOUT).await?;
-    let found = found.ok_or_else(|| Problem::absent(format!("nobody is in the office {name:?}")))?;
+    let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;
     Ok(Json(objects::found(&found)).into_response())
 }
 
-/// Leaves an office.
+/// Resigns a leadership.
 pub(super) async fn resign(
     State(served): State<Served>,
     Path(name): Path<String>,

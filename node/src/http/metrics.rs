@@ -26,7 +26,7 @@ use crate::pass::Action;
 
 type Labels = Vec<(&'static str, String)>;
 
-/// What is counted here, and what is looked up when somebody asks.
+/// The node's metrics. HTTP metrics are updated on each request, and the others on each scrape.
 pub(super) struct Metrics {
     registry: Registry,
     requests: Family<Labels, Counter>,
@@ -42,14 +42,14 @@ pub(super) struct Metrics {
     memory: Gauge,
 }
 
-/// Counts of the links of all transports.
+/// Link metrics, summed over all transports.
 struct Links {
     counted: Vec<Arc<Outstanding>>,
     queued: Gauge,
     dropped: Counter,
 }
 
-/// What the core counts.
+/// Metrics copied from the core's `Counters`.
 struct Core {
     waiting: Gauge,
     keys: Gauge,
@@ -69,33 +69,29 @@ struct Core {
 
 impl Core {
     fn new(registry: &mut Registry) -> Self {
-        let waiting =
-            gauge(registry, "requests_waiting", "Requests that wait for their answer; watchers wait, too");
-        let keys = gauge(registry, "keys", "Keys of which this node knows something");
-        let vacant = gauge(registry, "vacant_keys", "Vacant keys whose names are to be forgotten");
-        let leases = gauge(registry, "leases", "Leases that keys are bound to");
-        let missed = gauge(
-            registry,
-            "missed_decisions",
-            "Decisions that this node has missed, and fetches from others",
-        );
+        let waiting = gauge(registry, "requests_waiting", "Requests in flight, including watches");
+        let keys = gauge(registry, "keys", "Keys known to this node");
+        let vacant = gauge(registry, "vacant_keys", "Vacant keys awaiting compaction");
+        let leases = gauge(registry, "leases", "Leases with attached keys");
+        let missed =
+            gauge(registry, "missed_decisions", "Decisions that this node has missed and has yet to fetch");
         let mut counter = |name: &str, help: &str| {
             let counter = Counter::default();
             registry.register(name, help, counter.clone());
             counter
         };
-        let requests = counter("requests", "Requests that this node has taken");
-        let outbid = counter("outbid_ballots", "Ballots that were given up for higher ones: proposers duel");
-        let gets = counter("gets", "Gets that this node has taken");
-        let local_gets = counter("local_gets", "Gets of what this node has learned");
-        let quorum_reads = counter("quorum_reads", "Reads that asked a quorum");
-        let batches = counter("disk_batches", "Batches that were made durable");
+        let requests = counter("requests", "Requests received by this node");
+        let outbid = counter("outbid_ballots", "Ballots pre-empted by higher ones, a sign of contention");
+        let gets = counter("gets", "Gets received by this node");
+        let local_gets = counter("local_gets", "Local gets, which read only this node's learned state");
+        let quorum_reads = counter("quorum_reads", "Reads that queried a quorum");
+        let batches = counter("disk_batches", "Write batches made durable");
         let ended = counter("ended_leases", "Leases that have ended");
         let proposals = Family::default();
-        let help = "Values that were proposed: here at their home, forwarded to it, or in two phases";
+        let help = "Proposals by path: at the key's home seat, forwarded to it, or in two phases";
         registry.register("proposals", help, proposals.clone());
         let batch_seconds = Counter::default();
-        let help = "Time until batches were durable, all together";
+        let help = "Total time spent making write batches durable";
         registry.register_with_unit("disk", help, Unit::Seconds, batch_seconds.clone());
         Self {
             waiting,
@@ -133,20 +129,16 @@ impl Core {
         {
             set(&self.proposals.get_or_create(&vec![("path", path.to_owned())]), count);
         }
-        // As its bits: that is how the counter keeps it.
+        // The counter stores an `f64` as its bits.
         self.batch_seconds.inner().store(now.batch_time.as_secs_f64().to_bits(), Relaxed);
     }
 }
 
 impl Links {
     fn new(registry: &mut Registry, counted: Vec<Arc<Outstanding>>) -> Self {
-        let queued = gauge(registry, "queued_bytes", "Bytes that wait to be sent to other nodes");
+        let queued = gauge(registry, "queued_bytes", "Bytes queued for sending to other nodes");
         let dropped = Counter::default();
-        registry.register(
-            "dropped_frames",
-            "Frames that were dropped since a link was too slow",
-            dropped.clone(),
-        );
+        registry.register("dropped_frames", "Frames dropped because a link was too slow", dropped.clone());
         Self { counted, queued, dropped }
     }
 
@@ -162,28 +154,28 @@ fn gauge(registry: &mut Registry, name: &str, help: &str) -> Gauge {
     gauge
 }
 
-/// Sets a counter to what was counted elsewhere.
+/// Sets a counter to a total that is maintained elsewhere.
 fn set(counter: &Counter, to: u64) {
     counter.inner().store(to, Relaxed);
 }
 
 impl Metrics {
-    /// Metrics of a node whose transports count like this.
+    /// Registers all metrics. `links` has the counters of each transport.
     pub(super) fn new(links: Vec<Arc<Outstanding>>) -> Self {
         let mut registry = Registry::with_prefix("paxoskv");
         let mut gauge = |name, help| gauge(&mut registry, name, help);
-        let quorum = gauge("quorum", "1 if a quorum of seats is up as this node sees it, else 0");
-        let cluster_size = gauge("cluster_size", "Seats of the cluster");
-        let seats_up = gauge("seats_up", "Seats that are up as this node sees it, its own included");
-        let epoch = gauge("epoch", "Changes of the roster so far");
-        let observers = gauge("observers", "Nodes without a seat that are linked to this one");
-        let watchers = gauge("http_watchers", "Clients that watch keys over HTTP");
-        let memory = gauge("memory_bytes", "Memory that this process has, where the system tells");
+        let quorum = gauge("quorum", "1 if this node sees a quorum that can vote, otherwise 0");
+        let cluster_size = gauge("cluster_size", "Number of seats in the cluster");
+        let seats_up = gauge("seats_up", "Seats reachable from this node, including its own");
+        let epoch = gauge("epoch", "Roster version, which increases with reconfiguration and compaction");
+        let observers = gauge("observers", "Observers connected to this node");
+        let watchers = gauge("http_watchers", "Open HTTP watches");
+        let memory = gauge("memory_bytes", "Resident memory of this process (Linux only)");
         let (core, links) = (Core::new(&mut registry), Links::new(&mut registry, links));
         let requests = Family::default();
-        registry.register("http_requests", "Requests that were answered over HTTP", requests.clone());
+        registry.register("http_requests", "HTTP requests served", requests.clone());
         let seconds = Family::new_with_constructor(histogram as fn() -> Histogram);
-        let help = "Time until a request was answered over HTTP";
+        let help = "HTTP request latency";
         registry.register_with_unit("http_request_duration", help, Unit::Seconds, seconds.clone());
         Self {
             registry,
@@ -207,10 +199,10 @@ fn histogram() -> Histogram {
     Histogram::new(exponential_buckets(0.0005, 2.0, 15))
 }
 
-/// Counts a request, by its route and not by what it names.
+/// Records a request's status and latency, labelled by route pattern rather than by path.
 pub(super) async fn count(State(served): State<Served>, request: Request, next: Next) -> Response {
     let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str).to_owned();
-    // What anybody may make up would be kept for ever.
+    // Clients can invent methods, and each new label value would stay in memory for ever.
     let known = [Method::GET, Method::HEAD, Method::PUT, Method::POST, Method::DELETE, Method::OPTIONS];
     let method = known.iter().find(|known| *known == request.method()).map_or("other", Method::as_str);
     let (method, began) = (method.to_owned(), Instant::now());
@@ -224,7 +216,7 @@ pub(super) async fn count(State(served): State<Served>, request: Request, next: 
     response
 }
 
-/// All metrics, in the text format of OpenMetrics.
+/// Returns all metrics in the OpenMetrics text format.
 pub(super) async fn show(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     served.access.check(request.headers(), Action::Read, "", "")?;
     let metrics = &served.metrics;
@@ -245,7 +237,7 @@ pub(super) async fn show(State(served): State<Served>, request: Request) -> Resu
     Ok(([(header::CONTENT_TYPE, kind)], text).into_response())
 }
 
-/// The bytes of memory that this process has, where the system has files that tell.
+/// The resident set size in bytes, on systems with `/proc`.
 fn memory() -> Option<i64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB"))?;

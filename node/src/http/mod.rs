@@ -1,21 +1,21 @@
-//! HTTP on a node's address: the cluster for programs in any language, and for `curl`.
+//! The HTTP API, served on the node's listen address.
 //!
-//! | request | what |
+//! | Request | Purpose |
 //! |---|---|
-//! | `PUT /v1/kv/{key}` | associates a key with a value, once |
-//! | `GET /v1/kv/{key}` | the value of a key |
-//! | `DELETE /v1/kv/{key}` | erases what was put as erasable |
-//! | `GET /v1/keys` | the keys that begin with a prefix |
-//! | `GET /v1/watch/{key}`, `GET /v1/watch` | the states of a key, or of many, as they change |
-//! | `POST /v1/sessions`, `PUT` and `DELETE /v1/sessions/{id}` | sessions, to bind keys to |
-//! | `GET /v1/sessions` | what each session holds |
-//! | `POST` and `DELETE /v1/locks/{name}` | locks |
-//! | `POST`, `GET` and `DELETE /v1/elections/{name}` | elections |
-//! | `GET /v1/status`, `/healthz`, `/readyz`, `/metrics` | how the cluster is |
-//! | `GET /` | a page that shows the cluster |
-//! | `GET /openapi.json` | all of this for machines |
+//! | `PUT /v1/kv/{key}` | Put a value unless the key has one |
+//! | `GET /v1/kv/{key}` | Get a value |
+//! | `DELETE /v1/kv/{key}` | Erase an erasable entry |
+//! | `GET /v1/keys` | List keys by prefix |
+//! | `GET /v1/watch/{key}`, `GET /v1/watch` | Watch a key or a prefix |
+//! | `POST /v1/sessions`, `PUT` and `DELETE /v1/sessions/{id}` | Open, renew and close sessions |
+//! | `GET /v1/sessions` | List what each session holds |
+//! | `POST` and `DELETE /v1/locks/{name}` | Acquire and release locks |
+//! | `POST`, `GET` and `DELETE /v1/elections/{name}` | Campaign, get the leader and resign |
+//! | `GET /v1/status`, `/healthz`, `/readyz`, `/metrics` | Status, health checks and metrics |
+//! | `GET /` | Status page |
+//! | `GET /openapi.json` | OpenAPI description |
 //!
-//! Its parameters, answers and errors are in `docs/reference/http.md`.
+//! `docs/reference/http.md` describes the parameters, responses and errors.
 
 mod access;
 mod body;
@@ -51,17 +51,17 @@ use metrics::Metrics;
 use problem::Problem;
 use room::Room;
 
-/// The event that a client has seen last.
+/// The header in which a reconnecting watcher names the last event that it received.
 const LAST_EVENT: HeaderName = HeaderName::from_static("last-event-id");
 
-/// The time that a request has, unless it says another; and the longest that it can say.
+/// The default and maximum request timeout.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const LONGEST: Duration = Duration::from_secs(3600);
 
-/// A page of a listing ends when its values are longer than this, in bytes.
+/// The limit on the total size of the values in a listing page, in bytes.
 const MOST_BYTES: usize = 4 << 20;
 
-/// What the routes serve.
+/// State shared by all handlers.
 #[derive(Clone)]
 struct Served {
     cluster: Cluster,
@@ -69,7 +69,7 @@ struct Served {
     held: Held,
     room: Arc<Room>,
     metrics: Arc<Metrics>,
-    /// The longest value, in bytes.
+    /// The maximum value size in bytes.
     max_value: usize,
 }
 
@@ -83,7 +83,7 @@ pub(crate) fn routes(
     let (access, room) = (Access(secret), Arc::new(Room::new()));
     let metrics = Arc::new(Metrics::new(outstanding));
     let served = Served { cluster, access, held: Held::default(), room, metrics, max_value };
-    // Which origins may ask is checked before; those that may have to be told so.
+    // The origin has already been checked, so CORS can mirror it.
     let cors = CorsLayer::new()
         .allow_origin(AllowOrigin::mirror_request())
         .allow_methods([Method::GET, Method::PUT, Method::POST, Method::DELETE])
@@ -115,14 +115,14 @@ pub(crate) fn routes(
         .with_state(served)
 }
 
-/// Says what is wrong where no route has answered: the router's own answers have no body.
+/// Adds a problem body to the router's own 404 and 405 responses, which have none.
 async fn explain(mut response: Response) -> Response {
     let status = response.status();
     let (code, why) = match status {
         _ if response.headers().contains_key(header::CONTENT_TYPE) => return response,
-        StatusCode::NOT_FOUND => ("Absent", "there is no such path: /openapi.json has them all"),
+        StatusCode::NOT_FOUND => ("Absent", "no such path: see /openapi.json for the routes"),
         StatusCode::METHOD_NOT_ALLOWED => {
-            ("InvalidArgument", "this path has no such method: /openapi.json has them all")
+            ("InvalidArgument", "method not allowed for this path: see /openapi.json for the routes")
         }
         _ => return response,
     };
@@ -133,25 +133,26 @@ async fn explain(mut response: Response) -> Response {
     explained
 }
 
-/// An error as this module's routes have it.
+/// Builds an error response in the API's format.
 pub(crate) fn problem(status: StatusCode, code: &'static str, why: String) -> Response {
     Problem::new(status, code, why).into_response()
 }
 
-/// How long a call may take.
+/// The requested timeout, capped at `LONGEST`, or the default.
 fn within(time: Option<Time>) -> Duration {
     time.map_or(TIMEOUT, |Time(time)| time.min(LONGEST))
 }
 
-/// A time in a query, like `30s` or `2h`.
+/// A duration in a query string, such as `30s` or `2h`.
 #[derive(Clone, Copy)]
 struct Time(Duration);
 
 impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let wrong =
-            |why: &dyn Display| serde::de::Error::custom(format!("{text:?} is no time like 30s: {why}"));
+        let wrong = |why: &dyn Display| {
+            serde::de::Error::custom(format!("{text:?} is not a duration such as 30s: {why}"))
+        };
         match humantime::parse_duration(&text) {
             Ok(_) if text == "0" => Err(wrong(&"it has no unit")),
             parsed => parsed.map(Self).map_err(|error| wrong(&error)),
@@ -159,7 +160,7 @@ impl<'de> Deserialize<'de> for Time {
     }
 }
 
-/// A parameter that is set by being there.
+/// A boolean parameter that is true if present without a value.
 #[derive(Clone, Copy, Default)]
 struct Flag(bool);
 

@@ -1,9 +1,9 @@
-//! The page that a node shows to a person: the cluster as that node sees it.
+//! The status page, which shows this node's view of the cluster.
 
 use axum::http::{HeaderName, header};
 use axum::response::{IntoResponse, Response};
 
-/// Nothing is loaded from elsewhere, and nobody else may frame the page.
+/// Forbids resources from other origins, and framing.
 const POLICY: &str = "default-src 'self'; frame-ancestors 'none'";
 
 pub(super) async fn index() -> Response {

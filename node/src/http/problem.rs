@@ -1,14 +1,14 @@
-//! What HTTP answers where something is wrong: `application/problem+json` (RFC 9457), with the code that the libraries have.
+//! Error responses in `application/problem+json` format (RFC 9457), with the same error codes as the libraries.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use paxoskv_core::{Effect, Error};
 use serde_json::json;
 
-/// After so many seconds it may be worth trying again.
+/// The `Retry-After` value, in seconds.
 const TRY_AGAIN: HeaderValue = HeaderValue::from_static("1");
 
-/// See the [module](self).
+/// An error response.
 #[derive(Debug)]
 pub(super) struct Problem {
     status: StatusCode,
@@ -21,17 +21,18 @@ impl Problem {
         Self { status, code, detail: detail.into() }
     }
 
-    /// The request makes no sense.
+    /// The request is malformed.
     pub(super) fn invalid(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "InvalidArgument", detail)
     }
 
-    /// The pass does not permit it.
+    /// The pass does not permit the request.
     pub(super) fn forbidden(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::FORBIDDEN, "Refused", detail)
     }
 
-    /// A change has failed. Where others have refused this node meanwhile, or it has ended, they may have made it all the same.
+    /// Converts the error of a write. If this node stopped or was refused meanwhile, other nodes may still have applied
+    /// the write, so the status is 504 (outcome unknown).
     pub(super) fn of_change(error: Error) -> Self {
         let is_unsure = matches!(
             error,
@@ -45,7 +46,7 @@ impl Problem {
         if is_unsure { Self { status: StatusCode::GATEWAY_TIMEOUT, ..problem } } else { problem }
     }
 
-    /// There is nothing under that name.
+    /// The named resource does not exist.
     pub(super) fn absent(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, "Absent", detail)
     }
@@ -58,7 +59,7 @@ impl From<Error> for Problem {
             Error::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Error::LeaseEnded => StatusCode::CONFLICT,
             Error::Overloaded { .. } => StatusCode::TOO_MANY_REQUESTS,
-            // A gateway's time is out where it does not know what came of the request.
+            // 504 means that the outcome is unknown.
             Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {
                 StatusCode::GATEWAY_TIMEOUT
             }

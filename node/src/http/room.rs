@@ -1,5 +1,5 @@
-//! How much a node does for clients of HTTP at a time, so that there is always room for what must not wait: links of seats, health
-//! checks, and renewals of locks.
+//! Concurrency limits for HTTP clients. They leave capacity for links between seats, health checks and lock renewals,
+//! which must not wait.
 
 use std::sync::Arc;
 
@@ -8,16 +8,16 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 use super::problem::Problem;
 
-/// Requests that may wait for something. The server of the node's address takes 512 connections.
+/// The limit on concurrent requests that may block. The server accepts 512 connections.
 const REQUESTS: usize = 384;
 
-/// Watchers of one key. Each is a request to the core, which takes 16,384 unless set otherwise.
+/// The limit on single-key watches. Each counts towards the core's request limit, which defaults to 16,384.
 const WATCHERS: usize = 12_000;
 
-/// Watchers of many keys. Each remembers how far each of these keys has come.
+/// The limit on prefix watches. Each tracks the generation of every matching key.
 const WATCHERS_OF_MANY: usize = 256;
 
-/// See the [module](self).
+/// Permits for requests and watches.
 pub(super) struct Room {
     requests: Semaphore,
     watchers: Arc<Semaphore>,
@@ -27,7 +27,7 @@ pub(super) struct Room {
 
 impl Room {
     pub(super) fn new() -> Self {
-        // Files of the store come first.
+        // Leave half of the file descriptors for the store and other uses.
         let most_watchers = most_files().map_or(WATCHERS, |files| WATCHERS.min(files / 2));
         let [requests, watchers, watchers_of_many] =
             [REQUESTS, most_watchers, WATCHERS_OF_MANY].map(Semaphore::new);
@@ -35,13 +35,13 @@ impl Room {
         Self { requests, watchers, most_watchers, watchers_of_many }
     }
 
-    /// Room for a request, which it has for as long as it is served.
+    /// Acquires a permit to hold while a request is served.
     pub(super) fn for_request(&self) -> Result<SemaphorePermit<'_>, Problem> {
         let full = |_| Error::Overloaded { limit: REQUESTS as u64 }.into();
         self.requests.try_acquire().map_err(full)
     }
 
-    /// Room for a watcher of one key, or of many.
+    /// Acquires a permit for a single-key watch or, with `of_many`, a prefix watch.
     pub(super) fn for_watcher(&self, of_many: bool) -> Result<OwnedSemaphorePermit, Problem> {
         let (room, limit) = match of_many {
             true => (&self.watchers_of_many, WATCHERS_OF_MANY),
@@ -51,7 +51,7 @@ impl Room {
         Arc::clone(room).try_acquire_owned().map_err(full)
     }
 
-    /// How many watchers there are.
+    /// The number of open watches.
     pub(super) fn watchers(&self) -> usize {
         self.most_watchers + WATCHERS_OF_MANY
             - self.watchers.available_permits()
@@ -59,7 +59,7 @@ impl Room {
     }
 }
 
-/// How many files and connections this process may have open, if the system says.
+/// The soft limit on open file descriptors, if known.
 #[cfg(unix)]
 fn most_files() -> Option<usize> {
     use nix::sys::resource::{Resource, getrlimit};

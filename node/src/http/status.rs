@@ -1,4 +1,4 @@
-//! How the cluster is, as this node sees it.
+//! Status, health checks and the OpenAPI description.
 
 use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
@@ -10,7 +10,7 @@ use super::{Served, within};
 use crate::json::objects;
 use crate::pass::Action;
 
-/// The state of the cluster.
+/// Returns this node's view of the cluster.
 pub(super) async fn status(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     served.access.check(request.headers(), Action::Read, "", "")?;
     Ok(Json(objects::status(&current(&served).await?)).into_response())
@@ -20,7 +20,7 @@ pub(super) async fn current(served: &Served) -> Result<Status, Error> {
     served.cluster.status().timeout(within(None)).await
 }
 
-/// Whether the node runs. If not, only a new start helps.
+/// The liveness check. It fails only if the node needs a restart.
 pub(super) async fn health(State(served): State<Served>) -> Result<&'static str, Problem> {
     match current(&served).await {
         Err(error @ (Error::Closed | Error::Storage { .. })) => Err(error.into()),
@@ -28,7 +28,7 @@ pub(super) async fn health(State(served): State<Served>) -> Result<&'static str,
     }
 }
 
-/// Whether a quorum of seats can vote, so that requests are answered.
+/// The readiness check. It succeeds if a quorum of seats can vote.
 pub(super) async fn ready(State(served): State<Served>) -> Result<String, Problem> {
     let status = current(&served).await?;
     match status.quorum {
@@ -37,7 +37,6 @@ pub(super) async fn ready(State(served): State<Served>) -> Result<String, Proble
     }
 }
 
-/// The description of the routes.
 pub(super) async fn openapi() -> Response {
     ([(header::CONTENT_TYPE, "application/json")], include_str!("openapi.json")).into_response()
 }

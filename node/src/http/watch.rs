@@ -1,4 +1,4 @@
-//! `/v1/watch`: the states of keys as server-sent events, which browsers read by `EventSource` and others line by line.
+//! `/v1/watch`: key states as server-sent events, for `EventSource` or any client that reads lines.
 
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -17,7 +17,7 @@ use super::{LAST_EVENT, Served};
 use crate::json::objects;
 use crate::pass::{Action, Pass};
 
-/// How often something is sent that says nothing, so that nobody on the way takes the connection for dead.
+/// The interval of keep-alive comments, which stop proxies from closing an idle connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 #[derive(Default, Deserialize)]
@@ -26,7 +26,7 @@ struct OneQuery {
     bucket: String,
 }
 
-/// The states of one key. A client that comes back says which it has seen last, and is not told of it again.
+/// Watches one key. The state named by `Last-Event-ID` is not sent again.
 pub(super) async fn one(
     State(served): State<Served>,
     Path(name): Path<String>,
@@ -48,8 +48,8 @@ struct ManyQuery {
     prefix: String,
 }
 
-/// The states of all keys that begin with a prefix. A client that comes back is told of all of them again, and also which are
-/// vacant: so it misses nothing, unless it was away for so long that names were forgotten.
+/// Watches a prefix. A reconnecting client receives every key again, including vacant ones, so it misses nothing unless
+/// keys were compacted while it was away.
 pub(super) async fn many(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
     let query: ManyQuery = body::query(request.uri())?;
     let pass = served.access.check(request.headers(), Action::Read, &query.bucket, &query.prefix)?;
@@ -61,7 +61,7 @@ pub(super) async fn many(State(served): State<Served>, request: Request) -> Resu
     events(&served, states.map(|state| state.map(|(key, state)| (Some(key), state))), (&pass, true), None)
 }
 
-/// Tells of states, but for a first one that was seen, until the pass's time is over.
+/// Streams states until the pass expires. The first state is skipped if its ID is `seen`.
 fn events(
     served: &Served,
     states: impl Stream<Item = Result<(Option<Key>, paxoskv_core::State), Error>> + Send + 'static,
@@ -70,7 +70,7 @@ fn events(
 ) -> Result<Response, Problem> {
     let permit = served.room.for_watcher(of_many)?;
     let events = states.filter_map(move |state| {
-        // The watcher counts for as long as the stream is there.
+        // Hold the permit for the lifetime of the stream.
         let _counts = &permit;
         let event = match state {
             Ok((key, state)) => {
@@ -96,7 +96,7 @@ fn events(
     Ok(Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response())
 }
 
-/// The id of an event: the generation, with a minus after it where the key is vacant.
+/// An event's ID: the generation, followed by `-` if the key is vacant.
 fn id(state: &paxoskv_core::State) -> String {
     format!("{}{}", state.generation.0, if state.found.is_some() { "" } else { "-" })
 }

@@ -1,16 +1,15 @@
-//! JSON for people and scripts, CBOR for the cluster.
+//! Conversion between JSON and the CBOR in which keys and values are stored.
 //!
-//! Keys and values are CBOR data items. JSON carries most of them: integers of 64 bits, finite floats, strings,
-//! arrays, maps with text keys, true, false, null. Any other item (bytes, tags, `undefined`, NaN, maps with other
-//! keys, larger integers, what is not CBOR at all) is written as `{"$cbor":"<its bytes in hexadecimal>"}`, and read
-//! back from that. A map that looks like this itself is written so, too, hence nothing is lost or confused.
+//! JSON represents 64-bit integers, finite floats, strings, arrays, maps with string keys, booleans and null directly.
+//! Anything else (byte strings, tags, `undefined`, NaN, maps with other keys, larger integers and invalid CBOR) is
+//! escaped as `{"$cbor":"<hexadecimal bytes>"}`. A map that looks like this escape is itself escaped, so the conversion
+//! is unambiguous.
 //!
-//! JSON that would be something else afterwards is refused: numbers that would lose digits, two members of one name, more
-//! than 64 levels.
+//! JSON that cannot be stored exactly is rejected: numbers that would lose digits, duplicate member names, and nesting
+//! deeper than 64 levels.
 //!
-//! One thing is not kept: JavaScript has only numbers, so there an integral number is an integer, and here as well.
-//! `1.0` in JSON is the CBOR integer 1, if 64 bits hold it. The float 1.0, which only Rust can put, is printed as
-//! `1.0`.
+//! There is one exception. As in JavaScript, an integral number is an integer, so `1.0` in JSON becomes the CBOR
+//! integer 1, provided that it fits in 64 bits. The float 1.0, which Rust code can put, is printed as `1.0`.
 //!
 //! ```
 //! use paxoskv::json;
@@ -30,21 +29,21 @@ use serde_json::{Map, Number, Value as Json};
 
 use read::read;
 
-/// The member that marks CBOR which JSON cannot carry.
+/// The member name of the escape for CBOR that JSON cannot represent.
 const MARK: &str = "$cbor";
 
 /// The head of a CBOR array with one item.
 const ARRAY_OF_ONE: u8 = 0x81;
 
-/// 2^63 and 2^64: the first floats that are no `i64` or `u64`.
+/// 2^63 and 2^64: the smallest floats that overflow `i64` and `u64`.
 const TWO_63: f64 = 9_223_372_036_854_775_808.0;
 const TWO_64: f64 = 18_446_744_073_709_551_616.0;
 
-/// What a person typed: JSON where it is JSON, else the string itself.
+/// Converts user input to CBOR: as JSON if it is valid JSON, and otherwise as a string.
 ///
 /// # Errors
-/// [`Error::InvalidArgument`] where it is JSON that cannot be kept as it is, or a `{"$cbor":…}` in it is not one CBOR item
-/// in hexadecimal.
+/// Returns [`Error::InvalidArgument`] if the input is JSON that cannot be stored exactly, or contains a `{"$cbor":…}`
+/// escape that is not one CBOR item in hexadecimal.
 pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
     match read(text)? {
         Ok(json) => to_cbor(&json),
@@ -52,26 +51,26 @@ pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
     }
 }
 
-/// The CBOR for JSON text.
+/// Converts JSON text to CBOR.
 ///
 /// # Errors
-/// [`Error::InvalidArgument`] where it is no JSON, and as [`from_argument`].
+/// Returns [`Error::InvalidArgument`] if the text is not valid JSON, and in the same cases as [`from_argument`].
 pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
-    to_cbor(&read(text)?.map_err(|error| Error::invalid(format!("this is no JSON: {error}")))?)
+    to_cbor(&read(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))?)
 }
 
-/// The CBOR data item for some JSON.
+/// Converts a JSON value to CBOR.
 ///
 /// # Errors
-/// [`Error::InvalidArgument`] where a `{"$cbor":…}` in it is not one CBOR item in hexadecimal, or it has more than 64
-/// levels.
+/// Returns [`Error::InvalidArgument`] if the value is nested more than 64 levels deep, or contains a `{"$cbor":…}`
+/// escape that is not one CBOR item in hexadecimal.
 pub fn to_cbor(json: &Json) -> Result<Vec<u8>, Error> {
     let mut w = Writer::new();
     write(json, &mut w, 0)?;
     Ok(w.finish())
 }
 
-/// The JSON for some bytes that should be one CBOR data item; whatever they are, there is JSON for them.
+/// Converts a CBOR data item to JSON. Invalid CBOR is returned as a `{"$cbor":…}` escape.
 pub fn from_cbor(bytes: &[u8]) -> Json {
     let mut r = Reader::new(bytes);
     match item(&mut r, bytes).and_then(|json| r.end().map(|()| json)) {
@@ -80,7 +79,7 @@ pub fn from_cbor(bytes: &[u8]) -> Json {
     }
 }
 
-/// What to print: a string as it is, anything else as JSON.
+/// Formats a CBOR data item for output: a string verbatim, and anything else as JSON.
 pub fn display(bytes: &[u8]) -> String {
     match from_cbor(bytes) {
         Json::String(text) => text,
@@ -88,8 +87,10 @@ pub fn display(bytes: &[u8]) -> String {
     }
 }
 
-/// What to print of a key in a list: what is read as that key where it is typed again, on one line. So a string is quoted that
-/// would be read as something else, or that has control characters, with which a terminal could do anything.
+/// Formats a key on one line, in a form that [`from_argument`] accepts.
+///
+/// A string is quoted if it is empty, would parse as JSON, or contains control characters. Control characters are
+/// escaped, so that a key cannot send commands to a terminal.
 pub fn display_key(bytes: &[u8]) -> String {
     let json = from_cbor(bytes);
     match json {
@@ -99,14 +100,14 @@ pub fn display_key(bytes: &[u8]) -> String {
             text
         }
         other => {
-            // Those that are left are inside of strings.
+            // Any remaining control characters are inside strings.
             let escaped = |c: char| if c.is_control() { format!("\\u{:04x}", c as u32) } else { c.into() };
             other.to_string().chars().map(escaped).collect()
         }
     }
 }
 
-/// The bytes of a byte string or of a string, which is what a file holds. Other items have none.
+/// Returns the content of a CBOR byte string or text string, or `None` for any other item.
 pub fn content(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut r = Reader::new(bytes);
     match r.head().ok()? {
@@ -116,7 +117,7 @@ pub fn content(bytes: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// Some bytes as a CBOR byte string.
+/// Encodes bytes as a CBOR byte string.
 pub fn byte_string(bytes: &[u8]) -> Vec<u8> {
     let mut w = Writer::new();
     w.bytes(bytes);
@@ -127,7 +128,7 @@ fn mark(bytes: &[u8]) -> Json {
     Json::Object(Map::from_iter([(MARK.to_owned(), Json::String(Hex(bytes).to_string()))]))
 }
 
-/// Writes an item that is inside of so many others.
+/// Writes an item that is nested `depth` levels deep.
 fn write(json: &Json, w: &mut Writer, depth: usize) -> Result<(), Error> {
     if depth >= MAX_DEPTH {
         return Err(too_deep());
@@ -159,12 +160,12 @@ fn too_deep() -> Error {
     Error::invalid(format!("this JSON has more than {MAX_DEPTH} levels: quote it to make it a string"))
 }
 
-/// The item that a mark stands for, inside of so many others.
+/// Decodes a `$cbor` escape that is nested `depth` levels deep.
 fn marked(hex: &str, depth: usize) -> Result<Vec<u8>, Error> {
     let wrong = |why: String| Error::invalid(format!("{{\"{MARK}\":\"{hex}\"}} is not CBOR: {why}"));
     let item = Hex::decode(hex).ok_or_else(|| wrong("expected pairs of hexadecimal digits".into()))?;
     Value::from_cbor(item.as_slice()).map_err(|e| wrong(e.to_string()))?;
-    // It brings levels of its own. Here it is inside of as many arrays.
+    // The item adds its own levels, so check it again wrapped in `depth` arrays.
     let arrays = vec![ARRAY_OF_ONE; depth];
     Value::from_cbor([arrays.as_slice(), &item].concat()).map_err(|_| too_deep())?;
     Ok(item)
@@ -190,14 +191,14 @@ fn negative(n: i64) -> Head {
     Head::Negative((!n).cast_unsigned())
 }
 
-/// The next item of a reader of these bytes, as JSON.
+/// Converts the next item to JSON. `r` must be a reader over `bytes`.
 fn item(r: &mut Reader<'_>, bytes: &[u8]) -> Result<Json, Malformed> {
     let start = r.position();
     let json = carried(r, bytes)?;
     Ok(json.unwrap_or_else(|| mark(&bytes[start..r.position()])))
 }
 
-/// Goes past the next item, and returns the JSON for it if JSON can carry it.
+/// Consumes the next item, and returns it as JSON if JSON can represent it.
 fn carried(r: &mut Reader<'_>, bytes: &[u8]) -> Result<Option<Json>, Malformed> {
     Ok(match r.head()? {
         Head::Positive(n) => Some(n.into()),
@@ -229,7 +230,7 @@ fn carried(r: &mut Reader<'_>, bytes: &[u8]) -> Result<Option<Json>, Malformed> 
     })
 }
 
-/// A map, if its keys are text, all different, and it is not one that could be taken for a mark.
+/// Converts a map, provided that its keys are distinct strings and it does not look like a `$cbor` escape.
 fn map(r: &mut Reader<'_>, bytes: &[u8], len: Option<usize>) -> Result<Option<Json>, Malformed> {
     let (mut map, mut is_carried) = (Map::new(), true);
     r.members(len, |r| {

@@ -1,4 +1,4 @@
-//! What the program prints with `--json`, and what HTTP answers with.
+//! The JSON objects that the CLI prints with `--json` and that the HTTP API returns.
 
 #[cfg(feature = "http")]
 use std::collections::BTreeMap;
@@ -12,19 +12,19 @@ use serde_json::{Value as Json, json};
 
 use super::from_cbor;
 
-/// The result of a put.
+/// Formats the result of a put: `value`, `generation` and `won`.
 #[must_use]
 pub fn chosen(chosen: &Chosen) -> Json {
     json!({ "value": from_cbor(chosen.cbor()), "generation": chosen.generation(), "won": chosen.won() })
 }
 
-/// The value that a get found.
+/// Formats the result of a get: `value` and `generation`.
 #[must_use]
 pub fn found(found: &Found) -> Json {
     json!({ "value": from_cbor(found.cbor()), "generation": found.generation() })
 }
 
-/// A key in a listing, with its owner if it is bound to a session.
+/// Formats a listed key: `key`, `value`, `generation` and, if it is attached to a session, `owner`.
 #[must_use]
 pub fn listed(listed: &Listed) -> Json {
     let (key, value) = (from_cbor(listed.key.cbor()), from_cbor(listed.found.cbor()));
@@ -35,7 +35,7 @@ pub fn listed(listed: &Listed) -> Json {
     object
 }
 
-/// A key's state, with the key where many are watched.
+/// Formats a watch event: `generation`, and either `value` or `vacant`. Prefix watches also pass the `key`.
 #[must_use]
 pub fn state(key: Option<&Key>, state: &State) -> Json {
     let mut object = json!({});
@@ -50,7 +50,7 @@ pub fn state(key: Option<&Key>, state: &State) -> Json {
     object
 }
 
-/// A lock that is held, or an office that somebody is in.
+/// Formats a held lock or leadership: `name`, `value`, `token`, `session` and, if known, `since`.
 #[cfg(feature = "http")]
 #[must_use]
 pub fn held(held: &Listed) -> Json {
@@ -59,7 +59,9 @@ pub fn held(held: &Listed) -> Json {
     object
 }
 
-/// The sessions that hold something, and what each of them holds: `kind` is what these things are.
+/// Groups entries by the session that holds them, omitting those without a session.
+///
+/// Each entry comes with its kind, such as `lock`, which becomes the member name for its key.
 #[cfg(feature = "http")]
 #[must_use]
 pub fn sessions(held: impl IntoIterator<Item = (&'static str, Listed)>) -> Vec<Json> {
@@ -72,7 +74,7 @@ pub fn sessions(held: impl IntoIterator<Item = (&'static str, Listed)>) -> Vec<J
     sessions.into_iter().map(|(id, holds)| json!({ "session": id.to_string(), "holds": holds })).collect()
 }
 
-/// Something that is held, whose name stands under `kind`.
+/// Formats a held entry, with its name under the member `kind`.
 #[cfg(feature = "http")]
 fn holds(kind: &str, held: &Listed) -> Json {
     let Listed { key, found } = held;
@@ -84,7 +86,7 @@ fn holds(kind: &str, held: &Listed) -> Json {
     object
 }
 
-/// The state of the cluster.
+/// Formats the cluster's status.
 #[must_use]
 pub fn status(status: &Status) -> Json {
     json!(status)

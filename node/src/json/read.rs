@@ -1,7 +1,7 @@
-//! Reads JSON, and refuses what would be something else afterwards.
+//! A JSON parser that rejects input that cannot be stored exactly.
 //!
-//! A number must keep its value, an object may not have two members of one name, and what is JSON is never taken for a
-//! string because it cannot be kept.
+//! Numbers must keep their value, and member names must be unique. Valid JSON that breaks these rules is an error: it
+//! is never treated as a plain string instead.
 
 use std::fmt;
 
@@ -9,32 +9,32 @@ use paxoskv_core::Error;
 use serde::de::{Deserialize, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value as Json};
 
-/// What some programs begin a file with. It is no part of the JSON.
+/// Some programs start files with this. It is ignored.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// The text of a float has no more digits than this, whichever program has written it.
+/// The number of significant digits that identifies any `f64`.
 const FLOAT_DIGITS: usize = 17;
 
-/// No float has more digits than this, written in full.
+/// The maximum number of significant digits in the exact decimal expansion of an `f64`.
 const MAX_DIGITS: usize = 767;
 
-/// Reads JSON. The inner error says why the text is no JSON, the outer one why it cannot be kept as it is.
+/// Parses JSON. The inner error means that the text is not JSON, and the outer error that it cannot be stored exactly.
 pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error> {
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let refused = |why: String| Err(Error::invalid(format!("{why}: quote it to make it a string")));
     match serde_json::from_str(text) {
         Ok(Exact(json)) => match changed_number(text) {
-            Some(number) => refused(format!("{number} has more than 64 bits")),
+            Some(number) => refused(format!("{number} does not fit in 64 bits")),
             None => Ok(Ok(json)),
         },
         Err(error) if serde_json::from_str::<IgnoredAny>(text).is_ok() => {
-            refused(format!("this JSON cannot be kept as it is, {error}"))
+            refused(format!("this JSON cannot be stored exactly ({error})"))
         }
         Err(error) => Ok(Err(error)),
     }
 }
 
-/// JSON in which each member of an object has a name of its own. Of two with one name only one could be kept.
+/// JSON without duplicate member names, of which only one could be stored.
 struct Exact(Json);
 
 impl<'de> Deserialize<'de> for Exact {
@@ -83,7 +83,7 @@ impl<'de> Visitor<'de> for ExactVisitor {
         let mut map = Map::new();
         while let Some((name, Exact(value))) = members.next_entry::<String, Exact>()? {
             if map.contains_key(&name) {
-                return Err(A::Error::custom(format!("the name {name:?} stands twice in one object")));
+                return Err(A::Error::custom(format!("the name {name:?} appears twice in one object")));
             }
             map.insert(name, value);
         }
@@ -91,13 +91,13 @@ impl<'de> Visitor<'de> for ExactVisitor {
     }
 }
 
-/// The first number of some JSON that has another value once it is read.
+/// Finds the first number whose value parsing would change.
 fn changed_number(json: &str) -> Option<&str> {
     let mut rest = json;
     while let Some(start) = rest.find(|c: char| c == '"' || c == '-' || c.is_ascii_digit()) {
         rest = &rest[start..];
         if let Some(text) = rest.strip_prefix('"') {
-            // To the quote that ends it, over those that are escaped.
+            // Skip to the closing quote, ignoring escaped quotes.
             let mut escaped = false;
             let end = text.find(|c| {
                 let ends = c == '"' && !escaped;
@@ -117,8 +117,8 @@ fn changed_number(json: &str) -> Option<&str> {
     None
 }
 
-/// Whether 64 bits hold an integer. And whether a number with a fraction or an exponent is the text of a float: as short as a
-/// float's text is, or all of its digits are those of the float.
+/// Whether parsing preserves a number. An integer must fit in 64 bits. Any other number must be non-integral with at
+/// most `FLOAT_DIGITS` digits, or match the parsed float in every digit.
 fn keeps_its_value(number: &str) -> bool {
     if !number.contains(['.', 'e', 'E']) {
         return number.parse::<u64>().is_ok() || number.parse::<i64>().is_ok();
@@ -133,7 +133,7 @@ fn keeps_its_value(number: &str) -> bool {
     }
 }
 
-/// A number's digits, without the zeros around them.
+/// A number's significant digits, without leading or trailing zeros.
 fn digits(number: &str) -> String {
     let mantissa = number.split(['e', 'E']).next().unwrap_or_default();
     let digits: String = mantissa.chars().filter(char::is_ascii_digit).collect();
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Why the text is refused.
+    /// Returns the reason why the text is rejected.
     #[track_caller]
     fn refused(text: &str) -> String {
         match read(text) {
@@ -192,9 +192,9 @@ mod tests {
         let deep = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
         assert!(refused(&deep(128)).contains("recursion limit"));
         assert!(refused(&deep(100_000)).contains("recursion limit"));
-        assert!(refused(r#"{"a":1,"b":{"c":2,"c":3}}"#).contains("\"c\" stands twice"));
+        assert!(refused(r#"{"a":1,"b":{"c":2,"c":3}}"#).contains("\"c\" appears twice"));
         refused(r#""\ud800""#);
-        // These are no JSON.
+        // These are not JSON.
         for text in ["[".repeat(1000), "1e400 apples".into(), "{\"a\":1,\"a\":2".into()] {
             assert!(matches!(read(&text), Ok(Err(_))), "{text}");
         }

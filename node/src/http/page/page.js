@@ -115,7 +115,7 @@ async function look() {
     list($("locks"), items);
     list($("sessions"), sessions.map(sessionItem));
   } catch (error) {
-    $("quorum").textContent = error instanceof Problem ? error.message : "this node does not answer";
+    $("quorum").textContent = error instanceof Problem ? error.message : "this node is not responding";
     $("quorum").className = "no";
   }
 }
@@ -129,7 +129,7 @@ function list(where, items) {
 function sessionItem({ session, holds }) {
   const held = holds.map(({ lock, election, key, value, since }) => {
     const what =
-      lock !== undefined ? `lock ${lock}` : election !== undefined ? `office ${election}` : `key ${shown(key)}`;
+      lock !== undefined ? `lock ${lock}` : election !== undefined ? `election ${election}` : `key ${shown(key)}`;
     return `${what}${value === true ? "" : ` by ${shown(value)}`}${when(since)}`;
   });
   return element("li", `${session}: ${held.join("; ")}`);
@@ -157,7 +157,7 @@ function lockItem({ name, token, value, since }) {
 $("put-form").onsubmit = doing(async () => {
   const key = $("key").value;
   const put = await json("PUT", `${path("kv", key)}?erasable=${$("erasable").checked}`, $("value").value || '""');
-  return `${put.won ? "Put" : "It was put before"}: ${key} is ${shown(put.value)}, token ${put.generation}`;
+  return `${put.won ? "Put" : "Already set"}: ${key} is ${shown(put.value)}, token ${put.generation}`;
 });
 $("get").onclick = doing(async () => {
   const key = $("key").value;
@@ -184,7 +184,7 @@ setInterval(() => {
     ask("PUT", `/v1/sessions/${session}`).catch((error) => {
       if (error.status !== 404) return;
       held.delete(name);
-      say(`The lock ${name} is lost`, true);
+      say(`Lost the lock ${name}`, true);
     });
   }
 }, 3000);
