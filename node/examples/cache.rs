@@ -1,5 +1,5 @@
-//! A watch as a cache: all settings of an application, in a map that is read without asking anybody, and follows what
-//! any node changes.
+//! Uses a watch to keep a local cache of an application's settings. Reads need no network round trip, and changes made
+//! on any node reach the cache.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -11,10 +11,11 @@ use tokio::sync::watch;
 
 type Settings = HashMap<String, String>;
 
-/// Follows all keys of the bucket `settings`; whoever holds the receiver sees the newest state.
+/// Watches the bucket `settings`. The receiver always has the latest state that the watch has delivered.
 fn follow(cluster: &Cluster) -> watch::Receiver<Settings> {
     let (sender, receiver) = watch::channel(Settings::new());
-    // First come the values that there are, then changes. For each key they come in order, and the last is never missed.
+    // The watch yields the current values, then changes. Each key's states arrive in order, and its latest state is
+    // never missed.
     let mut states = cluster.watch_prefix("").bucket("settings");
     tokio::spawn(async move {
         while let Some(Ok((key, state))) = states.next().await {
@@ -41,7 +42,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let both = settings.wait_for(|settings| settings.len() == 2).await?.clone();
     println!("{both:?}");
 
-    // A key is written once: a new value takes the place of one that was erased.
+    // Keys are write-once, so erase the old value before putting a new one.
     cluster.erase("colour").bucket("settings").timeout(timeout).await?;
     cluster.put("colour", "green").bucket("settings").erasable().timeout(timeout).await?;
     let green = settings.wait_for(|settings| settings.get("colour").is_some_and(|colour| colour == "green"));

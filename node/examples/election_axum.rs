@@ -1,6 +1,6 @@
-//! A web application whose instances elect a leader, which does a job in the background: here, it counts.
+//! An axum application whose instances elect a leader to run a background job (here, a counter).
 //!
-//! The application's routes are served on the node's own address, by axum.
+//! The application's routes are served on the node's listen address.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -15,14 +15,14 @@ use paxoskv::{Cluster, native};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-/// What the handlers see: filled in once the node runs.
+/// State shared with the handlers. `cluster` is set once the node has started.
 #[derive(Clone, Default)]
 struct App {
     cluster: Arc<std::sync::OnceLock<Cluster>>,
     counted: Arc<AtomicU64>,
 }
 
-/// Says where the leader is: any instance can tell.
+/// Returns the leader's address. Any instance can answer.
 async fn leader(State(app): State<App>) -> String {
     let Some(cluster) = app.cluster.get() else { return "starting".into() };
     match cluster.election("app").leader().timeout(Duration::from_secs(5)).await {
@@ -32,7 +32,7 @@ async fn leader(State(app): State<App>) -> String {
     }
 }
 
-/// Stands for election, for ever: each time that it is elected, it does the job until the office is lost.
+/// Campaigns in a loop, and runs the job for as long as this instance is the leader.
 async fn lead(election: Election, address: String, counted: Arc<AtomicU64>) -> Result<(), paxoskv::Error> {
     loop {
         let office = election.campaign(&address).await?;
@@ -44,7 +44,7 @@ async fn lead(election: Election, address: String, counted: Arc<AtomicU64>) -> R
     }
 }
 
-/// What the leader does, with its token in hand.
+/// The leader's job. Real work would pass the fencing token to the resources that it changes.
 async fn job(office: &Leadership, counted: &AtomicU64) {
     println!("elected, token {}", office.token());
     loop {
@@ -59,14 +59,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let routes = Router::new().route("/leader", get(leader)).with_state(app.clone());
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let address = listener.local_addr()?;
-    // A cluster of one; with three instances, one of them counts at a time.
+    // A single-seat cluster. With three instances, only one would count at a time.
     let node =
         native("app").cluster_size(1).seat(1).memory().listener(listener).routes(routes).start().await?;
     app.cluster.get_or_init(|| node.cluster().clone());
     let election = node.cluster().election("app");
     let leading = tokio::spawn(lead(election.clone(), address.to_string(), app.counted.clone()));
 
-    // Once somebody leads, any visitor is told who does.
+    // Wait for a leader, then request its address as a client would.
     let mut leaders = election.observe();
     while futures::StreamExt::next(&mut leaders).await.transpose()?.is_some_and(|state| state.found.is_none())
     {

@@ -1,5 +1,4 @@
-//! A program that is a node itself, on tokio: three of them in one process here, each with a port and a store of its
-//! own, as three programs on three machines would be.
+//! Embeds three nodes in one process. Each has its own port and store, as it would on a separate machine.
 
 use std::error::Error;
 use std::time::Duration;
@@ -11,7 +10,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    // Free ports, so that this runs beside anything. Without these lines, seat 1 listens on 127.0.0.1:7401 and so on.
+    // Bind free ports to avoid conflicts. By default, seat 1 listens on 127.0.0.1:7401, and so on.
     let mut listeners = Vec::new();
     for _ in 0..3 {
         listeners.push(TcpListener::bind("127.0.0.1:0").await?);
@@ -23,7 +22,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     let mut nodes: Vec<NativeNode> = Vec::new();
     for (seat, listener) in (1..).zip(listeners) {
-        // In memory; `.data(folder)` keeps the seat's vote on disk, as a seat that comes back needs it.
+        // A seat that must survive a restart needs `.data(directory)` instead of `.memory()`.
         let mut builder = native("demo").seat(seat).memory().listener(listener);
         for address in &addresses {
             builder = builder.join(address);
@@ -31,7 +30,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         nodes.push(builder.start().await?);
     }
 
-    // All of them are one cluster: who puts first is found by the others.
+    // The first put wins, and every node gets the same value.
     for (node, name) in nodes.iter().zip(["anna", "bert", "carla"]) {
         let chosen = node.cluster().put("leader", name).timeout(TIMEOUT).await?;
         println!("{name} finds {}, token {}", chosen.value::<String>()?, chosen.generation());

@@ -1,7 +1,7 @@
-//! A lock around some work, which stops when the lock is lost.
+//! Runs work under a lock, and stops it if the lock is lost.
 //!
-//! A lock can be lost: its node is cut off, or stands still for too long. So the work runs beside the question whether
-//! it is still held, and whatever it works on is given the fencing token, to refuse a holder that has lost unnoticed.
+//! A holder loses its lock if its node is partitioned or paused for too long. The work therefore races against
+//! `guard.lost()`, and passes the fencing token to the resource, which can then reject a stale holder.
 
 use std::error::Error;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use paxoskv::{Cluster, native};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What the lock is for. It remembers the highest token that it has seen, and refuses lower ones.
+/// The protected resource. It remembers the highest token that it has seen and rejects lower ones.
 #[derive(Default)]
 struct Printer {
     highest: u64,
@@ -31,7 +31,7 @@ async fn print_two_pages(cluster: &Cluster, printer: &mut Printer) -> Result<(),
     let guard = cluster.lock("printer").timeout(TIMEOUT).await?;
     let token = guard.token().0;
     tokio::select! {
-        // What is lost must not go on, whatever else there is to do.
+        // Check for loss first, so that no work runs once the lock is known to be lost.
         biased;
         loss = guard.lost() => return Err(format!("the lock was lost: {loss:?}").into()),
         printed = async {
@@ -40,14 +40,14 @@ async fn print_two_pages(cluster: &Cluster, printer: &mut Printer) -> Result<(),
             printer.print(token, "page 2")
         } => printed?,
     }
-    // Dropping the guard releases it as well; this waits until that is decided.
+    // Dropping the guard also releases the lock, but `release` waits until the release is chosen.
     guard.release().await?;
     Ok(())
 }
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    // A cluster of one, on any free port. In a cluster of three, any node can take the lock.
+    // A single-seat cluster on any free port. In a larger cluster, any node can take the lock.
     let node = native("demo").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").start().await?;
     let mut printer = Printer::default();
     print_two_pages(node.cluster(), &mut printer).await?;

@@ -1,4 +1,4 @@
-//! Where seats listen, unless set otherwise.
+//! Default listen addresses.
 
 use std::io;
 use std::net::SocketAddr;
@@ -8,15 +8,16 @@ use tokio::net::{TcpListener, lookup_host};
 
 use crate::start_error::StartError;
 
-/// Seat n listens on this port plus n, unless set otherwise: 7401 and following.
+/// The base of the default ports. Seat N listens on this port plus N, so seat 1 uses 7401.
 pub const FIRST_PORT: u16 = 7400;
 
-/// Over libp2p and without a secret, seat n listens on this port of loopback plus n, unless set otherwise.
+/// The base of the default libp2p ports. Without a secret, seat N listens on loopback at this port plus N.
 #[cfg(feature = "libp2p")]
 pub const FIRST_LIBP2P_PORT: u16 = 7410;
 
-/// The addresses at which the seats of a cluster listen on this machine, unless set otherwise, without the seat `except` (0
-/// for none): `127.0.0.1:7401` and so on.
+/// Returns the default addresses of a cluster's seats, starting at `127.0.0.1:7401`.
+///
+/// Seat `except` is omitted. Pass 0 to include every seat.
 pub fn loopback_seats(cluster_size: u8, except: u8) -> impl Iterator<Item = String> {
     Seat::all(cluster_size).filter(move |seat| seat.get() != except).map(default_address)
 }
@@ -25,13 +26,13 @@ pub(crate) fn default_address(seat: Seat) -> String {
     format!("127.0.0.1:{}", FIRST_PORT + u16::from(seat.get()))
 }
 
-/// The address at which a seat listens over libp2p without a secret, unless set otherwise.
+/// A seat's default libp2p address in a cluster without a secret.
 #[cfg(feature = "libp2p")]
 pub(crate) fn default_multiaddr(seat: Seat) -> String {
     format!("/ip4/127.0.0.1/tcp/{}", FIRST_LIBP2P_PORT + u16::from(seat.get()))
 }
 
-/// Binds the first of the addresses that the name stands for.
+/// Resolves `address` and binds the first result that works. Without a secret, every result must be a loopback address.
 pub(crate) async fn bind(address: &str, has_secret: bool) -> Result<TcpListener, StartError> {
     let failed = |source: io::Error| match source.kind() {
         io::ErrorKind::AddrInUse => StartError::InUse { address: address.to_owned() },

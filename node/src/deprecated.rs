@@ -2,7 +2,7 @@
 //! alias.
 #![allow(deprecated)]
 
-/// What the crate's root re-exported from the core.
+/// Core items that remain re-exported at the crate root.
 pub(crate) mod root {
     #[doc(hidden)]
     pub use paxoskv_core::{
@@ -27,7 +27,7 @@ pub(crate) mod storage {
     pub type RedbStorage = crate::storage::LogStorage;
 }
 
-/// A `NativeNode` stood for its cluster. The methods here shadow those of `Cluster` whose arguments have changed.
+/// Lets a `NativeNode` be used as its `Cluster`. These methods shadow the `Cluster` methods that take other arguments.
 #[cfg(feature = "ws")]
 mod native_node {
     use std::ops::Deref;

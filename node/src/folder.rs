@@ -1,11 +1,11 @@
-//! The default folder for a node's data.
+//! The default data directory.
 
 use std::env;
 use std::path::PathBuf;
 
 use paxoskv_core::Seat;
 
-/// `$XDG_DATA_HOME/paxoskv`, by default `~/.local/share/paxoskv`; `None` where there is no home either.
+/// `$XDG_DATA_HOME/paxoskv`, falling back to `~/.local/share/paxoskv`. `None` if there is no home directory either.
 pub(crate) fn data_home() -> Option<PathBuf> {
     // The XDG specification ignores relative paths.
     let xdg = env::var_os("XDG_DATA_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
@@ -13,10 +13,10 @@ pub(crate) fn data_home() -> Option<PathBuf> {
     Some(data.join("paxoskv"))
 }
 
-/// The folder of a seat's store: `$XDG_DATA_HOME/paxoskv/CLUSTER/SEAT`. `None` where neither `XDG_DATA_HOME` nor a
-/// home directory is known.
+/// Returns a seat's default data directory, `$XDG_DATA_HOME/paxoskv/CLUSTER/SEAT`.
 ///
-/// Bytes of the cluster's name that could lead out of the folder are written as `%` and two hexadecimal digits.
+/// `XDG_DATA_HOME` defaults to `~/.local/share`. Returns `None` if neither it nor the home directory is known. The
+/// cluster's name is percent-encoded so that it cannot escape the directory.
 pub fn data_folder(cluster: &str, seat: Seat) -> Option<PathBuf> {
     Some(data_home()?.join(component(cluster)).join(seat.get().to_string()))
 }
@@ -29,7 +29,7 @@ fn component(name: &str) -> String {
     let escaped: String = bytes
         .map(|(at, byte)| if plain(at, byte) { char::from(byte).into() } else { format!("%{byte:02x}") })
         .collect();
-    // The empty name becomes a percent sign alone, which is none of the escapes above.
+    // An empty name becomes a lone `%`, which no other name encodes to.
     if escaped.is_empty() { "%".into() } else { escaped }
 }
 

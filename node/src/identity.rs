@@ -1,5 +1,5 @@
-//! The files for libp2p beside a node's store: its key pair, and the port that the system gave it, so that addresses that
-//! others remember stay right.
+//! Persists a node's libp2p key pair and system-assigned port next to its store, so that the addresses that peers
+//! remember stay valid across restarts.
 
 use std::fs::{self, OpenOptions};
 use std::io::{ErrorKind, Write};
@@ -9,11 +9,11 @@ use paxoskv_transport_libp2p::Identity;
 
 use crate::start_error::StartError;
 
-/// The files in a node's data folder.
+/// File names within the data directory.
 const FILE: &str = "libp2p.key";
 const PORT: &str = "libp2p.port";
 
-/// Reads the identity in a folder. If there is none, makes one and writes it there, readable by its owner only.
+/// Loads the identity from `folder`. If there is none, generates one and saves it, readable only by its owner.
 pub(crate) fn kept_in(folder: &Path) -> Result<Identity, StartError> {
     let path = folder.join(FILE);
     let failed = |reason: String| StartError::Identity { path: path.clone(), reason };
@@ -28,12 +28,12 @@ pub(crate) fn kept_in(folder: &Path) -> Result<Identity, StartError> {
     }
 }
 
-/// Reads the port that the node in a folder had last, if any.
+/// Reads the port saved by the previous run, if any.
 pub(crate) fn port_kept_in(folder: &Path) -> Option<u16> {
     fs::read_to_string(folder.join(PORT)).ok()?.trim().parse().ok()
 }
 
-/// Writes the TCP port of these addresses for the next start. A failure is logged, and does not keep the node from starting.
+/// Saves the TCP port of these addresses for the next start. A failure is only logged.
 pub(crate) fn keep_port(folder: &Path, multiaddrs: &[String]) {
     let port = multiaddrs.iter().find_map(|address| {
         let mut parts = address.split('/').skip_while(|part| *part != "tcp");
@@ -42,11 +42,11 @@ pub(crate) fn keep_port(folder: &Path, multiaddrs: &[String]) {
     if let Some(port) = port.filter(|port| port_kept_in(folder) != Some(*port))
         && let Err(error) = write(&folder.join(PORT), format!("{port}\n").as_bytes())
     {
-        tracing::warn!(%error, "the port for libp2p is not kept for the next start");
+        tracing::warn!(%error, "cannot save the libp2p port for the next start");
     }
 }
 
-/// Writes a file under another name first, so that a crash leaves no half of it. The store's lock keeps other processes out.
+/// Writes a file atomically, through a temporary file and a rename. The store's lock excludes other processes.
 fn write(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let unfinished = path.with_extension("new");
     match fs::remove_file(&unfinished) {

@@ -1,33 +1,36 @@
-//! PaxosKV on native machines: all that an application, or the program `paxoskv`, needs to run a node of a cluster.
+//! An embeddable, replicated key-value store for leader election, locks and unique names.
 //!
-//! The core ([`Cluster`] and all that it comes with, re-exported here) knows no runtime, no disk and no network.
-//! This crate adds them: tokio, durable storage, links over WebSocket and libp2p. [`native`] puts them together:
+//! This crate runs a PaxosKV node in a native process, and also builds the `paxoskv` binary. It re-exports the core API
+//! ([`Cluster`] and related types), which performs no I/O, and adds Tokio, durable storage, and WebSocket and libp2p
+//! transports. Start a node with [`native`]:
 //!
 //! ```
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! // A cluster of one, in memory, on any free port.
+//! // A single-seat cluster, in memory, on any free port.
 //! let node = paxoskv::native("demo").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").start().await?;
 //!
 //! let cluster = node.cluster();
 //! let chosen = cluster.put("leader", "me").await?;
 //! assert!(chosen.won());
-//! // Write-once: a later put finds the value that was chosen.
+//! // Keys are write-once: a later put returns the first value.
 //! assert_eq!(cluster.put("leader", "you").await?.value::<String>()?, "me");
 //!
 //! node.leave().await;
 //! # Ok(()) }
 //! ```
 //!
-//! | feature | what | default |
+//! # Features
+//!
+//! | Feature | Enables | Default |
 //! |---|---|---|
-//! | `ws` | links over WebSocket, and [`native`] | yes |
-//! | `libp2p` | links over libp2p as well | yes |
-//! | `quic` | these over QUIC, too | yes |
-//! | `disk` | durable storage in a folder | yes |
-//! | `redb` | converts the redb stores of earlier releases | yes |
-//! | `http` | [the cluster over HTTP](NativeBuilder::http), for `curl` and programs in any language | yes |
-//! | `cli` | what only the program `paxoskv` needs; applications switch it off | yes |
+//! | `ws` | The WebSocket transport and [`native`] | yes |
+//! | `libp2p` | The libp2p transport | yes |
+//! | `quic` | QUIC for the libp2p transport | yes |
+//! | `disk` | Durable storage in a directory | yes |
+//! | `redb` | Conversion of the redb stores of earlier releases | yes |
+//! | `http` | The [HTTP API](NativeBuilder::http) | yes |
+//! | `cli` | Dependencies of the `paxoskv` binary; applications should disable it | yes |
 
 #[cfg(feature = "ws")]
 mod addresses;
@@ -84,7 +87,7 @@ pub use running::NativeNode;
 pub use start_error::StartError;
 pub use timer::TokioTimer;
 
-/// So that the README's example is compiled.
+/// Compiles the README's example as a doc test.
 #[cfg(doctest)]
 #[doc = include_str!("../../README.md")]
 pub struct Readme;

@@ -1,4 +1,4 @@
-//! The transports of a native node, as one.
+//! Combines a native node's transports into one.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +13,7 @@ use paxoskv_transport_ws::WsTransport;
 #[cfg(not(feature = "libp2p"))]
 pub(crate) type Libp2pTransport = paxoskv_core::transport::NoTransport;
 
-/// How many addresses are remembered. A new one replaces the oldest.
+/// The maximum number of remembered addresses. The oldest is evicted first.
 const MAX_KNOWN: usize = 256;
 
 /// The known addresses of the cluster's members, shared with the node's handle.
@@ -39,16 +39,16 @@ impl Known {
     }
 }
 
-/// Both transports. A node that is linked by both is recognised by its Hello, and one link is kept.
+/// Both transports. A peer connected over both is recognised by its `Hello`, and only one link is kept.
 pub(crate) struct Links {
     joined: Joined<Part<WsTransport>, Part<Libp2pTransport>>,
-    /// The addresses from the configuration that were not dialled yet.
+    /// Configured addresses that have not been dialled yet.
     given: BTreeSet<String>,
     known: Known,
 }
 
 impl Links {
-    /// Seats are linked by WebSocket if `by_ws`. Otherwise that transport only listens, for observers.
+    /// Seats connect over WebSocket if `by_ws` is set. Otherwise that transport only accepts observers.
     pub(crate) fn new(
         ws: WsTransport,
         by_ws: bool,

@@ -1,4 +1,4 @@
-//! Configures and starts a native node. Everything has a default.
+//! The builder for native nodes.
 
 #[cfg(feature = "disk")]
 use std::path::PathBuf;
@@ -19,25 +19,27 @@ use crate::folder::data_folder;
 use crate::running::{Kept, NativeNode, Parts};
 use crate::start_error::StartError;
 
-/// The seats in a cluster, unless set otherwise.
+/// The default number of seats.
 const CLUSTER_SIZE: u8 = 3;
 
-/// How long a store in memory has to be away until the seat gets another one, unless set otherwise.
+/// The default `auto_replace` for a node with in-memory storage.
 const REPLACE_IN_MEMORY: Duration = Duration::from_secs(10);
 
-/// A node of the cluster of that name, which fills in tokio, storage on disk, WebSocket and the rest.
+/// Returns a builder for a node of the named cluster.
 ///
-/// Three of these, with seats 1, 2 and 3, on one machine find one another and are a cluster:
+/// By default the node runs on Tokio, stores its data on disk and connects over WebSocket. Three nodes on one machine
+/// that take seats (voting members' slots) 1, 2 and 3 find each other without further configuration:
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
 /// let node = paxoskv::native("demo").seat(1).start().await?;
 /// println!("listening on {:?}", node.address());
-/// node.cluster().put("leader", "me").await?; // waits for a second seat: a quorum
+/// node.cluster().put("leader", "me").await?; // waits until two seats form a quorum
 /// # Ok(()) }
 /// ```
 ///
-/// Without [`seat`](NativeBuilder::seat) it is an observer: it has no vote and no data, and asks the seats.
+/// Without a [`seat`](NativeBuilder::seat), the node is an observer: it does not vote or store data, and forwards
+/// requests to the seats.
 pub fn native(cluster: impl Into<String>) -> NativeBuilder {
     NativeBuilder {
         cluster: Some(cluster.into()),
@@ -73,7 +75,7 @@ enum Listen {
     Listener(TcpListener),
 }
 
-/// Configures a native node: see [`native`].
+/// A builder for a [`NativeNode`], created by [`native`].
 #[must_use = "a node does nothing until it is started"]
 pub struct NativeBuilder {
     cluster: Option<String>,
@@ -105,157 +107,182 @@ struct Libp2p {
 }
 
 impl NativeBuilder {
-    /// Leaves the cluster's name open: an observer joins the cluster that it finds.
+    /// Clears the cluster's name, so that an observer joins whichever cluster it finds.
     pub fn any_cluster(mut self) -> Self {
         self.cluster = None;
         self
     }
 
-    /// How many seats the cluster has when it begins, the same for all its seats. 3 unless set; an observer may leave it open.
+    /// Sets the number of seats at bootstrap. Defaults to 3.
+    ///
+    /// All seats must use the same size. An observer does not need to set it.
     pub fn cluster_size(mut self, size: u8) -> Self {
         self.cluster_size = Some(size);
         self
     }
 
-    /// Joins a cluster that is there, of whatever size, and never takes part in founding one. If there is no such seat yet, the
-    /// node waits for it, and copies what is decided: see [`Cluster::resize`].
+    /// Makes the node a spare, which joins an existing cluster of any size and never takes part in a bootstrap.
+    ///
+    /// If its seat does not exist yet, the node copies the data while it waits for a [`Cluster::resize`].
     pub fn spare(mut self) -> Self {
         self.spare = true;
         self
     }
 
-    /// Takes this seat, from 1 to the cluster's size.
+    /// Sets the node's seat, from 1 to the cluster's size. Without a seat, the node is an observer.
     pub fn seat(mut self, seat: u8) -> Self {
         self.seat = Some(seat);
         self
     }
 
-    /// For a [spare](Self::spare): waits for this seat, whose store is away, instead of its own. Once a quorum has not seen that store
-    /// for [`Settings::auto_replace`], the spare gets the seat. If the store comes back before, the spare is
-    /// [refused](Cluster::refused).
+    /// Makes a [spare](Self::spare) wait for `seat`, whose store is unreachable, instead of its own seat.
+    ///
+    /// The spare takes over the seat once a quorum has not seen that store for [`Settings::auto_replace`]. If the store
+    /// returns first, the spare is [refused](Cluster::refused).
     pub fn stand_in(mut self, seat: u8) -> Self {
         self.stands_in = Some(seat);
         self
     }
 
-    /// Keeps the seat's data in this folder, which no other seat may use. [`data_folder`] unless set.
+    /// Sets the data directory, which no other seat may use. Defaults to [`data_folder`].
     #[cfg(feature = "disk")]
     pub fn data(mut self, folder: impl Into<PathBuf>) -> Self {
         self.keep = Keep::Folder(folder.into());
         self
     }
 
-    /// Keeps the seat's data in memory. When the node stops, its vote is lost for good: right for trials and tests. The next
-    /// node in the seat gets it 10 s later, unless [`Settings::auto_replace`] is set to another time.
+    /// Keeps the seat's data in memory, for experiments and tests.
+    ///
+    /// The store is lost when the node stops. The next node started in this seat replaces it after
+    /// [`Settings::auto_replace`], which this option defaults to 10 s.
     pub fn memory(self) -> Self {
         self.memory_in(MemoryStorage::new())
     }
 
-    /// Like [`memory`](Self::memory), with a store that outlives the node: another one that is started with it goes on where this one
-    /// has stopped.
+    /// Like [`memory`](Self::memory), but uses a store that outlives the node.
+    ///
+    /// A node started later with the same store resumes where this one stopped.
     pub fn memory_in(mut self, storage: MemoryStorage) -> Self {
         self.keep = Keep::Memory(storage);
         self
     }
 
-    /// Listens on this address, `host:port`; port 0 is any that is free ([`NativeNode::address`] tells which).
-    /// `127.0.0.1:7401` for seat 1 and so on unless set; an observer listens only if this is set.
+    /// Sets the listen address, as `host:port`.
+    ///
+    /// Port 0 selects a free port, which [`NativeNode::address`] reports. By default, seat 1 listens on
+    /// `127.0.0.1:7401`, seat 2 on port 7402 and so on, and an observer does not listen.
     pub fn listen(mut self, address: impl Into<String>) -> Self {
         self.listen = Listen::Address(address.into());
         self
     }
 
-    /// Listens on a socket that the caller has bound.
+    /// Listens on an already bound socket.
     pub fn listener(mut self, listener: TcpListener) -> Self {
         self.listen = Listen::Listener(listener);
         self
     }
 
-    /// Links to the node at this address, `host:port` or `ws://…` or `wss://…`, or, over libp2p, a multiaddr like
-    /// `/ip4/10.0.0.1/tcp/7411`, and learns the others' addresses there. Can be called several times. The usual ports of
-    /// this machine unless set.
+    /// Adds the address of a node to connect to. The other members' addresses are learned from that node.
+    ///
+    /// The address is `host:port`, a `ws://` or `wss://` URL or, with libp2p, a multiaddr such as
+    /// `/ip4/10.0.0.1/tcp/7411`. If no address is added, the node tries the default ports on this machine.
     pub fn join(mut self, address: impl Into<String>) -> Self {
         self.join.get_or_insert_default().push(address.into());
         self
     }
 
-    /// Does not look at the usual ports, where another cluster may run: the other nodes come to this one.
+    /// Stops the node from trying the default ports, where another cluster may be running.
+    ///
+    /// Unless an address is added with [`join`](Self::join), the node waits for its peers to connect to it.
     pub fn join_nobody(mut self) -> Self {
         self.join.get_or_insert_default();
         self
     }
 
-    /// Links only to nodes with the same secret. Listening beyond this machine needs one.
+    /// Sets the cluster secret. The node connects only to peers that have the same secret.
+    ///
+    /// A secret is required to listen on an address other than loopback.
     pub fn secret(mut self, secret: Secret) -> Self {
         self.links.secret = Some(secret.clone());
         self.secret = Some(secret);
         self
     }
 
-    /// Links over libp2p, too: TCP, QUIC, WebSocket. Nodes on the local network find each other, and nodes that cannot reach
-    /// one another are linked through others. A cluster's nodes may differ in this.
+    /// Enables libp2p (TCP, QUIC and WebSocket) in addition to the WebSocket transport.
+    ///
+    /// With libp2p, nodes discover each other on the local network, and nodes that cannot connect directly are relayed
+    /// by others. A cluster may mix nodes with and without libp2p.
     #[cfg(feature = "libp2p")]
     pub fn libp2p(mut self) -> Self {
         self.libp2p.wanted = true;
         self
     }
 
-    /// Listens there over libp2p; implies [`libp2p`](Self::libp2p). Can be called several times. `/ip4/0.0.0.0/tcp/0`
-    /// with a secret, else a port of loopback, unless set; an observer listens only if this is set.
+    /// Adds a libp2p listen address. Implies [`libp2p`](Self::libp2p).
+    ///
+    /// By default, a seat listens on `/ip4/0.0.0.0/tcp/0` if it has a secret and on a loopback port otherwise, and an
+    /// observer does not listen.
     #[cfg(feature = "libp2p")]
     pub fn libp2p_listen(mut self, multiaddr: impl Into<String>) -> Self {
         self.libp2p.listen.push(multiaddr.into());
         self.libp2p()
     }
 
-    /// Links to other seats by [`libp2p`](Self::libp2p) alone. Observers can still link over WebSocket where the node
-    /// listens.
+    /// Connects to other seats only over [`libp2p`](Self::libp2p).
+    ///
+    /// Observers can still connect to the node's listen address over WebSocket.
     #[cfg(feature = "libp2p")]
     pub fn libp2p_only(mut self) -> Self {
         self.by_ws = false;
         self.libp2p()
     }
 
-    /// Lets web pages of this origin, like `https://example.org`, link to this node. Can be called several times.
+    /// Allows web pages from an origin, such as `https://example.org`, to connect. Call it once for each origin.
     pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
         self.links.allow_origins.push(origin.into());
         self
     }
 
-    /// Lets others call this machine by this name, like `example.org`. Can be said several times; IP addresses and
-    /// `localhost` are always accepted.
+    /// Accepts requests addressed to a host name, such as `example.org`. Call it once for each name.
+    ///
+    /// IP addresses and `localhost` are always accepted.
     pub fn allow_host(mut self, name: impl Into<String>) -> Self {
         self.links.allow_hosts.push(name.into());
         self
     }
 
-    /// Limits and times.
+    /// Sets the node's limits and timeouts.
     pub fn settings(mut self, settings: Settings) -> Self {
         self.settings = settings;
         self
     }
 
-    /// Serves the cluster over HTTP on the address that the node listens on: `/v1/kv/{key}` and so on
-    /// (`docs/reference/http.md`). If there is
-    /// a secret, requests need a [pass](crate::pass).
+    /// Serves the HTTP API on the node's listen address (see `docs/reference/http.md`).
+    ///
+    /// If the cluster has a secret, requests need a [pass](crate::pass) (access token).
     #[cfg(feature = "http")]
     pub fn http(mut self) -> Self {
         self.http = true;
         self
     }
 
-    /// Serves these routes, too, on the address that the node listens on. As with links, requests from web pages of
-    /// other origins and under other host names are refused. The router is that of axum 0.8.
+    /// Serves additional axum 0.8 routes on the node's listen address.
+    ///
+    /// Requests from other origins or to unknown host names are refused, as they are for links. See
+    /// [`allow_origin`](Self::allow_origin) and [`allow_host`](Self::allow_host).
     pub fn routes(mut self, routes: Router) -> Self {
         self.routes = self.routes.merge(routes);
         self
     }
 
-    /// Starts the node on the current tokio runtime. It goes on until it [leaves](NativeNode::leave) or its storage
-    /// fails ([`NativeNode::stopped`]); dropping the handle does not stop it.
+    /// Starts the node on the current Tokio runtime.
+    ///
+    /// The node runs until it [leaves](NativeNode::leave) or its storage fails (see [`NativeNode::stopped`]). Dropping
+    /// the handle does not stop it.
     ///
     /// # Errors
-    /// [`StartError`], which says what to do. It is no error that other nodes cannot be reached: they may start later.
+    /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
+    /// used. Unreachable peers are not an error, because they may start later.
     pub async fn start(mut self) -> Result<NativeNode, StartError> {
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
         let seats = if self.spare { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
@@ -327,13 +354,13 @@ impl NativeBuilder {
         NativeNode::start(builder, parts)
     }
 
-    /// The addresses at which the other seats are looked for, unless set.
+    /// The default addresses to join.
     fn usual(&self, size: u8, except: u8) -> Vec<String> {
         let mut all = Vec::new();
         if self.by_ws {
             all.extend(loopback_seats(size, except));
         }
-        // With a secret they listen beyond loopback, and are found on the local network.
+        // With a secret, seats listen on all interfaces and are discovered on the local network.
         #[cfg(feature = "libp2p")]
         if self.libp2p.wanted && self.secret.is_none() {
             all.extend(Seat::all(size).filter(|seat| seat.get() != except).map(default_multiaddr));
@@ -341,7 +368,7 @@ impl NativeBuilder {
         all
     }
 
-    /// Whether an address is one of a transport that this node has.
+    /// Checks that the address is valid for one of this node's transports.
     fn check_join(&self, address: &str) -> Result<(), StartError> {
         let wrong =
             |reason: &str| StartError::Join { address: address.to_owned(), reason: reason.to_owned() };
@@ -350,24 +377,24 @@ impl NativeBuilder {
             if self.libp2p.wanted {
                 if cfg!(not(feature = "quic")) && address.contains("/quic") {
                     return Err(wrong(
-                        "it is for QUIC, which this build does not have: build with --features quic, or join over TCP",
+                        "this build does not support QUIC: build with --features quic, or join over TCP",
                     ));
                 }
                 let parsed = address.parse::<paxoskv_transport_libp2p::address::Address>();
                 return parsed.map(drop).map_err(|error| wrong(&error.to_string()));
             }
-            return Err(wrong("it is a multiaddr, and this node does not link over libp2p"));
+            return Err(wrong("it is a multiaddr, but libp2p is not enabled on this node"));
         }
         if !self.by_ws {
             return Err(wrong(
-                "this node links over libp2p alone, and expects a multiaddr like /ip4/10.0.0.1/tcp/7411",
+                "this node uses only libp2p, so it needs a multiaddr such as /ip4/10.0.0.1/tcp/7411",
             ));
         }
         let parsed = address.parse::<paxoskv_transport_ws::address::Address>();
         parsed.map(drop).map_err(|error| wrong(&error.to_string()))
     }
 
-    /// What the core's settings say about links, whichever transport carries them.
+    /// The link settings for every transport, derived from the core's settings.
     fn link_settings(&self) -> LinkSettings {
         let link = self.links.link.clone().with_max_frame(self.settings.max_frame);
         LinkSettings { max_links: self.settings.links_with_unauthenticated(), ..link }
@@ -406,7 +433,7 @@ impl NativeBuilder {
         };
         let given = !self.libp2p.listen.is_empty() || self.secret.is_none();
         let transport = match Libp2pTransport::new(config(kept.unwrap_or(0))).await {
-            // Another process has the port that it had.
+            // Another process has taken the saved port.
             Err(SetupError::InUse { .. }) if kept.is_some() && !given => {
                 Libp2pTransport::new(config(0)).await?
             }

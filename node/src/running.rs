@@ -1,4 +1,4 @@
-//! A native node that runs.
+//! A running native node.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -34,7 +34,10 @@ use crate::start_error::StartError;
 use crate::storage::{Aside, LogStorage};
 use crate::timer::TokioTimer;
 
-/// A node that was started by [`native`](crate::native): a handle to it. The node itself lives on the runtime.
+/// A handle to a node started with [`native`](crate::native).
+///
+/// The node runs on the Tokio runtime, and keeps running when the handle is dropped. Call [`leave`](Self::leave) to
+/// stop it.
 #[derive(Clone, Debug)]
 pub struct NativeNode {
     cluster: Cluster,
@@ -52,15 +55,15 @@ pub(crate) struct Parts {
     pub(crate) seat: Option<Seat>,
     pub(crate) kept: Kept,
     pub(crate) listener: Option<TcpListener>,
-    /// All but the address to listen on.
+    /// The WebSocket configuration, without the listen address.
     pub(crate) links: WsConfig,
     /// Whether seats are linked over WebSocket.
     pub(crate) by_ws: bool,
     pub(crate) libp2p: Option<Libp2pTransport>,
-    /// The addresses at which the node looks for others at first.
+    /// The addresses to dial at startup.
     pub(crate) join: Vec<String>,
     pub(crate) routes: Router,
-    /// The secret and the longest value, where the cluster is served over HTTP.
+    /// The secret and the maximum value size in bytes, if the HTTP API is enabled.
     #[cfg(feature = "http")]
     pub(crate) http: Option<(Option<paxoskv_links::Secret>, usize)>,
 }
@@ -100,20 +103,19 @@ impl NativeNode {
             }
             None => routes,
         };
-        // This is all that the node's address serves.
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
-        // The routes come last, since their answer to an unknown path counts then.
+        // Merge the routes last, so that their fallback handles unknown paths.
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
         let server = listener.map(|listener| tokio::spawn(serve(listener, app)));
         let (ended, end) = watch::channel(None);
         #[cfg(feature = "disk")]
         let (its, its_folder) = (cluster.clone(), folder.clone());
         tokio::spawn(async move {
-            // This is sent even where the driver panics. The node counts as closed then.
+            // The result is sent even if the driver panics. The node then counts as closed.
             let result = tokio::spawn(driver).await.unwrap_or(Err(Error::Closed));
             if let Some(server) = server {
                 server.abort();
-                // Its port is free once it is gone.
+                // Wait until the port is released.
                 server.await.ok();
             }
             #[cfg(feature = "disk")]
@@ -125,13 +127,14 @@ impl NativeNode {
         Ok(Self { cluster, seat, address, multiaddrs, folder, known, doors, end })
     }
 
-    /// The handle to call the cluster by: for puts, gets, locks and all else.
+    /// Returns the [`Cluster`] handle, which provides puts, gets, locks and all other operations.
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
     }
 
-    /// Says goodbye to all peers and stops the node, after all that is under way is durable. Requests over HTTP are answered
-    /// first, for up to two seconds; new ones are turned away meanwhile.
+    /// Shuts the node down gracefully: makes pending writes durable, notifies its peers and stops.
+    ///
+    /// HTTP requests in flight first get up to two seconds to complete. New ones are rejected.
     pub async fn leave(&self) {
         let requests = &self.doors.requests;
         drop(timeout(FINISH, requests.acquire_many(REQUESTS)).await);
@@ -139,35 +142,40 @@ impl NativeNode {
         self.cluster.leave().await;
     }
 
-    /// The seat that the node was started for; an observer has none. A spare may have been given another one.
+    /// Returns the seat that the node was started with, or `None` for an observer.
+    ///
+    /// A spare may since have been assigned a different seat.
     pub fn seat(&self) -> Option<Seat> {
         self.seat
     }
 
-    /// Where the node listens, if it does.
+    /// Returns the listen address, or `None` if the node does not listen.
     pub fn address(&self) -> Option<SocketAddr> {
         self.address
     }
 
-    /// The addresses at which the node listened over libp2p when it started, with its peer id; none if it does not.
+    /// Returns the node's libp2p listen addresses at startup, including its peer ID.
+    ///
+    /// The slice is empty if the node does not listen over libp2p.
     pub fn multiaddrs(&self) -> &[String] {
         &self.multiaddrs
     }
 
-    /// The addresses of the cluster's members, as far as members have announced them to this node, without its own.
+    /// Returns the addresses of other members that have been announced to this node.
     pub fn known_addresses(&self) -> Vec<String> {
         self.known.all()
     }
 
-    /// Where the node keeps its data, if on disk.
+    /// Returns the data directory, or `None` if the node stores nothing on disk.
     pub fn folder(&self) -> Option<&Path> {
         self.folder.as_deref()
     }
 
-    /// Resolves when the node has stopped, for whatever reason.
+    /// Waits until the node has stopped, for any reason.
     ///
     /// # Errors
-    /// [`Error::Storage`] where its storage failed.
+    /// Returns [`Error::Storage`] if the node's storage failed, and [`Error::Closed`] if its task panicked or was
+    /// cancelled.
     pub async fn stopped(&self) -> Result<(), Error> {
         let mut end = self.end.clone();
         let result = end.wait_for(Option::is_some).await.map(|result| (*result).clone());
@@ -175,37 +183,37 @@ impl NativeNode {
     }
 }
 
-/// The store is of no use to anybody any more.
+/// Moves away a store that has been removed from the roster and can never vote again.
 #[cfg(feature = "disk")]
 async fn set_aside(folder: PathBuf) {
     let place = folder.display().to_string();
     match tokio::task::spawn_blocking(move || LogStorage::set_aside(&folder, Aside::TakenOut)).await {
-        Ok(Ok(())) => info!("its store is in {place}/taken-out now"),
+        Ok(Ok(())) => info!("moved this node's store to {place}/taken-out"),
         Ok(Err(error)) => warn!("{error}"),
         Err(_) => {}
     }
 }
 
-/// After how long it is logged that a store is still being read.
+/// How long opening the store may take before a progress message is logged.
 #[cfg(feature = "disk")]
 const SLOW: Duration = Duration::from_secs(2);
 
-/// How long a node that leaves goes on with requests that came before.
+/// How long a leaving node waits for HTTP requests in flight.
 const FINISH: Duration = Duration::from_secs(2);
 
-/// More requests than there can be at a time.
+/// The number of request permits, which is more than can ever be in use.
 const REQUESTS: u32 = 1 << 20;
 
-/// What each request passes that is for no link.
+/// Admission control for all HTTP requests except link upgrades.
 #[derive(Debug)]
 struct Doors {
     guard: Guard,
-    /// A permit for each request that is under way, until the node leaves.
+    /// Each request in flight holds a permit. Closed when the node leaves.
     requests: Semaphore,
 }
 
-/// Refuses requests under an unknown host name, or from another site: any web page can reach this machine's ports. The route
-/// of the links checks by itself.
+/// Rejects requests to an unknown host name or from another origin, because any web page can reach this machine's
+/// ports. The link route does its own check.
 async fn check(State(doors): State<Arc<Doors>>, request: Request, next: Next) -> Response {
     if let Err(why) = doors.guard.check(request.uri(), request.headers()) {
         return refused(StatusCode::FORBIDDEN, "Refused", why);
@@ -216,7 +224,7 @@ async fn check(State(doors): State<Arc<Doors>>, request: Request, next: Next) ->
     next.run(request).await
 }
 
-/// An answer of its own, which says why there is no other.
+/// The response to a rejected request.
 #[cfg(feature = "http")]
 fn refused(status: StatusCode, code: &'static str, why: String) -> Response {
     crate::http::problem(status, code, why)
@@ -236,17 +244,18 @@ pub(crate) enum Kept {
 }
 
 impl Kept {
-    /// Whether an earlier store in this folder was taken out of its seat. Its cluster goes on, so this node must bootstrap no other.
+    /// Whether an earlier store in this directory was removed from its seat. That cluster still exists, so this node
+    /// must not bootstrap another.
     pub(crate) fn is_successor(&self) -> bool {
         #[cfg(feature = "disk")]
         if let Some(old) = self.path().map(|path| Aside::TakenOut.folder(path)).filter(|old| old.exists()) {
-            info!("this node begins no new cluster as long as {} is there", old.display());
+            info!("this node will not bootstrap a new cluster while {} exists", old.display());
             return true;
         }
         false
     }
 
-    /// Opens the store in a folder. That reads the disk, so it is not done on the runtime's own threads.
+    /// Opens the store in a directory, on a blocking thread because it reads the disk.
     #[cfg(feature = "disk")]
     pub(crate) async fn folder(path: PathBuf) -> Result<Self, StorageError> {
         let opened = tokio::task::spawn_blocking(move || {
@@ -276,7 +285,7 @@ impl Storage for Kept {
                 match timeout(SLOW, &mut opening).await {
                     Ok(loaded) => loaded,
                     Err(_) => {
-                        info!("reading {}: with many keys that takes some time", path.display());
+                        info!("still reading {}: a large store takes a while to load", path.display());
                         opening.await
                     }
                 }

@@ -1,4 +1,4 @@
-//! Why a node does not start.
+//! Startup errors.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,73 +9,74 @@ use paxoskv_core::Error;
 use paxoskv_core::storage::StorageError;
 use paxoskv_transport_ws::SetupError;
 
-/// Why a node did not start. The text says what happened and what to do.
+/// An error returned by [`NativeBuilder::start`](crate::NativeBuilder::start).
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// The address to listen on is taken.
+    /// The listen address is already in use.
     #[error(
-        "{address} is in use, perhaps by a node in the same seat: stop that, take another seat, or listen elsewhere"
+        "{address} is in use, perhaps by a node in the same seat: stop that process, or use another seat or address"
     )]
     InUse {
-        /// The address.
+        /// The listen address.
         address: String,
     },
-    /// The address to listen on cannot be used.
-    #[error("cannot listen on {address}: {source}; expected an address of this machine, like 127.0.0.1:7401")]
+    /// The listen address cannot be resolved or bound.
+    #[error("cannot listen on {address}: {source}; expected a local address such as 127.0.0.1:7401")]
     Listen {
-        /// The address.
+        /// The listen address.
         address: String,
-        /// The system's error.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// The node would be open to other machines without a secret.
+    /// The listen address is not a loopback address, and no secret is set.
     #[error(
-        "{address} can be reached from other machines: that needs a cluster secret; without one, listen on 127.0.0.1"
+        "{address} is reachable from other machines, so it needs a cluster secret: set one, or listen on 127.0.0.1"
     )]
     NeedsSecret {
-        /// The address.
+        /// The resolved listen address.
         address: SocketAddr,
     },
-    /// There is no folder for the data.
+    /// No data directory is set and there is no default: the home directory is unknown, or the `disk` feature is
+    /// disabled.
     #[error(
-        "there is no folder for the data, since there is no home directory: name a folder, or keep the data in memory"
+        "no home directory for the default data directory: set a data directory, or keep the data in memory"
     )]
     NoFolder,
     /// The store cannot be opened.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// The system has no random numbers.
-    #[error("the system gave no random numbers: {reason}")]
+    /// The system's random number generator failed.
+    #[error("cannot get random numbers from the system: {reason}")]
     Entropy {
-        /// The system's error.
+        /// The underlying error message.
         reason: String,
     },
-    /// An address to join is not one.
-    #[error("{address:?} cannot be joined: {reason}")]
+    /// A join address is malformed, or needs a transport that the node lacks.
+    #[error("cannot join {address:?}: {reason}")]
     Join {
-        /// The address.
+        /// The join address.
         address: String,
-        /// Why, and what is expected.
+        /// What is wrong with the address.
         reason: String,
     },
-    /// The node's key pair cannot be used.
+    /// The node's libp2p key pair cannot be loaded or saved.
     #[cfg(feature = "libp2p")]
-    #[error("the node's key pair in {} cannot be used: {reason}", path.display())]
+    #[error("cannot use the node's key pair in {}: {reason}", path.display())]
     Identity {
-        /// The file.
+        /// The path of the key file.
         path: PathBuf,
-        /// Why it cannot be used.
+        /// The underlying error message.
         reason: String,
     },
     /// The libp2p transport cannot be set up.
     #[cfg(feature = "libp2p")]
     #[error(transparent)]
     Libp2p(#[from] paxoskv_transport_libp2p::SetupError),
-    /// The settings of the links are wrong.
+    /// The WebSocket transport's configuration is invalid.
     #[error(transparent)]
     Links(#[from] SetupError),
-    /// The cluster's configuration is wrong.
+    /// The cluster's configuration is invalid.
     #[error(transparent)]
     Cluster(#[from] Error),
 }

@@ -6,15 +6,17 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use paxoskv_core::{Timer, WallClock};
 use tokio::time::{Instant, sleep_until};
 
-/// Tokio's clock. A test that pauses it pauses the node, too, but not the wall clock: real time that passes
-/// meanwhile counts as time that the machine slept.
+/// A [`Timer`] backed by Tokio's clock.
+///
+/// Pausing Tokio's clock in a test pauses the node but not the wall clock. The node treats the real time that passes
+/// meanwhile as a system suspend.
 #[derive(Clone, Copy, Debug)]
 pub struct TokioTimer {
     start: Instant,
 }
 
 impl TokioTimer {
-    /// A clock that starts at zero.
+    /// Creates a timer whose monotonic time starts at zero.
     pub fn new() -> Self {
         Self { start: Instant::now() }
     }
@@ -46,7 +48,7 @@ impl Timer for TokioTimer {
     }
 
     fn sleep_until(&self, at: Duration) -> impl Future<Output = ()> {
-        // A moment that no clock can name is as good as never.
+        // A deadline that overflows `Instant` never fires.
         let at = self.start.checked_add(at);
         async move {
             match at {
