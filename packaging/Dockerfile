@@ -1,6 +1,6 @@
-# From the project's root: docker build -f packaging/Dockerfile -t paxoskv .
+# Build from the repository root: docker build -f packaging/Dockerfile -t paxoskv .
 #
-# A node takes its options from the environment, as `paxoskv node --help` names them. Three nodes on one machine:
+# Configure a node with the environment variables listed by `paxoskv node --help`. To run three nodes on one machine:
 #
 #     (umask 077; head -c 32 /dev/urandom | base64 > secret)
 #     docker network create paxoskv
@@ -11,7 +11,7 @@
 #     done
 #     docker exec node-1 paxoskv status
 #
-# The nodes run as the user who made the secret, since nobody else can read it.
+# The nodes run as the user who created the secret, because no other user can read it.
 FROM rust:slim-trixie AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev cmake && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
@@ -20,7 +20,7 @@ RUN cargo build --locked --profile dist --package paxoskv && cp target/dist/paxo
 
 FROM debian:trixie-slim
 COPY --from=build /paxoskv /usr/bin/paxoskv
-# Any user may be the node's, and a new volume for this folder has its permissions.
+# /data is world-writable so that the node can run as any user. A new volume inherits these permissions.
 RUN useradd --system paxoskv && install -d -m 1777 /data
 USER paxoskv
 VOLUME /data
