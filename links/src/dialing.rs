@@ -1,33 +1,35 @@
-//! How long to wait before an address is dialed again, and which address makes room for a new one.
+//! Backoff between dial attempts, and eviction of unreachable addresses.
 
 use std::time::Duration;
 
 use crate::random::random;
 
-/// After so many failures in a row an address makes room for a new one, where there are as many as there may be.
+/// The number of consecutive failures after which an address may be evicted from a full address table.
 pub const HOPELESS: u32 = 8;
 
-/// The pause after so many failures in a row before this one: `start`, doubled with each, up to `cap`, and shortened
-/// by chance.
+/// Returns the delay before the next attempt, after `failures` earlier consecutive failures.
+///
+/// The delay is `start`, doubled for each failure, limited to `cap` and then [`jittered`].
 #[must_use]
 pub fn backoff(start: Duration, cap: Duration, failures: u32) -> Duration {
     let grown = start.saturating_mul(1_u32.checked_shl(failures).unwrap_or(u32::MAX));
     jittered(grown.min(cap))
 }
 
-/// Shorter by up to a half, so that nodes that lost one another at the same time do not dial at the same time.
+/// Shortens `pause` by a random amount of up to half, so that nodes that disconnect together do not redial together.
 #[must_use]
 pub fn jittered(pause: Duration) -> Duration {
-    // Without random numbers it is just the longest.
+    // If the random source fails, use the full delay.
     let [chance] = random().unwrap_or([0]);
     pause - pause / 512 * u32::from(chance)
 }
 
-/// Which of these addresses makes room, each given with its failures in a row and its age: the hopeless one of the
-/// greatest age.
+/// Chooses the address to evict from `(key, consecutive failures, rank)` triples.
 ///
-/// What counts as age is up to the caller. Members that are somewhere else each time they start leave addresses behind;
-/// so the latest address goes first, since those from before are of others.
+/// Returns the highest-ranked key with at least [`HOPELESS`] failures, or `None` if there is none.
+///
+/// The transports rank by the time at which an address was added. A member that gets a new address on every start
+/// leaves stale ones behind, so evicting the newest preserves the older addresses of other members.
 pub fn to_evict<K, A: Ord>(known: impl Iterator<Item = (K, u32, A)>) -> Option<K> {
     let hopeless = known.filter(|(_, failures, _)| *failures >= HOPELESS);
     hopeless.max_by(|(_, _, one), (_, _, other)| one.cmp(other)).map(|(key, ..)| key)

@@ -1,4 +1,4 @@
-//! How a link ended, and what that means for dialing its address again.
+//! How a link ended, and when to redial its address.
 
 use paxoskv_core::transport::CloseReason;
 
@@ -10,47 +10,47 @@ use crate::random::Nonce;
 pub enum LinkEnd {
     /// This side closed it.
     ClosedHere(CloseReason),
-    /// The other side closed it, with this goodbye.
+    /// The peer closed it, with this code (if known) and reason.
     ClosedThere(Option<CloseCode>, String),
-    /// The connection broke, or the other side sent what it must not.
+    /// The connection failed, or the peer violated the protocol.
     Broken(String),
-    /// It never came up: there are as many links as there may be.
+    /// The link never came up because the link limit was reached.
     TooMany,
 }
 
-/// When an address is dialed again.
+/// When to redial an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Redial {
-    /// After a pause that grows with each failure.
+    /// After a delay that grows with each failure.
     Backoff,
-    /// After the long pause that follows a refusal.
+    /// After the longer delay that follows a refusal.
     Refused,
-    /// When the other link of the two nodes is down, which is kept instead.
+    /// When the link that was kept instead of this one goes down.
     Duplicate,
-    /// Never, unless the address may lead to another node another time: both ends are this node.
+    /// Never, because the address leads to this node, unless it may resolve to another node later.
     Itself,
 }
 
 impl LinkEnd {
-    /// For people.
+    /// Returns a human-readable reason.
     #[must_use]
     pub fn reason(&self) -> String {
         match self {
             Self::ClosedHere(CloseReason::Leaving) => "closed here: this node is leaving".into(),
             Self::ClosedHere(CloseReason::Itself) => "closed here: both ends are this node".into(),
             Self::ClosedHere(CloseReason::Duplicate { .. }) => {
-                "closed here: the node has another link".into()
+                "closed here: duplicate link to the same node".into()
             }
             Self::ClosedHere(CloseReason::Refused(why) | CloseReason::Faulty(why)) => {
                 format!("closed here: {why}")
             }
             Self::ClosedThere(_, why) => format!("closed by the other side: {why}"),
             Self::Broken(why) => why.clone(),
-            Self::TooMany => "there are as many links as there may be".into(),
+            Self::TooMany => "the link limit has been reached".into(),
         }
     }
 
-    /// When its address is dialed again.
+    /// Returns when to redial the link's address.
     #[must_use]
     pub fn redial(&self) -> Redial {
         match self {
@@ -66,7 +66,7 @@ impl LinkEnd {
         }
     }
 
-    /// The connection that the other side keeps instead, if that is why it closed this one.
+    /// Returns the ID of the connection that the peer kept, if it closed this one as a duplicate.
     #[must_use]
     pub fn kept_there(&self) -> Option<Nonce> {
         match self {

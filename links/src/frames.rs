@@ -1,42 +1,42 @@
-//! What a connection must be able to do, whatever it is made of: read, write and close.
+//! Traits for reading and writing frames on a connection.
 
 use std::future::Future;
 
 use crate::goodbye::{CloseCode, Goodbye};
 
-/// What came in on a connection.
+/// The result of reading from a connection.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Incoming {
-    /// A frame, or a message of the handshake.
+    /// A frame or a handshake message.
     Frame(Vec<u8>),
-    /// The other side's goodbye: what it means, if that is known, and for people.
+    /// The peer's goodbye: its code, if known, and a human-readable reason.
     Closed(Option<CloseCode>, String),
-    /// The other side sent what it must not, and gets this goodbye.
+    /// The peer violated the protocol and should be sent this goodbye.
     Invalid(Goodbye),
-    /// The connection ended without a goodbye; why, for people.
+    /// The connection ended without a goodbye, for this human-readable reason.
     Broken(String),
 }
 
-/// The side of a connection that is read.
+/// The read half of a connection.
 pub trait FrameReader {
-    /// The next that comes in. After anything but a frame nothing more does.
+    /// Reads the next item. Anything other than a frame ends the stream.
     fn read(&mut self) -> impl Future<Output = Incoming>;
 
-    /// Reads until the other side has nothing more to send, and drops what comes. The caller bounds its time.
+    /// Reads and discards input until the peer stops sending. The caller must apply a timeout.
     ///
-    /// The other side may still be sending when it gets a goodbye. If its bytes met a closed connection, the goodbye could
-    /// be lost with them.
+    /// The peer may still be sending when the goodbye reaches it. Closing at that point could reset the connection and
+    /// lose the goodbye.
     fn drain(&mut self) -> impl Future<Output = ()>;
 }
 
-/// The side of a connection that is written. Errors are for people.
+/// The write half of a connection. Errors are human-readable messages.
 pub trait FrameWriter {
-    /// Writes a frame, which may wait to be flushed.
+    /// Writes a frame, which may stay buffered until the next flush.
     fn write(&mut self, frame: Vec<u8>) -> impl Future<Output = Result<(), String>>;
 
-    /// Sends what was written.
+    /// Sends all buffered frames.
     fn flush(&mut self) -> impl Future<Output = Result<(), String>>;
 
-    /// Sends what was written and a goodbye, and ends this side's writing.
+    /// Sends all buffered frames and a goodbye, then closes the write half.
     fn close(&mut self, goodbye: &Goodbye) -> impl Future<Output = Result<(), String>>;
 }

@@ -1,41 +1,41 @@
-//! The last message of a connection, which says why it is closed: a code and a reason.
+//! The goodbye: a connection's final message, with a close code and a reason.
 //!
-//! The codes are those of WebSocket close frames: from 4000 on they are free for applications (RFC 6455 §7.4.2). The
-//! reason fits into such a frame, whichever transport carries it.
+//! The codes are WebSocket close codes, of which 4000 to 4999 are for applications (RFC 6455 §7.4.2). On every
+//! transport, the reason is short enough for a WebSocket close frame.
 
 use paxoskv_core::codec::Hex;
 use paxoskv_core::transport::CloseReason;
 
 use crate::random::{NONCE_LEN, Nonce};
 
-/// Longest reason that is sent, in bytes.
+/// The maximum length of a reason, in bytes.
 pub const MAX_REASON: usize = 123;
 
-/// How the reason of a [`CloseCode::Duplicate`] begins, before the kept connection's name in hexadecimal.
+/// The prefix of a [`CloseCode::Duplicate`] reason. The kept connection's ID follows in hexadecimal.
 const KEPT: &str = "duplicate; kept is ";
 
-/// What a goodbye means to its receiver.
+/// Why a connection was closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CloseCode {
     /// The node is leaving; it may come back.
     Leaving,
-    /// A frame was over the limit.
+    /// A frame exceeded the size limit.
     TooBig,
-    /// The two speak different versions of the protocol.
+    /// The two sides use different protocol versions.
     Version,
-    /// One side has a cluster secret, the other has none.
+    /// Only one side has a cluster secret.
     SecretMissing,
-    /// The other side did not prove that it has this cluster's secret.
+    /// The peer failed to prove that it has this cluster's secret.
     WrongSecret,
-    /// Both have the secret, but are of clusters of different names.
+    /// Both sides have the secret, but their cluster names differ.
     Cluster,
     /// Both ends are the same node.
     Itself,
-    /// The two nodes have another link, which is kept; the reason names it.
+    /// The two nodes keep another link, which the reason identifies.
     Duplicate,
-    /// The nodes will not talk.
+    /// The node refuses to link to this peer.
     Refused,
-    /// The other side was silent for too long or sent what is no frame.
+    /// The peer was silent for too long or sent an invalid frame.
     Faulty,
 }
 
@@ -53,19 +53,19 @@ const CODES: [(CloseCode, u16); 10] = [
 ];
 
 impl CloseCode {
-    /// As a number.
+    /// Returns the numeric code used on the wire.
     #[must_use]
     pub fn number(self) -> u16 {
         CODES.iter().find(|(code, _)| *code == self).map_or(1000, |(_, number)| *number)
     }
 
-    /// From a number; none for those of later versions.
+    /// Converts a numeric code, returning `None` if this version does not know it.
     #[must_use]
     pub fn from_number(number: u16) -> Option<Self> {
         CODES.iter().find(|(_, known)| *known == number).map(|(code, _)| *code)
     }
 
-    /// Whether it turns a connection away before there is a link.
+    /// Returns `true` if the code means that the peer was refused.
     #[must_use]
     pub fn is_refusal(self) -> bool {
         matches!(
@@ -75,17 +75,17 @@ impl CloseCode {
     }
 }
 
-/// The last message on a connection: why this side ends it, or does not let a link come up.
+/// A connection's final message, which explains why the sender closes or refuses it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Goodbye {
-    /// For the other side's program.
+    /// The machine-readable cause.
     pub code: CloseCode,
-    /// For people, on both sides.
+    /// The human-readable cause, reported on both sides.
     pub reason: String,
 }
 
 impl Goodbye {
-    /// A goodbye; the reason is shortened to [`MAX_REASON`] bytes.
+    /// Creates a goodbye, truncating the reason to [`MAX_REASON`] bytes.
     #[must_use]
     pub fn new(code: CloseCode, reason: impl Into<String>) -> Self {
         let mut reason = reason.into();
@@ -93,28 +93,29 @@ impl Goodbye {
         Self { code, reason }
     }
 
-    /// Says that the other side sent what it must not.
+    /// Creates a goodbye for a protocol violation.
     #[must_use]
     pub fn faulty(reason: impl Into<String>) -> Self {
         Self::new(CloseCode::Faulty, reason)
     }
 
-    /// Says that the other side did not prove the secret: in the same words, whatever is wrong with its proof.
+    /// Creates a goodbye for failed authentication. The text is the same whatever is wrong with the proof.
     #[must_use]
     pub fn wrong_secret() -> Self {
         Self::new(
             CloseCode::WrongSecret,
-            "wrong secret: the two sides hold different cluster secrets; give every node the same secret file",
+            "wrong secret: the two nodes have different cluster secrets; give every node the same secret file",
         )
     }
 
-    /// The goodbye for a link that the core closes. `kept` names the connection that a duplicate is closed
-    /// for.
+    /// Creates the goodbye for a link that the core closes.
+    ///
+    /// For a duplicate link, `kept` is the ID of the connection that stays open.
     #[must_use]
     pub fn closing(closing: &CloseReason, kept: Option<Nonce>) -> Self {
         match closing {
             CloseReason::Leaving => Self::new(CloseCode::Leaving, "the node is leaving"),
-            CloseReason::Itself => Self::new(CloseCode::Itself, "both ends are one node"),
+            CloseReason::Itself => Self::new(CloseCode::Itself, "both ends are the same node"),
             CloseReason::Duplicate { .. } => Self::new(
                 CloseCode::Duplicate,
                 kept.map_or_else(|| "duplicate".into(), |kept| format!("{KEPT}{}", Hex(&kept))),
@@ -125,14 +126,14 @@ impl Goodbye {
     }
 }
 
-/// The connection that the other side keeps instead of this one, from the reason of a [`CloseCode::Duplicate`].
+/// Parses the ID of the kept connection from the reason of a [`CloseCode::Duplicate`].
 #[must_use]
 pub fn kept(reason: &str) -> Option<Nonce> {
     let bytes = Hex::decode(reason.strip_prefix(KEPT)?)?;
     <[u8; NONCE_LEN]>::try_from(bytes).ok()
 }
 
-/// A reason as the other side gave it, fit to be logged: one line, of bounded length.
+/// Sanitises a peer's reason for logging: keeps at most 200 characters and replaces control characters with spaces.
 #[must_use]
 pub fn printable(theirs: &str) -> String {
     theirs.chars().take(200).map(|c| if c.is_control() { ' ' } else { c }).collect()

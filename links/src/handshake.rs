@@ -1,98 +1,98 @@
-//! From a connection to a link, without I/O: what one side sends, and what comes of what the other side sends.
+//! The handshake that turns a connection into a link, as a state machine without I/O.
 //!
-//! Both sides send a [`Preface`]. If they agree, proofs of the secret follow, which are each transport's own: see
-//! [`Proofs`]. A side that fails gets a [`Goodbye`], and its connection is closed.
+//! Both sides send a [`Preface`]. If the prefaces are compatible, the sides authenticate with the transport's own
+//! [`Proofs`]. A peer that fails either step is sent a [`Goodbye`] and disconnected.
 
 use crate::goodbye::{CloseCode, Goodbye};
 use crate::preface::Preface;
 use crate::random::{NoRandomness, Nonce, random};
 
-/// The longest message of a handshake, in bytes.
+/// The maximum length of a handshake message, in bytes.
 pub const MAX_MESSAGE: usize = 1024;
 
-/// How two sides prove to each other that they belong together, after their prefaces.
+/// A transport's mutual authentication protocol, which runs after the prefaces.
 pub trait Proofs: Sized {
-    /// What the link goes on with, such as keys.
+    /// The result of authentication, such as session keys.
     type Outcome;
 
-    /// Both prefaces are known, and agree.
+    /// Starts authentication once both prefaces are known to be compatible.
     ///
     /// # Errors
     ///
-    /// Why this side turns the connection away.
+    /// Returns the goodbye to send if the connection must be closed.
     fn begin(self, prefaces: &Prefaces) -> Result<Step<Self, Self::Outcome>, Goodbye>;
 
-    /// The other side's next message.
+    /// Handles the peer's next message.
     ///
     /// # Errors
     ///
-    /// Why this side turns the connection away.
+    /// Returns the goodbye to send if the message is invalid or authentication fails.
     fn handle(self, message: &[u8]) -> Result<Step<Self, Self::Outcome>, Goodbye>;
 }
 
 /// The prefaces of both sides.
 #[derive(Debug)]
 pub struct Prefaces {
-    /// That of the side that opened the connection.
+    /// The preface of the side that opened the connection.
     pub dialer: Preface,
-    /// That of the other side.
+    /// The preface of the side that accepted it.
     pub listener: Preface,
     /// Whether this side is the dialer.
     pub dialed: bool,
 }
 
-/// What a side does after a message.
+/// The output of one handshake step.
 #[derive(Debug)]
 pub struct Step<H, O> {
     /// Messages to send, in order.
     pub send: Vec<Vec<u8>>,
-    /// What comes after that.
+    /// The state after the messages are sent.
     pub next: Next<H, O>,
 }
 
-/// What comes after a step.
+/// The state after a handshake step.
 #[derive(Debug)]
 pub enum Next<H, O> {
-    /// The other side's next message.
+    /// The handshake needs another message from the peer.
     Wait(H),
-    /// The link: the other side has proven that it belongs here.
+    /// The handshake has succeeded.
     Done(O),
 }
 
 impl<H, O> Step<H, O> {
-    /// Sends these, and waits for the other side's next message.
+    /// Creates a step that sends `send` and waits for the peer's next message.
     pub fn wait(send: Vec<Vec<u8>>, next: H) -> Self {
         Self { send, next: Next::Wait(next) }
     }
 
-    /// Sends these, and the handshake is over.
+    /// Creates a step that sends `send` and completes the handshake.
     pub fn done(send: Vec<Vec<u8>>, outcome: O) -> Self {
         Self { send, next: Next::Done(outcome) }
     }
 }
 
-/// A connection whose other side belongs here.
+/// The result of a successful handshake.
 #[derive(Debug)]
 pub struct Established<O> {
-    /// Names the connection, on both of its sides.
+    /// The connection's ID, which is the same on both sides.
     pub connection: Nonce,
-    /// Whether this side opened it.
+    /// Whether this side opened the connection.
     pub dialed: bool,
-    /// What the proofs left.
+    /// The outcome of the [`Proofs`].
     pub outcome: O,
 }
 
-/// Why there is no link.
+/// Why a link could not be established.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// One side will not have the other.
+    /// One side refused the other.
     Refused(String),
-    /// No node is there, or none that can be talked to.
+    /// The peer was unreachable, disconnected or violated the protocol.
     Broken(String),
 }
 
 impl Failure {
-    /// For people.
+    /// Returns a human-readable reason.
     #[must_use]
     pub fn reason(&self) -> &str {
         match self {
@@ -100,25 +100,23 @@ impl Failure {
         }
     }
 
-    /// Whether one side will not have the other.
+    /// Returns `true` if one side refused the other.
     #[must_use]
     pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused(_))
     }
 
-    /// The other side has closed the connection during the handshake.
+    /// Creates the failure for a goodbye received during the handshake.
     #[must_use]
     pub fn closed_there(code: Option<CloseCode>, reason: &str) -> Self {
         match code {
-            Some(code) if code.is_refusal() => {
-                Self::Refused(format!("turned away by the other side: {reason}"))
-            }
+            Some(code) if code.is_refusal() => Self::Refused(format!("refused by the other side: {reason}")),
             _ => Self::Broken(format!("the other side ended the handshake: {reason}")),
         }
     }
 }
 
-/// This side turns the connection away.
+/// Converts a goodbye that this side sent during the handshake.
 impl From<Goodbye> for Failure {
     fn from(Goodbye { code, reason }: Goodbye) -> Self {
         if code.is_refusal() { Self::Refused(reason) } else { Self::Broken(reason) }
@@ -132,37 +130,39 @@ pub struct Handshake<P> {
     mine: Preface,
     connection: Nonce,
     proofs: P,
-    /// Whether the other side's preface has come.
+    /// Whether the peer's preface has been accepted.
     agreed: bool,
 }
 
 impl<P: Proofs> Handshake<P> {
-    /// The side that opened the connection (`dialed`), or the other one; whether it has a secret, and a cluster's name to
-    /// prove (`named`).
+    /// Starts a handshake with a fresh nonce.
+    ///
+    /// `dialed` is whether this side opened the connection, `secret` whether it has a cluster secret, and `named`
+    /// whether it has a cluster name to prove.
     ///
     /// # Errors
     ///
-    /// [`NoRandomness`]
+    /// Returns [`NoRandomness`] if the nonce cannot be generated.
     pub fn new(dialed: bool, secret: bool, named: bool, proofs: P) -> Result<Self, NoRandomness> {
         let nonce = random()?;
         let mine = Preface::new(secret, named, nonce);
         Ok(Self { dialed, mine, connection: nonce, proofs, agreed: false })
     }
 
-    /// What this side sends first.
+    /// Returns the first message to send: this side's encoded preface.
     #[must_use]
     pub fn first(&self) -> &[u8] {
         self.mine.encode()
     }
 
-    /// The other side's next message.
+    /// Handles the peer's next message.
     ///
     /// # Errors
     ///
-    /// Why this side turns the connection away.
+    /// Returns the goodbye to send if the message is invalid, the prefaces are incompatible or authentication fails.
     pub fn handle(mut self, message: &[u8]) -> Result<Step<Self, Established<P::Outcome>>, Goodbye> {
         if message.len() > MAX_MESSAGE {
-            return Err(Goodbye::faulty("too much was sent before the handshake was over"));
+            return Err(Goodbye::faulty("too much data received during the handshake"));
         }
         if self.agreed {
             let Self { dialed, mine, connection, proofs, agreed } = self;
@@ -173,7 +173,7 @@ impl<P: Proofs> Handshake<P> {
         let theirs = Preface::decode(message)?;
         self.mine.agree(&theirs)?;
         if self.mine.secret && self.mine.nonce == theirs.nonce {
-            // This side's own preface, sent back: so would its proofs be.
+            // The peer reflected our preface, and could reflect our proofs too.
             return Err(Goodbye::wrong_secret());
         }
         if !self.dialed {
@@ -202,7 +202,7 @@ impl<H, O> Step<H, O> {
 mod tests {
     use super::*;
 
-    /// Proves nothing: the dialer says a word, and the listener takes it.
+    /// A stub protocol: the dialer sends one word, which the listener accepts.
     #[derive(Debug)]
     struct Word;
 
@@ -262,7 +262,7 @@ mod tests {
     #[test]
     fn only_a_refusal_is_a_refusal() {
         let refused = Failure::closed_there(Some(CloseCode::WrongSecret), "no");
-        assert_eq!(refused, Failure::Refused("turned away by the other side: no".into()));
+        assert_eq!(refused, Failure::Refused("refused by the other side: no".into()));
         assert!(matches!(Failure::closed_there(Some(CloseCode::Leaving), "no"), Failure::Broken(_)));
         assert!(matches!(Failure::closed_there(None, "no"), Failure::Broken(_)));
         assert!(matches!(Failure::from(Goodbye::faulty("no")), Failure::Broken(_)));

@@ -1,4 +1,4 @@
-//! All links of one transport, and what its tasks share.
+//! The link table and other state shared by a transport's tasks.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -15,14 +15,14 @@ use crate::outstanding::Outstanding;
 use crate::random::Nonce;
 use crate::settings::LinkSettings;
 
-/// All links of one transport. `T` is what the transport knows of each besides.
+/// The links of one transport. `T` is the transport's own data for each link.
 #[derive(Debug)]
 pub struct Hub<T> {
-    /// Limits and times.
+    /// Limits and timeouts.
     pub settings: LinkSettings,
     inbox: Inbox,
     outstanding: Arc<Outstanding>,
-    /// Connections of others that were turned away.
+    /// The number of incoming connections refused.
     turned_away: AtomicU64,
     leaving: AtomicBool,
     links: Mutex<HashMap<LinkId, Entry<T>>>,
@@ -38,10 +38,10 @@ struct Entry<T> {
     alive: watch::Receiver<()>,
 }
 
-/// A link that was entered, and is to be [carried](crate::link::carry).
+/// A registered link, ready to be passed to [`carry`](crate::link::carry).
 #[derive(Debug)]
 pub struct OpenLink {
-    /// Its name.
+    /// The link's ID.
     pub link: LinkId,
     pub(crate) outbox: Arc<Outbox>,
     /// Dropped when the link is down.
@@ -49,7 +49,7 @@ pub struct OpenLink {
 }
 
 impl<T> Hub<T> {
-    /// Without links; and the events on their way to the core.
+    /// Creates an empty hub and the receiver for its events.
     #[must_use]
     pub fn new(settings: LinkSettings) -> (Self, Events) {
         let (inbox, events) = Inbox::new(settings.inbound_bytes);
@@ -66,48 +66,50 @@ impl<T> Hub<T> {
     }
 
     fn links(&self) -> MutexGuard<'_, HashMap<LinkId, Entry<T>>> {
-        // What is locked here is never left half-changed.
+        // The map is never left half-updated, so poisoning is harmless.
         self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What has still to go out, on all links.
+    /// Returns the counters of unsent and dropped frames across all links.
     #[must_use]
     pub fn outstanding(&self) -> &Arc<Outstanding> {
         &self.outstanding
     }
 
-    /// Notifies the core, and waits until there is room.
+    /// Sends an event to the core, waiting for queue capacity if necessary.
     ///
     /// # Errors
     ///
-    /// [`Stopped`] where the transport was dropped.
+    /// Returns [`Stopped`] if the transport has been dropped.
     pub async fn notify(&self, event: Event) -> Result<(), Stopped> {
         self.inbox.notify(event).await
     }
 
-    /// Notifies the core if there is room: for events that unauthenticated peers can cause.
+    /// Sends an event to the core, or drops it if the queue is full.
+    ///
+    /// Use this for events that unauthenticated peers can trigger.
     pub fn try_notify(&self, event: Event) {
         self.inbox.try_notify(event);
     }
 
-    /// Resolves when the transport is dropped.
+    /// Waits until the transport is dropped.
     pub async fn stopped(&self) {
         self.inbox.stopped().await;
     }
 
-    /// Whether new links make no sense any more.
+    /// Returns `true` if the node is leaving or the transport has been dropped. No new links should be made then.
     #[must_use]
     pub fn is_leaving(&self) -> bool {
         self.leaving.load(Ordering::Relaxed) || self.inbox.is_stopped()
     }
 
-    /// Whether there are as many links as there may be.
+    /// Returns `true` if the link limit has been reached.
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.links().len() >= self.settings.max_links
     }
 
-    /// Enters a link; none if there are too many.
+    /// Registers a link, or returns `None` if the link limit has been reached.
     pub fn enter(&self, connection: Nonce, about: T) -> Option<OpenLink> {
         let mut links = self.links();
         if links.len() >= self.settings.max_links {
@@ -120,18 +122,20 @@ impl<T> Hub<T> {
         Some(OpenLink { link, outbox, alive: sender })
     }
 
-    /// The link is down.
+    /// Unregisters a link that has gone down.
     pub(crate) fn leave(&self, link: LinkId) {
         self.links().remove(&link);
     }
 
-    /// The link of a connection.
+    /// Returns the link with the given connection ID.
     #[must_use]
     pub fn link_of(&self, connection: &Nonce) -> Option<LinkId> {
         self.links().iter().find(|(_, entry)| entry.connection == *connection).map(|(link, _)| *link)
     }
 
-    /// The link that is kept instead of one that ended as a duplicate, if it is up.
+    /// Returns the link that was kept, if `of` is the end of a duplicate.
+    ///
+    /// If the peer chose the link to keep, it is returned only while it is up.
     #[must_use]
     pub fn kept_instead(&self, of: &LinkEnd) -> Option<LinkId> {
         match of {
@@ -140,12 +144,12 @@ impl<T> Hub<T> {
         }
     }
 
-    /// The links that the transport knows this about.
+    /// Returns the links whose transport data satisfies `is_wanted`.
     pub fn find(&self, is_wanted: impl Fn(&T) -> bool) -> Vec<LinkId> {
         self.links().iter().filter(|(_, entry)| is_wanted(&entry.about)).map(|(link, _)| *link).collect()
     }
 
-    /// Resolves when a link is down.
+    /// Waits until `link` is down.
     pub async fn until_down(&self, link: LinkId) {
         let alive = self.links().get(&link).map(|entry| entry.alive.clone());
         if let Some(mut alive) = alive {
@@ -157,23 +161,23 @@ impl<T> Hub<T> {
         self.links().get(&link).map(|entry| Arc::clone(&entry.outbox))
     }
 
-    /// Queues a frame. It is dropped on a link that is down, where the queue is full, and where it is over the limit.
+    /// Queues a frame. The frame is dropped if the link is down, its queue is full or the frame is too large.
     pub fn send(&self, link: LinkId, frame: Vec<u8>) {
         let Some(outbox) = self.outbox(link) else { return };
         let why = if frame.len() > self.settings.max_frame {
-            "it is over the limit"
+            "it exceeds the size limit"
         } else if !outbox.push(frame) {
-            "the other side is too slow, its queue is full"
+            "the peer is too slow and the send queue is full"
         } else {
             return;
         };
         let count = self.outstanding.drop_one();
         if is_worth_logging(count) {
-            tracing::warn!(link = link.0, count, "a frame was dropped: {why}");
+            tracing::warn!(link = link.0, count, "dropped a frame: {why}");
         }
     }
 
-    /// Begins to close a link.
+    /// Starts closing a link. [`CloseReason::Leaving`] also marks the whole hub as leaving.
     pub fn close(&self, link: LinkId, closing: CloseReason) {
         if closing == CloseReason::Leaving {
             self.leaving.store(true, Ordering::Relaxed);
@@ -193,15 +197,15 @@ impl<T> Hub<T> {
         Goodbye::closing(closing, kept)
     }
 
-    /// Counts a connection of another's that is turned away, and logs it unless that happens very often.
+    /// Counts a refused incoming connection and logs it, with rate limiting.
     pub fn count_turned_away(&self, from: &str, reason: &str) {
         let count = self.turned_away.fetch_add(1, Ordering::Relaxed) + 1;
         if is_worth_logging(count) {
-            tracing::warn!(from, reason, count, "a connection was turned away");
+            tracing::warn!(from, reason, count, "refused a connection");
         }
     }
 
-    /// A node that dialed this one was turned away: counted, and the core is notified.
+    /// Counts and logs a refused incoming connection, and notifies the core if the event queue has capacity.
     pub fn turned_away(&self, from: &str, reason: &str) {
         self.count_turned_away(from, reason);
         let reason = format!("{from}: {reason}");
@@ -209,7 +213,7 @@ impl<T> Hub<T> {
     }
 }
 
-/// Whether the `n`th occurrence of something that can happen very often is still worth a line in the log.
+/// Whether to log the `n`th occurrence of a potentially frequent event.
 fn is_worth_logging(n: u64) -> bool {
     n < 4 || n.is_power_of_two()
 }

@@ -1,4 +1,4 @@
-//! Events on their way to the core.
+//! The bounded queue of events from a transport's tasks to the core.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -6,20 +6,20 @@ use std::task::{Context, Poll};
 use paxoskv_core::transport::Event;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-/// Events that wait for the core. Frames are bounded in bytes as well.
+/// The queue's capacity in events. Frames are also limited by total size.
 const MAX_EVENTS: usize = 256;
 
 struct Delivery {
     event: Event,
-    /// Its part of the bytes that may wait.
+    /// This event's share of the byte budget.
     _bytes: Option<OwnedSemaphorePermit>,
 }
 
-/// The transport was dropped, and takes no more events.
+/// The error returned when the transport has been dropped and accepts no more events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stopped;
 
-/// The end of the transport's tasks.
+/// The sending half of the event queue, used by the transport's tasks.
 #[derive(Debug)]
 pub struct Inbox {
     max_bytes: usize,
@@ -27,7 +27,7 @@ pub struct Inbox {
     events: mpsc::Sender<Delivery>,
 }
 
-/// The core's end.
+/// The receiving half of the event queue, polled by the core.
 #[derive(Debug)]
 pub struct Events(mpsc::Receiver<Delivery>);
 
@@ -38,18 +38,18 @@ impl std::fmt::Debug for Delivery {
 }
 
 impl Inbox {
-    /// Both ends; `max_bytes` is how many bytes of frames may wait.
+    /// Creates a queue that buffers up to `max_bytes` bytes of frames. A larger frame takes the whole budget.
     #[must_use]
     pub fn new(max_bytes: usize) -> (Self, Events) {
         let (sender, receiver) = mpsc::channel(MAX_EVENTS);
         (Self { max_bytes, bytes: Arc::new(Semaphore::new(max_bytes)), events: sender }, Events(receiver))
     }
 
-    /// Notifies the core, and waits until there is room.
+    /// Sends an event to the core, waiting for queue capacity if necessary.
     ///
     /// # Errors
     ///
-    /// [`Stopped`] where the transport was dropped.
+    /// Returns [`Stopped`] if the transport has been dropped.
     pub async fn notify(&self, event: Event) -> Result<(), Stopped> {
         let bytes = match &event {
             Event::Frame { bytes, .. } => {
@@ -61,17 +61,19 @@ impl Inbox {
         self.events.send(Delivery { event, _bytes: bytes }).await.map_err(|_| Stopped)
     }
 
-    /// Notifies the core if there is room: for events that unauthenticated peers can cause.
+    /// Sends an event to the core, or drops it if the queue is full.
+    ///
+    /// Use this for events that unauthenticated peers can trigger.
     pub fn try_notify(&self, event: Event) {
         let _ = self.events.try_send(Delivery { event, _bytes: None });
     }
 
-    /// Resolves when the transport is dropped.
+    /// Waits until the transport is dropped.
     pub async fn stopped(&self) {
         self.events.closed().await;
     }
 
-    /// Whether the transport is dropped.
+    /// Returns `true` if the transport has been dropped.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         self.events.is_closed()
@@ -79,7 +81,7 @@ impl Inbox {
 }
 
 impl Events {
-    /// The next event. There is no end.
+    /// Polls for the next event. Stays pending for ever once the queue is empty and the [`Inbox`] is dropped.
     pub fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         match self.0.poll_recv(cx) {
             Poll::Ready(Some(delivery)) => Poll::Ready(delivery.event),

@@ -1,32 +1,33 @@
-//! What the transports of PaxosKV have in common: how two nodes come to trust a connection, and how a link carries frames.
+//! Building blocks shared by the PaxosKV transports: authentication, link lifecycle and frame queues.
 //!
-//! The core polls a transport and never waits for it. Tasks do the work behind it, and the two meet at bounded queues. A
-//! browser's WebSockets have no tasks: their events are handled when the core polls. So what concerns bytes alone does no
-//! I/O and serves both, and the feature `tasks` adds what tasks need, on tokio or on a browser's event loop.
+//! A *link* is a connection between two nodes that has completed the handshake. The core polls a transport and never
+//! blocks on it; background tasks do the I/O and communicate with the core through bounded queues. The browser's
+//! WebSocket transport has no tasks and handles its events when polled. The following modules therefore do no network
+//! I/O and serve both designs:
 //!
-//! | module | what |
+//! | Module | Contents |
 //! |---|---|
-//! | [`secret`] | the cluster's secret, keys that are derived from it, and proofs that are compared in constant time |
-//! | [`preface`], [`handshake`] | what both sides of a connection send first, up to the link |
-//! | [`goodbye`] | the last message of a connection: why it is closed |
-//! | [`end`] | how a link ended, and what that means for dialing its address again |
-//! | [`dialing`] | how long to wait before an address is dialed again, and which one makes room for others |
-//! | [`settings`] | limits and times of links |
-//! | [`ticket`] | one line that says all that a new node must know |
-//! | [`random`](random()) | random numbers of the system |
+//! | [`secret`] | The cluster secret, key derivation and constant-time proofs |
+//! | [`preface`], [`handshake`] | The messages that establish a link |
+//! | [`goodbye`] | A connection's final message, with the reason for closing |
+//! | [`end`] | How a link ended, and when to redial |
+//! | [`dialing`] | Backoff and address eviction |
+//! | [`settings`] | Limits and timeouts |
+//! | [`ticket`] | Join tokens |
+//! | [`random`](random()) | Secure random bytes |
 //!
-//! With the feature `tasks`:
+//! The `tasks` feature adds support for tasks, on Tokio or on a browser's event loop:
 //!
-//! | module | what |
+//! | Module | Contents |
 //! |---|---|
-//! | `inbox` | events on their way to the core; links are read no further while it is full |
-//! | `outbox` | frames that wait to be sent on one link; what finds it full is dropped |
-//! | `outstanding` | what has still to go out, for [`poll_flush`](paxoskv_core::Transport::poll_flush) |
-//! | `frames` | what a connection must be able to do: read, write and close |
-//! | `hub` | all links of one transport, and what its tasks share |
-//! | `link` | one link, from up to down |
-//! | `port` | the end that the core polls |
-//! | `runtime` | what tasks run on |
+//! | `inbox` | The event queue to the core; reading pauses while it is full |
+//! | `outbox` | A link's send queue; frames are dropped when it is full |
+//! | `outstanding` | Accounting of unsent data, for [`poll_flush`](paxoskv_core::Transport::poll_flush) |
+//! | `frames` | Traits for reading and writing frames |
+//! | `hub` | The link table shared by a transport's tasks |
+//! | `link` | The task that runs one link |
+//! | `port` | The handle that the core polls |
+//! | `runtime` | Task spawning and timers |
 
 pub mod dialing;
 pub mod end;

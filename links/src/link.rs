@@ -1,4 +1,4 @@
-//! A connection's handshake, and a link from up to down, in the task that it has.
+//! The I/O loops of a link's task: the handshake, then frame transfer.
 
 use std::time::Duration;
 
@@ -13,14 +13,16 @@ use crate::hub::{Hub, OpenLink};
 use crate::outbox::Outbox;
 use crate::runtime::{timeout, timeout_at};
 
-/// Frames that may be written before they are flushed, where more keep coming.
+/// The maximum number of frames written between flushes.
 const FLUSH_EVERY: usize = 32;
 
-/// Does a handshake. The caller bounds its time; turning the other side away takes `patience` at most.
+/// Runs a handshake over `connection`.
+///
+/// The caller must apply an overall timeout. `patience` limits only the time spent closing after a failure.
 ///
 /// # Errors
 ///
-/// Why there is no link.
+/// Returns a [`Failure`] if either side refuses the other, or if the connection fails.
 pub async fn shake_hands<P: Proofs>(
     connection: &mut (impl FrameReader + FrameWriter),
     handshake: Handshake<P>,
@@ -37,7 +39,7 @@ pub async fn shake_hands<P: Proofs>(
                 return Err(Failure::closed_there(code, &reason));
             }
             Incoming::Broken(reason) => {
-                return Err(Failure::Broken(format!("the connection was lost in the handshake: {reason}")));
+                return Err(Failure::Broken(format!("connection lost during the handshake: {reason}")));
             }
         };
         let step = match step {
@@ -61,7 +63,7 @@ pub async fn shake_hands<P: Proofs>(
 
 async fn send(connection: &mut impl FrameWriter, messages: Vec<Vec<u8>>) {
     for message in messages {
-        // If it cannot be sent, the other side may have sent a goodbye before it left: that is read next.
+        // The peer may have sent a goodbye before disconnecting. The next read will report it.
         if connection.write(message).await.is_err() {
             return;
         }
@@ -69,7 +71,9 @@ async fn send(connection: &mut impl FrameWriter, messages: Vec<Vec<u8>>) {
     let _ = connection.flush().await;
 }
 
-/// Carries frames until the link is down. The core is notified of Up first and of Down last, once each.
+/// Transfers frames until the link goes down, and returns how it ended.
+///
+/// The core receives exactly one [`Event::Up`] first and one [`Event::Down`] last.
 pub async fn carry<T>(
     hub: &Hub<T>,
     open: OpenLink,
@@ -92,7 +96,7 @@ pub async fn carry<T>(
     end
 }
 
-/// How a link ended, and the goodbye for the other side if it does not know.
+/// How a link ended, and the goodbye that still has to be sent, if any.
 type Ended = (LinkEnd, Option<Goodbye>);
 
 async fn transfer<T>(
@@ -135,12 +139,11 @@ fn leaving() -> Ended {
     (LinkEnd::ClosedHere(closing), Some(goodbye))
 }
 
-/// Hands what comes in to the core, until nothing more does. Waits while the core is busy, so that the other side's
-/// sending stops as well.
+/// Forwards incoming frames to the core until the stream ends. Waiting for the core applies backpressure to the peer.
 async fn read_all<T>(hub: &Hub<T>, link: LinkId, outbox: &Outbox, reader: &mut impl FrameReader) -> Ended {
     loop {
         match reader.read().await {
-            Incoming::Frame(_) if outbox.closing().is_some() => {} // It is of no use any more.
+            Incoming::Frame(_) if outbox.closing().is_some() => {} // Discard: the link is closing.
             Incoming::Frame(bytes) => {
                 tokio::select! {
                     notified = hub.notify(Event::Frame { link, bytes }) => if notified.is_err() {
@@ -159,7 +162,7 @@ async fn read_all<T>(hub: &Hub<T>, link: LinkId, outbox: &Outbox, reader: &mut i
     }
 }
 
-/// Sends what is queued, and the goodbye after the last frame.
+/// Sends queued frames, then the goodbye.
 async fn write_all<T>(hub: &Hub<T>, outbox: &Outbox, writer: &mut impl FrameWriter) -> Result<(), String> {
     let mut unflushed = Vec::new();
     while let Some((frame, unsent)) = outbox.next().await {
@@ -182,7 +185,7 @@ mod tests {
     use crate::inbox::Events;
     use crate::settings::LinkSettings;
 
-    /// One end of a connection in memory.
+    /// One end of an in-memory connection.
     struct End<T>(T);
 
     impl FrameReader for End<mpsc::Receiver<Incoming>> {

@@ -1,4 +1,4 @@
-//! What waits to be sent on one link: bounded, and never waited for.
+//! A link's bounded, non-blocking send queue.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,29 +11,29 @@ use crate::outstanding::{Outstanding, Unsent};
 use crate::runtime::{Instant, sleep_until};
 use crate::settings::LinkSettings;
 
-/// What may wait to be sent.
+/// Queue limits.
 #[derive(Clone, Copy, Debug)]
 struct Limits {
     /// Bytes on one link.
     bytes: usize,
     /// Frames on one link.
     frames: usize,
-    /// Bytes on all links together. One link may have as much waiting as is left of it, so that however many do not
-    /// read, there is room for others; with `n` that do not, each has an `n + 1`th.
+    /// Bytes across all links. A link may queue only as much as remains of this budget, so stalled peers cannot starve
+    /// the others: `n` stalled links get `1 / (n + 1)` of it each.
     all_bytes: usize,
 }
 
-/// The queue of a link. One task takes out of it.
+/// A link's send queue, with a single consumer.
 ///
-/// The share of each link in what all of them may hold is that of Choudhury and Hahne, "Dynamic Queue Length Thresholds
-/// for Shared-Memory Packet Switches" (1998), section II.
+/// Links share the total byte budget as described by Choudhury and Hahne in "Dynamic Queue Length Thresholds for
+/// Shared-Memory Packet Switches" (1998), section II.
 #[derive(Debug)]
 pub struct Outbox {
     limits: Limits,
     outstanding: Arc<Outstanding>,
     queue: Mutex<Queue>,
     filled: Notify,
-    /// Why this side closes the link, and since when.
+    /// Why and when this side started closing the link.
     closing: watch::Sender<Option<(CloseReason, Instant)>>,
 }
 
@@ -46,7 +46,7 @@ struct Queue {
 }
 
 impl Outbox {
-    /// Empty; what is put in is outstanding until it has been sent.
+    /// Creates an empty queue whose frames count towards `outstanding` until they are sent.
     #[must_use]
     pub fn new(settings: &LinkSettings, outstanding: &Arc<Outstanding>) -> Self {
         let LinkSettings { queue_bytes: bytes, queue_frames: frames, total_queue_bytes: all_bytes, .. } =
@@ -64,12 +64,14 @@ impl Outbox {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Queues a frame; false if there is no room for it, and it is dropped. A frame that is alone has room, unless all
-    /// links together have twice of what they may.
+    /// Queues a frame, or drops it and returns `false` if the queue is full.
+    ///
+    /// An empty queue accepts a frame of any size, unless all links together hold twice the total limit. A closed queue
+    /// discards the frame and returns `true`.
     pub fn push(&self, frame: Vec<u8>) -> bool {
         let mut queue = self.queue();
         if queue.closing.is_some() {
-            return true; // On a link that is closed, frames are dropped by contract: that is no overflow.
+            return true; // Dropping frames on a closed link is expected, and is not an overflow.
         }
         let Limits { bytes, frames, all_bytes } = self.limits;
         let waiting = self.outstanding.bytes();
@@ -86,7 +88,7 @@ impl Outbox {
         true
     }
 
-    /// The next frame; none once all are sent and the link is being closed.
+    /// Waits for the next frame. Returns `None` once the queue is closed and empty.
     pub async fn next(&self) -> Option<(Vec<u8>, Unsent)> {
         loop {
             {
@@ -103,13 +105,13 @@ impl Outbox {
         }
     }
 
-    /// Whether no frame waits.
+    /// Returns `true` if no frames are queued.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.queue().frames.is_empty()
     }
 
-    /// Takes no more frames; those that wait are still sent. Only the first closing counts.
+    /// Closes the queue to new frames. Queued frames are still sent, and later calls have no effect.
     pub fn close(&self, closing: CloseReason) {
         let mut queue = self.queue();
         if queue.closing.is_some() {
@@ -121,13 +123,13 @@ impl Outbox {
         self.filled.notify_one();
     }
 
-    /// Why this side closes the link, if it does.
+    /// Returns the reason passed to [`close`](Self::close), if it has been called.
     #[must_use]
     pub fn closing(&self) -> Option<CloseReason> {
         self.closing.borrow().as_ref().map(|(closing, _)| closing.clone())
     }
 
-    /// Resolves when this side closes the link, to the time since when.
+    /// Waits until the queue is closed, and returns the time of closing.
     pub async fn closed(&self) -> Instant {
         let mut closing = self.closing.subscribe();
         loop {
@@ -135,18 +137,18 @@ impl Outbox {
                 return *since;
             }
             if closing.changed().await.is_err() {
-                std::future::pending::<()>().await; // Not while `self` is there.
+                std::future::pending::<()>().await; // Unreachable: `self` owns the sender.
             }
         }
     }
 
-    /// Resolves when closing has taken too long.
+    /// Waits until `allowed` has elapsed since the queue was closed.
     pub async fn overdue(&self, allowed: Duration) {
         let since = self.closed().await;
         sleep_until(since + allowed).await;
     }
 
-    /// Drops everything: the link is down.
+    /// Discards all queued frames. Call this when the link is down.
     pub fn clear(&self) {
         let mut queue = self.queue();
         let all = std::mem::take(&mut *queue);

@@ -1,4 +1,4 @@
-//! Counting what has still to go out, frames that are not sent and links that are not closed, and what never will.
+//! Accounting of unsent frames, pending closes and dropped frames.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use futures::task::AtomicWaker;
 
 use crate::runtime::{Runtime, Sleep};
 
-/// Counts what has still to go out, and what never will.
+/// Counters of a transport's unsent and dropped frames.
 #[derive(Debug, Default)]
 pub struct Outstanding {
     count: AtomicUsize,
@@ -19,7 +19,7 @@ pub struct Outstanding {
     waker: AtomicWaker,
 }
 
-/// Something that has still to go out, until this is dropped.
+/// A guard that counts a frame or a close as outstanding until it is dropped.
 #[derive(Debug)]
 pub struct Unsent {
     outstanding: Arc<Outstanding>,
@@ -27,31 +27,31 @@ pub struct Unsent {
 }
 
 impl Outstanding {
-    /// Something of so many bytes has to go out.
+    /// Registers an outstanding item of `bytes` bytes.
     pub(crate) fn add(self: &Arc<Self>, bytes: usize) -> Unsent {
         self.count.fetch_add(1, Ordering::AcqRel);
         self.bytes.fetch_add(bytes, Ordering::AcqRel);
         Unsent { outstanding: Arc::clone(self), bytes }
     }
 
-    /// How many bytes have still to go out, on all links.
+    /// Returns the number of unsent bytes across all links.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Acquire)
     }
 
-    /// A frame will not be sent; how many these are by now.
+    /// Counts a dropped frame and returns the new total.
     pub(crate) fn drop_one(&self) -> u64 {
         self.dropped.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// How many frames were dropped so far because their link's queue was full or they were over the limit.
+    /// Returns the number of frames dropped because they were too large or their link's queue was full.
     #[must_use]
     pub fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }
 
-    /// Whether nothing is left; if something is, wakes when nothing is.
+    /// Registers the waker and returns whether nothing is outstanding.
     fn poll_none(&self, cx: &Context<'_>) -> bool {
         self.waker.register(cx.waker());
         self.count.load(Ordering::Acquire) == 0
@@ -67,15 +67,15 @@ impl Drop for Unsent {
     }
 }
 
-/// Waits until all has gone out, or a short time has passed.
+/// The state of a flush with a timeout.
 #[derive(Debug, Default)]
 pub struct Flush {
-    /// Runs while a caller waits.
+    /// Set while a flush is in progress.
     timer: Option<Pin<Box<Sleep>>>,
 }
 
 impl Flush {
-    /// Ready when nothing is outstanding, or after `allowed`, counted from the first call.
+    /// Returns `Ready` when nothing is outstanding, or when `allowed` has elapsed since this flush was first polled.
     pub fn poll(
         &mut self,
         outstanding: &Outstanding,

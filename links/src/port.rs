@@ -1,4 +1,4 @@
-//! The end of a transport that the core polls.
+//! The handle through which the core polls a transport.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -10,7 +10,7 @@ use crate::inbox::Events;
 use crate::outstanding::{Flush, Outstanding};
 use crate::runtime::Runtime;
 
-/// What all transports with tasks do in the same way of [`Transport`](paxoskv_core::Transport).
+/// The parts of [`Transport`](paxoskv_core::Transport) that all task-based transports share.
 #[derive(Debug)]
 pub struct Port<T> {
     hub: Arc<Hub<T>>,
@@ -20,19 +20,19 @@ pub struct Port<T> {
 }
 
 impl<T> Port<T> {
-    /// The end of a hub, and of the events that come from it.
+    /// Creates a port from a hub and the receiver for its events.
     #[must_use]
     pub fn new(hub: Arc<Hub<T>>, events: Events, runtime: Runtime) -> Self {
         Self { hub, events, runtime, flush: Flush::default() }
     }
 
-    /// What the transport's tasks run on.
+    /// Returns the runtime that the transport's tasks run on.
     #[must_use]
     pub fn runtime(&self) -> &Runtime {
         &self.runtime
     }
 
-    /// Counts what has still to go out, and what was dropped, also after this has gone elsewhere.
+    /// Returns a shared handle to the counters of unsent and dropped frames.
     #[must_use]
     pub fn outstanding(&self) -> Arc<Outstanding> {
         Arc::clone(self.hub.outstanding())

@@ -1,45 +1,45 @@
-//! What both sides of a connection send first.
+//! The preface: the first message that each side of a connection sends.
 //!
-//! | bytes | what |
+//! | Bytes | Contents |
 //! |---|---|
 //! | 4 | `PXKV` |
-//! | 1 | the version of the protocol, [`VERSION`] |
-//! | 1 | flags; bit 0: this side has a cluster secret; bit 1: it has a cluster's name to prove |
-//! | 32 | a random number of this side's, its nonce; the dialer's names the connection |
-//! | rest | for later versions; ignored |
+//! | 1 | The protocol version, [`VERSION`] |
+//! | 1 | Flags: bit 0 if the sender has a cluster secret, bit 1 if it has a cluster name to prove |
+//! | 32 | The sender's nonce; the dialer's is also the connection ID |
+//! | rest | Reserved for later versions and ignored |
 //!
-//! Proofs of the secret cover both prefaces, byte by byte, so they cannot be changed unnoticed on the way.
+//! Authentication covers every byte of both prefaces, so with a secret any tampering is detected.
 
 use crate::goodbye::{CloseCode, Goodbye};
 use crate::random::Nonce;
 
-/// The version of the protocol that this code speaks.
+/// The version of the link protocol that this crate implements.
 pub const VERSION: u8 = 1;
 
-/// The longest preface that is read.
+/// The maximum length of a preface, in bytes.
 pub const MAX_LEN: usize = 128;
 
 const MAGIC: &[u8; 4] = b"PXKV";
 const SECRET: u8 = 1;
 const NAMED: u8 = 2;
 
-/// What one side sends first.
+/// The first message that each side of a connection sends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Preface {
-    /// The version of the protocol.
+    /// The sender's link protocol version.
     pub version: u8,
-    /// Whether that side has a cluster secret.
+    /// Whether the sender has a cluster secret.
     pub secret: bool,
-    /// Whether that side has a cluster's name, and proves it.
+    /// Whether the sender has a cluster name to prove.
     pub named: bool,
-    /// A random number of that side's.
+    /// The sender's nonce.
     pub nonce: Nonce,
-    /// As it went over the wire, what is ignored included, so that proofs cover that.
+    /// The exact wire bytes, including ignored ones, so that proofs cover them.
     wire: Vec<u8>,
 }
 
 impl Preface {
-    /// What this side sends.
+    /// Creates a preface for the current [`VERSION`].
     #[must_use]
     pub fn new(secret: bool, named: bool, nonce: Nonce) -> Self {
         let flags = if secret { SECRET } else { 0 } | if named { NAMED } else { 0 };
@@ -47,20 +47,21 @@ impl Preface {
         Self { version: VERSION, secret, named, nonce, wire }
     }
 
-    /// As bytes.
+    /// Returns the wire encoding.
     #[must_use]
     pub fn encode(&self) -> &[u8] {
         &self.wire
     }
 
-    /// From bytes.
+    /// Decodes a preface of any version.
     ///
     /// # Errors
     ///
-    /// The goodbye for the other side, if this is no preface of any version.
+    /// Returns the goodbye to send if `bytes` is not a preface.
     pub fn decode(bytes: &[u8]) -> Result<Self, Goodbye> {
-        Self::parse(bytes)
-            .ok_or_else(|| Goodbye::faulty("the other side is no PaxosKV node: its first message is unknown"))
+        Self::parse(bytes).ok_or_else(|| {
+            Goodbye::faulty("the other side is not a PaxosKV node: unrecognised first message")
+        })
     }
 
     fn parse(bytes: &[u8]) -> Option<Self> {
@@ -75,15 +76,16 @@ impl Preface {
         })
     }
 
-    /// Whether this side can talk to one that sent `theirs`.
+    /// Checks that this preface is compatible with the peer's.
     ///
     /// # Errors
     ///
-    /// Why it cannot; the other side finds the same, mirrored.
+    /// Returns the goodbye to send if the versions differ or only one side has a secret. The peer detects the same
+    /// mismatch.
     pub fn agree(&self, theirs: &Self) -> Result<(), Goodbye> {
         if self.version != theirs.version {
             let reason = format!(
-                "protocol version: this node speaks {}, the other side {}; run one release on all nodes",
+                "protocol version: this node speaks {}, the other side {}; run the same release on all nodes",
                 self.version, theirs.version
             );
             return Err(Goodbye::new(CloseCode::Version, reason));

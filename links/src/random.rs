@@ -1,21 +1,21 @@
-//! Random numbers of the system, or of the browser.
+//! Secure random bytes from the operating system or the browser.
 
-/// How long a nonce is, in bytes.
+/// The length of a nonce, in bytes.
 pub const NONCE_LEN: usize = 32;
 
 /// A random number that is used once.
 pub type Nonce = [u8; NONCE_LEN];
 
-/// The system gave no random numbers.
+/// The error returned when the system's random number generator fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the system gave no random numbers: see to it that its random source works")]
+#[error("cannot generate random numbers: check the system's random number source")]
 pub struct NoRandomness;
 
-/// Random bytes that cannot be guessed.
+/// Returns `N` cryptographically secure random bytes.
 ///
 /// # Errors
 ///
-/// [`NoRandomness`], which a working system never returns.
+/// Returns [`NoRandomness`] if the system's random number generator fails.
 pub fn random<const N: usize>() -> Result<[u8; N], NoRandomness> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).map_err(|_| NoRandomness)?;

@@ -1,4 +1,4 @@
-//! What tasks run on, and by what they wait: tokio, or in a browser its event loop.
+//! Task spawning and timers, on Tokio or on a browser's event loop.
 
 #[cfg(not(target_family = "wasm"))]
 pub use native::{Instant, Runtime, Sleep, interval, sleep_until, spawn, timeout, timeout_at};
@@ -13,30 +13,30 @@ mod native {
     use tokio::runtime::Handle;
     pub use tokio::time::{Instant, Sleep, interval, sleep_until, timeout, timeout_at};
 
-    /// The runtime, for what is polled outside of it.
+    /// A handle to the Tokio runtime, usable from code that is polled outside it.
     #[derive(Clone, Debug)]
     pub struct Runtime(Handle);
 
     impl Runtime {
-        /// The one that this is called in, if it is.
+        /// Returns the current runtime, or `None` if called outside one.
         #[must_use]
         pub fn current() -> Option<Self> {
             Handle::try_current().map(Self).ok()
         }
 
-        /// Starts a task.
+        /// Spawns a task.
         pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
             self.0.spawn(task);
         }
 
-        /// Ready after so long.
+        /// Returns a future that completes after `pause`.
         pub fn sleep(&self, pause: Duration) -> Sleep {
             let _entered = self.0.enter();
             tokio::time::sleep(pause)
         }
     }
 
-    /// Starts a task beside the one that calls this.
+    /// Spawns a task on the current runtime.
     pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
         tokio::spawn(task);
     }
@@ -50,38 +50,38 @@ mod web {
     pub use n0_future::time::{Instant, Sleep, interval, sleep_until, timeout};
     use wasm_bindgen_futures::spawn_local;
 
-    /// The event loop.
+    /// A handle to the browser's event loop.
     #[derive(Clone, Debug)]
     pub struct Runtime;
 
     impl Runtime {
-        /// There always is one.
+        /// Returns the event loop, which is always available.
         #[must_use]
         pub fn current() -> Option<Self> {
             Some(Self)
         }
 
-        /// Starts a task.
+        /// Spawns a task.
         pub fn spawn(&self, task: impl Future<Output = ()> + 'static) {
             spawn_local(task);
         }
 
-        /// Ready after so long.
+        /// Returns a future that completes after `pause`.
         pub fn sleep(&self, pause: Duration) -> Sleep {
             n0_future::time::sleep(pause)
         }
     }
 
-    /// Starts a task beside the one that calls this.
+    /// Spawns a task on the event loop.
     pub fn spawn(task: impl Future<Output = ()> + 'static) {
         spawn_local(task);
     }
 
-    /// What comes of a future, unless it takes until then.
+    /// Runs `future` with the deadline `at`.
     ///
     /// # Errors
     ///
-    /// That it does.
+    /// Returns an error if the deadline passes first.
     pub async fn timeout_at<F: Future>(
         at: Instant,
         future: F,

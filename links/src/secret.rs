@@ -1,4 +1,4 @@
-//! The cluster's secret, and what follows from it.
+//! The cluster secret, key derivation and constant-time proofs.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,9 +6,9 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-/// A cluster's secret: what all its members know, and no other node. It is never shown.
+/// The secret shared by all members of a cluster. Its `Debug` output is redacted.
 ///
-/// The secret is not stretched: use a random one, such as 32 bytes from the system, not a password.
+/// No key stretching is applied, so use random data, such as 32 bytes from the operating system, and not a password.
 ///
 /// ```
 /// use paxoskv_links::Secret;
@@ -21,28 +21,30 @@ use subtle::ConstantTimeEq;
 #[derive(Clone)]
 pub struct Secret {
     own: Arc<[u8]>,
-    /// Another one, which is accepted as well.
+    /// A second accepted secret, used during rotation.
     other: Option<Arc<[u8]>>,
 }
 
-/// Why bytes are no secret.
+/// The error returned for an empty secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the cluster's secret is empty: put at least 16 random bytes into the secret file, or leave it out")]
+#[error("the cluster secret is empty: put at least 16 random bytes in the secret file, or omit the secret")]
 pub struct BadSecret;
 
 impl Secret {
-    /// The secret in the contents of a file. Line ends at its end do not count, since editors add them.
+    /// Creates a secret from the contents of a file, ignoring the trailing line endings that editors add.
     ///
     /// # Errors
     ///
-    /// [`BadSecret`] if nothing is left.
+    /// Returns [`BadSecret`] if the remainder is empty.
     pub fn new(contents: &[u8]) -> Result<Self, BadSecret> {
         let end = contents.iter().rposition(|byte| !matches!(byte, b'\n' | b'\r')).ok_or(BadSecret)?;
         Ok(Self { own: contents[..=end].into(), other: None })
     }
 
-    /// Shows this secret, and accepts another one as well. So a cluster gets a new secret while it is used: first all nodes
-    /// accept the new one, then all show it, then none accepts the old one any more.
+    /// Returns a secret that still presents `self`, but also accepts `other` from peers.
+    ///
+    /// This allows rotation without downtime: first make every node accept the new secret, then make every node present
+    /// it, and finally stop accepting the old one.
     ///
     /// ```
     /// # use paxoskv_links::Secret;
@@ -57,23 +59,24 @@ impl Secret {
         Self { own: self.own, other: Some(Arc::clone(&other.own)) }
     }
 
-    /// The secrets that others may show: this one, and then the other one if there is one.
+    /// Returns the secrets accepted from peers: this one, then the second one if set.
     pub fn accepted(&self) -> impl Iterator<Item = Self> {
         let all = [Some(&self.own), self.other.as_ref()].into_iter().flatten();
         all.map(|own| Self { own: Arc::clone(own), other: None })
     }
 
-    /// The secret itself, for a ticket: a process that has it can be a member.
+    /// Returns the raw secret, for use in a ticket. Any process that has these bytes can join the cluster.
     #[must_use]
     pub fn reveal(&self) -> &[u8] {
         &self.own
     }
 
-    /// The key for one purpose. Purposes that differ have keys that say nothing about one another, and no purpose may
-    /// be the beginning of another one: a zero byte at its end sees to that.
+    /// Derives a key for `purpose`. Keys for different purposes are independent.
+    ///
+    /// No purpose may be a prefix of another, so each must end with a zero byte.
     #[must_use]
     pub fn key(&self, purpose: &'static [u8]) -> [u8; 32] {
-        debug_assert!(purpose.ends_with(b"\0"), "a purpose ends with a zero byte");
+        debug_assert!(purpose.ends_with(b"\0"), "a purpose must end with a zero byte");
         let mut hash = Sha256::new();
         hash.update(purpose);
         hash.update(&self.own);
@@ -81,7 +84,7 @@ impl Secret {
     }
 }
 
-/// Whether both show the same. Takes the same time for all secrets of one length.
+/// Compares the presented secrets only, in constant time for a given length.
 impl PartialEq for Secret {
     fn eq(&self, other: &Self) -> bool {
         self.own.ct_eq(&other.own).into()
@@ -96,11 +99,11 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Bytes that only a holder of the secret can make, shown to prove that one is.
+/// An authentication tag that only a holder of the secret can compute.
 ///
-/// They are compared in constant time. A comparison that ends at the first wrong byte shows, by how long it takes,
-/// how many bytes of a guess were right; an attacker then guesses one byte after the other. So a proof has no
-/// `==`, no order and no hash, and is the key of no map:
+/// Proofs are compared in constant time. A comparison that stops at the first wrong byte leaks how much of a guess is
+/// correct, which lets an attacker guess byte by byte. This type therefore does not implement `PartialEq`, `Ord` or
+/// `Hash`, and cannot be a map key:
 ///
 /// ```
 /// # use paxoskv_links::secret::Proof;
@@ -117,20 +120,19 @@ impl fmt::Debug for Secret {
 pub struct Proof<const N: usize>([u8; N]);
 
 impl<const N: usize> Proof<N> {
-    /// A proof of these bytes.
+    /// Wraps `bytes` as a proof.
     #[must_use]
     pub fn new(bytes: [u8; N]) -> Self {
         Self(bytes)
     }
 
-    /// Whether this is what was shown. The time that this takes depends on the length of what was shown, and on nothing
-    /// else.
+    /// Returns `true` if `shown` equals this proof. The running time depends only on the length of `shown`.
     #[must_use]
     pub fn matches(&self, shown: &[u8]) -> bool {
         self.0.as_slice().ct_eq(shown).into()
     }
 
-    /// What to show.
+    /// Returns the bytes to send to the peer.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8; N] {
         &self.0
@@ -179,7 +181,7 @@ mod tests {
         assert_ne!(key, secret(b"b").key(b"one\0"));
     }
 
-    /// That the time says nothing cannot be tested; that every bit counts can.
+    /// Checks that every bit matters. Timing is not tested.
     #[test]
     fn a_proof_that_is_wrong_in_any_bit_or_of_another_length_does_not_match() {
         let bytes: [u8; 16] = *b"0123456789abcdef";

@@ -1,41 +1,42 @@
-//! Limits and times of links, whichever transport carries them.
+//! Link limits and timeouts, common to all transports.
 
 use std::time::Duration;
 
 use crate::dialing::backoff;
 
-/// How a transport treats its links. The defaults are fit for use.
+/// Limits and timeouts for a transport's links. The defaults suit most deployments.
 #[derive(Clone, Debug)]
 pub struct LinkSettings {
-    /// Longest frame, in bytes; a peer that sends a longer one loses its link. 4 MiB.
+    /// The maximum frame size, in bytes. A peer that exceeds it is disconnected. Default: 4 MiB.
     pub max_frame: usize,
-    /// How many bytes may wait to be sent on a link before frames are dropped. 16 MiB.
+    /// The capacity of a link's send queue, in bytes. Further frames are dropped. Default: 16 MiB.
     pub queue_bytes: usize,
-    /// How many frames may wait, likewise. 4096.
+    /// The capacity of a link's send queue, in frames. Default: 4096.
     pub queue_frames: usize,
-    /// How many bytes may wait to be sent on all links together. One link may have as much waiting as is left of it.
-    /// 128 MiB.
+    /// The capacity of all send queues together, in bytes. A link may queue only as much as remains of it. Default: 128
+    /// MiB.
     pub total_queue_bytes: usize,
-    /// How many bytes of received frames may wait for the core, over all links, before links are read no further.
-    /// 32 MiB.
+    /// The number of received bytes, across all links, that may wait for the core before reading pauses. Default: 32
+    /// MiB.
     pub inbound_bytes: usize,
-    /// How many links there may be. The core refuses links of its own accord, so that some are left for seats, and it
-    /// needs a link to do so: so 64 more than its `max_links`. 1088.
+    /// The maximum number of links. Default: 1088.
+    ///
+    /// The core enforces its own `max_links` to reserve links for seats, and needs a link to send its refusal. The
+    /// default is therefore 64 above the core's.
     pub max_links: usize,
-    /// How many connections that others opened may be there at a time without having proven that they belong here. 64.
+    /// The maximum number of concurrent incoming connections that have not yet authenticated. Default: 64.
     pub max_handshakes: usize,
-    /// How many addresses are dialed. 256.
+    /// The maximum number of addresses to dial. Default: 256.
     pub max_addresses: usize,
-    /// How long it may take from dialing, or from an incoming connection, to the link. 5 s.
+    /// The time allowed from dialling or accepting a connection until the link is up. Default: 5 s.
     pub handshake_timeout: Duration,
-    /// How long a link that is being closed may take to send what is queued. 1 s.
+    /// The time allowed for a closing link to send its queued frames. Default: 1 s.
     pub flush_timeout: Duration,
-    /// The pause before an address is dialed again; doubled with each failure, and shortened by chance by up to a half.
-    /// 100 ms.
+    /// The initial redial delay. It doubles with each failure, and jitter shortens it by up to half. Default: 100 ms.
     pub backoff_start: Duration,
-    /// What the pause grows to. 3 s.
+    /// The maximum redial delay after failures. Default: 3 s.
     pub backoff_cap: Duration,
-    /// The pause after a refusal, by either side. 5 s.
+    /// The redial delay after a refusal by either side. Default: 5 s.
     pub refused_pause: Duration,
 }
 
@@ -59,12 +60,14 @@ impl Default for LinkSettings {
     }
 }
 
-/// The shortest frame, in bytes, of those that a long message is split into.
+/// A lower bound on the size, in bytes, of the frames that a large message is split into.
 const PART: usize = 4_000;
 
 impl LinkSettings {
-    /// These settings for a node whose messages have up to `max_frame` bytes. The queues grow to hold two such messages,
-    /// because all parts of a message are queued at once, and one that loses a part is lost whole.
+    /// Returns these settings adjusted for messages of up to `max_frame` bytes.
+    ///
+    /// The queues grow to hold two such messages, because all parts of a message are queued at once and losing one part
+    /// loses the whole message.
     #[must_use]
     pub fn with_max_frame(self, max_frame: usize) -> Self {
         let two = max_frame.saturating_mul(2);
@@ -78,7 +81,7 @@ impl LinkSettings {
         }
     }
 
-    /// The pause after so many failures in a row before this one.
+    /// Returns the redial delay after `failures` earlier consecutive failures, with jitter.
     #[must_use]
     pub fn backoff(&self, failures: u32) -> Duration {
         backoff(self.backoff_start, self.backoff_cap, failures)

@@ -1,5 +1,5 @@
-//! What the tests of transports have in common: waiting for events of a transport.
-#![allow(clippy::expect_used, reason = "a test that cannot go on has failed")]
+//! Helpers for transport tests.
+#![allow(clippy::expect_used, reason = "test helpers panic on failure")]
 
 use std::future::poll_fn;
 use std::time::Duration;
@@ -11,20 +11,20 @@ use crate::runtime::timeout;
 use crate::secret::Secret;
 use crate::settings::LinkSettings;
 
-/// Nothing in a test takes this long unless it is broken.
+/// The timeout for any single wait in a test.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A secret of this text.
+/// Creates a secret from `text`.
 ///
 /// # Panics
 ///
-/// Where the text is empty.
+/// Panics if `text` is empty.
 #[must_use]
 pub fn secret(text: &str) -> Option<Secret> {
     Some(Secret::new(text.as_bytes()).expect("a secret"))
 }
 
-/// Quick retries, so that tests need not wait.
+/// Returns settings with short redial delays.
 #[must_use]
 pub fn quick_retries() -> LinkSettings {
     LinkSettings {
@@ -35,25 +35,25 @@ pub fn quick_retries() -> LinkSettings {
     }
 }
 
-/// A transport whose events a test waits for.
+/// Wraps a transport so that a test can await its events.
 #[derive(Debug)]
 pub struct Observed<T> {
-    /// The transport.
+    /// The transport under test.
     pub transport: T,
 }
 
 impl<T: Transport> Observed<T> {
-    /// The next event.
+    /// Waits for the next event.
     ///
     /// # Panics
     ///
-    /// Where none comes.
+    /// Panics if no event arrives within [`PATIENCE`].
     pub async fn event(&mut self) -> Event {
         let next = poll_fn(|cx| self.transport.poll_event(cx));
-        timeout(PATIENCE, next).await.expect("an event was to come")
+        timeout(PATIENCE, next).await.expect("timed out waiting for an event")
     }
 
-    /// The first event that `wanted` makes something of; those before it are passed over.
+    /// Discards events until `wanted` returns `Some`, and returns that value.
     pub async fn until<F>(&mut self, mut wanted: impl FnMut(&Event) -> Option<F>) -> F {
         loop {
             let event = self.event().await;
@@ -63,7 +63,7 @@ impl<T: Transport> Observed<T> {
         }
     }
 
-    /// The next link that comes up.
+    /// Waits for the next link to come up.
     pub async fn up(&mut self) -> LinkId {
         self.until(|event| match event {
             Event::Up { link, .. } => Some(*link),
@@ -72,7 +72,7 @@ impl<T: Transport> Observed<T> {
         .await
     }
 
-    /// Why the link went down.
+    /// Waits for the link `of` to go down, and returns the reason.
     pub async fn down(&mut self, of: LinkId) -> String {
         self.until(|event| match event {
             Event::Down { link, reason, .. } if *link == of => Some(reason.clone()),
@@ -81,7 +81,7 @@ impl<T: Transport> Observed<T> {
         .await
     }
 
-    /// The next frame.
+    /// Waits for the next frame.
     pub async fn frame(&mut self) -> (LinkId, Vec<u8>) {
         self.until(|event| match event {
             Event::Frame { link, bytes } => Some((*link, bytes.clone())),
@@ -90,12 +90,12 @@ impl<T: Transport> Observed<T> {
         .await
     }
 
-    /// Address and reason of the next refusal.
+    /// Waits for the next refusal, and returns its address and reason.
     pub async fn refusal(&mut self) -> (String, String) {
         self.unreached(true).await
     }
 
-    /// Address and reason of the next that was not reached.
+    /// Waits for the next connection failure that is not a refusal, and returns its address and reason.
     pub async fn unreachable(&mut self) -> (String, String) {
         self.unreached(false).await
     }
@@ -110,33 +110,33 @@ impl<T: Transport> Observed<T> {
         .await
     }
 
-    /// Sends all that is queued.
+    /// Flushes the transport.
     ///
     /// # Panics
     ///
-    /// Where that takes too long.
+    /// Panics if flushing takes longer than [`PATIENCE`].
     pub async fn flush(&mut self) {
-        timeout(PATIENCE, poll_fn(|cx| self.transport.poll_flush(cx))).await.expect("flushing is bounded");
+        timeout(PATIENCE, poll_fn(|cx| self.transport.poll_flush(cx))).await.expect("timed out flushing");
     }
 
-    /// Fails if something happens within the time. For what must *not* happen, there is no event to await.
+    /// Asserts that no event arrives within `time`.
     ///
     /// # Panics
     ///
-    /// If something happens.
+    /// Panics if an event arrives.
     pub async fn nothing_for(&mut self, time: Duration) {
         let next = poll_fn(|cx| self.transport.poll_event(cx));
         if let Ok(event) = timeout(time, next).await {
-            panic!("nothing was to happen, but {event:?} did");
+            panic!("expected no event, got {event:?}");
         }
     }
 }
 
-/// Fails unless the text contains these words, with a message that helps.
+/// Asserts that `text` contains `words`.
 ///
 /// # Panics
 ///
-/// If it does not.
+/// Panics, showing both strings, if it does not.
 pub fn assert_says(text: &str, words: &str) {
-    assert!(text.contains(words), "{text:?} does not say {words:?}");
+    assert!(text.contains(words), "{text:?} does not contain {words:?}");
 }

@@ -1,22 +1,22 @@
-//! Tickets: one line that says all that a new node must know, wherever it runs.
+//! Tickets: one-line tokens with everything that a node needs to join a cluster.
 //!
-//! A ticket is `PAXOSKV:` and, in base32 (RFC 4648) without padding, a CRC-32 of what follows, big-endian, and then the
-//! CBOR array `[1, cluster, cluster size, [address], secret?]`. Large letters and digits take the least room in a QR code.
+//! A ticket is `PAXOSKV:` followed by unpadded base32 (RFC 4648). The encoded bytes are a big-endian CRC-32 of the body
+//! and then the body, which is the CBOR array `[1, cluster, cluster size, [address], secret?]`. Upper-case letters and
+//! digits give the smallest QR code.
 
 use data_encoding::BASE32_NOPAD;
 use paxoskv_core::codec::{Head, Reader, Writer};
 use paxoskv_core::{Malformed, Seat};
 
-/// What a ticket begins with.
 const SCHEME: &str = "PAXOSKV:";
 
-/// The version of a ticket's contents that this code writes and reads.
+/// The ticket format version that this crate reads and writes.
 const FORM: u64 = 1;
 
-/// How long the text of a ticket may be, in bytes: more than fits into a QR code.
+/// The maximum length of a ticket's text, in bytes.
 pub const MAX_LEN: usize = 4096;
 
-/// What a new node must know.
+/// The information that a node needs to join a cluster.
 ///
 /// ```
 /// use paxoskv_links::ticket::Ticket;
@@ -34,22 +34,22 @@ pub const MAX_LEN: usize = 4096;
 pub struct Ticket {
     /// The cluster's name.
     pub cluster: String,
-    /// How many seats it has, 1 to 31.
+    /// The number of seats (voting members' slots), from 1 to 31.
     pub cluster_size: u8,
-    /// Where its nodes are: multiaddrs, and for WebSocket `host:port` or `ws://…`.
+    /// Node addresses: multiaddrs for libp2p, and `host:port` or `ws://…` for WebSocket.
     pub addresses: Vec<String>,
-    /// What its secret file holds, if it has a secret.
+    /// The cluster secret, if there is one.
     pub secret: Option<Vec<u8>>,
 }
 
-/// Why a text is no ticket.
+/// The error returned when a ticket cannot be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadTicket {
-    /// It is something else, or a part of one, or has a wrong letter.
-    #[error("this is no whole ticket: copy all of the line that `paxoskv ticket` printed")]
+    /// The text is truncated, mistyped or not a ticket.
+    #[error("invalid or incomplete ticket: copy the whole line that `paxoskv ticket` printed")]
     Broken,
-    /// It is whole, but of another form.
-    #[error("this ticket is of another release: run the one that printed it, or print a new one")]
+    /// The checksum is valid, but the format is not supported.
+    #[error("this ticket is from another release: use that release, or create a new ticket")]
     OtherRelease,
 }
 
