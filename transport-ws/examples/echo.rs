@@ -1,6 +1,5 @@
-//! Two listeners that send every frame back, for the tests in browsers (`tests/browser.rs`): one without a secret, one
-//! with.
-#![cfg_attr(not(target_family = "wasm"), allow(clippy::unwrap_used))] // what cannot listen is of no use
+//! Two echo servers for the browser tests in `tests/browser.rs`: one without a cluster secret and one with.
+#![cfg_attr(not(target_family = "wasm"), allow(clippy::unwrap_used))] // Setup failures are fatal.
 
 #[cfg(target_family = "wasm")]
 fn main() {}
@@ -27,7 +26,7 @@ async fn echo(at: &str, secret: Option<paxoskv_transport_ws::Secret>) {
     let listener = tokio::net::TcpListener::bind(at).await.unwrap();
     let config = WsConfig { listen: Some(listener.local_addr().unwrap()), secret, ..WsConfig::default() };
     let (mut transport, route) = WsTransport::new(config).unwrap();
-    // The tests' page comes from another port each time.
+    // The test page is served from a different port on each run, so skip the origin check.
     let route = route.layer(axum::middleware::map_request(async |mut request: axum::extract::Request| {
         request.headers_mut().remove("origin");
         request

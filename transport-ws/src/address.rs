@@ -1,29 +1,31 @@
-//! Addresses of this transport, and telling them from those of others.
+//! Parsing and formatting of WebSocket addresses.
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
-/// Longest address that is parsed.
+/// The maximum length of an address, in bytes.
 const MAX_LEN: usize = 512;
 
-/// Where a listener is. Two that mean the same are equal: the scheme, the port and the path `/ws` may be left out of
-/// what is parsed, and letters of the host are made small.
+/// The address of a WebSocket listener.
+///
+/// Parsing normalises the address, so equivalent spellings compare equal. The host is converted to lower case and the
+/// path defaults to `/ws`. Either the scheme or the port may be omitted, but not both.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Address {
-    /// Whether it is reached by TLS, `wss://`.
+    /// Whether to connect with TLS (`wss://`).
     pub tls: bool,
-    /// A name or an IP address, that of IPv6 without brackets.
+    /// A host name or an IP address. IPv6 addresses have no brackets.
     pub host: String,
-    /// The port.
+    /// The TCP port.
     pub port: u16,
-    /// The path and query, with the `/` it starts with.
+    /// The path and query, including the leading `/`.
     pub path: String,
 }
 
-/// The text is no address of this transport.
+/// The error returned when a string is not a WebSocket address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not an address of a WebSocket listener: write host:port, ws://host:port or wss://host")]
+#[error("invalid WebSocket address: expected host:port, ws://host:port or wss://host")]
 pub struct NotOurs;
 
 impl From<SocketAddr> for Address {
@@ -33,19 +35,19 @@ impl From<SocketAddr> for Address {
 }
 
 impl Address {
-    /// The host as an IP address, if it is one.
+    /// Returns the host as an IP address, if it is one.
     #[must_use]
     pub fn ip(&self) -> Option<IpAddr> {
         self.host.parse().ok()
     }
 
-    /// Whether the host is an IP address: a name has no colons, and not only digits and points.
+    /// Returns `true` if the host looks like an IP address: it contains a colon, or only digits and dots.
     #[must_use]
     pub fn is_ip(&self) -> bool {
         self.host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') || self.host.contains(':')
     }
 
-    /// `host:port`, with brackets where they are needed.
+    /// Returns `host:port`, with brackets around an IPv6 address.
     #[must_use]
     pub fn authority(&self) -> String {
         if self.host.contains(':') {
@@ -55,14 +57,14 @@ impl Address {
         }
     }
 
-    /// The whole URL, path included.
+    /// Returns the full URL, including the path.
     #[must_use]
     pub fn url(&self) -> String {
         format!("{}://{}{}", if self.tls { "wss" } else { "ws" }, self.authority(), self.path)
     }
 }
 
-/// The short form, which leaves out the usual path.
+/// Formats the URL, omitting the default path `/ws`.
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let url = self.url();
@@ -97,7 +99,7 @@ impl FromStr for Address {
                     80
                 }
             }
-            // Without a scheme it might be anything, so the port must be there.
+            // Without a scheme there is no default port.
             (None, None) => return Err(NotOurs),
         };
         if path.chars().any(|c| !c.is_ascii_graphic() || c == '#') {
@@ -133,17 +135,17 @@ pub(crate) fn split_authority(authority: &str) -> Result<(String, Option<u16>), 
     Ok((host, port))
 }
 
-/// The usual way to write an IPv6 address; none where the text is no such address.
+/// Returns the canonical form of an IPv6 address, or `None` if `text` is invalid.
 #[cfg(not(target_family = "wasm"))]
 fn canonical_ipv6(text: &str) -> Option<String> {
     Some(text.parse::<std::net::Ipv6Addr>().ok()?.to_string())
 }
 
-/// The usual way to write an IPv6 address; none where the text is no such address. The browser can read them, so its
-/// download need not.
+/// Returns the canonical form of an IPv6 address, or `None` if `text` is invalid. Uses the browser's URL parser to keep
+/// the WebAssembly module small.
 #[cfg(target_family = "wasm")]
 fn canonical_ipv6(text: &str) -> Option<String> {
-    // Of a URL, some other letters would be left out, or would end the host.
+    // The URL parser would skip some other characters, or treat them as the end of the host.
     if !text.bytes().all(|byte| byte.is_ascii_hexdigit() || matches!(byte, b':' | b'.')) {
         return None;
     }

@@ -1,4 +1,4 @@
-//! The names of release c282ff8, as aliases of the current API. `docs/reference/compatibility.md` lists what has no
+//! Deprecated aliases for the API of release c282ff8. `docs/reference/compatibility.md` lists the names that have no
 //! alias.
 
 #[doc(hidden)]
@@ -28,7 +28,7 @@ mod native {
 
     use crate::native::{WsConfig, WsTransport};
 
-    /// The link limits were fields of the configuration itself.
+    /// Keeps the link settings accessible as fields of the configuration.
     #[doc(hidden)]
     impl Deref for WsConfig {
         type Target = LinkSettings;

@@ -1,34 +1,34 @@
-//! The proofs of a handshake: with a secret, Noise; see the module `noise`.
+//! Authentication for WebSocket links, using the `noise` module if the cluster has a secret.
 
 use paxoskv_links::handshake::{Prefaces, Proofs, Step};
 use paxoskv_links::{Goodbye, Handshake, NoRandomness, Secret};
 
 use crate::noise::{self, Opener, Sealer};
 
-/// With a secret, what encrypts and decrypts.
+/// A link's encryption and decryption state, or `None` if the cluster has no secret.
 pub type Keys = Option<(Sealer, Opener)>;
 
-/// A side's proofs, as far as they have come.
+/// The state of authentication on one side.
 #[derive(Debug)]
 pub enum Proving {
-    /// Nothing is proven. Without a secret, nothing has to be.
+    /// Waiting for the prefaces. Without a secret, the handshake ends after them.
     Prefaces(Option<Secret>),
-    /// A message of Noise comes next.
+    /// Waiting for the peer's Noise message.
     Noise {
-        /// This side's handshake.
+        /// The Noise handshake state.
         noise: noise::Handshake,
         /// Whether this side opened the connection.
         dialed: bool,
     },
-    /// The dialer's first message may have been recorded elsewhere. Its last one, which comes next, cannot have been.
+    /// Waiting for the dialer's final message, which shows that its first was not a replay.
     Last(Sealer, Opener),
 }
 
-/// One side of a handshake: of the side that opened the connection (`dialed`), or of the other.
+/// Starts a handshake. `dialed` is whether this side opened the connection.
 ///
 /// # Errors
 ///
-/// [`NoRandomness`]
+/// Returns [`NoRandomness`] if the nonce cannot be generated.
 pub fn handshake(dialed: bool, secret: Option<&Secret>) -> Result<Handshake<Proving>, NoRandomness> {
     Handshake::new(dialed, secret.is_some(), false, Proving::Prefaces(secret.cloned()))
 }
@@ -62,7 +62,7 @@ impl Proofs for Proving {
                 Ok(last) if last.is_empty() => Ok(Step::done(vec![], Some((sealer, opener)))),
                 _ => Err(Goodbye::wrong_secret()),
             },
-            Self::Prefaces(_) => Err(Goodbye::faulty("a message came before its time")),
+            Self::Prefaces(_) => Err(Goodbye::faulty("unexpected handshake message")),
         }
     }
 }

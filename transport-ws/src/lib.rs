@@ -1,22 +1,24 @@
-//! Links between PaxosKV nodes over WebSocket.
+//! The WebSocket transport for PaxosKV.
 //!
-//! One WebSocket connection is one link; the side that opened it is the *dialer*, the other the *listener*. A link
-//! comes up in these steps, and the connection of a side that fails one is closed, with the reason:
+//! Each WebSocket connection is one link. The side that opens it is the *dialer*, and the other is the *listener*. A
+//! link is established in these steps; if one fails, the connection is closed with a reason:
 //!
-//! 1. The listener checks `Host` and `Origin` of the upgrade request, since any web page can reach 127.0.0.1.
-//! 2. Both send a [`Preface`](paxoskv_links::Preface): the protocol's version, and whether they have a cluster secret.
-//! 3. With a secret, a Noise handshake (`NNpsk0`) follows, whose pre-shared key is derived from the secret; see [`noise`].
-//! 4. From there on, each binary message is one frame; with a secret it is encrypted.
+//! 1. If the upgrade request has an `Origin` header, the listener checks it and `Host`, because any web page can reach
+//!    127.0.0.1.
+//! 2. Both sides send a [`Preface`](paxoskv_links::Preface) with their protocol version and whether they have a cluster
+//!    secret.
+//! 3. With a secret, they run a Noise handshake (`NNpsk0`) with a pre-shared key derived from it; see [`noise`].
+//! 4. Each further binary message is one frame, encrypted if there is a secret.
 //!
-//! | module | what |
+//! | Module | Contents |
 //! |---|---|
-//! | [`noise`], [`handshake`], [`address`], [`relay`] | the protocol, without I/O: native and wasm32 |
-//! | `native` | sockets: an axum route that listens, and tasks that dial, on tokio |
-//! | `browser` | the browser's sockets, which dial, and wait at nodes for others that cannot dial them |
+//! | [`noise`], [`handshake`], [`address`], [`relay`] | The protocol, without I/O, for native and wasm32 targets |
+//! | `native` | An axum route that accepts links, and Tokio tasks that dial |
+//! | `browser` | Browser sockets, which dial and accept relayed connections |
 //!
-//! What it has in common with other transports is in [`paxoskv_links`]: the secret, prefaces, goodbyes, queues.
+//! [`paxoskv_links`] has the parts shared with other transports: the secret, prefaces, goodbyes and queues.
 //!
-//! Natively, the route shares its port with whatever else the application serves:
+//! On native targets, the route can share a port with the application's own routes:
 //!
 //! ```no_run
 //! # #[cfg(not(target_family = "wasm"))]
@@ -32,7 +34,7 @@
 //! })?;
 //! tokio::spawn(serve(listener, route)); // or merge `route` into a router of your own first
 //! transport.dial(&["127.0.0.1:7402".into()]);
-//! // give `transport` to `Cluster::builder(…).transport(transport)`
+//! // Pass `transport` to `Cluster::builder(…).transport(transport)`
 //! # Ok(()) }
 //! ```
 

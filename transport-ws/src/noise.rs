@@ -1,18 +1,18 @@
-//! Proving the secret, and encrypting with it.
+//! Authentication and encryption with the cluster secret.
 //!
-//! `Noise_NNpsk0_25519_ChaChaPoly_BLAKE2s` (<https://noiseprotocol.org>): no static keys, since the nodes of a cluster
-//! are equals that share one secret; fresh keys for each connection, so a secret that leaks later does not open what
-//! was recorded.
+//! The protocol is `Noise_NNpsk0_25519_ChaChaPoly_BLAKE2s` (<https://noiseprotocol.org>). It needs no static keys,
+//! because all nodes share one secret. Each connection has ephemeral keys, so a secret that leaks later does not
+//! decrypt recorded traffic.
 //!
 //! ```text
-//! dialer → listener   psk, e      only a holder of the secret can make it
+//! dialer → listener   psk, e      proves knowledge of the secret
 //! listener → dialer   e, ee       likewise
-//! dialer → listener   (empty)     first message under the new keys: the dialer is no replay
+//! dialer → listener   (empty)     first message under the new keys: rules out a replay
 //! ```
 //!
-//! A Noise message holds at most 65535 bytes, and a frame may be longer. So a frame is cut into pieces, each with a
-//! first byte that says whether it is the last one, and the encrypted pieces are sent in one WebSocket message. All
-//! pieces but the last one are of full length, so their borders need not be sent.
+//! A Noise message holds at most 65535 bytes, so longer frames are split into pieces. The first byte of each piece
+//! marks whether it is the last. The encrypted pieces are concatenated into one WebSocket message. All but the last
+//! have the maximum length, so no length prefixes are needed.
 
 use std::sync::Arc;
 
@@ -27,40 +27,40 @@ use snow::{Builder, HandshakeState, StatelessTransportState};
 
 const PATTERN: &str = "Noise_NNpsk0_25519_ChaChaPoly_BLAKE2s";
 const PROLOGUE: &[u8] = b"paxoskv transport-ws";
-/// What the pre-shared key is derived for.
+/// The key derivation label for the pre-shared key.
 const KEY: &[u8] = b"paxoskv transport-ws pre-shared key v1\0";
 
-/// Longest Noise message.
+/// The maximum length of a Noise message, in bytes.
 const MAX_MESSAGE: usize = 65535;
-/// The authentication tag of each.
+/// The length of an authentication tag, in bytes.
 const TAG: usize = 16;
-/// What of the frame fits into one message, beside the tag and the byte that says whether it is the last one.
+/// The frame bytes that fit in one Noise message, excluding the tag and the marker byte.
 const MAX_PIECE: usize = MAX_MESSAGE - TAG - 1;
 
 const MORE: u8 = 0;
 const LAST: u8 = 1;
 
-/// How long a message with a frame of so many bytes can get.
+/// Returns the encrypted length of a frame of `frame` bytes.
 #[must_use]
 pub fn sealed_len(frame: usize) -> usize {
     frame + frame.div_ceil(MAX_PIECE).max(1) * (TAG + 1)
 }
 
-/// Why a message could not be encrypted or decrypted. The connection is of no more use.
+/// An encryption or decryption error. The connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Broken {
-    /// It was not made by the holder of the secret at the other end, or not in this order.
-    #[error("a message could not be decrypted: it was changed on the way, or is not of this connection")]
+    /// The message failed authentication: it was forged, modified, replayed or reordered.
+    #[error("a message could not be decrypted: it was modified in transit or belongs to another connection")]
     Forged,
-    /// The pieces of a frame do not fit together.
-    #[error("a frame was cut wrongly")]
+    /// The frame's pieces are incomplete or wrongly marked.
+    #[error("an encrypted frame was split incorrectly")]
     Pieces,
-    /// The keys were used as often as they may be.
-    #[error("the connection's keys are used up; a new connection makes new ones")]
+    /// The nonces for the connection's keys are exhausted.
+    #[error("the connection's encryption keys are exhausted; reconnecting creates new ones")]
     UsedUp,
 }
 
-/// What [`PATTERN`] says, without the code that reads such names.
+/// Builds the parameters for [`PATTERN`] without linking in the name parser.
 fn params() -> NoiseParams {
     let modifiers = HandshakeModifierList { list: vec![HandshakeModifier::Psk(0)] };
     NoiseParams::new(
@@ -73,7 +73,7 @@ fn params() -> NoiseParams {
     )
 }
 
-/// The algorithms of [`PATTERN`], and no others: the download of a browser has all that a resolver could give.
+/// Resolves only the algorithms in [`PATTERN`], to keep the others out of the WebAssembly module.
 struct Algorithms;
 
 impl CryptoResolver for Algorithms {
@@ -94,30 +94,32 @@ impl CryptoResolver for Algorithms {
     }
 }
 
-/// The handshake, one side of it.
+/// One side of a Noise handshake.
 #[derive(Debug)]
 pub struct Handshake {
     state: Box<HandshakeState>,
-    /// The same with another secret, which the listener accepts as well.
+    /// The listener's fallback state for its second accepted secret.
     other: Option<Box<HandshakeState>>,
 }
 
-/// Without the texts of errors that cannot be, such as those about names of patterns: a browser would download them.
+/// Avoids formatting `error`, which would add the text of impossible errors to the WebAssembly module.
 fn failed(error: &snow::Error) -> Goodbye {
     let why = match error {
-        snow::Error::Rng => "there are no random numbers",
-        snow::Error::State(_) => "a message came or went before its time",
-        _ => "the other side sent what is no message of it",
+        snow::Error::Rng => "cannot generate random numbers",
+        snow::Error::State(_) => "message out of order",
+        _ => "the other side sent an invalid message",
     };
     Goodbye::faulty(format!("the encrypted handshake failed: {why}"))
 }
 
 impl Handshake {
-    /// The side that dialed (`dialer`) or the other one, after both prefaces are known.
+    /// Starts a handshake that authenticates the dialer's and the listener's encoded prefaces.
+    ///
+    /// `dialer` is whether this side opened the connection.
     ///
     /// # Errors
     ///
-    /// If there is no randomness.
+    /// Returns a goodbye if the Noise state cannot be initialised.
     pub fn new(secret: &Secret, dialer: bool, dialers: &[u8], listeners: &[u8]) -> Result<Self, Goodbye> {
         let mut prologue = PROLOGUE.to_vec();
         for preface in [dialers, listeners] {
@@ -136,11 +138,11 @@ impl Handshake {
         Ok(Self { state, other: if dialer { None } else { next()? } })
     }
 
-    /// This side's next message.
+    /// Returns the next handshake message to send.
     ///
     /// # Errors
     ///
-    /// If it is not this side's turn, or there is no randomness.
+    /// Returns a goodbye if it is not this side's turn or the random number generator fails.
     pub fn write(&mut self) -> Result<Vec<u8>, Goodbye> {
         let mut message = vec![0; 128];
         let length = self.state.write_message(&[], &mut message).map_err(|error| failed(&error))?;
@@ -148,11 +150,12 @@ impl Handshake {
         Ok(message)
     }
 
-    /// The other side's next message.
+    /// Processes the peer's next handshake message.
     ///
     /// # Errors
     ///
-    /// [`CloseCode::WrongSecret`](paxoskv_links::CloseCode::WrongSecret) if it was made with another secret.
+    /// Returns a goodbye if the message is malformed or out of turn. Its code is
+    /// [`CloseCode::WrongSecret`](paxoskv_links::CloseCode::WrongSecret) if authentication fails.
     pub fn read(&mut self, message: &[u8]) -> Result<(), Goodbye> {
         let mut payload = vec![0; message.len()];
         let mut read = self.state.read_message(message, &mut payload);
@@ -166,11 +169,11 @@ impl Handshake {
         })
     }
 
-    /// The two directions, once all messages of the handshake are through.
+    /// Completes the handshake and returns the state for each direction.
     ///
     /// # Errors
     ///
-    /// If they are not.
+    /// Returns a goodbye if handshake messages are still outstanding.
     pub fn finish(self) -> Result<(Sealer, Opener), Goodbye> {
         let state = self.state.into_stateless_transport_mode().map_err(|error| failed(&error))?;
         let state = Arc::new(state);
@@ -178,21 +181,21 @@ impl Handshake {
     }
 }
 
-/// Encrypts what goes out.
+/// Encrypts outgoing frames.
 #[derive(Debug)]
 pub struct Sealer {
     state: Arc<StatelessTransportState>,
     nonce: u64,
 }
 
-/// Decrypts what comes in.
+/// Decrypts incoming frames.
 #[derive(Debug)]
 pub struct Opener {
     state: Arc<StatelessTransportState>,
     nonce: u64,
 }
 
-/// The highest nonce is reserved (Noise §5.1); no connection gets there, and one that did must not wrap.
+/// The highest nonce is reserved (Noise §5.1). It is unreachable in practice, but the counter must never wrap.
 fn advance(nonce: &mut u64) -> Result<u64, Broken> {
     let now = *nonce;
     *nonce = now.checked_add(1).ok_or(Broken::UsedUp)?;
@@ -204,7 +207,7 @@ impl Sealer {
     ///
     /// # Errors
     ///
-    /// [`Broken::UsedUp`].
+    /// Returns [`Broken::UsedUp`] if the nonces are exhausted.
     pub fn seal(&mut self, frame: &[u8]) -> Result<Vec<u8>, Broken> {
         let mut out = vec![0; sealed_len(frame.len())];
         let mut filled = 0;
@@ -228,11 +231,11 @@ impl Sealer {
 }
 
 impl Opener {
-    /// Decrypts a message to the frame in it.
+    /// Decrypts a message and returns its frame.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if it is not the next message of the other side.
+    /// Returns [`Broken`] unless the message is intact and the next in the peer's sequence.
     pub fn open(&mut self, message: &[u8]) -> Result<Vec<u8>, Broken> {
         let mut frame = Vec::with_capacity(message.len());
         let mut piece = vec![0; message.len().min(MAX_MESSAGE)];

@@ -1,17 +1,17 @@
-//! Reaching a node that cannot listen: a browser tab, or a process behind a NAT.
+//! Relaying to nodes that cannot listen, such as browser tabs and processes behind a NAT.
 //!
-//! Such a node *waits* at a node that it can reach, with a WebSocket of its own beside its link. The address that it
-//! gives to others is that node's, and its own name there. A node that dials that address is joined to it: the node in
-//! the middle, the relay, passes messages on from one WebSocket to the other and back. The two do the usual handshake over
-//! that, from the preface on; so with a secret the relay carries what it cannot read, though it holds the secret, too.
+//! Such a node *waits* at a reachable node, the relay, on a WebSocket separate from its link. It advertises the relay's
+//! address combined with its own name. When a peer dials that address, the relay forwards messages between the two
+//! WebSockets. The two nodes run the full handshake end to end, so with a secret a passive relay cannot read the
+//! traffic, even though it has the secret too.
 //!
-//! | request | sent by |
+//! | Request | Sent by |
 //! |---|---|
-//! | `GET …/ws/relay/NAME/wait` | the node that waits; an empty message says that another one has come |
-//! | `GET …/ws/relay/NAME` | a node that dials it |
+//! | `GET …/ws/relay/NAME/wait` | The waiting node; an empty message notifies it that a peer has connected |
+//! | `GET …/ws/relay/NAME` | A node that dials it |
 //!
-//! A name is 16 random bytes and 16 more that prove that a member made it, in hexadecimal. A node that dials keeps
-//! trying, so the other need not wait at the very moment.
+//! A name is 16 random bytes and a 16-byte proof that a member created it, in hexadecimal. Dialers retry, so the target
+//! need not be waiting at the first attempt.
 
 use std::fmt;
 use std::str::FromStr;
@@ -23,15 +23,15 @@ use sha2::{Digest, Sha256};
 
 use crate::address::Address;
 
-/// What the key of names is derived for.
+/// The key derivation label for name proofs.
 const KEY: &[u8] = b"paxoskv transport-ws relay v1\0";
 
-/// How long each half of a name is, in bytes.
+/// The length of a name's ID and of its proof, in bytes.
 const HALF: usize = 16;
 
-/// What a node that waits is called at the relay where it waits.
+/// The name under which a node waits at a relay.
 ///
-/// Two names are compared by their ids alone, after [`is_of`](Self::is_of) has shown that a member made them.
+/// To compare names, authenticate them with [`is_of`](Self::is_of) and then compare their IDs.
 #[derive(Clone, Copy, Debug)]
 pub struct Name {
     id: [u8; HALF],
@@ -39,33 +39,34 @@ pub struct Name {
 }
 
 impl Name {
-    /// A name of these random bytes, for a cluster with this secret or without one.
+    /// Creates a name from a random `id` and the cluster secret, if there is one.
     #[must_use]
     pub fn new(id: [u8; HALF], secret: Option<&Secret>) -> Self {
         let proof = secret.map_or([0; HALF], |secret| prove(&id, secret));
         Self { id, proof: Proof::new(proof) }
     }
 
-    /// Whether a member of the cluster with this secret, or of one without, made it.
+    /// Returns `true` if the name was created with one of the accepted secrets, or without a secret if `secret` is
+    /// `None`.
     #[must_use]
     pub fn is_of(&self, secret: Option<&Secret>) -> bool {
         let made = |secret: Option<&Secret>| Self::new(self.id, secret).proof.matches(self.proof.as_bytes());
         secret.map_or_else(|| made(None), |secret| secret.accepted().any(|secret| made(Some(&secret))))
     }
 
-    /// The random half, which no other node has.
+    /// Returns the random ID, which is unique to the node.
     #[must_use]
     pub fn id(&self) -> [u8; HALF] {
         self.id
     }
 
-    /// Where others reach the node that waits by this name at a relay.
+    /// Returns the address that peers dial to reach this name through the relay `node`.
     #[must_use]
     pub fn at(&self, node: &Address) -> Address {
         Address { path: format!("{}/relay/{self}", path_of(node)), ..node.clone() }
     }
 
-    /// Where it waits.
+    /// Returns the address at which this name's owner waits at the relay `node`.
     #[must_use]
     pub fn waits_at(&self, node: &Address) -> Address {
         let Address { path, .. } = self.at(node);
@@ -73,8 +74,8 @@ impl Name {
     }
 }
 
-/// What proves that a member made a name. Both parts that are hashed are of fixed length, and only a half of the hash is
-/// shown, so nothing can be appended.
+/// Computes a name's proof. Both inputs have a fixed length and the hash is truncated, which rules out length
+/// extension.
 fn prove(id: &[u8; HALF], secret: &Secret) -> [u8; HALF] {
     let hash: [u8; 2 * HALF] = Sha256::new().chain_update(secret.key(KEY)).chain_update(id).finalize().into();
     let mut proof = [0; HALF];
@@ -87,21 +88,21 @@ fn path_of(node: &Address) -> &str {
     node.path.split('?').next().unwrap_or_default().trim_end_matches('/')
 }
 
-/// By what name a node waits at this address, if it is one of those.
+/// Returns the name in a relay address, or `None` for any other address.
 #[must_use]
 pub fn name_in(address: &Address) -> Option<Name> {
     let (route, name) = address.path.rsplit_once('/')?;
     if route.ends_with("/relay") { name.parse().ok() } else { None }
 }
 
-/// Whether that is the address of a node that waits at a relay, rather than of one that listens.
+/// Returns `true` if the address leads to a node behind a relay.
 #[must_use]
 pub fn is_relayed(address: &Address) -> bool {
     name_in(address).is_some()
 }
 
-/// Whether an address may lead to another node another time: a host name can stand for several machines, an IP address
-/// and a place at a relay cannot.
+/// Whether the address may lead to a different node next time. A host name can resolve to several machines; an IP
+/// address or a relay name cannot.
 pub(crate) fn may_vary(address: &Address) -> bool {
     !address.is_ip() && !is_relayed(address)
 }
@@ -112,9 +113,9 @@ impl fmt::Display for Name {
     }
 }
 
-/// The text is no name.
+/// The error returned when a string is not a relay name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not the name of a node that waits at a relay")]
+#[error("invalid relay name")]
 pub struct NoName;
 
 impl FromStr for Name {

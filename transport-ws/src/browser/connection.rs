@@ -1,4 +1,4 @@
-//! A connection, from dialing to its end, and when it is made anew.
+//! The state of a connection, and when to redial it.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use crate::address::Address;
 use crate::handshake::{Keys, Proving};
 use crate::relay::is_relayed;
 
-/// What the pause before dialing grows to where a relay is in between. A browser notes each failure in the page's
-/// console, and the node that waited there may be gone for ever.
+/// The maximum redial delay for relayed connections. The browser logs every failure to the console, and the node behind
+/// the relay may be gone for good.
 const RELAYED_CAP: Duration = Duration::from_secs(10);
 
 /// Where a connection leads.
@@ -20,46 +20,46 @@ const RELAYED_CAP: Duration = Duration::from_secs(10);
 pub(super) enum Target {
     /// To the node at that address.
     At(Address),
-    /// To a relay, to wait there for others that reach this node through it.
+    /// To a relay, to wait for incoming connections.
     WaitsAt(Address),
-    /// To a node that came through a relay, by the number of the socket.
+    /// To a node that connected through a relay, identified by socket number.
     Came(u64),
 }
 
 pub(super) struct Connection {
     pub(super) since: Duration,
-    /// In a row.
+    /// Consecutive failed attempts.
     pub(super) failures: u32,
     pub(super) state: State,
 }
 
 pub(super) enum State {
-    /// Dialed at that moment.
+    /// Waiting until this time to dial.
     Pausing(Duration),
-    /// Waits for another node to come.
+    /// Waiting at a relay for a peer.
     Waiting {
         socket: Socket,
-        /// When it is given up, unless the relay has answered.
+        /// The deadline for opening the socket; `None` once it is open.
         until: Option<Duration>,
     },
     Handshake {
         socket: Socket,
-        /// Taken out only while it handles a message.
+        /// `None` only while a message is being handled.
         handshake: Option<Handshake<Proving>>,
-        /// Given up then.
+        /// The handshake's deadline.
         until: Duration,
     },
     Up(Up),
-    /// Dialed again when this link is down.
+    /// Redial when this link goes down.
     After(LinkId),
-    /// Leads back to this node, or is not wanted any more.
+    /// The target is this node, or is no longer needed.
     Never,
 }
 
 pub(super) struct Up {
     pub(super) socket: Socket,
     pub(super) link: LinkId,
-    /// Names the connection on both sides.
+    /// The connection ID, which is the same on both sides.
     pub(super) connection: Nonce,
     pub(super) keys: Keys,
     pub(super) since: Duration,
@@ -68,9 +68,9 @@ pub(super) struct Up {
 /// When to dial again.
 pub(super) enum Next {
     AtOnce,
-    /// After a pause that grows with each failure.
+    /// After a delay that grows with each failure.
     Backoff,
-    /// After the long pause that follows a refusal.
+    /// After the longer delay that follows a refusal.
     Refused,
     /// When this link is down.
     After(LinkId),
@@ -82,7 +82,7 @@ impl Connection {
         Self { since: now, failures: 0, state: State::Pausing(now) }
     }
 
-    /// When something is to be done by itself.
+    /// The time of the next dial attempt or timeout.
     pub(super) fn due(&self) -> Option<Duration> {
         match &self.state {
             State::Pausing(until) | State::Handshake { until, .. } => Some(*until),
@@ -108,7 +108,7 @@ impl Connection {
         if let State::Up(up) = &mut self.state { Some(up) } else { None }
     }
 
-    /// What was here has come to its end, and is returned.
+    /// Schedules the next attempt and returns the previous state.
     pub(super) fn end(
         &mut self,
         target: &Target,

@@ -1,4 +1,4 @@
-//! What is done when something happens to a connection, or when its time has come.
+//! Handling of socket events and timeouts.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl<C: Timer> WebSockets<C> {
         self.last_socket += 1;
         let socket = match Socket::dial(&url, self.last_socket, &self.inbox) {
             Ok(socket) => socket,
-            // That will not change: a page that came by https may not dial without TLS, say.
+            // A permanent error: for example, an HTTPS page may not connect without TLS.
             Err(Forbidden(reason)) => return self.unreachable(target, Failure::Refused(reason)),
         };
         let until = now + self.settings.handshake_timeout;
@@ -59,7 +59,7 @@ impl<C: Timer> WebSockets<C> {
                 let (address, reason) = (address.to_string(), failure.reason().to_owned());
                 self.events.push_back(Event::Unreachable { address, reason, refused });
             }
-            // Of no concern to the core: it has a link to that node, or is notified that there is none.
+            // Not reported: the core learns about the relay from its own link to it.
             Target::WaitsAt(_) => drop(connection.end(target, now, &Next::Backoff, &self.settings)),
             Target::Came(_) => drop(self.connections.remove(target)),
         }
@@ -97,7 +97,7 @@ impl<C: Timer> WebSockets<C> {
                 }
             }
             SocketEvent::Message(ready) if ready.is_empty() => {
-                // From here on this is a connection like any other, and the next one waits.
+                // This socket becomes an ordinary connection, and a new one takes over waiting.
                 let ended = connection.end(target, now, &Next::AtOnce, &self.settings);
                 let State::Waiting { socket, .. } = ended else { return };
                 let Ok(handshake) = handshake(false, self.secret.as_ref()) else { return };
@@ -138,7 +138,7 @@ impl<C: Timer> WebSockets<C> {
         match step {
             Ok(step) => {
                 for message in &step.send {
-                    // If it cannot be sent, the browser closes the socket.
+                    // If sending fails, the browser closes the socket.
                     socket.send(message);
                 }
                 match step.next {
@@ -184,7 +184,7 @@ impl<C: Timer> WebSockets<C> {
             }
             SocketEvent::Invalid(why) => LinkEnd::ClosedHere(CloseReason::Faulty(why.to_owned())),
             SocketEvent::Closed { code: 1006, .. } => {
-                LinkEnd::Broken("the connection ended without a goodbye".into())
+                LinkEnd::Broken("the connection closed unexpectedly".into())
             }
             SocketEvent::Closed { code, reason } => {
                 LinkEnd::ClosedThere(CloseCode::from_number(code), reason)
@@ -193,7 +193,7 @@ impl<C: Timer> WebSockets<C> {
         self.end(target, &end);
     }
 
-    /// Takes a link down, with a goodbye where the other side does not know yet.
+    /// Takes a link down, and sends a goodbye if this side is closing it.
     pub(super) fn end(&mut self, target: &Target, end: &LinkEnd) {
         let now = self.timer.now();
         let next = self.next(target, end);
@@ -217,8 +217,8 @@ impl<C: Timer> WebSockets<C> {
                 other.state = State::Pausing(now);
             }
         }
-        // A node that waits at a relay sends nothing that would be missed there, nor does it notice that the relay is
-        // gone, as its link does.
+        // The waiting socket sends nothing, so it cannot detect a dead relay. Restart it when the link to the relay
+        // fails.
         if let (Target::At(relay), Next::Backoff) = (target, next) {
             let waits = Target::WaitsAt(relay.clone());
             let waiting = self.connections.get_mut(&waits).filter(|waiting| waiting.socket().is_some());
@@ -228,11 +228,11 @@ impl<C: Timer> WebSockets<C> {
         }
     }
 
-    /// When a target whose link has ended is dialed again.
+    /// When to redial a target whose link has ended.
     fn next(&self, target: &Target, end: &LinkEnd) -> Next {
         match end.redial() {
             _ if matches!(end, LinkEnd::ClosedHere(CloseReason::Leaving)) => Next::Never,
-            // A host name may stand for several nodes, and leads elsewhere another time.
+            // A host name may resolve to another node next time.
             Redial::Itself => match target {
                 Target::At(address) if may_vary(address) => Next::Refused,
                 _ => Next::Never,
@@ -255,7 +255,7 @@ impl<C: Timer> WebSockets<C> {
         self.links().find(|up| up.link == link)
     }
 
-    /// The goodbye for the other side, where it does not know yet.
+    /// The goodbye to send, if this side is closing the link.
     fn goodbye(&self, end: &LinkEnd) -> Option<Goodbye> {
         let LinkEnd::ClosedHere(closing) = end else { return None };
         let kept = match closing {
@@ -265,7 +265,7 @@ impl<C: Timer> WebSockets<C> {
         Some(Goodbye::closing(closing, kept))
     }
 
-    /// Takes all down, and dials no more.
+    /// Closes all connections and stops dialling.
     pub(super) fn leave(&mut self, reason: &str) {
         self.leaving = true;
         for (_, connection) in std::mem::take(&mut self.connections) {
@@ -277,11 +277,11 @@ impl<C: Timer> WebSockets<C> {
     }
 }
 
-/// What a socket's end says before there is a link.
+/// Interprets a close event received before the link is up.
 fn closed_there(code: u16, reason: &str) -> Failure {
     match code {
         1006 => Failure::Broken(
-            "cannot connect, and the browser does not say why: there may be no node, or it does not allow this \
+            "cannot connect (the browser gives no reason): check that the node is running and allows this \
              page's origin (--allow-origin)"
                 .into(),
         ),

@@ -1,4 +1,4 @@
-//! The page's going away.
+//! Detection of the `pagehide` event.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -10,8 +10,8 @@ use web_sys::EventTarget;
 
 use super::socket::Inbox;
 
-/// Records that the page has gone away, which a worker is not notified of. A page that has something to do before the
-/// links go down does so on `pagehide`, capturing: that comes first.
+/// Records that `pagehide` has fired; workers do not receive it. A page that must act before the links go down should
+/// use a capturing `pagehide` listener, which runs first.
 pub(super) struct Hiding {
     hidden: Rc<Cell<bool>>,
     noted: Closure<dyn FnMut()>,
@@ -23,11 +23,11 @@ impl Hiding {
         let (note, inbox) = (Rc::clone(&hidden), Rc::clone(inbox));
         let noted = Closure::new(move || {
             note.set(true);
-            // The core polls at once, before the page stands still.
+            // Make the core poll before the page is frozen.
             inbox.borrow_mut().wake();
         });
         let global: EventTarget = js_sys::global().unchecked_into();
-        // Fails where the function is none.
+        // Fails only if the callback is not a function.
         let _ = global.add_event_listener_with_callback("pagehide", function(&noted));
         Self { hidden, noted }
     }

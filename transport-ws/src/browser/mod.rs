@@ -1,17 +1,17 @@
-//! The browser's sockets.
+//! The WebSocket transport for browsers.
 //!
-//! A browser can dial and cannot listen, and its sockets report by callbacks. These fill an inbox; all else
-//! happens when the core polls [`WebSockets`], so there are no tasks.
+//! A browser can dial but not listen. Socket callbacks only fill an inbox, and all other work happens when the core
+//! polls [`WebSockets`], so there are no tasks.
 //!
-//! | file | what |
+//! | File | Contents |
 //! |---|---|
-//! | `socket` | a socket, and the inbox |
-//! | `connection` | a connection, from dialing to its end, and when it is made anew |
-//! | `events` | what is done when something happens to one |
-//! | `hiding` | the page's going away |
+//! | `socket` | The socket wrapper and the inbox |
+//! | `connection` | Connection state and redial scheduling |
+//! | `events` | Handling of socket events and timeouts |
+//! | `hiding` | Detection of `pagehide` |
 //!
-//! Two things differ from the native side. A browser cannot be asked to read no further, so a node that is flooded
-//! cuts the link; and a page does not learn why a connection failed.
+//! There are two differences from the native transport. Browser sockets have no receive backpressure, so a flooded node
+//! closes the link. Also, the browser does not reveal why a connection failed.
 
 mod connection;
 mod events;
@@ -40,27 +40,27 @@ use connection::{Connection, Target, Up};
 use hiding::Hiding;
 use socket::{Inbox, Socket, SocketEvent};
 
-/// How often to check whether a link that is being closed has sent what is queued.
+/// The interval at which a flush checks the sockets' send buffers.
 const FLUSH_CHECK: Duration = Duration::from_millis(5);
-/// At how many relays to wait for others.
+/// The maximum number of relays to wait at.
 const RELAYS: usize = 8;
 
 type Sleep = Pin<Box<dyn Future<Output = ()>>>;
 
-/// Links over WebSocket from a browser's window or worker to native nodes, which it dials.
+/// A transport that dials native nodes over WebSocket from a browser window or worker.
 ///
-/// Dropping it takes all links down, and so does the page's going away, also where the browser keeps the page for
-/// going back: nothing is dialed any more then.
+/// Dropping it closes all links. So does leaving the page, even if the page enters the back/forward cache; the
+/// transport does not dial again afterwards.
 pub struct WebSockets<C> {
     secret: Option<Secret>,
     settings: LinkSettings,
     timer: C,
-    /// What this node is called where it waits.
+    /// This node's name at relays.
     name: Name,
     waits: bool,
     inbox: Rc<RefCell<Inbox>>,
     connections: Map<Target, Connection>,
-    /// Sockets that still say goodbye, and until when they may.
+    /// Closing sockets and their deadlines.
     closing: Map<u64, (Socket, Duration)>,
     last_socket: u64,
     last_link: u64,
@@ -78,9 +78,9 @@ impl<C> fmt::Debug for WebSockets<C> {
 }
 
 impl<C: Timer + Clone + 'static> WebSockets<C> {
-    /// A transport for a cluster with that secret, or with none.
+    /// Creates a transport with an optional cluster secret.
     pub fn new(secret: Option<Secret>, timer: C) -> Self {
-        // Without random numbers nothing is dialed either, since each handshake needs one.
+        // The fallback is never used on the wire: without randomness, every handshake fails too.
         let name = Name::new(random().unwrap_or_default(), secret.as_ref());
         let inbox = Rc::default();
         let hiding = Hiding::new(&inbox);
@@ -103,26 +103,28 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
         }
     }
 
-    /// Makes room in each link's queue for messages of up to `max_frame` bytes.
+    /// Sizes each link's send queue for messages of up to `max_frame` bytes.
     #[must_use]
     pub fn max_frame(mut self, max_frame: usize) -> Self {
         self.settings = self.settings.clone().with_max_frame(max_frame);
         self
     }
 
-    /// Waits at the nodes that it dials for others to reach it through them: for a node with a seat, which others that
-    /// cannot listen either have to be linked to. See [`relay`](crate::relay).
+    /// Makes this node reachable through the nodes that it dials.
+    ///
+    /// Enable this for a node that holds a seat, so that other nodes that cannot listen can link to it. See
+    /// [`relay`](crate::relay).
     #[must_use]
     pub fn wait_at_relays(mut self) -> Self {
         self.waits = true;
         self
     }
 
-    /// Does what there is to do.
+    /// Handles pending socket events and expired timers, then arms the next timer.
     fn work(&mut self, cx: &mut Context<'_>) {
         self.inbox.borrow_mut().waker = Some(cx.waker().clone());
         if self.hiding.is_hidden() && !self.leaving {
-            self.leave("the page has gone away");
+            self.leave("the page was unloaded");
         }
         loop {
             while let Some((socket, event)) = self.next_event() {
@@ -157,7 +159,7 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
     }
 
     fn sleep(&mut self, until: Duration, cx: &mut Context<'_>) -> Poll<()> {
-        // While flushing, the next check moves on; the one that is set will do.
+        // During a flush the deadline moves on every poll, so keep the earlier timer.
         let set =
             self.sleeping.take().filter(|(at, _)| *at == until || self.flush_until.is_some() && *at < until);
         let (at, mut sleep) = set.unwrap_or_else(|| {
@@ -188,7 +190,7 @@ impl<C> WebSockets<C> {
         name_in(address).is_some_and(|name| name.id() == self.name.id())
     }
 
-    /// Whether there is room for one more address; the latest of those that never answer makes some.
+    /// Returns whether another address fits, evicting the newest persistently failing one if necessary.
     fn make_room(&mut self) -> bool {
         if self.addresses().count() < self.settings.max_addresses {
             return true;
@@ -204,7 +206,7 @@ impl<C> WebSockets<C> {
 }
 
 impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
-    /// Others can dial a browser only through a node where it waits.
+    /// Returns this node's relay addresses, which are the only way to reach a browser.
     fn addresses(&self) -> Vec<String> {
         let waits = self.connections.keys().filter_map(|target| match target {
             Target::WaitsAt(node) => Some(self.name.at(node).to_string()),
@@ -246,8 +248,8 @@ impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
         };
         let sent = message.is_some_and(|message| up.socket.send(&message));
         if !sent {
-            // What is sealed has its target in order, so the link is of no more use.
-            self.close(link, CloseReason::Faulty("the browser does not send".into()));
+            // Encrypted messages must arrive in sequence, so the link cannot survive a lost one.
+            self.close(link, CloseReason::Faulty("the browser failed to send a message".into()));
         }
     }
 

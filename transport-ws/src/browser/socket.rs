@@ -1,6 +1,6 @@
-//! One of the browser's sockets.
+//! A wrapper for the browser's `WebSocket`.
 //!
-//! Its events go into an inbox that all sockets of a transport share, and are handled when the core polls.
+//! The sockets of a transport share an inbox of events, which is processed when the core polls.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -14,14 +14,13 @@ use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
 use web_sys::{BinaryType, CloseEvent, Event, MessageEvent, WebSocket};
 
-/// Bytes that may wait in the inbox. A browser cannot be asked to stop reading.
+/// The inbox's capacity, in bytes. Browser sockets have no receive backpressure.
 const WAITING: usize = 64 << 20;
 
-/// Something that happened to a socket.
 pub(super) enum SocketEvent {
     Opened,
     Message(Vec<u8>),
-    /// What is no frame, or more than may wait.
+    /// A text message, or a message that overflowed the inbox.
     Invalid(&'static str),
     Closed {
         code: u16,
@@ -41,7 +40,7 @@ impl Inbox {
     fn push(&mut self, socket: u64, event: SocketEvent) {
         let event = match event {
             SocketEvent::Message(bytes) if self.waiting + bytes.len() > WAITING => {
-                SocketEvent::Invalid("more was sent than this node can take in")
+                SocketEvent::Invalid("the receive buffer overflowed")
             }
             SocketEvent::Message(bytes) => {
                 self.waiting += bytes.len();
@@ -68,7 +67,7 @@ impl Inbox {
     }
 }
 
-/// A socket, whose connection is closed when this is dropped.
+/// A socket that closes on drop.
 pub(super) struct Socket {
     inner: WebSocket,
     number: u64,
@@ -77,14 +76,14 @@ pub(super) struct Socket {
     _closed: Listener,
 }
 
-/// Of one type for all events, since a browser downloads the code of each type.
+/// One closure type for all events, because each type adds code to the WebAssembly module.
 type Listener = Closure<dyn FnMut(Event)>;
 
-/// Why the browser will not even try.
+/// Why the browser refused to create a socket.
 pub(super) struct Forbidden(pub(super) String);
 
 impl Socket {
-    /// Dials. It has that number in the inbox.
+    /// Opens a socket whose events are tagged with `number` in the inbox.
     pub(super) fn dial(url: &str, number: u64, inbox: &Rc<RefCell<Inbox>>) -> Result<Self, Forbidden> {
         let inner = WebSocket::new(url).map_err(|error| Forbidden(describe(&error)))?;
         inner.set_binary_type(BinaryType::Arraybuffer);
@@ -94,11 +93,11 @@ impl Socket {
             let message: &MessageEvent = message.unchecked_ref();
             let event = match message.data().dyn_ref::<ArrayBuffer>() {
                 Some(buffer) => SocketEvent::Message(Uint8Array::new(buffer).to_vec()),
-                None => SocketEvent::Invalid("a text message came where frames are binary"),
+                None => SocketEvent::Invalid("received a text message instead of a binary frame"),
             };
             messages.borrow_mut().push(number, event);
         });
-        // An error says nothing, and this follows it.
+        // No error handler is needed: error events carry no detail, and a close event follows.
         let closed = Listener::new(move |event: Event| {
             let event: &CloseEvent = event.unchecked_ref();
             let event = SocketEvent::Closed { code: event.code(), reason: printable(&event.reason()) };
@@ -110,12 +109,12 @@ impl Socket {
         Ok(Self { inner, number, _opened: opened, _message: message, _closed: closed })
     }
 
-    /// By what number the inbox knows it.
+    /// The tag of this socket's events in the inbox.
     pub(super) fn number(&self) -> u64 {
         self.number
     }
 
-    /// Whether the browser has taken it.
+    /// Returns whether the browser accepted the message.
     pub(super) fn send(&self, message: &[u8]) -> bool {
         self.inner.send_with_u8_array(message).is_ok()
     }
@@ -125,9 +124,9 @@ impl Socket {
         self.inner.buffered_amount() as usize
     }
 
-    /// Begins to close it, after what was sent has gone out.
+    /// Closes the socket once buffered messages are sent.
     pub(super) fn close(&self, goodbye: &Goodbye) {
-        // Scripts may not send the codes of the standard itself.
+        // Scripts may only send code 1000 and codes 3000 to 4999.
         let number = match goodbye.code {
             CloseCode::Leaving => 1000,
             CloseCode::TooBig => CloseCode::Faulty.number(),
@@ -142,7 +141,7 @@ impl Drop for Socket {
         self.inner.set_onopen(None);
         self.inner.set_onmessage(None);
         self.inner.set_onclose(None);
-        // Does nothing where it is being closed already.
+        // No effect if the socket is already closing.
         let _ = self.inner.close();
     }
 }
@@ -150,6 +149,6 @@ impl Drop for Socket {
 fn describe(error: &JsValue) -> String {
     let message =
         Reflect::get(error, &"message".into()).ok().and_then(|text| text.dyn_into::<JsString>().ok());
-    let message = message.map_or_else(|| "it does not say why".into(), String::from);
-    format!("the browser does not dial: {message}")
+    let message = message.map_or_else(|| "no reason given".into(), String::from);
+    format!("the browser refused to connect: {message}")
 }

@@ -1,4 +1,4 @@
-//! Settings.
+//! Configuration of the native transport.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,29 +7,34 @@ use paxoskv_links::{LinkSettings, NoRandomness, Secret};
 
 use crate::noise;
 
-/// How a [`WsTransport`](super::WsTransport) is to behave. The defaults are fit for use.
+/// Configuration for a [`WsTransport`](super::WsTransport). The defaults suit most deployments.
 #[derive(Clone, Debug)]
 pub struct WsConfig {
-    /// The address that the application's listener is really bound to; none if this node only dials. The address
-    /// for others is made from it; where its IP is unspecified (`0.0.0.0`, `::`), from the local IPs of links.
+    /// The address that the application's listener is bound to, or `None` if this node only dials.
+    ///
+    /// It is advertised to other nodes. If its IP is unspecified (`0.0.0.0` or `::`), the local IPs of the node's
+    /// connections are advertised instead.
     pub listen: Option<SocketAddr>,
-    /// The cluster's secret. Without it, every node that reaches the listener comes in.
+    /// The cluster secret. Without one, any node that can reach the listener is accepted.
     pub secret: Option<Secret>,
-    /// Origins of web pages that may connect, such as `https://example.org`, beside pages of this listener itself.
+    /// The origins of web pages that may connect, such as `https://example.org`. The listener's own origin is always
+    /// allowed.
     pub allow_origins: Vec<String>,
-    /// Names under which the listener may be addressed, beside IP addresses and `localhost`.
+    /// The host names allowed in the `Host` header, in addition to IP addresses and `localhost`.
     pub allow_hosts: Vec<String>,
-    /// Limits and times of links.
+    /// Link limits and timeouts.
     pub link: LinkSettings,
-    /// How many others may wait here to be reached through this node, or be joined to another one. 256; 0 turns that off.
+    /// The maximum number of connections that wait at this node or are relayed by it; 0 disables relaying. Default:
+    /// 256.
     pub max_relays: usize,
-    /// Whether to wait, at the nodes that this one dials, for others to reach it through them: for a node that cannot
-    /// listen and holds a seat.
+    /// Whether to be reachable through the nodes that this one dials. Enable this for a node that holds a seat but
+    /// cannot listen. Default: `false`.
     pub wait_at_relays: bool,
-    /// How often a node that waits here to be reached gets a ping. A node that gets none three times as long waits anew.
-    /// 20 s.
+    /// The interval between pings to nodes that wait at this relay. A waiting node reconnects after three intervals
+    /// without a ping. Default: 20 s.
     pub relay_ping_interval: Duration,
-    /// Certificates (DER) to trust for `wss://` beside those of the system, or of `SSL_CERT_FILE` if that is set.
+    /// Additional root certificates (DER) for `wss://`. They supplement the system's roots, or those in `SSL_CERT_FILE`
+    /// if it is set.
     pub extra_roots: Vec<Vec<u8>>,
 }
 
@@ -50,28 +55,30 @@ impl Default for WsConfig {
 }
 
 impl WsConfig {
-    /// Longest WebSocket message: a frame as it is on the wire.
+    /// The maximum WebSocket message size: the largest frame plus encryption overhead.
     pub(super) fn max_message(&self) -> usize {
         let max_frame = self.link.max_frame;
         let wire = if self.secret.is_some() { noise::sealed_len(max_frame) } else { max_frame };
-        // The handshake's messages have to fit, however short frames are.
+        // Handshake messages must fit even if `max_frame` is small.
         wire.max(1024)
     }
 }
 
-/// Why a transport could not be set up.
+/// The error returned when a transport cannot be created.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SetupError {
-    /// There is no runtime to run on.
-    #[error("the WebSocket transport needs a tokio runtime: create it inside of one")]
+    /// The transport was created outside a Tokio runtime.
+    #[error("the WebSocket transport needs a tokio runtime: create it inside one")]
     NoRuntime,
-    /// The system gave no random numbers.
+    /// The system's random number generator failed.
     #[error(transparent)]
     NoRandomness(#[from] NoRandomness),
-    /// An allowed origin is none.
-    #[error("{0:?} is no origin: write scheme://host or scheme://host:port, such as https://example.org")]
+    /// An entry of [`WsConfig::allow_origins`] is invalid.
+    #[error(
+        "invalid origin {0:?}: expected scheme://host or scheme://host:port, such as https://example.org"
+    )]
     Origin(String),
-    /// An allowed host is none.
-    #[error("{0:?} is no host name: write it without scheme and port, such as example.org")]
+    /// An entry of [`WsConfig::allow_hosts`] is invalid.
+    #[error("invalid host name {0:?}: expected a name without scheme or port, such as example.org")]
     Host(String),
 }

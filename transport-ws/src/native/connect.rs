@@ -1,4 +1,4 @@
-//! One attempt to reach an address: TCP, TLS where wanted, the upgrade, the handshake.
+//! One connection attempt: TCP, optional TLS, the WebSocket upgrade and the handshake.
 
 use std::net::SocketAddr;
 
@@ -17,7 +17,7 @@ use super::socket::{Gate, Socket, socket_config};
 use super::tls;
 use crate::address::Address;
 
-/// Dials, in bounded time. `turn` counts the attempts that came to nothing.
+/// Connects within the handshake timeout. `turn` is the number of failed attempts so far.
 pub(super) async fn connect(hub: &Hub, address: &Address, turn: u32) -> Result<Ready, Failure> {
     let allowed = hub.settings().handshake_timeout;
     match timeout(allowed, try_connect(hub, address, turn)).await {
@@ -34,12 +34,12 @@ async fn try_connect(hub: &Hub, address: &Address, turn: u32) -> Result<Ready, F
     establish(open(hub, address, turn).await?, hub, true).await
 }
 
-/// A WebSocket to an address, before its handshake.
+/// Opens a WebSocket, without running the link handshake.
 pub(super) async fn open(hub: &Hub, address: &Address, turn: u32) -> Result<Socket, Failure> {
     let found = lookup_host((address.host.as_str(), address.port)).await.map_err(broken)?;
     let is_own = |at: &SocketAddr| hub.is_own(&Address { tls: address.tls, ..Address::from(*at) });
     let tcp = TcpStream::connect(in_turn(found.collect(), is_own, turn).as_slice()).await.map_err(broken)?;
-    // Frames are small and waited for.
+    // Frames are small and latency-sensitive.
     tcp.set_nodelay(true).map_err(broken)?;
     if let Ok(local) = tcp.local_addr() {
         hub.record_local(local);
@@ -56,13 +56,13 @@ pub(super) async fn open(hub: &Hub, address: &Address, turn: u32) -> Result<Sock
     let (socket, _) =
         client_async_with_config(address.url(), stream, Some(config)).await.map_err(|error| match error {
             Error::Http(response) => turned_away(&response),
-            error => broken(format!("no WebSocket there: {error}")),
+            error => broken(format!("WebSocket upgrade failed: {error}")),
         })?;
     Ok(socket)
 }
 
-/// The addresses that a host name stands for, which may be all nodes: without this one, unless there is no other. Each
-/// time another one is first, for one that takes too long uses up the time of those behind it.
+/// Orders the resolved addresses of a host name, which may cover all nodes. This node's own are skipped unless there
+/// are no others. The order rotates, because a slow address uses up the timeout for those after it.
 fn in_turn(all: Vec<SocketAddr>, is_own: impl Fn(&SocketAddr) -> bool, turn: u32) -> Vec<SocketAddr> {
     let others: Vec<SocketAddr> = all.iter().copied().filter(|at| !is_own(at)).collect();
     let mut chosen = if others.is_empty() { all } else { others };
@@ -73,13 +73,13 @@ fn in_turn(all: Vec<SocketAddr>, is_own: impl Fn(&SocketAddr) -> bool, turn: u32
     chosen
 }
 
-/// The address answers with something else than a WebSocket. Only the answers by which a node's own listener turns others
-/// away are a refusal: another program that is there by chance gives other ones.
+/// Classifies a failed upgrade. Only the statuses with which a node refuses peers count as a refusal, since an
+/// unrelated server may be listening at the address.
 fn turned_away(response: &Response<Option<Vec<u8>>>) -> Failure {
     let status = response.status();
     let body = response.body().as_deref().unwrap_or_default();
     let body = printable(String::from_utf8_lossy(body).trim());
-    let reason = format!("turned away by the other side: {status}: {body}");
+    let reason = format!("refused by the other side: {status}: {body}");
     match status {
         StatusCode::FORBIDDEN | StatusCode::UPGRADE_REQUIRED => Failure::Refused(reason),
         _ => Failure::Broken(reason),
@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(turn(0), [at(2), at(3)]);
         assert_eq!(turn(1), [at(3), at(2)]);
         assert_eq!(turn(2), turn(0));
-        // A node that does not know its own addresses finds out by dialing them.
+        // A node that does not know its own addresses finds out by dialling them.
         assert_eq!(in_turn(vec![at(1)], |_| true, 5), [at(1)]);
         assert!(in_turn(vec![], |_| true, 5).is_empty());
     }

@@ -1,4 +1,4 @@
-//! Keeping a link to the node at an address: one task per address.
+//! The task that maintains a link to one address.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -17,17 +17,17 @@ use super::wait::wait;
 use crate::address::Address;
 use crate::relay::{is_relayed, may_vary};
 
-/// An address that is dialed, as the transport sees it.
+/// The transport's handle to a dial task.
 pub(super) struct Dialed {
     pub(super) since: Instant,
-    /// Failures in a row.
+    /// Consecutive failed attempts.
     failures: Arc<AtomicU32>,
-    /// Dropped, it ends the task at its next pause.
+    /// Dropping this ends the task at its next delay.
     _keep: watch::Sender<()>,
 }
 
 impl Dialed {
-    /// Starts to dial.
+    /// Spawns the dial task, and the task that waits at the relay if that is enabled.
     pub(super) fn start(hub: &Arc<Hub>, runtime: &Runtime, address: Address) -> Self {
         let (keep, kept) = watch::channel(());
         let failures = Arc::new(AtomicU32::new(0));
@@ -53,13 +53,12 @@ struct Dialer {
 
 /// When to dial again.
 enum Next {
-    /// After a pause that grows with each failure.
+    /// After a delay that grows with each failure.
     Backoff,
-    /// After the long pause that follows a refusal, or a host name that led back here.
+    /// After the longer delay that follows a refusal, or a host name that resolved to this node.
     Refused,
     /// As soon as this link is down.
     After(LinkId),
-    /// Never.
     Never,
 }
 
@@ -87,7 +86,7 @@ impl Dialer {
             };
             tokio::select! {
                 () = pause => {}
-                // The address made room for another, or the transport is gone.
+                // The address was evicted, or the transport was dropped.
                 _ = self.kept.changed() => return,
             }
         }
@@ -99,7 +98,7 @@ impl Dialer {
             Err(failure) => return self.unreachable(failure).await,
         };
         let up = Instant::now();
-        // An address that is linked makes no room for others.
+        // Reset the count so that the address is not evicted while its link is up.
         let failures = self.failures.swap(0, Ordering::Relaxed);
         let end = run(&self.hub, ready).await;
         if up.elapsed() < self.hub.settings().backoff_cap {

@@ -1,9 +1,8 @@
-//! Which requests are answered.
+//! Validation of the `Host` and `Origin` headers.
 //!
-//! Any web page can make the browser send requests to 127.0.0.1 and to the machines around it. The browser
-//! says in `Origin` whose page it is; and a page can get around that only by having its own name point to our address
-//! (DNS rebinding), which then shows in `Host`. So both are checked. Programs other than browsers send no `Origin`:
-//! they are not what this guards against, the secret is.
+//! Any web page can make a browser send requests to 127.0.0.1 and the local network. The browser identifies the page in
+//! `Origin`. A page can only evade that by pointing its own host name at this node (DNS rebinding), which shows in
+//! `Host`, so both are checked. Other clients send no `Origin`; the cluster secret protects against those.
 
 use std::collections::HashSet;
 use std::net::IpAddr;
@@ -13,7 +12,9 @@ use axum::http::{HeaderMap, Uri, header};
 use super::config::SetupError;
 use crate::address::split_authority;
 
-/// Checks `Host` and `Origin`; the application's own HTTP routes need it as much as the transport's does.
+/// Protects against cross-origin requests and DNS rebinding by checking `Host` and `Origin`.
+///
+/// Apply it to the application's own HTTP routes too.
 #[derive(Clone, Debug, Default)]
 pub struct Guard {
     origins: HashSet<Origin>,
@@ -45,11 +46,11 @@ impl Origin {
 }
 
 impl Guard {
-    /// Lets in pages of these origins, under these host names; see [`WsConfig`](super::WsConfig).
+    /// Creates a guard that allows the given origins and host names; see [`WsConfig`](super::WsConfig).
     ///
     /// # Errors
     ///
-    /// If one of them is not what it should be.
+    /// Returns [`SetupError::Origin`] or [`SetupError::Host`] if an entry is invalid.
     pub fn new(origins: &[String], hosts: &[String]) -> Result<Self, SetupError> {
         let origins = origins.iter().map(|text| {
             Origin::parse(text.trim_end_matches('/')).ok_or_else(|| SetupError::Origin(text.clone()))
@@ -61,11 +62,11 @@ impl Guard {
         Ok(Self { origins: origins.collect::<Result<_, _>>()?, hosts: hosts.collect::<Result<_, _>>()? })
     }
 
-    /// Whether a request may be answered; if not, answer it with 403 and this reason.
+    /// Checks a request's `Host` and `Origin`.
     ///
     /// # Errors
     ///
-    /// Why it is not: one line, for people.
+    /// Returns a one-line reason if the request is not allowed. Send it as the body of a 403 response.
     pub fn check(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), String> {
         let host = single(headers, header::HOST)?.ok_or("the request has no Host header")?;
         let (name, port) = self.known_host(host)?;
@@ -74,9 +75,9 @@ impl Guard {
         }
         let Some(text) = single(headers, header::ORIGIN)? else { return Ok(()) };
         let Some(origin) = Origin::parse(text) else {
-            return Err(format!("origin {text:?} is not allowed here: it names no site"));
+            return Err(format!("origin {text:?} is not allowed here: it is not a valid origin"));
         };
-        // A page of this very listener; a proxy before it may have added TLS.
+        // A same-origin page, possibly behind a TLS-terminating proxy.
         let default = if origin.scheme == "https" { 443 } else { 80 };
         let own = matches!(origin.scheme.as_str(), "http" | "https")
             && origin.host == name
@@ -87,18 +88,18 @@ impl Guard {
         Err(format!("origin {text:?} is not allowed here: allow it with --allow-origin"))
     }
 
-    /// Whether a WebSocket may be opened. Other machines may call this one by any name: a browser always says whose page opens a
-    /// WebSocket (RFC 6455 §4.1), so without an `Origin` it is no page that has had its name point here.
+    /// Checks a WebSocket upgrade. Browsers always send `Origin` with one (RFC 6455 §4.1), so a request without it is
+    /// not DNS rebinding and may use any host name.
     pub(super) fn check_link(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), String> {
         if headers.contains_key(header::ORIGIN) { self.check(uri, headers) } else { Ok(()) }
     }
 
     fn known_host(&self, host: &str) -> Result<(String, Option<u16>), String> {
-        let (name, port) = split_authority(host).map_err(|_| format!("{host:?} is no host"))?;
+        let (name, port) = split_authority(host).map_err(|_| format!("invalid host {host:?}"))?;
         if name == "localhost" || name.parse::<IpAddr>().is_ok() || self.hosts.contains(&name) {
             return Ok((name, port));
         }
-        Err(format!("host {host:?} is not known here: use the node's IP address, or allow the name"))
+        Err(format!("host {host:?} is not allowed: use the node's IP address, or allow the name"))
     }
 }
 
@@ -108,7 +109,7 @@ fn single(headers: &HeaderMap, name: header::HeaderName) -> Result<Option<&str>,
     if values.next().is_some() {
         return Err(format!("the request has more than one {name} header"));
     }
-    first.map(|value| value.to_str().map_err(|_| format!("the {name} header is not text"))).transpose()
+    first.map(|value| value.to_str().map_err(|_| format!("the {name} header is not ASCII"))).transpose()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What the tasks of one transport share with it and with one another.
+//! State shared by the transport and its tasks.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -15,23 +15,23 @@ use super::waiting::Waiting;
 use crate::address::Address;
 use crate::relay::Name;
 
-/// Local addresses that are remembered; of a machine with more of them, the rest are left out.
+/// The maximum number of local IP addresses to remember. Further ones are ignored.
 const MAX_LOCAL_IPS: usize = 16;
 
-/// All links of this transport, as the tasks of [`paxoskv_links`] know them.
+/// The transport's link table.
 pub(super) type Links = paxoskv_links::Hub<()>;
 
 pub(super) struct Hub {
     pub(super) config: WsConfig,
     pub(super) links: Arc<Links>,
     pub(super) guard: Guard,
-    /// For incoming connections that are not links yet.
+    /// Limits concurrent incoming handshakes.
     pub(super) handshakes: Arc<Semaphore>,
-    /// Made when it is first needed.
+    /// Created on first use.
     pub(super) tls: OnceCell<TlsConnector>,
-    /// Nodes that wait here to be reached.
+    /// The nodes waiting at this relay.
     pub(super) waiting: Waiting,
-    /// What this node is called where it waits.
+    /// This node's name at relays.
     pub(super) name: Name,
     local_ips: Mutex<BTreeSet<IpAddr>>,
 }
@@ -52,27 +52,26 @@ impl Hub {
         Ok((Arc::new(hub), events))
     }
 
-    /// Limits and times of links.
     pub(super) fn settings(&self) -> &LinkSettings {
         &self.links.settings
     }
 
     fn local_ips(&self) -> MutexGuard<'_, BTreeSet<IpAddr>> {
-        // What is locked here is never left half-changed.
+        // The set is never left half-updated, so poisoning is harmless.
         self.local_ips.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Records an address that this machine has.
     pub(super) fn record_local(&self, local: SocketAddr) {
         let ip = local.ip().to_canonical();
-        let scoped = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()); // Means nothing to others.
+        let scoped = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()); // Useless to peers.
         let mut ips = self.local_ips();
         if !scoped && !ip.is_unspecified() && ips.len() < MAX_LOCAL_IPS {
             ips.insert(ip);
         }
     }
 
-    /// Where others reach this node; those that only this machine can use come last.
+    /// The addresses to advertise, with loopback addresses last.
     pub(super) fn addresses(&self) -> Vec<Address> {
         let Some(listen) = self.config.listen else { return Vec::new() };
         if !listen.ip().is_unspecified() {

@@ -1,4 +1,4 @@
-//! From a WebSocket to a link, and the link from up to down.
+//! Runs the handshake and the link over a WebSocket.
 
 use futures::StreamExt;
 use paxoskv_links::handshake::{Established, MAX_MESSAGE};
@@ -9,13 +9,13 @@ use super::hub::Hub;
 use super::socket::{Frames, Socket};
 use crate::handshake::{Keys, handshake};
 
-/// A connection whose other side belongs here.
+/// A connection that has completed the handshake.
 pub(super) struct Ready {
     socket: Socket,
     established: Established<Keys>,
 }
 
-/// Does the handshake. The caller bounds its time; a goodbye takes at most
+/// Runs the handshake. The caller must apply a timeout; a goodbye takes at most
 /// [`flush_timeout`](paxoskv_links::LinkSettings::flush_timeout).
 pub(super) async fn establish(mut socket: Socket, hub: &Hub, dialed: bool) -> Result<Ready, Failure> {
     let handshake = handshake(dialed, hub.config.secret.as_ref());

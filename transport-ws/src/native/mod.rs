@@ -1,18 +1,17 @@
-//! Sockets, on tokio.
+//! The native WebSocket transport, on Tokio.
 //!
-//! The core polls [`WsTransport`]; tasks do the work behind it and meet it at bounded queues only. From the outside
-//! in:
+//! The core polls [`WsTransport`]. Background tasks do the I/O and communicate with it through bounded queues.
 //!
-//! | file | what |
+//! | File | Contents |
 //! |---|---|
-//! | `transport` | the port that the core polls |
-//! | `config`, `guard` | settings; which requests are answered |
-//! | `serve`, `stall`, `route`, `upgrade` | connections that others open |
-//! | `dial`, `connect`, `tls` | connections to others |
-//! | `link`, `socket` | from a WebSocket to a link, and how it carries frames |
-//! | `relay`, `waiting` | joining two nodes that cannot reach one another |
-//! | `wait` | being reached through a node that does so |
-//! | `hub` | what all of them share |
+//! | `transport` | The handle that the core polls |
+//! | `config`, `guard` | Configuration; `Host` and `Origin` checks |
+//! | `serve`, `stall`, `route`, `upgrade` | Incoming connections |
+//! | `dial`, `connect`, `tls` | Outgoing connections |
+//! | `link`, `socket` | The handshake and frame transfer |
+//! | `relay`, `waiting` | Relaying between nodes that cannot reach each other |
+//! | `wait` | Accepting connections through a relay |
+//! | `hub` | Shared state |
 
 mod config;
 mod connect;

@@ -1,7 +1,7 @@
-//! Joining two nodes that cannot reach one another: see [`relay`](crate::relay).
+//! The relay server, which connects two nodes that cannot reach each other; see [`relay`](crate::relay).
 //!
-//! Only members get in, since a name proves that one made it. What is passed on is not read. Each direction waits
-//! until the other side has taken what it was sent, so nothing queues up here beyond one message.
+//! A request needs a name that a member created. Messages are forwarded without inspection. Each direction waits for
+//! the receiver, so it buffers at most one message.
 
 use std::sync::Arc;
 
@@ -21,15 +21,15 @@ use super::socket::{Socket, close_message, cut_off};
 use super::upgrade::{Admitted, Denied, Upgraded, admit, denied};
 use crate::relay::Name;
 
-/// Checks a request and the name in it.
+/// Validates an upgrade request and authenticates its relay name.
 fn check(hub: &Hub, request: &mut Request, name: &str) -> Result<(Admitted, Name), Denied> {
     let admitted = admit(hub, request)?;
     let name = name.parse::<Name>().ok().filter(|name| name.is_of(hub.config.secret.as_ref()));
-    let reason = "this is not the name of a member of this cluster";
+    let reason = "this relay name does not belong to a member of this cluster";
     Ok((admitted, name.ok_or_else(|| denied(StatusCode::FORBIDDEN, reason))?))
 }
 
-/// A node wants to be reached through this one.
+/// Handles a request to wait at this relay.
 pub(super) async fn wait(
     State(hub): State<Arc<Hub>>,
     Path(name): Path<String>,
@@ -37,7 +37,7 @@ pub(super) async fn wait(
 ) -> Result<Response, Denied> {
     let (admitted, name) = check(&hub, &mut request, &name)?;
     let Some(place) = hub.waiting.place() else {
-        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, "as many wait here to be reached as may"));
+        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, "this relay has no free slots"));
     };
     let (answer, upgraded) = admitted.grant();
     tokio::spawn(async move {
@@ -49,7 +49,7 @@ pub(super) async fn wait(
     Ok(answer)
 }
 
-/// A node dials one that waits here.
+/// Handles a request to connect to a waiting node.
 pub(super) async fn dial(
     State(hub): State<Arc<Hub>>,
     Path(name): Path<String>,
@@ -57,7 +57,7 @@ pub(super) async fn dial(
 ) -> Result<Response, Denied> {
     let (admitted, name) = check(&hub, &mut request, &name)?;
     let Some(waiting) = hub.waiting.take(name) else {
-        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, "no node of that name waits here just now"));
+        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, "no node with that name is at this relay"));
     };
     let (answer, upgraded) = admitted.grant();
     tokio::spawn(async move {
@@ -77,7 +77,7 @@ async fn open(hub: &Hub, upgraded: Upgraded) -> Option<Socket> {
 async fn wait_for_dialer(hub: &Hub, name: Name, mut socket: Socket) {
     let (sender, mut dialer) = oneshot::channel();
     let key = hub.waiting.enter(name, sender);
-    // So that neither the node that waits nor anything on the way takes the connection for dead.
+    // Keepalive for the waiting node and any middleboxes.
     let mut ping = tokio::time::interval(hub.config.relay_ping_interval);
     let dialer = loop {
         tokio::select! {
@@ -101,20 +101,20 @@ async fn wait_for_dialer(hub: &Hub, name: Name, mut socket: Socket) {
     }
 }
 
-/// The node that was to be reached has gone meanwhile.
+/// Disconnects a dialer whose target has disconnected in the meantime.
 async fn turn_back(hub: &Hub, dialer: Socket) {
-    let goodbye = Goodbye::new(CloseCode::Leaving, "the node that waited here has gone");
+    let goodbye = Goodbye::new(CloseCode::Leaving, "the target node has left the relay");
     cut_off(dialer, &goodbye, hub.settings().flush_timeout).await;
 }
 
-/// Passes on what each sends to the other, until one of them is gone.
+/// Forwards messages in both directions until one side disconnects.
 async fn join(hub: &Hub, mut a: Socket, mut b: Socket) {
     a.get_mut().open();
     b.get_mut().open();
     let ((to_a, from_a), (to_b, from_b)) = (a.split(), b.split());
     let (there, back) = (pass_on(from_a, to_b), pass_on(from_b, to_a));
     pin!(there, back);
-    // The last message of the one may still meet the other's answer.
+    // When one direction ends, allow time for a reply to its last message.
     let patience = hub.settings().flush_timeout;
     tokio::select! {
         () = &mut there => drop(timeout(patience, back).await),
@@ -128,7 +128,7 @@ async fn pass_on(mut from: SplitStream<Socket>, mut to: SplitSink<Socket, Messag
         let message = match from.next().await {
             Some(Ok(message @ (Message::Binary(_) | Message::Close(Some(_))))) => message,
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => continue,
-            _ => close_message(&Goodbye::faulty("the other side of the relay is gone")),
+            _ => close_message(&Goodbye::faulty("the relayed peer disconnected")),
         };
         let last = message.is_close();
         if to.send(message).await.is_err() || last {

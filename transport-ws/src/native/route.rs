@@ -1,4 +1,4 @@
-//! The routes that listen: `GET /ws` for links, and those of the [`relay`](super::relay).
+//! The HTTP routes: `GET /ws` for links, and those of the [`relay`](super::relay).
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -27,11 +27,11 @@ pub(super) fn route(hub: Arc<Hub>) -> Router {
 async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Response, Denied> {
     let admitted = admit(&hub, &mut request)?;
     if hub.links.is_full() {
-        let reason = "this node has as many links as it may have";
+        let reason = "this node has reached its link limit";
         return Err(denied(StatusCode::SERVICE_UNAVAILABLE, reason));
     }
     let Ok(permit) = Arc::clone(&hub.handshakes).try_acquire_owned() else {
-        let reason = "too many connections are coming in; try again";
+        let reason = "too many incoming connections; try again";
         return Err(denied(StatusCode::SERVICE_UNAVAILABLE, reason));
     };
     let connection = admitted.connection;
@@ -44,19 +44,19 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
                 hub.record_local(at.local);
             }
             let end = run(&hub, ready).await;
-            tracing::debug!(?end, "an incoming link has ended");
+            tracing::debug!(?end, "incoming link closed");
         }
     });
     Ok(answer)
 }
 
-/// Bounded in time. The core is not notified of unauthenticated peers that just make noise.
+/// Runs the handshake with a timeout. Only refusals are reported to the core; other failures are just logged.
 async fn accept(hub: &Hub, upgraded: Upgraded, peer: Option<SocketAddr>) -> Option<Ready> {
     let attempt = async { establish(upgraded.socket(hub).await?, hub, false).await };
     let failure = match timeout(hub.settings().handshake_timeout, attempt).await {
         Ok(Ok(ready)) => return Some(ready),
         Ok(Err(failure)) => failure,
-        Err(_) => Failure::Broken("the handshake took too long".into()),
+        Err(_) => Failure::Broken("the handshake timed out".into()),
     };
     let from = sender(peer);
     match failure {

@@ -1,6 +1,6 @@
-//! Serving a router on a listener.
+//! An HTTP server with connection limits and timeouts.
 //!
-//! `axum::serve` would do, but waits for ever for a request that does not come, and does not say what the local address is.
+//! `axum::serve` is not used because it waits indefinitely for a request and does not expose the local address.
 
 use std::convert::Infallible;
 use std::io;
@@ -23,34 +23,37 @@ use tokio::task::JoinSet;
 
 use super::stall::Impatient;
 
-/// Connections that may be talking HTTP at a time. Those that became links are not among them.
+/// The maximum number of concurrent HTTP connections, excluding links and event streams.
 const MAX_CONNECTIONS: usize = 512;
-/// How long a connection may take to send a request's head, or sit idle before it.
+/// The time allowed for sending a request's headers, including idle time before them.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a client may read nothing of its answer.
+/// How long a client may go without reading its response.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
-/// The type of a stream of events.
+/// The content type of server-sent events.
 const EVENTS: &str = "text/event-stream";
-/// Pause after accepting failed, as it does when there are no file descriptors left.
+/// The delay after `accept` fails, for example because file descriptors have run out.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The two ends of the connection that a request came on; [`serve`] puts it into each request's extensions.
+/// The socket addresses of a request's connection. [`serve`] adds this to each request's extensions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Connection {
-    /// This side's address.
+    /// The local address.
     pub local: SocketAddr,
-    /// The other side's.
+    /// The remote address.
     pub peer: SocketAddr,
 }
 
-/// Serves HTTP/1.1 until the future is dropped, which closes the listener and its connections; links stay up. The
-/// number of connections and the time for a request's head are bounded, and a connection ends with its first answer,
-/// unless that makes a link of it; handlers also find an axum [`ConnectInfo<SocketAddr>`](ConnectInfo).
+/// Serves `router` over HTTP/1.1 until the future is dropped.
+///
+/// Dropping the future closes the listener and its HTTP connections, but established links stay up.
+///
+/// The number of connections and the time to send request headers are limited. Each connection serves one request and
+/// is then closed or upgraded. Handlers can extract axum's [`ConnectInfo<SocketAddr>`](ConnectInfo).
 pub async fn serve(listener: TcpListener, router: Router) {
     let room = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     let mut connections = JoinSet::new();
     loop {
-        // Ended ones are cleared away here, at the latest when the next one comes.
+        // Reap finished connection tasks.
         while connections.try_join_next().is_some() {}
         let Ok(permit) = Arc::clone(&room).acquire_owned().await else { return };
         match accept(&listener).await {
@@ -83,12 +86,12 @@ async fn talk(tcp: TcpStream, connection: Connection, router: Router, permit: Ow
         let (answer, permit, is_link) = (inner.call(request), Arc::clone(&permit), Arc::clone(&is_link));
         async move {
             let mut answer = answer.await?;
-            // Streams of events last for hours. Whoever serves them limits them.
+            // Event streams last for hours, so their handler applies its own limit.
             if answer.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == EVENTS) {
                 permit.lock().unwrap_or_else(PoisonError::into_inner).take();
             }
-            // One request a connection: a client that sends many and reads no answer would leave this task waiting
-            // until there is room for the next, for which there is no time limit.
+            // One request per connection: a client that pipelines requests without reading the responses could
+            // otherwise block this task with no timeout.
             if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
                 is_link.store(true, Ordering::Relaxed);
             } else {
@@ -104,6 +107,6 @@ async fn talk(tcp: TcpStream, connection: Connection, router: Router, permit: Ow
         .with_upgrades()
         .await;
     if let Err(error) = served {
-        tracing::debug!(peer = %connection.peer, %error, "a connection ended badly");
+        tracing::debug!(peer = %connection.peer, %error, "HTTP connection failed");
     }
 }

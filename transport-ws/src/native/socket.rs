@@ -1,4 +1,4 @@
-//! A WebSocket, whichever side opened it, over TCP or TLS.
+//! Frame I/O on an incoming or outgoing WebSocket, over TCP or TLS.
 
 use std::io;
 use std::pin::Pin;
@@ -24,12 +24,11 @@ pub(super) type Socket = WebSocketStream<Gate>;
 pub(super) trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for S {}
 
-/// What may come in before the other side has proved that it belongs here: the upgrade's response, the preface, the
-/// handshake. A WebSocket has one limit for messages from beginning to end; this keeps unauthenticated peers from using
-/// it up.
+/// The number of bytes accepted before authentication, covering the upgrade response, preface and handshake. A
+/// WebSocket's message size limit is fixed for its lifetime, and is too generous for unauthenticated peers.
 const UNAUTHENTICATED_BYTES: usize = 16 << 10;
 
-/// Lets few bytes in until it is opened.
+/// Limits the bytes read from a stream until `open` is called.
 pub(super) struct Gate {
     inner: Box<dyn ByteStream>,
     left: Option<usize>,
@@ -53,7 +52,7 @@ impl AsyncRead for Gate {
     ) -> Poll<io::Result<()>> {
         let Some(left) = self.left else { return Pin::new(&mut self.inner).poll_read(cx, buf) };
         if left == 0 {
-            return Poll::Ready(Err(io::Error::other("too much was sent before the handshake was over")));
+            return Poll::Ready(Err(io::Error::other("too much data received during the handshake")));
         }
         let room = left.min(buf.remaining());
         let mut part = ReadBuf::new(buf.initialize_unfilled_to(room));
@@ -77,17 +76,17 @@ impl AsyncWrite for Gate {
     }
 }
 
-/// How a socket with messages of at most so many bytes is set up.
+/// The socket configuration for messages of up to `max_message` bytes.
 pub(super) fn socket_config(max_message: usize) -> WebSocketConfig {
     WebSocketConfig::default()
-        // All of it is set to zeros before each read, and most reads bring a few hundred bytes.
+        // The whole buffer is zeroed before each read, and most reads return a few hundred bytes.
         .read_buffer_size(4 << 10)
         .write_buffer_size(64 << 10)
         .max_message_size(Some(max_message))
         .max_frame_size(Some(max_message))
 }
 
-/// The message that ends a connection.
+/// Encodes a goodbye as a close frame.
 pub(super) fn close_message(goodbye: &Goodbye) -> Message {
     Message::Close(Some(CloseFrame {
         code: goodbye.code.number().into(),
@@ -95,14 +94,14 @@ pub(super) fn close_message(goodbye: &Goodbye) -> Message {
     }))
 }
 
-/// A WebSocket, or a half of one, each of whose binary messages is a frame.
+/// A WebSocket, or one half of it, that carries one frame per binary message.
 pub(super) struct Frames<S> {
     pub(super) socket: S,
-    /// Encrypts frames, if they are.
+    /// Set if outgoing frames are encrypted.
     pub(super) sealer: Option<Sealer>,
-    /// Decrypts frames, if they are.
+    /// Set if incoming frames are encrypted.
     pub(super) opener: Option<Opener>,
-    /// Longest frame that is read, in bytes.
+    /// The maximum size of an incoming frame, in bytes.
     pub(super) max_frame: usize,
 }
 
@@ -113,20 +112,20 @@ impl<S: Stream<Item = Result<Message, Error>> + Unpin> FrameReader for Frames<S>
                 Some(Ok(Message::Binary(message))) => self.opened(message),
                 Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => continue,
                 Some(Ok(Message::Text(_))) => {
-                    Incoming::Invalid(Goodbye::faulty("a text message came where frames are binary"))
+                    Incoming::Invalid(Goodbye::faulty("received a text message instead of a binary frame"))
                 }
                 Some(Ok(Message::Close(Some(frame)))) => {
                     Incoming::Closed(CloseCode::from_number(frame.code.into()), printable(&frame.reason))
                 }
-                Some(Ok(Message::Close(None))) => Incoming::Closed(None, "without a reason".into()),
+                Some(Ok(Message::Close(None))) => Incoming::Closed(None, "no reason given".into()),
                 Some(Err(error)) => failed(&error),
-                None => Incoming::Broken("the connection ended without a goodbye".into()),
+                None => Incoming::Broken("the connection closed unexpectedly".into()),
             };
         }
     }
 
     async fn drain(&mut self) {
-        // The answer to a goodbye goes out as the stream is read to its end.
+        // Reading to the end also sends the reply to a close frame.
         while let Some(Ok(_)) = self.socket.next().await {}
     }
 }
@@ -148,7 +147,7 @@ impl<S> Frames<S> {
 }
 
 fn too_long(length: usize, limit: usize) -> String {
-    format!("a frame of {length} bytes came, over the limit of {limit}")
+    format!("received a frame of {length} bytes, over the limit of {limit}")
 }
 
 fn failed(error: &Error) -> Incoming {
@@ -157,14 +156,14 @@ fn failed(error: &Error) -> Incoming {
             Incoming::Invalid(Goodbye::new(CloseCode::TooBig, too_long(*size, *max_size)))
         }
         Error::Capacity(_) | Error::Protocol(_) | Error::Utf8(_) => {
-            Incoming::Invalid(Goodbye::faulty(format!("what came is no WebSocket traffic: {error}")))
+            Incoming::Invalid(Goodbye::faulty(format!("invalid WebSocket traffic: {error}")))
         }
         _ => Incoming::Broken(broke(error)),
     }
 }
 
 fn broke(error: &Error) -> String {
-    format!("the connection broke: {error}")
+    format!("connection lost: {error}")
 }
 
 impl<S: Sink<Message, Error = Error> + Unpin> FrameWriter for Frames<S> {
@@ -185,8 +184,8 @@ impl<S: Sink<Message, Error = Error> + Unpin> FrameWriter for Frames<S> {
     }
 }
 
-/// Ends a connection with a goodbye, and gives the other side a moment to get it: closing a TCP connection with unread
-/// bytes would throw away what was said.
+/// Sends a goodbye and drains the socket for up to `patience`. Closing a TCP connection with unread data would reset it
+/// and lose the goodbye.
 pub(super) async fn cut_off(socket: Socket, goodbye: &Goodbye, patience: Duration) {
     let mut frames = Frames { socket, sealer: None, opener: None, max_frame: 0 };
     let _ = timeout(patience, async {

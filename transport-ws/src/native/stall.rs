@@ -1,4 +1,4 @@
-//! Connections whose other side reads nothing.
+//! A write timeout for clients that stop reading.
 
 use std::io;
 use std::pin::Pin;
@@ -10,13 +10,13 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
-/// A connection that fails once the other side has read nothing for too long, until it is a link: links have times of their own.
+/// A stream whose writes fail after blocking for too long. Links are exempt, as they have their own timeouts.
 pub(super) struct Impatient<T> {
     io: T,
-    /// How long the other side may read nothing while there is something for it.
+    /// How long a write may block.
     most: Duration,
     is_link: Arc<AtomicBool>,
-    /// When it fails, while it waits.
+    /// The timer for the currently blocked write.
     limit: Option<Pin<Box<Sleep>>>,
 }
 
@@ -34,7 +34,7 @@ impl<T> Impatient<T> {
         let limit = self.limit.get_or_insert_with(|| Box::pin(sleep(most)));
         ready!(limit.as_mut().poll(cx));
         limit.as_mut().reset(Instant::now() + most);
-        Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the other side reads nothing")))
+        Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the client stopped reading")))
     }
 }
 
@@ -85,7 +85,7 @@ mod tests {
 
     const MOST: Duration = Duration::from_millis(20);
 
-    /// A connection with room for 16 bytes, and both of its ends.
+    /// Returns both ends of a connection whose 16-byte buffer is full.
     async fn full(is_link: bool) -> (Impatient<tokio::io::DuplexStream>, tokio::io::DuplexStream) {
         let (here, there) = tokio::io::duplex(16);
         let mut here = Impatient::new(here, MOST, Arc::new(AtomicBool::new(is_link)));

@@ -1,4 +1,4 @@
-//! TLS, for dialing `wss://`. Listening is for a proxy in front of the node: links are encrypted without it.
+//! Client TLS for `wss://`. Server TLS needs a proxy; links with a secret are encrypted even without TLS.
 
 use std::sync::Arc;
 
@@ -8,14 +8,14 @@ use tokio_rustls::TlsConnector;
 
 use super::config::WsConfig;
 
-/// Trusts the system's certificates, those of `SSL_CERT_FILE` instead if that is set, and the configured ones.
+/// Creates a connector that trusts the configured roots and the system's, or those in `SSL_CERT_FILE` if it is set.
 ///
 /// # Errors
 ///
-/// If there is nothing to trust; for people.
+/// Returns a human-readable message if there are no root certificates or TLS cannot be set up.
 pub(super) async fn connector(config: &WsConfig) -> Result<TlsConnector, String> {
     let extra = config.extra_roots.clone();
-    // Reads files.
+    // Loading certificates does blocking file I/O.
     let found = tokio::task::spawn_blocking(move || {
         let native = rustls_native_certs::load_native_certs();
         let mut roots = RootCertStore::empty();
@@ -26,11 +26,9 @@ pub(super) async fn connector(config: &WsConfig) -> Result<TlsConnector, String>
     let (roots, errors) = found.await.map_err(|error| format!("cannot read the certificates: {error}"))?;
     if roots.is_empty() {
         let why = errors.first().map(|error| format!(" ({error})")).unwrap_or_default();
-        return Err(format!(
-            "no certificates to trust were found{why}: install ca-certificates or set SSL_CERT_FILE"
-        ));
+        return Err(format!("no root certificates found{why}: install ca-certificates or set SSL_CERT_FILE"));
     }
-    // Named here, since rustls panics where a process has several providers and none was chosen.
+    // Choose the provider explicitly: rustls panics if a process has several and no default.
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

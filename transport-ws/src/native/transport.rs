@@ -1,4 +1,4 @@
-//! The port that the core polls.
+//! The transport handle that the core polls.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -20,12 +20,13 @@ use super::route::route;
 use crate::address::Address;
 use crate::relay::is_relayed;
 
-/// How many addresses through relays others get; more of them are no more help.
+/// The maximum number of relay addresses to advertise.
 const MAX_RELAYED: usize = 8;
 
-/// Links over WebSocket, to nodes that this one dials and to those that dial it.
+/// A transport that dials and accepts WebSocket links.
 ///
-/// Dropping it takes all links down without a goodbye; [`close`](Transport::close) them first where there is time.
+/// Dropping it closes all links and discards queued frames. For a graceful shutdown, [`close`](Transport::close) the
+/// links and flush first.
 pub struct WsTransport {
     hub: Arc<Hub>,
     port: Port<()>,
@@ -39,12 +40,14 @@ impl fmt::Debug for WsTransport {
 }
 
 impl WsTransport {
-    /// A transport, and the route `GET /ws` on which others reach it: serve that on the listener whose address the
-    /// settings hold, with [`serve`](super::serve) or with axum's own.
+    /// Creates a transport and the router for incoming connections (`GET /ws` and the relay routes).
+    ///
+    /// Serve the router on the listener at [`WsConfig::listen`], using [`serve`](super::serve) or `axum::serve`.
     ///
     /// # Errors
     ///
-    /// Outside of a tokio runtime, and where settings make no sense.
+    /// Returns an error if called outside a Tokio runtime, if an allowed origin or host is invalid, or if the system's
+    /// random number generator fails.
     pub fn new(config: WsConfig) -> Result<(Self, Router), SetupError> {
         let runtime = Runtime::current().ok_or(SetupError::NoRuntime)?;
         let (hub, events) = Hub::new(config)?;
@@ -53,19 +56,20 @@ impl WsTransport {
         Ok((Self { hub, port, dialed: HashMap::new() }, route))
     }
 
-    /// Checks `Host` and `Origin` by this transport's settings, for the routes that the application adds.
+    /// Returns this transport's `Host` and `Origin` guard, for use on the application's own routes.
     #[must_use]
     pub fn guard(&self) -> Guard {
         self.hub.guard.clone()
     }
 
-    /// Counts what has still to go out, and what was dropped, also after the core has got the transport.
+    /// Returns a handle to the counters of unsent and dropped frames. It stays valid after the transport is moved into
+    /// the core.
     #[must_use]
     pub fn outstanding(&self) -> Arc<Outstanding> {
         self.port.outstanding()
     }
 
-    /// Whether there is room for one more address; the latest of those that never answer makes some.
+    /// Returns whether another address fits, evicting the newest persistently failing one if necessary.
     fn make_room(&mut self) -> bool {
         if self.dialed.len() < self.hub.settings().max_addresses {
             return true;
@@ -93,7 +97,7 @@ impl Transport for WsTransport {
                 continue;
             }
             if !self.make_room() {
-                tracing::debug!(%address, "not dialed: there are as many addresses as there may be");
+                tracing::debug!(%address, "not dialling: address limit reached");
                 continue;
             }
             let dialed = Dialed::start(&self.hub, self.port.runtime(), address.clone());

@@ -1,4 +1,4 @@
-//! Requests for a WebSocket: which are granted, and what comes of them.
+//! Validation and acceptance of WebSocket upgrade requests.
 
 use std::net::SocketAddr;
 
@@ -16,14 +16,14 @@ use super::hub::Hub;
 use super::serve::Connection;
 use super::socket::{Gate, Socket, socket_config};
 
-/// Why a request is turned away.
+/// The status and body of a rejection.
 pub(super) type Denied = (StatusCode, String);
 
 pub(super) fn denied(status: StatusCode, reason: impl Into<String>) -> Denied {
     (status, reason.into())
 }
 
-/// A request for a WebSocket that may be granted.
+/// A validated upgrade request.
 pub(super) struct Admitted {
     accept: HeaderValue,
     upgraded: OnUpgrade,
@@ -31,7 +31,7 @@ pub(super) struct Admitted {
 }
 
 impl Admitted {
-    /// The answer that grants it, and what comes of the connection then.
+    /// Returns the 101 response and the pending upgrade.
     pub(super) fn grant(self) -> (Response, Upgraded) {
         let headers = [
             (header::CONNECTION, HeaderValue::from_static("upgrade")),
@@ -43,11 +43,11 @@ impl Admitted {
     }
 }
 
-/// A connection whose request was granted.
+/// A connection whose upgrade was accepted.
 pub(super) struct Upgraded(OnUpgrade);
 
 impl Upgraded {
-    /// Its WebSocket.
+    /// Waits for the upgrade to complete.
     pub(super) async fn socket(self, hub: &Hub) -> Result<Socket, Failure> {
         let io = self.0.await.map_err(|error| Failure::Broken(error.to_string()))?;
         let config = socket_config(hub.config.max_message());
@@ -55,7 +55,7 @@ impl Upgraded {
     }
 }
 
-/// Checks a request before anything is done about it.
+/// Validates an upgrade request.
 pub(super) fn admit(hub: &Hub, request: &mut Request) -> Result<Admitted, Denied> {
     let connection = request.extensions().get::<Connection>().copied();
     if let Err(reason) = hub.guard.check_link(request.uri(), request.headers()) {
@@ -70,23 +70,23 @@ pub(super) fn admit(hub: &Hub, request: &mut Request) -> Result<Admitted, Denied
     Ok(Admitted { accept, upgraded: hyper::upgrade::on(request), connection })
 }
 
-/// Where a request came from, for people.
+/// Formats a request's source address for logs.
 pub(super) fn sender(peer: Option<SocketAddr>) -> String {
     peer.map_or_else(|| "an unknown address".into(), |peer| peer.to_string())
 }
 
-/// What the answer to an upgrade request must hold; an error if it is no such request (RFC 6455 §4.2.1).
+/// Computes `Sec-WebSocket-Accept`, or fails if the request is not a valid upgrade (RFC 6455 §4.2.1).
 fn accept_key(headers: &HeaderMap) -> Result<HeaderValue, &'static str> {
     let lists = |name: HeaderName, wanted: &str| {
         let values = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
         values.flat_map(|value| value.split(',')).any(|item| item.trim().eq_ignore_ascii_case(wanted))
     };
     if !lists(header::CONNECTION, "upgrade") || !lists(header::UPGRADE, "websocket") {
-        return Err("this is the address for WebSocket connections");
+        return Err("this endpoint requires a WebSocket upgrade");
     }
     if !lists(header::SEC_WEBSOCKET_VERSION, "13") {
-        return Err("only WebSocket version 13 is spoken here");
+        return Err("only WebSocket version 13 is supported");
     }
     let key = headers.get(header::SEC_WEBSOCKET_KEY).ok_or("the WebSocket key is missing")?;
-    derive_accept_key(key.as_bytes()).parse().map_err(|_| "the WebSocket key is of no use")
+    derive_accept_key(key.as_bytes()).parse().map_err(|_| "the WebSocket key is invalid")
 }

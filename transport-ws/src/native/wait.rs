@@ -1,4 +1,4 @@
-//! Waiting at a relay for other nodes that reach this one through it.
+//! Accepting connections through a relay.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use super::link::{establish, run};
 use super::socket::Socket;
 use crate::address::Address;
 
-/// So many pings of a relay may be missing before it is taken for gone.
+/// The number of missed pings after which a relay is considered dead.
 const MISSED: u32 = 3;
 
-/// Waits at a relay, again whenever a node has come, until the address is given up.
+/// Keeps one socket waiting at `relay` until the address is evicted or the transport stops.
 pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receiver<()>) {
     let at = hub.name.waits_at(&relay);
     let mut failures = 0;
@@ -41,7 +41,7 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
             }
             Ok(None) => {}
             Err::<_, Failure>(failure) => {
-                tracing::debug!(%relay, reason = failure.reason(), "cannot wait there to be reached");
+                tracing::debug!(%relay, reason = failure.reason(), "cannot register with relay");
             }
         }
         let pause = tokio::time::sleep(hub.settings().backoff(failures));
@@ -53,10 +53,10 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
     }
 }
 
-/// The socket, once another node is at its other end; none where the relay has gone, or is silent for so long.
+/// Returns the socket once a peer has connected, or `None` if the relay disconnects or is silent for `patience`.
 async fn joined(mut socket: Socket, patience: Duration) -> Option<Socket> {
     loop {
-        // A relay that was unplugged sends no goodbye, and a node that only waits sends nothing that would be missed.
+        // A waiting node sends nothing, so only a timeout detects a relay that has vanished.
         match timeout(patience, socket.next()).await.ok()?? {
             Ok(Message::Binary(ready)) if ready.is_empty() => return Some(socket),
             Ok(Message::Ping(_) | Message::Pong(_)) => {}
@@ -69,9 +69,9 @@ async fn accept(hub: Arc<Hub>, socket: Socket) {
     match timeout(hub.settings().handshake_timeout, establish(socket, &hub, false)).await {
         Ok(Ok(ready)) => {
             let end = run(&hub, ready).await;
-            tracing::debug!(?end, "a relayed link has ended");
+            tracing::debug!(?end, "relayed link closed");
         }
-        Ok(Err(failure)) => tracing::debug!(reason = failure.reason(), "no link came through a relay"),
-        Err(_) => tracing::debug!("the handshake through a relay took too long"),
+        Ok(Err(failure)) => tracing::debug!(reason = failure.reason(), "relayed handshake failed"),
+        Err(_) => tracing::debug!("relayed handshake timed out"),
     }
 }

@@ -1,4 +1,4 @@
-//! The nodes that wait at this one to be reached: see [`relay`](crate::relay).
+//! The nodes waiting at this relay; see [`relay`](crate::relay).
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,11 +8,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use super::socket::Socket;
 use crate::relay::Name;
 
-/// A node that waits, by the id in its name; the numbers tell apart several that wait by one. That the name is a
-/// member's was shown before.
+/// The ID from an authenticated name, and a sequence number that distinguishes sockets with the same name.
 pub(super) type Key = ([u8; 16], u64);
 
-/// All nodes that wait here.
+/// The table of waiting sockets.
 pub(super) struct Waiting {
     places: Arc<Semaphore>,
     nodes: Mutex<BTreeMap<Key, oneshot::Sender<Socket>>>,
@@ -24,16 +23,16 @@ impl Waiting {
     }
 
     fn nodes(&self) -> MutexGuard<'_, BTreeMap<Key, oneshot::Sender<Socket>>> {
-        // What is locked here is never left half-changed.
+        // The map is never left half-updated, so poisoning is harmless.
         self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A place for one more, if there is one.
+    /// Reserves a relay slot, if one is free.
     pub(super) fn place(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.places).try_acquire_owned().ok()
     }
 
-    /// A node waits; its dialer's socket is sent there.
+    /// Registers a waiting node, which will receive its peer's socket through `dialer`.
     pub(super) fn enter(&self, name: Name, dialer: oneshot::Sender<Socket>) -> Key {
         let mut nodes = self.nodes();
         let id = name.id();
@@ -42,12 +41,11 @@ impl Waiting {
         (id, last + 1)
     }
 
-    /// A node waits no longer.
     pub(super) fn leave(&self, key: &Key) {
         self.nodes().remove(key);
     }
 
-    /// Takes the first that waits by this name, for a node that dials it.
+    /// Removes and returns the oldest waiter with this name.
     pub(super) fn take(&self, name: Name) -> Option<oneshot::Sender<Socket>> {
         let mut nodes = self.nodes();
         let id = name.id();
