@@ -1,30 +1,30 @@
-//! Addresses of this transport, and telling them from those of others.
+//! Parsing and classification of multiaddrs.
 
 use libp2p::multiaddr::Protocol;
 use libp2p::{Multiaddr, PeerId};
 
-/// Longest address that is parsed, in bytes of text.
+/// The maximum length of an address's text, in bytes.
 const MAX_LEN: usize = 512;
 
-/// The text is no address of this transport.
+/// The error returned when a string is not a supported multiaddr.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "not a multiaddr that can be reached: write /ip4/10.0.0.1/tcp/7411, /dns/example.org/udp/7411/quic-v1 or the like, \
-     if need be with /p2p/ and the node's peer id at its end"
+    "invalid multiaddr: expected an address such as /ip4/10.0.0.1/tcp/7411 or /dns/example.org/udp/7411/quic-v1, \
+     optionally followed by /p2p/ and the node's peer ID"
 )]
 pub struct NotOurs;
 
-/// Where a node is: its peer id, if that is known, and the way to it.
+/// A node's address: a multiaddr and an optional peer ID.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Address {
-    /// The peer id of the node there.
+    /// The node's peer ID, if known.
     pub peer: Option<PeerId>,
-    /// The way, without the peer's id at its end.
+    /// The multiaddr without the trailing peer ID.
     pub way: Multiaddr,
 }
 
 impl Address {
-    /// The whole multiaddr.
+    /// Returns the full multiaddr, including the peer ID if known.
     #[must_use]
     pub fn whole(&self) -> Multiaddr {
         match self.peer {
@@ -43,13 +43,13 @@ impl std::fmt::Display for Address {
 impl std::str::FromStr for Address {
     type Err = NotOurs;
 
-    /// Takes TCP, QUIC and WebSocket, directly or through a relay.
+    /// Parses a TCP, QUIC or WebSocket multiaddr, either direct or relayed.
     ///
     /// ```
     /// use paxoskv_transport_libp2p::address::Address;
     /// let address: Address = "/ip4/10.0.0.1/tcp/7411".parse()?;
     /// assert_eq!(address.peer, None);
-    /// assert!("10.0.0.1:7401".parse::<Address>().is_err(), "that one is for WebSocket");
+    /// assert!("10.0.0.1:7401".parse::<Address>().is_err(), "this is an address for the WebSocket transport");
     /// # Ok::<(), paxoskv_transport_libp2p::address::NotOurs>(())
     /// ```
     fn from_str(text: &str) -> Result<Self, NotOurs> {
@@ -74,13 +74,13 @@ impl std::str::FromStr for Address {
     }
 }
 
-/// Whether it goes through another node.
+/// Returns `true` if the address goes through a relay.
 #[must_use]
 pub fn is_relayed(address: &Multiaddr) -> bool {
     address.iter().any(|part| part == Protocol::P2pCircuit)
 }
 
-/// Whether it is of this machine only.
+/// Returns `true` if the host is a loopback address or `localhost`.
 #[must_use]
 pub fn is_loopback(address: &Multiaddr) -> bool {
     match address.iter().next() {
@@ -91,7 +91,7 @@ pub fn is_loopback(address: &Multiaddr) -> bool {
     }
 }
 
-/// Whether it means something on one network interface only, and so nothing to other nodes.
+/// Returns `true` for an IPv6 link-local address, which is valid on one interface only and is not advertised.
 #[must_use]
 pub fn is_scoped(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Ip6(ip)) if ip.is_unicast_link_local())

@@ -1,4 +1,4 @@
-//! The names of release c282ff8, as aliases of the current API. `docs/reference/compatibility.md` lists what has no
+//! Deprecated aliases for the API of release c282ff8. `docs/reference/compatibility.md` lists the names that have no
 //! alias.
 
 use std::ops::{Deref, DerefMut};
@@ -28,7 +28,7 @@ pub mod ticket {
     pub use paxoskv_links::ticket::*;
 }
 
-/// The link limits were fields of the configuration itself.
+/// Keeps the link settings accessible as fields of the configuration.
 #[doc(hidden)]
 impl Deref for Libp2pConfig {
     type Target = LinkSettings;

@@ -1,8 +1,7 @@
-//! What goes over a link's stream: frames and a goodbye, one after the other.
+//! The framing of a link's stream: a sequence of frames, ended by a goodbye.
 //!
-//! Each begins with four bytes, big-endian: the lowest 31 bits are the length of what follows. Where the highest bit is
-//! set, that is a goodbye: a number of two bytes ([`CloseCode`]) and a reason in UTF-8; after it nothing more comes. Else
-//! it is a frame.
+//! Each item starts with a four-byte big-endian header whose low 31 bits are the payload length. If the high bit is
+//! clear, the payload is a frame. If it is set, the payload is a goodbye: a two-byte [`CloseCode`] and a UTF-8 reason.
 
 use std::io;
 
@@ -13,10 +12,10 @@ use paxoskv_links::{CloseCode, Goodbye};
 
 const GOODBYE: u32 = 1 << 31;
 
-/// By how much memory is taken at a time for a frame that is coming in: what was only announced costs nothing.
+/// The read buffer grows by this many bytes at a time, so announcing a large frame does not allocate its full size.
 const STEP: usize = 64 << 10;
 
-/// A stream, or a half of one, that carries frames.
+/// Reads and writes frames on a byte stream, or on one half of it.
 #[derive(Debug)]
 pub struct Frames<S> {
     stream: S,
@@ -24,7 +23,7 @@ pub struct Frames<S> {
 }
 
 impl<S> Frames<S> {
-    /// Frames over this stream; those that come in are of at most `max_frame` bytes.
+    /// Wraps `stream`, limiting incoming frames to `max_frame` bytes.
     pub fn new(stream: S, max_frame: usize) -> Self {
         Self { stream, max_frame }
     }
@@ -37,7 +36,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
         while filled < header.len() {
             match self.stream.read(&mut header[filled..]).await? {
                 0 if filled == 0 => {
-                    return Ok(Incoming::Broken("the connection ended without a goodbye".into()));
+                    return Ok(Incoming::Broken("the connection closed unexpectedly".into()));
                 }
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 read => filled += read,
@@ -48,7 +47,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
         let (what, limit) =
             if is_goodbye { ("a goodbye", 2 + MAX_REASON) } else { ("a frame", self.max_frame) };
         if length > limit {
-            let reason = format!("{what} of {length} bytes came, over the limit of {limit}");
+            let reason = format!("received {what} of {length} bytes, over the limit of {limit}");
             return Ok(Incoming::Invalid(Goodbye::faulty(reason)));
         }
         let mut bytes = Vec::with_capacity(length.min(STEP));
@@ -65,7 +64,7 @@ impl<S: AsyncRead + Unpin> Frames<S> {
                 CloseCode::from_number(u16::from_be_bytes(*code)),
                 printable(&String::from_utf8_lossy(reason)),
             ),
-            None => Incoming::Invalid(Goodbye::faulty("a goodbye without a number came")),
+            None => Incoming::Invalid(Goodbye::faulty("received a goodbye without a close code")),
         })
     }
 }
@@ -82,7 +81,7 @@ impl<S: AsyncRead + Unpin> FrameReader for Frames<S> {
 }
 
 fn broke(error: &io::Error) -> String {
-    format!("the connection broke: {error}")
+    format!("connection lost: {error}")
 }
 
 impl<S: AsyncWrite + Unpin> Frames<S> {
@@ -97,7 +96,7 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
 impl<S: AsyncWrite + Unpin> FrameWriter for Frames<S> {
     async fn write(&mut self, frame: Vec<u8>) -> Result<(), String> {
         let length = u32::try_from(frame.len()).ok().filter(|length| length & GOODBYE == 0);
-        let length = length.ok_or("a frame of 2 GiB and more cannot be sent")?;
+        let length = length.ok_or("cannot send a frame of 2 GiB or more")?;
         self.write_all(&[&length.to_be_bytes(), &frame]).await
     }
 
@@ -124,7 +123,7 @@ mod tests {
 
     const MAX: usize = 200_000;
 
-    /// All frames, and what comes after the last one.
+    /// Returns all frames and the item that ended the stream.
     fn read_all(bytes: &[u8]) -> (Vec<Vec<u8>>, Incoming) {
         let mut frames = Frames::new(Cursor::new(bytes), MAX);
         let mut all = Vec::new();
@@ -145,7 +144,7 @@ mod tests {
         }
         let (read, end) = read_all(&written.stream);
         assert_eq!(read, frames);
-        assert_eq!(end, Incoming::Broken("the connection ended without a goodbye".into()));
+        assert_eq!(end, Incoming::Broken("the connection closed unexpectedly".into()));
         block_on(written.close(&Goodbye::new(CloseCode::Refused, "no\nway"))).unwrap();
         assert_eq!(read_all(&written.stream).1, Incoming::Closed(Some(CloseCode::Refused), "no way".into()));
     }
@@ -157,7 +156,7 @@ mod tests {
         for end in 1..written.stream.len() {
             let (frames, end_of_it) = read_all(&written.stream[..end]);
             let Incoming::Broken(reason) = end_of_it else { panic!("{end}: {end_of_it:?}") };
-            assert!(frames.is_empty() && reason.contains("the connection broke"), "{end}: {reason}");
+            assert!(frames.is_empty() && reason.contains("connection lost"), "{end}: {reason}");
         }
     }
 

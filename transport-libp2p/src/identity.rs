@@ -1,11 +1,11 @@
-//! A node's identity on libp2p: a key pair, whose public half makes its peer id.
+//! A node's libp2p identity.
 
 use std::fmt;
 
 use libp2p::PeerId;
 use libp2p::identity::Keypair;
 
-/// A node's key pair. It is never shown.
+/// A node's key pair, whose public key determines its peer ID. Its `Debug` output shows only the peer ID.
 ///
 /// ```
 /// use paxoskv_transport_libp2p::Identity;
@@ -17,36 +17,38 @@ use libp2p::identity::Keypair;
 #[derive(Clone)]
 pub struct Identity(Keypair);
 
-/// Why bytes are no identity.
+/// The error returned when bytes are not an encoded key pair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("it holds no key pair: restore it, or remove it, and the node gets a new peer id")]
+#[error("no key pair found: restore the file, or delete it to give the node a new peer ID")]
 pub struct BadIdentity;
 
 impl Identity {
-    /// A new one, for a node that keeps none, or that starts for the first time.
+    /// Generates a new Ed25519 identity.
     #[must_use]
     pub fn generate() -> Self {
         Self(Keypair::generate_ed25519())
     }
 
-    /// One that was kept as [`to_bytes`](Self::to_bytes).
+    /// Decodes an identity from the output of [`to_bytes`](Self::to_bytes).
     ///
     /// # Errors
     ///
-    /// [`BadIdentity`] if it is not what was kept.
+    /// Returns [`BadIdentity`] if `bytes` is not a valid key pair.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, BadIdentity> {
         Keypair::from_protobuf_encoding(bytes).map(Self).map_err(|_| BadIdentity)
     }
 
-    /// The key pair in libp2p's own form. A process that has it can pass for this node wherever the cluster's secret is
-    /// not asked for: keep it where only the node can read it.
+    /// Encodes the key pair in libp2p's protobuf format.
+    ///
+    /// Store the result where only the node can read it: it is enough to impersonate the node wherever the cluster
+    /// secret is not required.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        // Only for key types that are not compiled in is there an error.
+        // Encoding fails only for key types that are not compiled in.
         self.0.to_protobuf_encoding().unwrap_or_default()
     }
 
-    /// The node's peer id.
+    /// Returns the node's peer ID.
     #[must_use]
     pub fn peer_id(&self) -> PeerId {
         self.0.public().to_peer_id()

@@ -1,26 +1,25 @@
-//! Links between PaxosKV nodes over libp2p.
+//! The libp2p transport for PaxosKV.
 //!
-//! A libp2p connection (TCP, QUIC or WebSocket, directly or through a relay, encrypted in any case) carries one
-//! long-lived stream of the protocol `/paxoskv/1`, which its dialer opens; that is one link. A link comes up in these
-//! steps, and the connection of a side that fails one is closed, with the reason:
+//! A link is one long-lived `/paxoskv/1` stream, opened by the dialer of a libp2p connection. Connections use TCP, QUIC
+//! or WebSocket, directly or through a relay, and are always encrypted. A link is established in these steps; if one
+//! fails, the connection is closed with a reason:
 //!
-//! 1. Both send a [`Preface`](paxoskv_links::Preface): the protocol's version, and whether they have a cluster secret and
-//!    a cluster's name.
+//! 1. Both sides send a [`Preface`](paxoskv_links::Preface) with their protocol version and whether they have a cluster
+//!    secret and a cluster name.
 //! 2. With a secret, both prove that they have it, the dialer first.
-//! 3. From there on it carries frames; see [`frames`].
+//! 3. The stream then carries frames; see [`frames`].
 //!
-//! Before step 3 nothing but that stream is answered, so an unauthenticated peer learns nothing but that it is one.
-//! After it, the two offer each other what libp2p has beside links: identify, ping, relays, finding out whether one can be
-//! reached, and getting through NATs.
+//! Until step 3, a node serves no other protocol, so an unauthenticated peer learns nothing beyond the handshake.
+//! Authenticated peers can also use identify, ping, relaying, AutoNAT and hole punching.
 //!
-//! | module | what |
+//! | Module | Contents |
 //! |---|---|
-//! | [`address`], [`frames`], `proofs` | the protocol, without I/O of its own |
-//! | `peers` | which peers have proven that they belong here, and what little all others may send |
-//! | `streams`, `members` | behaviours for a swarm of any platform |
-//! | `swarm` | the swarm, natively and in a browser, and the port that the core polls |
+//! | [`address`], [`frames`], `proofs` | The protocol, independent of sockets |
+//! | `peers` | Authentication state, and limits on unauthenticated peers |
+//! | `streams`, `members` | Platform-independent network behaviours |
+//! | `swarm` | The native and browser swarms, and the handle that the core polls |
 //!
-//! What it has in common with other transports is in [`paxoskv_links`]: the secret, prefaces, goodbyes, queues.
+//! [`paxoskv_links`] has the parts shared with other transports: the secret, prefaces, goodbyes and queues.
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
@@ -35,7 +34,7 @@
 //! })
 //! .await?;
 //! transport.dial(&["/ip4/10.0.0.2/tcp/7411".into()]);
-//! // give `transport` to `Cluster::builder(…).transport(transport)`
+//! // Pass `transport` to `Cluster::builder(…).transport(transport)`
 //! # Ok(()) }
 //! ```
 

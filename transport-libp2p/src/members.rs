@@ -1,9 +1,8 @@
-//! All that libp2p offers beside links, for members only.
+//! Restricts libp2p's other protocols to authenticated peers.
 //!
-//! Identify would tell an unauthenticated peer all our addresses, and a relay would carry its traffic. So each connection
-//! has an [`Access`] before their part of it, which is denied until the peer has proven that it belongs here: then its
-//! streams are answered. And this side asks for streams of its own only when it knows that the peer answers, since libp2p
-//! takes what is not answered at once for not being there at all.
+//! Otherwise identify would reveal this node's addresses to any peer, and the relay would carry its traffic. Each
+//! connection has an [`Access`] that blocks these protocols until the peer authenticates. Outbound streams are also
+//! held until the peer is known to accept them, because libp2p treats a rejected protocol as unsupported.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -26,30 +25,30 @@ use libp2p::{PeerId, Stream};
 
 use crate::peers::{PeerState, Peers};
 
-/// What keeps unauthenticated peers from all but the stream of links; one for each connection.
+/// A connection's gate, which limits unauthenticated peers to the link stream.
 #[derive(Debug)]
 pub(crate) struct Access {
     peer: Arc<PeerState>,
-    /// Whether the peer is known to answer here.
+    /// Whether the peer is known to accept our streams on this connection.
     answered: AtomicBool,
     waker: AtomicWaker,
 }
 
 impl Access {
-    /// The peer has proven that it belongs here: from now on it is answered, on all its connections.
+    /// Marks the peer as authenticated, on all its connections.
     pub(crate) fn grant(&self) {
         self.peer.set_proven();
         self.waker.wake();
     }
 
-    /// The peer answers here.
+    /// Records that the peer accepts our streams, which releases the held requests.
     pub(crate) fn set_answered(&self) {
         self.answered.store(true, Ordering::Release);
         self.waker.wake();
     }
 }
 
-/// A behaviour that is there for members only.
+/// Wraps a behaviour so that only authenticated peers can use it.
 pub(crate) struct Members<B> {
     pub(crate) inner: B,
     peers: Peers,
@@ -61,17 +60,16 @@ impl<B> Members<B> {
         Self { inner, peers: peers.clone(), accesses: HashMap::new() }
     }
 
-    /// The access of a connection.
     pub(crate) fn access(&self, connection: ConnectionId) -> Option<Arc<Access>> {
         self.accesses.get(&connection).map(|(_, access)| Arc::clone(access))
     }
 
-    /// Grants access on all connections of a peer that has proven that it belongs here.
+    /// Grants access on all connections of an authenticated peer.
     pub(crate) fn grant(&self, peer: PeerId) {
         self.accesses.values().filter(|(of, _)| *of == peer).for_each(|(_, access)| access.grant());
     }
 
-    /// A handler behind an access of its own.
+    /// Wraps a handler in a new gate.
     fn gated<H: ConnectionHandler>(
         &mut self,
         connection: ConnectionId,
@@ -162,15 +160,15 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Members<B> {
     }
 }
 
-/// One connection's part, behind its access.
+/// A connection handler behind a gate.
 pub(crate) struct GatedHandler<H: ConnectionHandler> {
     access: Arc<Access>,
     handler: H,
-    /// Streams to ask for when they will be answered.
+    /// Outbound stream requests, held until the peer accepts them.
     held: VecDeque<SubstreamProtocol<H::OutboundProtocol, H::OutboundOpenInfo>>,
 }
 
-/// The protocols behind an access: none while it is denied.
+/// The inbound protocols behind a gate. None are offered while it is closed.
 pub(crate) struct GatedProtocols<P> {
     open: bool,
     protocols: P,
@@ -255,7 +253,7 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
     ) {
         self.handler.on_connection_event(match event {
             ConnectionEvent::FullyNegotiatedInbound(FullyNegotiatedInbound { protocol, info }) => {
-                // A peer that asks answers as well.
+                // A peer that opens a gated stream also accepts ours.
                 self.access.set_answered();
                 ConnectionEvent::FullyNegotiatedInbound(FullyNegotiatedInbound { protocol, info })
             }
@@ -269,7 +267,7 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
             ConnectionEvent::DialUpgradeError(error) => ConnectionEvent::DialUpgradeError(error),
             ConnectionEvent::LocalProtocolsChange(change) => ConnectionEvent::LocalProtocolsChange(change),
             ConnectionEvent::RemoteProtocolsChange(change) => ConnectionEvent::RemoteProtocolsChange(change),
-            // The enum is marked as open; these are all that it has.
+            // The enum is non-exhaustive; all current variants are handled above.
             _ => return,
         });
     }

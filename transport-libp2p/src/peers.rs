@@ -1,9 +1,8 @@
-//! Which peers have proven that they belong here, and what little all others may send.
+//! Tracks which peers have authenticated, and limits what the others may send.
 //!
-//! What a peer sends on streams that nobody reads waits in this node's memory, up to the window of each of them: with
-//! all streams of all connections that unauthenticated peers may have, that would be close to a gigabyte. So a connection
-//! ends when a peer has sent more than a handshake takes before it has proven anything. (QUIC has a window for the
-//! connection as a whole, which is set to be small.)
+//! Data on unread streams is buffered up to each stream's window. Across all streams and connections allowed to
+//! unauthenticated peers, that could approach a gigabyte. A connection is therefore closed if its peer sends much more
+//! than a handshake needs before authenticating. QUIC is limited by a small connection-level window instead.
 
 use std::collections::HashMap;
 use std::io;
@@ -18,11 +17,11 @@ use libp2p::core::upgrade::{InboundConnectionUpgrade, OutboundConnectionUpgrade,
 use libp2p::identity::Keypair;
 use libp2p::{PeerId, noise};
 
-/// How many bytes a peer may send on all its connections before it has proven that it belongs here. A handshake takes
-/// some hundreds.
+/// The number of bytes that a peer may send, across all its connections, before authenticating. A handshake needs a few
+/// hundred.
 const ALLOWANCE: usize = 64 << 10;
 
-/// What is known of a peer for as long as it has a connection.
+/// A peer's state, kept while it has a connection.
 #[derive(Debug)]
 pub(crate) struct PeerState {
     proven: AtomicBool,
@@ -30,31 +29,31 @@ pub(crate) struct PeerState {
 }
 
 impl PeerState {
-    /// The peer has proven that it belongs here.
+    /// Marks the peer as authenticated.
     pub(crate) fn set_proven(&self) {
         self.proven.store(true, Ordering::Release);
     }
 
-    /// Whether the peer is known to belong here.
+    /// Whether the peer has authenticated.
     pub(crate) fn is_proven(&self) -> bool {
         self.proven.load(Ordering::Acquire)
     }
 
-    /// Whether the peer may have sent this much.
+    /// Charges `bytes` to an unauthenticated peer's allowance, and returns `false` if that is exceeded.
     fn allows(&self, bytes: usize) -> bool {
         let take = |left: usize| left.checked_sub(bytes);
         self.is_proven() || self.left.fetch_update(Ordering::AcqRel, Ordering::Acquire, take).is_ok()
     }
 }
 
-/// All peers that have a connection.
+/// All connected peers.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Peers(Arc<Mutex<HashMap<PeerId, Weak<PeerState>>>>);
 
 impl Peers {
-    /// What is known of this peer; one state for all its connections.
+    /// Returns the state shared by all of a peer's connections.
     pub(crate) fn state(&self, peer: PeerId) -> Arc<PeerState> {
-        // What is locked here is never left half-changed.
+        // The map is never left half-updated, so poisoning is harmless.
         let mut peers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = peers.get(&peer).and_then(Weak::upgrade) {
             return known;
@@ -66,14 +65,14 @@ impl Peers {
         state
     }
 
-    /// Makes a connection's encryption, which counts what unauthenticated peers send.
+    /// Returns a constructor for the security upgrade that enforces the allowance.
     pub(crate) fn guard(&self) -> impl FnOnce(&Keypair) -> Result<Guard, noise::Error> + use<> {
         let peers = self.clone();
         |key| Ok(Guard { noise: noise::Config::new(key)?, peers })
     }
 }
 
-/// Noise, and a count of what comes through it.
+/// A Noise upgrade that counts the bytes received.
 #[derive(Clone)]
 pub(crate) struct Guard {
     noise: noise::Config,
@@ -89,7 +88,7 @@ impl UpgradeInfo for Guard {
     }
 }
 
-/// A peer, and what it is connected by.
+/// A peer and its encrypted socket.
 type Secured<C> = (PeerId, Counted<noise::Output<C>>);
 
 impl<C: AsyncRead + AsyncWrite + Unpin + Send + 'static> InboundConnectionUpgrade<C> for Guard {
@@ -118,7 +117,7 @@ fn counted<C>(peers: &Peers, (peer, socket): (PeerId, C)) -> (PeerId, Counted<C>
     (peer, Counted { state: peers.state(peer), socket })
 }
 
-/// A socket that breaks when an unauthenticated peer has sent too much.
+/// A socket that fails when an unauthenticated peer exceeds its allowance.
 pub(crate) struct Counted<C> {
     state: Arc<PeerState>,
     socket: C,
@@ -130,7 +129,7 @@ impl<C: AsyncRead + Unpin> AsyncRead for Counted<C> {
         Poll::Ready(if self.state.allows(read) {
             Ok(read)
         } else {
-            let limit = format!("more than {ALLOWANCE} bytes, and no proof of belonging here among them");
+            let limit = format!("the peer sent more than {ALLOWANCE} bytes before authenticating");
             Err(io::Error::new(io::ErrorKind::PermissionDenied, limit))
         })
     }

@@ -1,12 +1,12 @@
-//! Proving that one has the cluster's secret without telling it.
+//! Mutual proof of the cluster secret, without revealing it.
 //!
-//! A proof is HMAC-SHA256, keyed with the secret, over all that both sides sent and their peer ids:
+//! A proof is an HMAC-SHA256 of both prefaces and both peer IDs, with a key derived from the secret:
 //!
-//! * a random number of *each* side is in it, so a proof that was recorded is worth nothing later (no replay);
-//! * the role of its maker is in it, so it cannot be sent back as the other side's own (no reflection);
-//! * both peer ids are in it, which the connection's encryption vouches for, so a node in the middle cannot pass on the
-//!   proofs of two nodes that are each linked to it;
-//! * the listener shows its proof only to a dialer that has shown one, and says the same few words to any other.
+//! * It covers a nonce from *each* side, which prevents replay.
+//! * It covers the sender's role, which prevents reflection.
+//! * It covers both peer IDs, which the connection's encryption authenticates, so a man in the middle cannot forward
+//!   proofs between two of its connections.
+//! * The listener sends its proof only after verifying the dialer's, and gives the same refusal for any wrong secret.
 
 use hmac::{Hmac, KeyInit, Mac};
 use libp2p::PeerId;
@@ -15,42 +15,40 @@ use paxoskv_links::secret::Proof;
 use paxoskv_links::{CloseCode, Goodbye, Preface, Secret};
 use sha2::Sha256;
 
-/// What the key of proofs is derived for.
+/// The key derivation label for proofs.
 const KEY: &[u8] = b"paxoskv transport-libp2p key v1\0";
 
-/// How long a proof is, in bytes.
+/// The length of a proof, in bytes.
 const PROOF_LEN: usize = 32;
 
-/// What both sides send last: from then on a side answers all that it has for members.
+/// Each side's final message, which signals that it now serves the member-only protocols.
 const READY: &[u8] = &[];
 
-/// What one side brings into the handshake. `proven` is called when the other side has proven that it belongs here,
-/// before it is notified of that.
+/// One side's inputs to the handshake. `proven` is called once the peer has authenticated, before the peer is notified.
 pub(crate) struct Side<'a, F> {
     pub(crate) secret: Option<&'a Secret>,
-    /// The cluster's name; none where it is left open.
+    /// The cluster name, or `None` to accept any.
     pub(crate) cluster: Option<&'a str>,
-    /// This side's peer id, and that of the other side, for which the connection's encryption vouches.
+    /// The local peer ID, and the remote one as authenticated by the connection's encryption.
     pub(crate) peers: (PeerId, PeerId),
     pub(crate) proven: F,
 }
 
-/// A side's proofs, as far as they have come.
+/// The state of authentication on one side.
 pub(crate) enum Proving<'a, F> {
-    /// The prefaces come first.
+    /// Waiting for the prefaces.
     Prefaces(Side<'a, F>),
-    /// The other side's proofs come next.
+    /// Waiting for the peer's proofs.
     Proofs {
         side: Side<'a, F>,
-        /// What the other side has to show, for each secret that is accepted; and what this side answers with, if it is the
-        /// listener.
+        /// For each accepted secret, the expected proofs and, on the listener, the reply.
         expected: Vec<(Shown, Option<Shown>)>,
     },
-    /// The other side is about to answer all that it has for members.
+    /// Waiting for the peer's `READY`.
     Ready,
 }
 
-/// The proofs of one side: of the secret, and of the cluster's name.
+/// One side's proofs of the secret and of the cluster name.
 type Shown = [Proof<PROOF_LEN>; 2];
 
 fn message(shown: &Shown) -> Vec<u8> {
@@ -58,7 +56,7 @@ fn message(shown: &Shown) -> Vec<u8> {
 }
 
 impl<F: FnOnce()> Side<'_, F> {
-    /// Checks that the other side has shown what it has to; gives this side's answer.
+    /// Verifies the peer's proofs and returns this side's reply, if any.
     fn check(&self, expected: Vec<(Shown, Option<Shown>)>, shown: &[u8]) -> Result<Option<Shown>, Goodbye> {
         let (of_secret, of_cluster) = shown.split_at(PROOF_LEN.min(shown.len()));
         let found = expected.into_iter().find(|(expected, _)| expected[0].matches(of_secret));
@@ -66,7 +64,7 @@ impl<F: FnOnce()> Side<'_, F> {
         if !expected[1].matches(of_cluster) {
             // Only a node that has the secret learns this.
             let name = self.cluster.unwrap_or_default();
-            let reason = format!("cluster names differ: the other side's is not {name:?}");
+            let reason = format!("cluster names differ: the other side's cluster is not {name:?}");
             return Err(Goodbye::new(CloseCode::Cluster, reason));
         }
         Ok(answer)
@@ -77,7 +75,7 @@ impl<F: FnOnce()> Proofs for Proving<'_, F> {
     type Outcome = ();
 
     fn begin(self, prefaces: &Prefaces) -> Result<Step<Self, ()>, Goodbye> {
-        let Self::Prefaces(side) = self else { return Err(Goodbye::faulty("a second preface came")) };
+        let Self::Prefaces(side) = self else { return Err(Goodbye::faulty("received a second preface")) };
         let Prefaces { dialer, listener, dialed } = prefaces;
         let Some(secret) = side.secret else {
             (side.proven)();
@@ -89,7 +87,7 @@ impl<F: FnOnce()> Proofs for Proving<'_, F> {
         let shown = |secret: &Secret, role| {
             [Claim::Secret, Claim::Cluster].map(|claim| transcript.prove(secret, role, claim, side.cluster))
         };
-        // The listener answers with the secret that the dialer has shown.
+        // The listener replies using the secret that the dialer proved.
         let (send, expected) = if *dialed {
             (vec![message(&shown(secret, Role::Dialer))], vec![(shown(secret, Role::Listener), None)])
         } else {
@@ -117,9 +115,9 @@ impl<F: FnOnce()> Proofs for Proving<'_, F> {
 /// What a proof is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Claim {
-    /// Its maker has the secret.
+    /// The sender has the secret.
     Secret,
-    /// Its maker is of the cluster of this name; nothing is claimed where one of the two has no name.
+    /// The sender belongs to the named cluster. The name is omitted unless both sides have one.
     Cluster,
 }
 
@@ -130,16 +128,16 @@ enum Role {
     Listener,
 }
 
-/// All that proofs on one link are made over.
+/// The handshake data that proofs cover.
 struct Transcript<'a> {
     dialer: (PeerId, &'a Preface),
     listener: (PeerId, &'a Preface),
 }
 
 impl Transcript<'_> {
-    /// What the side of that role shows.
+    /// Computes the proof that `role` sends for `claim`.
     fn prove(&self, secret: &Secret, role: Role, claim: Claim, cluster: Option<&str>) -> Proof<PROOF_LEN> {
-        // Shorter keys are filled with zeros (RFC 2104).
+        // HMAC pads short keys with zeros (RFC 2104).
         let mut key = [0; 64];
         key[..32].copy_from_slice(&secret.key(KEY));
         let mut mac = <Hmac<Sha256> as KeyInit>::new(&key.into());
@@ -159,7 +157,7 @@ impl Transcript<'_> {
             Claim::Secret => add(b"secret"),
             Claim::Cluster => {
                 add(b"cluster");
-                // Which of the two have a name is in the prefaces.
+                // The prefaces record which sides have a name.
                 let both = self.dialer.1.named && self.listener.1.named;
                 add(cluster.filter(|_| both).unwrap_or_default().as_bytes());
             }

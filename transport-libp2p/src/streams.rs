@@ -1,7 +1,7 @@
-//! The behaviour that gives each connection its one long-lived stream, which becomes a link.
+//! The behaviour that opens each connection's long-lived link stream.
 //!
-//! The connection's dialer opens it, unless there is a link to that peer already that is as good. Its end is the
-//! link's end; no stream is opened for a message.
+//! The dialer opens the stream, unless an equally good link to the peer exists. All messages share this stream, and the
+//! link ends with it.
 
 use std::collections::{HashMap, VecDeque};
 use std::convert::Infallible;
@@ -24,42 +24,42 @@ use libp2p::{PeerId, Stream};
 use crate::address::is_relayed;
 use crate::peers::{PeerState, Peers};
 
-/// The protocol of links.
+/// The protocol ID of link streams.
 const PROTOCOL: StreamProtocol = StreamProtocol::new("/paxoskv/1");
 
-/// There are too many connections of unauthenticated peers.
+/// The limit on unauthenticated connections has been reached.
 #[derive(Debug, thiserror::Error)]
-#[error("as many unauthenticated peers are connected as may be; try again")]
+#[error("too many unauthenticated connections; try again")]
 struct TooManyUnauthenticated;
 
-/// What comes of a connection.
+/// The outcome of opening a link stream.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// Its stream is open.
+    /// The stream is open.
     Opened { peer: PeerId, connection: ConnectionId, stream: Stream, dialed: bool },
-    /// This side asked for the stream in vain.
+    /// This side failed to open the stream.
     Failed { connection: ConnectionId, reason: String },
 }
 
-/// Links to a peer that are up.
+/// The number of live links to a peer.
 #[derive(Clone, Copy, Debug, Default)]
 struct Linked {
     direct: usize,
     relayed: usize,
 }
 
-/// The behaviour.
+/// Opens and accepts link streams, and counts the links to each peer.
 pub(crate) struct Streams {
     max_unauthenticated: usize,
     peers: Peers,
-    /// Connections that others opened.
+    /// Inbound connections.
     inbound: HashMap<ConnectionId, Arc<PeerState>>,
     linked: HashMap<PeerId, Linked>,
     events: VecDeque<Event>,
 }
 
 impl Streams {
-    /// At most so many connections of unauthenticated peers at a time.
+    /// Allows up to `max_unauthenticated` concurrent inbound connections from unauthenticated peers.
     pub(crate) fn new(max_unauthenticated: usize, peers: &Peers) -> Self {
         Self {
             max_unauthenticated,
@@ -70,18 +70,16 @@ impl Streams {
         }
     }
 
-    /// Whether as many connections of unauthenticated peers are there as may be.
+    /// Whether the limit on unauthenticated connections has been reached.
     fn is_full(&self) -> bool {
         self.inbound.values().filter(|peer| !peer.is_proven()).count() >= self.max_unauthenticated
     }
 
-    /// A link to a peer is up.
     pub(crate) fn link_up(&mut self, peer: PeerId, relayed: bool) {
         let linked = self.linked.entry(peer).or_default();
         *if relayed { &mut linked.relayed } else { &mut linked.direct } += 1;
     }
 
-    /// A link to a peer that was up is down.
     pub(crate) fn link_down(&mut self, peer: PeerId, relayed: bool) {
         let Some(linked) = self.linked.get_mut(&peer) else { return };
         let count = if relayed { &mut linked.relayed } else { &mut linked.direct };
@@ -91,12 +89,12 @@ impl Streams {
         }
     }
 
-    /// Whether a link to the peer is up; with `direct`, one that does not go through another node.
+    /// Whether a link to the peer is up. With `direct`, relayed links do not count.
     pub(crate) fn is_linked(&self, peer: &PeerId, direct: bool) -> bool {
         self.linked.get(peer).is_some_and(|linked| linked.direct > 0 || !direct)
     }
 
-    /// The peers that are linked without another node in between.
+    /// The peers with a direct link.
     pub(crate) fn neighbours(&self) -> impl Iterator<Item = &PeerId> {
         self.linked.iter().filter(|(_, linked)| linked.direct > 0).map(|(peer, _)| peer)
     }
@@ -129,7 +127,7 @@ impl NetworkBehaviour for Streams {
         role_override: Endpoint,
         _: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        // Where both dialed at once, to get through two NATs, one of them plays the listener.
+        // In hole punching both sides dial, and one takes the listener's role.
         Ok(Handler::new(match role_override {
             Endpoint::Listener => Task::Accept,
             Endpoint::Dialer if self.is_linked(&peer, !is_relayed(address)) => Task::Nothing,
@@ -143,7 +141,7 @@ impl NetworkBehaviour for Streams {
                 self.inbound.remove(&connection_id);
             }
             FromSwarm::ListenFailure(failure) => {
-                // Another behaviour would not have it.
+                // Another behaviour denied the connection.
                 self.inbound.remove(&failure.connection_id);
             }
             _ => {}
@@ -163,19 +161,18 @@ impl NetworkBehaviour for Streams {
     }
 
     fn poll(&mut self, _: &mut Context<'_>) -> Poll<ToSwarm<Self::ToSwarm, THandlerInEvent<Self>>> {
-        // Events come from handlers while the swarm polls, which then polls this.
+        // No waker is needed: the swarm polls this after it delivers handler events.
         self.events.pop_front().map_or(Poll::Pending, |event| Poll::Ready(ToSwarm::GenerateEvent(event)))
     }
 }
 
-/// What a connection's handler has to do.
+/// A handler's remaining work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Task {
-    /// Ask for the stream.
+    /// Open the stream.
     Open,
-    /// Take the stream that comes.
+    /// Accept the peer's stream.
     Accept,
-    /// Nothing more.
     Nothing,
 }
 
@@ -185,7 +182,7 @@ pub(crate) struct Handler {
     event: Option<FromHandler>,
 }
 
-/// What a handler notifies the behaviour of.
+/// An event from a handler to the behaviour.
 #[derive(Debug)]
 pub(crate) enum FromHandler {
     Opened { stream: Stream, dialed: bool },
@@ -247,10 +244,10 @@ impl ConnectionHandler for Handler {
             ConnectionEvent::DialUpgradeError(DialUpgradeError { error, .. }) => {
                 self.event = Some(FromHandler::Failed(match error {
                     StreamUpgradeError::NegotiationFailed => {
-                        "the peer there speaks libp2p, but is no PaxosKV node".into()
+                        "the peer speaks libp2p but is not a PaxosKV node".into()
                     }
-                    StreamUpgradeError::Timeout => "no answer in time".into(),
-                    StreamUpgradeError::Io(error) => format!("the connection broke: {error}"),
+                    StreamUpgradeError::Timeout => "timed out opening the link stream".into(),
+                    StreamUpgradeError::Io(error) => format!("connection lost: {error}"),
                     StreamUpgradeError::Apply(never) => match never {},
                 }));
             }

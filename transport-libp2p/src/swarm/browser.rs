@@ -1,6 +1,6 @@
-//! What this node does on libp2p in a browser, and the swarm that does it.
+//! The behaviours and swarm for browsers.
 //!
-//! A browser dials WebSockets and cannot listen. Others reach it through a node that it is linked to.
+//! A browser can dial WebSockets but not listen. Peers reach it through a relay that it is linked to.
 
 use libp2p::swarm::NetworkBehaviour;
 use libp2p::{Swarm, SwarmBuilder, Transport, identify, ping, relay, yamux};
@@ -12,14 +12,14 @@ use crate::members::Members;
 use crate::peers::Peers;
 use crate::streams::Streams;
 
-/// All of it. What comes first is asked first whether a connection may be.
+/// The root behaviour. Fields are consulted in order when admitting a connection.
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {
     pub(super) streams: Streams,
     pub(super) members: Members<Offers>,
 }
 
-/// What members are offered besides links.
+/// The member-only protocols.
 #[derive(NetworkBehaviour)]
 pub(super) struct Offers {
     identify: identify::Behaviour,
@@ -37,7 +37,7 @@ impl From<BehaviourEvent> for DriverEvent {
     }
 }
 
-/// The swarm. There is nothing that it could listen on.
+/// Builds the swarm, which cannot listen.
 pub(super) async fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let builder = SwarmBuilder::with_existing_identity(config.identity.key_pair().clone())

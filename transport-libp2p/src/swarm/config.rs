@@ -1,4 +1,4 @@
-//! Settings.
+//! Configuration of the transport.
 
 use std::io;
 use std::net::{IpAddr, TcpListener, UdpSocket};
@@ -11,33 +11,34 @@ use paxoskv_links::{LinkSettings, Secret};
 use crate::address::is_loopback;
 use crate::identity::Identity;
 
-/// How a [`Libp2pTransport`](super::Libp2pTransport) is to behave. The defaults are fit for use.
+/// Configuration for a [`Libp2pTransport`](super::Libp2pTransport). The defaults suit most deployments.
 #[derive(Clone, Debug)]
 pub struct Libp2pConfig {
-    /// This node's identity. A new one, unless set.
+    /// This node's identity. Default: newly generated.
     pub identity: Identity,
-    /// The cluster's name; none where it is left open. Members of other clusters are turned away, where there is a
-    /// secret to prove it with.
+    /// The cluster name, or `None` to accept any. With a secret, the handshake refuses members of other clusters.
     pub cluster: Option<String>,
-    /// Where to listen, as multiaddrs: `/ip4/0.0.0.0/tcp/0`, `/ip4/0.0.0.0/udp/7411/quic-v1`,
-    /// `/ip4/127.0.0.1/tcp/0/ws`. Nowhere unless set.
+    /// The multiaddrs to listen on, such as `/ip4/0.0.0.0/tcp/0`, `/ip4/0.0.0.0/udp/7411/quic-v1` or
+    /// `/ip4/127.0.0.1/tcp/0/ws`. Default: none.
     pub listen: Vec<String>,
-    /// The cluster's secret. Without it, this node listens on loopback only.
+    /// The cluster secret. Without one, the node may listen only on loopback addresses, and not for WebSocket.
     pub secret: Option<Secret>,
-    /// Whether to look for nodes on the local network, and to be found there (mDNS). Only where this node listens
-    /// beyond loopback.
+    /// Whether to use mDNS for discovery on the local network. It applies only if the node listens on a non-loopback
+    /// address. Default: `true`.
     pub mdns: bool,
-    /// Whether to carry the traffic of members that cannot reach one another; they cannot be read here.
+    /// Whether to relay traffic between members that cannot reach each other. The traffic is encrypted end to end.
+    /// Default: `true`.
     pub relay: bool,
-    /// Whether to be reached through the nodes that this one dials, which asks each of a few of them for a place: for a
-    /// node with a seat that cannot listen, as in a browser, where others have to link to it.
+    /// Whether to reserve relay slots at a few linked nodes and advertise addresses through them. Enable this for a
+    /// node that holds a seat but cannot listen, as in a browser. Default: `false`.
     pub wait_at_relays: bool,
-    /// Limits and times of links.
+    /// Link limits and timeouts.
     pub link: LinkSettings,
-    /// How often to check whether the peer at the other end of a connection is still there; a connection on which there is
-    /// no answer for twice as long is closed. 10 s. The core checks its links by itself.
+    /// The interval between libp2p pings, which time out after twice this long. Default: 10 s.
+    ///
+    /// A failed ping closes the connection unless the peer is linked, because the core monitors links itself.
     pub ping_interval: Duration,
-    /// The pause after a peer that the local network brought has turned out not to belong here. 60 s.
+    /// The redial delay after a refusal involving a peer that was discovered only by mDNS. Default: 60 s.
     pub unauthenticated_pause: Duration,
 }
 
@@ -58,58 +59,58 @@ impl Default for Libp2pConfig {
     }
 }
 
-/// Why a transport could not be set up. The text says what happened and what to do.
+/// The error returned when a transport cannot be created.
 #[derive(Debug, thiserror::Error)]
 pub enum SetupError {
-    /// There is no runtime to run on.
-    #[error("the libp2p transport needs a tokio runtime: create it inside of one")]
+    /// The transport was created outside a Tokio runtime.
+    #[error("the libp2p transport needs a tokio runtime: create it inside one")]
     NoRuntime,
-    /// An address to listen on is none.
+    /// A listen address is invalid.
     #[error(
-        "{0:?} is nothing to listen on: write a multiaddr with an IP address, like /ip4/127.0.0.1/tcp/0, \
+        "invalid listen address {0:?}: expected a multiaddr with an IP address, such as /ip4/127.0.0.1/tcp/0, \
          /ip4/127.0.0.1/udp/0/quic-v1 or /ip4/127.0.0.1/tcp/0/ws"
     )]
     Address(String),
-    /// QUIC is not part of every build.
-    #[error("{0} is QUIC, which this build does not have: build with the feature `quic`, or listen on TCP")]
+    /// A listen address uses QUIC, but the `quic` feature is disabled.
+    #[error("{0} needs QUIC, which this build lacks: build with the `quic` feature, or listen on TCP")]
     NoQuic(Multiaddr),
-    /// The node would be open to everyone.
+    /// A listen address is not a loopback address, and there is no secret.
     #[error(
-        "{0} can be reached from other machines: that needs a cluster secret; without one, listen on /ip4/127.0.0.1/…"
+        "{0} is reachable from other machines, so it needs a cluster secret: set one, or listen on /ip4/127.0.0.1/…"
     )]
     NeedsSecret(Multiaddr),
-    /// Any page that a browser of this machine shows could come in.
+    /// A listen address uses WebSocket and there is no secret, so any page in a local browser could connect.
     #[error(
-        "pages of any site may dial {0}, since libp2p does not ask where they come from: that needs a cluster secret; \
-         without one, pages come in by --listen and --allow-origin"
+        "any web page could connect to {0} because libp2p does not check origins, so it needs a cluster secret: \
+         set one, or admit pages with --listen and --allow-origin"
     )]
     PagesNeedSecret(Multiaddr),
-    /// Another process listens there already.
-    #[error("{address} is in use, perhaps by a node in the same seat: stop that, or listen elsewhere")]
+    /// A listen address is already in use.
+    #[error("{address} is in use, perhaps by a node in the same seat: stop it, or use another address")]
     InUse {
-        /// The address.
+        /// The listen address.
         address: Multiaddr,
     },
-    /// The system does not let this node listen there.
-    #[error("cannot listen on {address}: {reason}; expected a free port at an address of this machine")]
+    /// Listening failed for another reason.
+    #[error("cannot listen on {address}: {reason}; use a free port on a local address")]
     Listen {
-        /// The address.
+        /// The listen address.
         address: Multiaddr,
-        /// What the system said.
+        /// The underlying error.
         reason: String,
     },
-    /// The system lacks something.
+    /// A libp2p component failed to initialise.
     #[error("libp2p cannot start: {0}")]
     System(String),
 }
 
 impl Libp2pConfig {
-    /// The addresses to listen on, if all of them may be.
+    /// Parses and validates the listen addresses.
     pub(super) fn listeners(&self) -> Result<Vec<Multiaddr>, SetupError> {
         self.listen.iter().map(|text| self.listener(text)).collect()
     }
 
-    /// Checks that no process listens there. The swarm's own sockets would share the port with another process.
+    /// Checks that the port is free. The swarm's own sockets would silently share it with another process.
     pub(super) fn check_free(address: &Multiaddr) -> Result<(), SetupError> {
         let mut parts = address.iter();
         let ip = match parts.next() {

@@ -1,4 +1,4 @@
-//! The task that runs the swarm: which nodes to dial, which streams become links, which connections are closed.
+//! The task that runs the swarm: it dials peers, starts links and closes connections.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -27,16 +27,16 @@ use crate::address::{Address, is_loopback, is_relayed, is_scoped};
 use crate::peers::PeerState;
 use crate::streams;
 
-/// Through how many neighbours at a time a peer is dialed: it may be reached through others than this node.
+/// The maximum number of neighbours to try as relays in one attempt. The peer may use other relays than this node.
 const THROUGH: usize = 8;
 
-/// How often to check for connections whose peers have proven nothing.
+/// The interval between checks for connections that have not authenticated in time.
 const CHECK: Duration = Duration::from_millis(500);
 
-/// A connection, of whatever kind.
+/// An established connection, direct or relayed.
 struct Connection {
     peer: PeerId,
-    /// Where the other side is.
+    /// The remote address, without the peer ID.
     remote: Multiaddr,
     relayed: bool,
     since: Instant,
@@ -49,7 +49,7 @@ pub(super) struct Driver {
     targets: Targets,
     connections: HashMap<ConnectionId, Connection>,
     relays: Relays,
-    /// This node has no address, or one at which others were found not to reach it.
+    /// Whether this node needs relays: it is configured to use them, or AutoNAT found an address unreachable.
     unreachable: bool,
 }
 
@@ -66,8 +66,8 @@ impl Driver {
         }
     }
 
-    /// Waits until the system has said where each of these listeners listens. What else happens meanwhile is handled as
-    /// well: nodes on the local network are found once.
+    /// Waits until each listener has reported an address. Other events are handled too, because mDNS reports each
+    /// discovery only once.
     pub(super) async fn listening(&mut self, mut listeners: HashSet<ListenerId>) {
         while !listeners.is_empty() {
             let event = self.swarm.select_next_some().await;
@@ -76,13 +76,13 @@ impl Driver {
             }
             self.handle_swarm(event);
         }
-        // One listener may have several addresses, which come one after the other.
+        // A listener may report several addresses in a row.
         while let Some(event) = self.swarm.next().now_or_never().flatten() {
             self.handle_swarm(event);
         }
     }
 
-    /// Until the transport is dropped.
+    /// Runs until the transport is dropped.
     pub(super) async fn run(
         mut self,
         mut dial: mpsc::Receiver<Address>,
@@ -134,12 +134,12 @@ impl Driver {
         }
     }
 
-    /// Ways to a peer through nodes that are linked to this one, and may be to that as well.
+    /// Relay addresses for `peer` through neighbours, which may be linked to it too.
     fn through_neighbours(&self, peer: &PeerId) -> Vec<Multiaddr> {
         self.ways_through().filter(|(relay, _)| relay != peer).map(|(_, way)| way).take(THROUGH).collect()
     }
 
-    /// Neighbours and the ways that lead through them.
+    /// Directly linked peers and their relay addresses.
     fn ways_through(&self) -> impl Iterator<Item = (PeerId, Multiaddr)> {
         self.swarm.behaviour().streams.neighbours().filter_map(|neighbour| {
             let mut direct = self.connections.values().filter(|connection| !connection.relayed);
@@ -157,19 +157,19 @@ impl Driver {
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } => {
                 self.connections.remove(&connection_id);
-                // If a link or an attempt came of it, that has been settled before.
+                // If the outcome was already reported, this has no effect.
                 self.targets.settle_if_pending(connection_id, peer_id, &self.hub.config);
             }
             SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
                 self.dial_failed(connection_id, &error);
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
-                tracing::debug!(from = %send_back_addr, %error, "an incoming connection came to nothing");
+                tracing::debug!(from = %send_back_addr, %error, "an incoming connection failed");
             }
             SwarmEvent::ListenerClosed { listener_id, reason, .. } => {
                 match (self.relays.ended(listener_id), reason) {
                     (Some(relay), reason) => {
-                        tracing::debug!(%relay, ?reason, "not reached through a relay, or no longer");
+                        tracing::debug!(%relay, ?reason, "relay reservation failed or ended");
                     }
                     (None, Err(error)) => tracing::warn!(%error, "no longer listening"),
                     (None, Ok(())) => {}
@@ -178,7 +178,7 @@ impl Driver {
             }
             SwarmEvent::NewListenAddr { listener_id, .. } => {
                 if let Some(relay) = self.relays.granted(listener_id) {
-                    tracing::debug!(%relay, "reached through a relay");
+                    tracing::debug!(%relay, "relay reservation granted");
                 }
                 self.update_addresses();
             }
@@ -192,14 +192,14 @@ impl Driver {
     fn connected(&mut self, peer: PeerId, connection: ConnectionId, endpoint: &ConnectedPoint) {
         let relayed = endpoint.is_relayed();
         let remote = endpoint.get_remote_address().clone();
-        // Dialed addresses end with the peer's name, others do not.
+        // Outbound addresses end with the peer ID; inbound ones do not.
         let remote = remote.iter().take_while(|part| *part != Protocol::P2p(peer)).collect();
         let state = self.hub.peers.state(peer);
         let new = Connection { peer, remote, relayed, since: Instant::now(), state };
         self.connections.insert(connection, new);
         self.targets.connected(connection, peer);
         if endpoint.is_dialer() && self.streams().is_linked(&peer, !relayed) {
-            // No stream is opened on it, since there is a link, on which both sides have proven all.
+            // No stream is opened here, because an existing link has authenticated both sides.
             if let Some(access) = self.swarm.behaviour().members.access(connection) {
                 access.set_answered();
             }
@@ -226,7 +226,7 @@ impl Driver {
             #[cfg(not(target_family = "wasm"))]
             DriverEvent::Found(found) => {
                 for (peer, way) in found {
-                    // Any machine there can announce it, so it is parsed like all others.
+                    // Any machine on the network can announce an address, so validate it.
                     if let Ok(address) = way.to_string().parse::<Address>() {
                         let address = Address { peer: Some(peer), ..address };
                         self.targets.add(address, false, &self.hub.config);
@@ -241,7 +241,7 @@ impl Driver {
                 }
             }
             DriverEvent::Silent(connection) => {
-                // On links the nodes ping each other, and know how long a slow one may take.
+                // Linked nodes exchange their own pings and apply their own timeouts.
                 let streams = &self.swarm.behaviour().streams;
                 let is_linked = |known: &Connection| streams.is_linked(&known.peer, !known.relayed);
                 if !self.connections.get(&connection).is_some_and(is_linked) {
@@ -255,9 +255,9 @@ impl Driver {
     }
 
     fn dial_failed(&mut self, connection: ConnectionId, error: &DialError) {
-        // Where this node listens by its own account, it does not dial (`NoAddresses`).
+        // The swarm does not dial its own listen addresses, and reports `NoAddresses` instead.
         if let DialError::LocalPeerId { address } = error {
-            tracing::warn!(%address, "this node's peer id is there: if that is not this node, its data folder was copied");
+            tracing::warn!(%address, "same peer ID as this node: if it is another node, its data directory was copied");
         }
         if matches!(error, DialError::LocalPeerId { .. } | DialError::NoAddresses) {
             self.targets.settle(connection, None, Redial::Itself, &self.hub.config);
@@ -266,15 +266,17 @@ impl Driver {
         let reason = match error {
             DialError::Transport(ways) => {
                 let each: Vec<String> = ways.iter().map(|(way, error)| format!("{way}: {error}")).collect();
-                format!("no node answers: {}", each.join("; "))
+                format!("cannot connect: {}", each.join("; "))
             }
-            DialError::WrongPeerId { obtained, .. } => format!("another peer is there: {obtained}"),
+            DialError::WrongPeerId { obtained, .. } => {
+                format!("unexpected peer ID at this address: {obtained}")
+            }
             error => error.to_string(),
         };
         self.failed(connection, &reason, false);
     }
 
-    /// An attempt came to nothing.
+    /// Reports a failed attempt and schedules the next.
     fn failed(&mut self, connection: ConnectionId, reason: &str, refused: bool) {
         let peer = self.connections.get(&connection).map(|connection| connection.peer);
         if let Some((address, target)) = self.targets.target_of(connection) {
@@ -284,7 +286,7 @@ impl Driver {
                 tracing::debug!(address, reason, refused, "unreachable");
             }
             if target.trusted {
-                // The next attempt repeats one that finds no room.
+                // If the queue is full, the next attempt reports the failure again.
                 let reason = reason.to_owned();
                 self.hub.links.try_notify(Event::Unreachable { address, reason, refused });
             }
@@ -316,7 +318,7 @@ impl Driver {
                 self.failed(connection, failure.reason(), failure.is_refusal());
             }
             StreamEnd::Link(link) if link.redial() == Redial::Duplicate => {
-                // Another link is kept, so the connection is of no use, but for what members are offered on it.
+                // Another link is kept. Leave the connection open for the member-only protocols.
                 let is_linked = self.streams().is_linked(&peer, false);
                 let redial = if is_linked { Redial::Duplicate } else { Redial::Backoff };
                 self.targets.settle(connection, Some(peer), redial, &self.hub.config);
@@ -334,8 +336,7 @@ impl Driver {
         self.swarm.close_connection(connection);
     }
 
-    /// Closes connections whose peers have had their time to prove that they belong here, and asks for relays where they
-    /// are needed.
+    /// Closes connections that have not authenticated in time, and reserves a relay if one is needed.
     fn check(&mut self) {
         let allowed = self.hub.links.settings.handshake_timeout;
         let late: Vec<ConnectionId> = self
@@ -354,7 +355,7 @@ impl Driver {
         }
     }
 
-    /// Asks a neighbour to carry the traffic of nodes that cannot reach this one.
+    /// Requests a relay reservation from a neighbour.
     fn reserve(&mut self) {
         let mut relays = std::mem::take(&mut self.relays);
         let chosen = relays.choose(self.ways_through());
@@ -362,15 +363,15 @@ impl Driver {
         let Some((relay, way)) = chosen else { return };
         match self.swarm.listen_on(way) {
             Ok(listener) => {
-                tracing::debug!(%relay, "asks to be reached through a relay");
+                tracing::debug!(%relay, "requesting a relay reservation");
                 self.relays.ask(relay, listener);
             }
-            Err(error) => tracing::debug!(%relay, %error, "cannot be reached through a relay"),
+            Err(error) => tracing::debug!(%relay, %error, "cannot request a relay reservation"),
         }
     }
 
-    /// Where others reach this node: what it listens on, and what others have found. Addresses of this machine alone are
-    /// among them where there are no others.
+    /// Recomputes the advertised addresses from the listen and external addresses. Loopback addresses are included only
+    /// if there are no others.
     fn update_addresses(&mut self) {
         let listening = self.swarm.listeners().filter(|address| !is_relayed(address));
         let found = self.swarm.external_addresses().filter(|address| !is_relayed(address));
@@ -385,7 +386,7 @@ impl Driver {
         all.sort();
         all.dedup();
         if self.hub.config.relay {
-            // A relay must have an address that it can give to the nodes that it serves, which have found the way to it.
+            // A relay needs an external address to give to its clients, which have already reached it.
             all.iter().for_each(|address| self.swarm.add_external_address(address.clone()));
         }
         let me = *self.swarm.local_peer_id();

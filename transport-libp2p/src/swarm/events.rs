@@ -1,4 +1,4 @@
-//! What the driver handles of what the swarm's behaviours notify it of, whichever of them there are.
+//! Behaviour events in a platform-independent form, for the driver.
 
 use libp2p::ping;
 use libp2p::swarm::ConnectionId;
@@ -9,20 +9,20 @@ use crate::streams;
 
 #[allow(clippy::large_enum_variant, reason = "there is one at a time, and it is handled at once")]
 pub(super) enum DriverEvent {
-    /// Something with a link's stream.
+    /// A link stream opened or failed to open.
     Stream(streams::Event),
-    /// Nodes were found on the local network.
+    /// mDNS discovered these nodes.
     #[cfg(not(target_family = "wasm"))]
     Found(Vec<(PeerId, Multiaddr)>),
-    /// These are no longer found there.
+    /// These mDNS records expired.
     #[cfg(not(target_family = "wasm"))]
     Expired(Vec<(PeerId, Multiaddr)>),
-    /// The peer at the other end of a connection does not answer.
+    /// A ping on this connection failed.
     Silent(ConnectionId),
-    /// Others cannot reach this node at one of its addresses.
+    /// AutoNAT found one of this node's addresses unreachable.
     #[cfg(not(target_family = "wasm"))]
     Unreachable,
-    /// Nothing that concerns the driver.
+    /// An event that the driver ignores.
     Nothing,
 }
 
@@ -31,7 +31,7 @@ impl From<ping::Event> for DriverEvent {
         match event.result {
             Ok(_) | Err(ping::Failure::Unsupported) => Self::Nothing,
             Err(error) => {
-                tracing::debug!(peer = %event.peer, %error, "no answer to a ping");
+                tracing::debug!(peer = %event.peer, %error, "ping failed");
                 Self::Silent(event.connection)
             }
         }

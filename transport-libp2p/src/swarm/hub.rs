@@ -1,4 +1,4 @@
-//! What the tasks of one transport share with it and with one another.
+//! State shared by the transport and its tasks.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -11,24 +11,24 @@ use super::config::Libp2pConfig;
 use super::report::Report;
 use crate::peers::Peers;
 
-/// What this transport knows of a link besides.
+/// This transport's data for each link.
 #[derive(Debug)]
 pub(super) struct About {
     pub(super) peer: PeerId,
-    /// Whether it goes through another node.
+    /// Whether the link goes through a relay.
     pub(super) relayed: bool,
 }
 
-/// All links of this transport, as the tasks of [`paxoskv_links`] know them.
+/// The transport's link table.
 pub(super) type Links = paxoskv_links::Hub<About>;
 
 pub(super) struct Hub {
     pub(super) config: Libp2pConfig,
     pub(super) peers: Peers,
     pub(super) links: Arc<Links>,
-    /// As many reports wait as there are connections, and their number is bounded.
+    /// Bounded in practice: each connection sends a few reports, and connections are limited.
     reports: mpsc::UnboundedSender<Report>,
-    /// Where others reach this node.
+    /// The advertised addresses.
     addresses: Mutex<Vec<String>>,
 }
 
@@ -48,18 +48,18 @@ impl Hub {
         let _ = self.reports.send(report);
     }
 
-    /// Closes the links to a peer that go through another node, since a direct one is there, and waits until they are
-    /// down: the core would keep one of two by other rules.
+    /// Closes the relayed links to a peer in favour of a direct one, and waits until they are down. Otherwise the core
+    /// would choose between the duplicates by its own rules.
     pub(super) async fn replace_relayed(&self, peer: PeerId) {
         for link in self.links.find(|about| about.peer == peer && about.relayed) {
-            tracing::debug!(%peer, link = link.0, "a direct link takes the place of a relayed one");
+            tracing::debug!(%peer, link = link.0, "replacing a relayed link with a direct one");
             self.links.close(link, CloseReason::Duplicate { kept: link });
             self.links.until_down(link).await;
         }
     }
 
     fn own_addresses(&self) -> MutexGuard<'_, Vec<String>> {
-        // What is locked here is never left half-changed.
+        // The list is never left half-updated, so poisoning is harmless.
         self.addresses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -67,7 +67,7 @@ impl Hub {
         self.own_addresses().clone()
     }
 
-    /// Others reach this node through that one, as soon as there is a place for it.
+    /// Advertises an address through `relay`, which works once a reservation is granted.
     pub(super) fn reached_through(&self, relay: PeerId, way: &str) {
         let address = format!("{way}/p2p/{relay}/p2p-circuit/p2p/{}", self.config.identity.peer_id());
         let mut addresses = self.own_addresses();

@@ -1,4 +1,4 @@
-//! One link, from its stream to its end: a task that does the handshake and carries frames.
+//! The task that runs one link: the handshake, then frame transfer.
 
 use std::sync::Arc;
 
@@ -17,29 +17,29 @@ use crate::frames::Frames;
 use crate::members::Access;
 use crate::proofs::{Proving, Side};
 
-/// Small frames are put together up to this many bytes.
+/// The size of the write buffer that batches small frames, in bytes.
 const BATCH: usize = 64 << 10;
 
-/// A stream that is to become a link.
+/// A stream that is ready for the handshake.
 pub(super) struct Opened {
     pub(super) peer: PeerId,
     pub(super) connection: ConnectionId,
     pub(super) stream: Stream,
     /// Whether this side opened it.
     pub(super) dialed: bool,
-    /// Whether it goes through another node.
+    /// Whether it goes through a relay.
     pub(super) relayed: bool,
-    /// What keeps the other side from all else on this connection.
+    /// The connection's gate for the member-only protocols.
     pub(super) access: Arc<Access>,
-    /// Where the other side is, for people.
+    /// The remote multiaddr, as text.
     pub(super) from: String,
 }
 
-/// Does all of it, and reports the end. The core is notified of Up first and of Down last, once each.
+/// Runs the handshake and the link, then reports the outcome to the driver.
 pub(super) async fn run(hub: Arc<Hub>, opened: Opened) {
     let Opened { peer, connection, relayed, .. } = opened;
     let end = run_to_end(&hub, opened).await;
-    tracing::debug!(%peer, was_up = end.was_up(), reason = end.reason(), "a stream has ended");
+    tracing::debug!(%peer, was_up = end.was_up(), reason = end.reason(), "link stream closed");
     hub.report(Report::Ended { peer, connection, relayed, end });
 }
 
@@ -80,7 +80,7 @@ async fn link(hub: &Hub, opened: Opened, established: Established<()>) -> LinkEn
     let about = About { peer, relayed };
     let Some(open) = hub.links.enter(established.connection, about) else { return LinkEnd::TooMany };
     if hub.config.wait_at_relays && dialed && !relayed {
-        // Before the core greets the other side, with the addresses of this node.
+        // This must precede the core's greeting, which carries this node's addresses.
         hub.reached_through(peer, &from);
     }
     hub.report(Report::Up { peer, relayed });

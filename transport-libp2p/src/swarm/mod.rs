@@ -1,20 +1,19 @@
-//! The swarm and its links, on tokio or in a browser.
+//! The swarm and its links, on Tokio or in a browser.
 //!
-//! The core polls [`Libp2pTransport`]; tasks do the work behind it and meet it at bounded queues only. From the outside
-//! in:
+//! The core polls [`Libp2pTransport`]. Background tasks do the I/O and communicate with it through bounded queues.
 //!
-//! | file | what |
+//! | File | Contents |
 //! |---|---|
-//! | `transport` | the port that the core polls |
-//! | `config` | settings |
-//! | `driver` | the task that runs the swarm |
-//! | `native`, `browser` | what the swarm does here, and by what it connects |
-//! | `events` | what behaviours notify the driver of |
-//! | `socket` | a browser's WebSocket, as libp2p takes it |
-//! | `targets` | which nodes to dial, and when |
-//! | `relays` | relays at which this node can be reached where it cannot be reached directly |
-//! | `link`, `report` | one link, and what its task reports to the driver |
-//! | `hub` | what all of them share |
+//! | `transport` | The handle that the core polls |
+//! | `config` | Configuration |
+//! | `driver` | The task that runs the swarm |
+//! | `native`, `browser` | Each platform's behaviours and transports |
+//! | `events` | Behaviour events for the driver |
+//! | `socket` | A libp2p transport over browser WebSockets |
+//! | `targets` | Dial targets and their schedule |
+//! | `relays` | Relay reservations |
+//! | `link`, `report` | A link's task and its reports to the driver |
+//! | `hub` | Shared state |
 
 mod config;
 mod driver;

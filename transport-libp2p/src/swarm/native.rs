@@ -1,4 +1,4 @@
-//! What this node does on libp2p, and the swarm that does it.
+//! The behaviours and swarm for native targets.
 
 use std::time::Duration;
 
@@ -14,19 +14,19 @@ use crate::members::Members;
 use crate::peers::Peers;
 use crate::streams::Streams;
 
-/// Streams that one connection may have at a time: a link's, and a few of what members are offered.
+/// The maximum number of streams per connection: one for the link, and some for the member-only protocols.
 const MAX_STREAMS: u16 = 64;
-/// Streams of one connection that may be on their way to a protocol.
+/// The maximum number of inbound streams per connection that are negotiating a protocol.
 const MAX_NEGOTIATING: usize = 8;
-/// Connections to one peer: two that both dialed, one through a relay, those by which reachability is found out; and
-/// old ones whose end is not known yet.
+/// The maximum number of connections per peer. It allows for simultaneous dials, a relayed connection, AutoNAT probes
+/// and dead connections that have not been detected yet.
 const MAX_PER_PEER: u32 = 16;
 
-/// What is shared by a relay's users: reservations, and circuits, of which each link of theirs takes one.
+/// The relay's limit on reservations, and on circuits. Each relayed link uses one circuit.
 const MAX_RELAYED: usize = 256;
 const MAX_RELAYED_PER_PEER: usize = 32;
 
-/// All of it. What comes first is asked first whether a connection may be.
+/// The root behaviour. Fields are consulted in order when admitting a connection.
 #[derive(NetworkBehaviour)]
 pub(super) struct Behaviour {
     limits: connection_limits::Behaviour,
@@ -35,7 +35,7 @@ pub(super) struct Behaviour {
     mdns: Toggle<mdns::tokio::Behaviour>,
 }
 
-/// What members are offered besides links.
+/// The member-only protocols.
 #[derive(NetworkBehaviour)]
 pub(super) struct Offers {
     identify: identify::Behaviour,
@@ -59,11 +59,11 @@ impl From<BehaviourEvent> for DriverEvent {
                 result,
                 ..
             })) => {
-                tracing::debug!(address = %tested_addr, reachable = result.is_ok(), "asked whether it can be reached");
+                tracing::debug!(address = %tested_addr, reachable = result.is_ok(), "reachability probe finished");
                 if result.is_err() { Self::Unreachable } else { Self::Nothing }
             }
             BehaviourEvent::Members(OffersEvent::HolePunching(event)) => {
-                tracing::debug!(peer = %event.remote_peer_id, result = ?event.result, "tried to get around a relay");
+                tracing::debug!(peer = %event.remote_peer_id, result = ?event.result, "hole punching finished");
                 Self::Nothing
             }
             _ => Self::Nothing,
@@ -71,7 +71,7 @@ impl From<BehaviourEvent> for DriverEvent {
     }
 }
 
-/// The swarm, which does not listen yet.
+/// Builds the swarm, without listeners.
 pub(super) async fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let builder = SwarmBuilder::with_existing_identity(config.identity.key_pair().clone())
@@ -82,7 +82,7 @@ pub(super) async fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<
     let builder = builder.with_quic_config(bounded);
     let builder = builder
         .with_dns()
-        .map_err(|error| failed("the system's name resolution", &error))?
+        .map_err(|error| failed("DNS resolver", &error))?
         .with_websocket(peers.guard(), muxer)
         .await
         .map_err(|error| failed("WebSocket", &error))?
@@ -90,7 +90,7 @@ pub(super) async fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<
         .map_err(|error| failed("relays", &error))?
         .with_behaviour(|_, relay_client| behaviour(config, peers, relay_client).map_err(Box::from))
         .map_err(|error| failed("multicast DNS", &error))?;
-    // A link keeps its connection; what is idle was made in vain, or is one too many.
+    // A link keeps its connection alive, so an idle connection is a failed or redundant one.
     let idle = config.link.handshake_timeout;
     Ok(builder
         .with_swarm_config(|swarm| {
@@ -109,8 +109,8 @@ fn muxer() -> yamux::Config {
 #[cfg(feature = "quic")]
 fn bounded(mut quic: libp2p::quic::Config) -> libp2p::quic::Config {
     quic.max_concurrent_stream_limit = MAX_STREAMS.into();
-    // What one peer that is not read may make this node hold, an unauthenticated peer's connection included. It is also what may be
-    // on its way at a time: over a round trip of 100 ms, 5 MiB a second on a link.
+    // These windows limit the unread data buffered for any peer, authenticated or not. They also limit a link's
+    // throughput, to 5 MiB/s at a round-trip time of 100 ms.
     quic.max_stream_data = 512 << 10;
     quic.max_connection_data = 1 << 20;
     quic
@@ -138,7 +138,7 @@ fn behaviour(
         ),
         relay_server: config.relay.then(|| relay_server(me)).into(),
         relay_client,
-        // A node that listens nowhere need not ask.
+        // A node without listeners has no addresses to probe.
         reachable: (!config.listen.is_empty()).then(autonat::v2::client::Behaviour::default).into(),
         tell_reachable: autonat::v2::server::Behaviour::default(),
         hole_punching: dcutr::Behaviour::new(me),
@@ -160,16 +160,16 @@ fn behaviour(
     })
 }
 
-/// Members ask for its help, wherever this node believes that it can be reached. It would notify all its connections of a
-/// change of mind, and libp2p-relay 0.22 does not bear that where one of them is itself relayed.
+/// Creates a relay that is always enabled, whether or not this node considers itself reachable. A status change
+/// notifies all connections, which libp2p-relay 0.22 cannot handle if one of them is itself relayed.
 fn relay_server(me: PeerId) -> relay::Behaviour {
     let mut relay = relay::Behaviour::new(me, relayed());
     relay.set_status(Some(relay::Status::Enable));
     relay
 }
 
-/// Links last: the usual limits, of two minutes and 128 KiB, would end them. The usual limits by address would be
-/// shared by all peers behind one; here only members come, and how many is limited.
+/// Links are long-lived, so the default circuit limits of two minutes and 128 KiB are lifted. The rate limiters are off
+/// because peers behind one address would share them, and only a limited number of members can connect.
 fn relayed() -> relay::Config {
     relay::Config {
         max_reservations: MAX_RELAYED,
@@ -177,7 +177,7 @@ fn relayed() -> relay::Config {
         reservation_rate_limiters: Vec::new(),
         max_circuits: MAX_RELAYED,
         max_circuits_per_peer: MAX_RELAYED_PER_PEER,
-        // A link that has lasted for a year is made anew.
+        // A relayed link reconnects after a year.
         max_circuit_duration: Duration::from_secs(365 * 24 * 60 * 60),
         max_circuit_bytes: 0,
         circuit_src_rate_limiters: Vec::new(),

@@ -1,4 +1,4 @@
-//! Relays at which this node can be reached by others that cannot reach it directly.
+//! Relay reservations, for peers that cannot reach this node directly.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,27 +7,27 @@ use libp2p::PeerId;
 use libp2p::core::transport::ListenerId;
 use paxoskv_links::runtime::Instant;
 
-/// How many relays there are to be.
+/// The target number of reservations.
 const ENOUGH: usize = 2;
 
-/// After this time a relay that had no place for this node is asked again.
+/// The delay before retrying a relay that refused a reservation.
 const ASK_AGAIN: Duration = Duration::from_secs(60);
 
-/// Which relays were asked, and which had no place.
+/// Requested reservations, and relays that recently refused one.
 #[derive(Debug, Default)]
 pub(super) struct Relays {
-    /// By the listener that stands for it; and whether there is a place for this node.
+    /// For each relay listener: the relay, and whether it granted the reservation.
     asked: HashMap<ListenerId, (PeerId, bool)>,
     unwilling: HashMap<PeerId, Instant>,
 }
 
 impl Relays {
-    /// Whether one more relay is to be asked.
+    /// Whether another reservation is needed.
     pub(super) fn are_few(&self) -> bool {
         self.asked.len() < ENOUGH
     }
 
-    /// Of these relays, the first that has not been asked lately.
+    /// Returns the first candidate that is not in use and has not refused recently.
     pub(super) fn choose<T>(&mut self, mut from: impl Iterator<Item = (PeerId, T)>) -> Option<(PeerId, T)> {
         self.unwilling.retain(|_, since| since.elapsed() < ASK_AGAIN);
         from.find(|(relay, _)| {
@@ -35,20 +35,20 @@ impl Relays {
         })
     }
 
-    /// This relay was asked.
+    /// Records a reservation request.
     pub(super) fn ask(&mut self, relay: PeerId, listener: ListenerId) {
         self.asked.insert(listener, (relay, false));
     }
 
-    /// The relay of this listener, if it is one, has a place for this node.
+    /// Marks a reservation as granted and returns its relay, or `None` if `listener` is not a relay listener.
     pub(super) fn granted(&mut self, listener: ListenerId) -> Option<PeerId> {
         let (relay, granted) = self.asked.get_mut(&listener)?;
         *granted = true;
         Some(*relay)
     }
 
-    /// The relay of this listener, if it is one, which is of no more use then. A relay that had a place, and was lost,
-    /// may be asked again at once.
+    /// Removes a reservation and returns its relay, or `None` if `listener` is not a relay listener. A relay that had
+    /// granted the reservation may be retried immediately.
     pub(super) fn ended(&mut self, listener: ListenerId) -> Option<PeerId> {
         let (relay, granted) = self.asked.remove(&listener)?;
         if !granted {

@@ -1,31 +1,31 @@
-//! What the tasks of links report to the swarm's driver.
+//! Reports from link tasks to the swarm's driver.
 
 use libp2p::PeerId;
 use libp2p::swarm::ConnectionId;
 use paxoskv_links::{Failure, LinkEnd};
 
-/// What the task of a link reports.
+/// A change in a link task's state.
 #[derive(Debug)]
 pub(super) enum Report {
-    /// The peer has proven that it belongs here.
+    /// The peer has authenticated.
     Proven { peer: PeerId },
     /// The link is up.
     Up { peer: PeerId, relayed: bool },
-    /// The stream has come to its end.
+    /// The stream has ended.
     Ended { peer: PeerId, connection: ConnectionId, relayed: bool, end: StreamEnd },
 }
 
 /// How a stream ended.
 #[derive(Debug)]
 pub(super) enum StreamEnd {
-    /// There was no link.
+    /// The handshake failed.
     NoLink(Failure),
-    /// The link came to its end.
+    /// The handshake succeeded, and the link later ended.
     Link(LinkEnd),
 }
 
 impl StreamEnd {
-    /// For people.
+    /// A human-readable reason.
     pub(super) fn reason(&self) -> String {
         match self {
             Self::NoLink(failure) => failure.reason().to_owned(),
@@ -33,7 +33,7 @@ impl StreamEnd {
         }
     }
 
-    /// Whether there was a link.
+    /// Whether the link ever came up.
     pub(super) fn was_up(&self) -> bool {
         matches!(self, Self::Link(end) if *end != LinkEnd::TooMany)
     }

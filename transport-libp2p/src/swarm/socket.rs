@@ -1,4 +1,4 @@
-//! A browser's WebSockets, as libp2p takes them.
+//! A libp2p transport over browser WebSockets.
 
 use std::future::Future;
 use std::io;
@@ -13,13 +13,13 @@ use libp2p::multiaddr::Protocol;
 use send_wrapper::SendWrapper;
 use ws_stream_wasm::{WsMeta, WsStreamIo};
 
-/// Dials; a browser cannot listen.
+/// A dial-only transport, since a browser cannot listen.
 pub(super) struct WebSockets;
 
-/// One that is being dialed. A browser has one thread, so it never leaves it.
+/// A pending dial. `SendWrapper` cannot panic here, because there is only one thread.
 type Dial = SendWrapper<Pin<Box<dyn Future<Output = io::Result<Connection>>>>>;
 
-/// An open one: bytes, whichever messages they come in.
+/// An open socket as a byte stream, without message boundaries.
 type Connection = IoStream<WsStreamIo, Vec<u8>>;
 
 impl Transport for WebSockets {
@@ -52,7 +52,7 @@ impl Transport for WebSockets {
     }
 }
 
-/// The URL of an address, which is what a browser dials.
+/// Converts a WebSocket multiaddr to a URL.
 fn url(address: &Multiaddr) -> Option<String> {
     let parts: Vec<Protocol<'_>> = address.iter().collect();
     let [host, Protocol::Tcp(port), rest @ ..] = parts.as_slice() else { return None };

@@ -12,10 +12,10 @@ use paxoskv_links::runtime::Instant;
 use super::config::Libp2pConfig;
 use crate::address::{Address, is_relayed};
 
-/// Ways to one node that are remembered; the newest are the likeliest.
+/// The maximum number of addresses kept per node. The oldest is discarded first.
 const MAX_WAYS: usize = 16;
 
-/// What is dialed: a peer by its id, or whichever peer is at an address.
+/// Identifies a target by peer ID, or by address if the ID is unknown.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Key {
     Peer(PeerId),
@@ -24,10 +24,10 @@ pub(super) enum Key {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// To be dialed from then on, unless it is linked.
+    /// Due to be dialled at this time, unless it is linked.
     Waits(Instant),
     Dialing(ConnectionId),
-    /// Connected by this side's dialing; a link may come of it.
+    /// An outbound connection is established, and may yield a link.
     Connected(ConnectionId),
 }
 
@@ -35,13 +35,13 @@ enum State {
 #[derive(Debug)]
 pub(super) struct Target {
     ways: Vec<Multiaddr>,
-    /// Whether it is known from the user or a member, rather than from the local network, where any peer may be found.
+    /// Whether the user or a member supplied it, as opposed to mDNS, which can find any peer.
     pub(super) trusted: bool,
-    /// The peer there, if that is known.
+    /// The peer ID, if known.
     peer: Option<PeerId>,
     state: State,
     since: Instant,
-    /// Failures in a row.
+    /// Consecutive failed attempts.
     pub(super) failures: u32,
 }
 
@@ -52,7 +52,7 @@ pub(super) struct Targets {
 }
 
 impl Targets {
-    /// Takes note of an address.
+    /// Adds an address, creating its target if necessary.
     pub(super) fn add(&mut self, address: Address, trusted: bool, config: &Libp2pConfig) {
         if address.peer == Some(config.identity.peer_id()) {
             return;
@@ -65,7 +65,7 @@ impl Targets {
                 if target.ways.len() > MAX_WAYS {
                     target.ways.remove(0);
                 }
-                // The new way may be the right one.
+                // Try the new address immediately.
                 if let State::Waits(due) = &mut target.state {
                     *due = Instant::now().min(*due);
                 }
@@ -73,7 +73,7 @@ impl Targets {
             return;
         }
         if !self.make_room(config.link.max_addresses) {
-            tracing::debug!(%address, "not dialed: there are as many nodes as there may be");
+            tracing::debug!(%address, "not dialling: address limit reached");
             return;
         }
         let target = Target {
@@ -87,8 +87,8 @@ impl Targets {
         self.targets.insert(key, target);
     }
 
-    /// Whether there is room for one more; one that never answers makes some, first those from the local network, and
-    /// then the latest.
+    /// Returns whether another target fits, evicting a persistently failing one if necessary. Targets from mDNS go
+    /// first, then the newest.
     fn make_room(&mut self, most: usize) -> bool {
         if self.targets.len() < most {
             return true;
@@ -100,7 +100,7 @@ impl Targets {
         evicted.is_some_and(|key| self.targets.remove(&key).is_some())
     }
 
-    /// This one is no longer found on the local network.
+    /// Removes an expired mDNS address, unless its target is trusted.
     #[cfg(any(test, not(target_family = "wasm")))]
     pub(super) fn expire(&mut self, peer: PeerId, way: &Multiaddr) {
         if let Some(target) = self.targets.get_mut(&Key::Peer(peer))
@@ -113,7 +113,7 @@ impl Targets {
         }
     }
 
-    /// When a node is to be dialed next.
+    /// The time of the next dial attempt.
     pub(super) fn next_due(&self, is_linked: impl Fn(&PeerId) -> bool) -> Option<Instant> {
         let waiting = self.targets.values().filter(|target| !target.peer.as_ref().is_some_and(&is_linked));
         waiting
@@ -124,7 +124,8 @@ impl Targets {
             .min()
     }
 
-    /// Which nodes are to be dialed now, and on which ways: direct ones first, all if that has failed before.
+    /// Returns the targets that are due, with their addresses and failure counts. Direct addresses are tried first, and
+    /// all addresses after a failure.
     pub(super) fn due(&self, is_linked: impl Fn(&PeerId) -> bool) -> Vec<(Key, Vec<Multiaddr>, u32)> {
         let now = Instant::now();
         let due = self.targets.iter().filter(|(_, target)| {
@@ -139,14 +140,14 @@ impl Targets {
         .collect()
     }
 
-    /// This target is being dialed.
+    /// Records the start of a dial attempt.
     pub(super) fn dialing(&mut self, key: &Key, connection: ConnectionId) {
         if let Some(target) = self.targets.get_mut(key) {
             target.state = State::Dialing(connection);
         }
     }
 
-    /// Dialing has led to this peer.
+    /// Records the peer that a dial attempt reached.
     pub(super) fn connected(&mut self, connection: ConnectionId, peer: PeerId) {
         if let Some((_, target)) = self.by_connection(connection) {
             target.peer = Some(peer);
@@ -160,7 +161,7 @@ impl Targets {
         })
     }
 
-    /// The target that this connection was made for, and its address, for people.
+    /// Returns a connection's target and its address for display.
     pub(super) fn target_of(&mut self, connection: ConnectionId) -> Option<(String, &mut Target)> {
         let (key, target) = self.by_connection(connection)?;
         let way = target.ways.last().cloned().unwrap_or_else(Multiaddr::empty);
@@ -171,8 +172,8 @@ impl Targets {
         Some((Address { peer, way }.to_string(), target))
     }
 
-    /// What a connection was made for has come to an end, or all links to a peer have: says when to dial again. After a
-    /// duplicate that is as soon as no other link is up.
+    /// Schedules the next dial after a connection's attempt or link has ended. After a duplicate, the target is due as
+    /// soon as no other link to the peer is up.
     pub(super) fn settle(
         &mut self,
         connection: ConnectionId,
@@ -206,7 +207,7 @@ impl Targets {
         }
     }
 
-    /// A connection is closed. If a link was still to come of it, that has failed.
+    /// Counts a closed connection as a failure if its target was still waiting for an outcome.
     pub(super) fn settle_if_pending(
         &mut self,
         connection: ConnectionId,
@@ -218,14 +219,14 @@ impl Targets {
         }
     }
 
-    /// A link to this peer has lasted: earlier failures are of no account.
+    /// Clears a peer's failure count after a long-lived link.
     pub(super) fn reset(&mut self, peer: PeerId) {
         for target in self.targets.values_mut().filter(|target| target.peer == Some(peer)) {
             target.failures = 0;
         }
     }
 
-    /// Whether a node that is known from the user or a member cannot be reached.
+    /// Whether a trusted target is unlinked and has failed repeatedly.
     pub(super) fn misses_trusted(&self, is_linked: impl Fn(&PeerId) -> bool) -> bool {
         self.targets.values().any(|target| {
             target.trusted && target.failures >= 2 && !target.peer.as_ref().is_some_and(&is_linked)

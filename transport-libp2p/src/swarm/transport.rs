@@ -1,4 +1,4 @@
-//! The port that the core polls.
+//! The transport handle that the core polls.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -22,15 +22,16 @@ use super::platform::swarm;
 use crate::address::Address;
 use crate::peers::Peers;
 
-/// How many addresses may wait for the driver to take them in.
+/// The capacity of the address queue to the driver.
 const DIALS: usize = 4096;
 
-/// How long to wait for the system to say on which addresses this node listens.
+/// How long start-up waits for the listeners to report their addresses.
 const LISTENING: Duration = Duration::from_secs(1);
 
-/// Links over libp2p, to nodes that this one dials and to those that dial it.
+/// A transport that dials and accepts libp2p links.
 ///
-/// Dropping it takes all links down without a goodbye; [`close`](Transport::close) them first where there is time.
+/// Dropping it closes all links, and peers may not receive a goodbye. For a graceful shutdown,
+/// [`close`](Transport::close) the links and flush first.
 pub struct Libp2pTransport {
     hub: Arc<Hub>,
     port: Port<About>,
@@ -44,16 +45,17 @@ impl fmt::Debug for Libp2pTransport {
 }
 
 impl Libp2pTransport {
-    /// A transport that listens where its settings say.
+    /// Creates a transport and starts listening on [`Libp2pConfig::listen`].
     ///
     /// # Errors
     ///
-    /// Outside of a tokio runtime, where settings make no sense, and where the system does not let it listen.
+    /// Returns an error if called outside a Tokio runtime, if a listen address is invalid, not allowed or unavailable,
+    /// or if libp2p fails to initialise.
     pub async fn new(config: Libp2pConfig) -> Result<Self, SetupError> {
         Self::boxed(config).await
     }
 
-    /// A box made here has the swarm compiled here, once, and not in each crate that awaits it.
+    /// Boxing makes the swarm compile once, in this crate, instead of in every crate that awaits it.
     fn boxed(config: Libp2pConfig) -> BoxFuture<'static, Result<Self, SetupError>> {
         Box::pin(Self::start(config))
     }
@@ -75,20 +77,21 @@ impl Libp2pTransport {
         let (hub, events, reports) = Hub::new(config, peers);
         let (dial, dialed) = mpsc::channel(DIALS);
         let mut driver = Driver::new(Arc::clone(&hub), swarm);
-        // Where there is no network yet, addresses come later.
+        // If the network is not up yet, addresses are reported later.
         let _ = timeout(LISTENING, driver.listening(waiting)).await;
         runtime.spawn(driver.run(dialed, reports));
         let port = Port::new(Arc::clone(&hub.links), events, runtime);
         Ok(Self { hub, port, dial })
     }
 
-    /// This node's peer id.
+    /// Returns this node's peer ID.
     #[must_use]
     pub fn peer_id(&self) -> PeerId {
         self.hub.config.identity.peer_id()
     }
 
-    /// Counts what has still to go out, and what was dropped, also after the core has got the transport.
+    /// Returns a handle to the counters of unsent and dropped frames. It stays valid after the transport is moved into
+    /// the core.
     #[must_use]
     pub fn outstanding(&self) -> Arc<Outstanding> {
         self.port.outstanding()
@@ -102,7 +105,7 @@ impl Transport for Libp2pTransport {
 
     fn dial(&mut self, addresses: &[String]) {
         for address in addresses.iter().filter_map(|text| text.parse::<Address>().ok()) {
-            // The driver takes at once what there is. If it cannot, the core dials again with its next link.
+            // The driver drains the queue promptly. If it is full, the core dials again when it gets its next link.
             let _ = self.dial.try_send(address);
         }
     }
