@@ -1,4 +1,4 @@
-//! The program `paxoskv`: nodes, one-shot commands, a shell, a benchmark.
+//! The `paxoskv` binary: nodes, one-shot commands, a shell and a benchmark.
 
 mod cli;
 

@@ -1,4 +1,4 @@
-//! Exit statuses, and the one line that says why.
+//! Exit statuses and error messages.
 
 #[cfg(feature = "libp2p")]
 use paxoskv::libp2p::SetupError;
@@ -6,13 +6,13 @@ use paxoskv::storage::StorageError;
 use paxoskv::{Error, StartError};
 use serde_json::json;
 
-/// What a ticket begins with, in small letters. The rest of it has the cluster's secret.
-const TICKET: &str = "paxoskv:";
+/// The prefix of a ticket, in lower case. The rest contains the cluster's secret.
+const TICKET_PREFIX: &str = "paxoskv:";
 
-/// The code where another process has the node's port, or its store.
+/// The error code for a port or store that another process has open.
 pub(super) const IN_USE: &str = "InUse";
 
-/// The program's exit status, by which scripts tell results apart.
+/// The exit status of the process. Scripts depend on these values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Exit {
     Done = 0,
@@ -21,19 +21,19 @@ pub(crate) enum Exit {
     Absent = 3,
     Unavailable = 4,
     LeaseEnded = 5,
-    /// A command that is there and cannot be run, as in a shell.
+    /// The command exists but cannot be executed, as in a shell.
     CannotRun = 126,
-    /// A command that is not there, as in a shell.
+    /// The command was not found, as in a shell.
     NoCommand = 127,
 }
 
-/// Why a command was not done.
+/// An error that ends a command.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) exit: Exit,
     /// What happened, and what to do.
     pub(crate) message: String,
-    /// The name that programs tell errors by, as in the libraries and over HTTP.
+    /// The machine-readable error code, as in the libraries and the HTTP API.
     pub(crate) code: &'static str,
 }
 
@@ -53,14 +53,14 @@ impl Failure {
         Self::new(Exit::Error, message)
     }
 
-    /// The line for standard error; none where there is nothing to report.
+    /// Formats the line for standard error, or returns `None` if the status is success.
     pub(crate) fn line(&self, as_json: bool) -> Option<String> {
         let kind = match self.exit {
             Exit::Done => return None,
             Exit::Absent => "absent",
             _ => "error",
         };
-        let message = hide_tickets(&self.message.replace('\n', " "));
+        let message = redact_tickets(&self.message.replace('\n', " "));
         if as_json {
             let status = self.exit as i32;
             return Some(json!({ "error": message, "code": self.code, "status": status }).to_string());
@@ -83,9 +83,8 @@ impl From<Error> for Failure {
 
 impl From<StartError> for Failure {
     fn from(error: StartError) -> Self {
-        let needs_secret = |error: &StartError| {
-            Self::new(Exit::Usage, format!("{error} (--secret-file FILE gives the node a secret)"))
-        };
+        let needs_secret =
+            |error: &StartError| Self::new(Exit::Usage, format!("{error} (use --secret-file FILE)"));
         match error {
             StartError::Cluster(error) => error.into(),
             #[cfg(feature = "libp2p")]
@@ -110,11 +109,11 @@ impl From<StartError> for Failure {
     }
 }
 
-/// The text without what is in tickets, wherever it comes from.
-fn hide_tickets(text: &str) -> String {
+/// Redacts every ticket in `text`.
+fn redact_tickets(text: &str) -> String {
     let (mut shown, mut rest) = (String::new(), text);
-    while let Some(start) = rest.to_ascii_lowercase().find(TICKET) {
-        let (before, ticket) = rest.split_at(start + TICKET.len());
+    while let Some(start) = rest.to_ascii_lowercase().find(TICKET_PREFIX) {
+        let (before, ticket) = rest.split_at(start + TICKET_PREFIX.len());
         shown += before;
         rest = ticket.trim_start_matches(|c: char| c.is_ascii_alphanumeric());
         if rest.len() < ticket.len() {
@@ -129,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn statuses_tell_results_apart() {
+    fn maps_errors_to_exit_statuses() {
         let effect = paxoskv::Effect::Unknown;
         for (error, exit) in [
             (Error::NoQuorum { connected: 1, quorum: 2, cluster_size: 3, effect }, Exit::Unavailable),
@@ -146,13 +145,13 @@ mod tests {
     }
 
     #[test]
-    fn tickets_are_not_shown() {
-        assert_eq!(hide_tickets("a PAXOSKV:AB2, b"), "a PAXOSKV:…, b");
-        assert_eq!(hide_tickets("no PAXOSKV: ticket"), "no PAXOSKV: ticket");
+    fn redacts_tickets() {
+        assert_eq!(redact_tickets("a PAXOSKV:AB2, b"), "a PAXOSKV:…, b");
+        assert_eq!(redact_tickets("no PAXOSKV: ticket"), "no PAXOSKV: ticket");
     }
 
     #[test]
-    fn a_failure_is_one_line_of_text_or_of_json() {
+    fn formats_one_line_of_text_or_json() {
         let failure = Failure::new(Exit::Absent, "\"k\"\nhas no value");
         assert_eq!(failure.line(false).as_deref(), Some("absent: \"k\" has no value"));
         let json = r#"{"error":"\"k\" has no value","code":"Absent","status":3}"#;

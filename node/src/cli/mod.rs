@@ -31,7 +31,7 @@ use output::logs;
 use server::{bootstrap, demo, node};
 use tools::{bench, check, lock, ticket};
 
-/// Runs the program; the result is its exit status.
+/// Runs the CLI and returns its exit status.
 pub(crate) fn main() -> i32 {
     let typed: Vec<_> = std::env::args_os().collect();
     logs::report_as_json(environment::wants_json(&typed));
@@ -59,7 +59,7 @@ pub(crate) fn main() -> i32 {
         }
     };
     let status = start(cli, as_json).unwrap_or_else(|mut failure| {
-        // Errors that are found later begin with the option, too.
+        // Usage errors found after parsing also start with the option's name.
         if failure.exit == Exit::Usage
             && let Some(source) = config::source_of(config.as_ref(), &root, &typed, &failure.message)
         {
@@ -71,7 +71,7 @@ pub(crate) fn main() -> i32 {
     status
 }
 
-/// Prints help or the version, which clap treats as errors though they are none.
+/// Prints help or the version, which clap reports as errors.
 fn print_help(help: &clap::Error) -> i32 {
     // A closed pipe is no reason to fail: `paxoskv help | head`.
     help.print().ok();
@@ -81,31 +81,32 @@ fn print_help(help: &clap::Error) -> i32 {
 fn start(cli: Cli, as_json: bool) -> Result<i32, Failure> {
     logs::init(cli.log.as_deref(), cli.command.log_filter(as_json), cli.log_format)?;
     if matches!(cli.command, Command::Node(_) | Command::Bootstrap(_)) {
-        allow_many_files();
+        raise_open_file_limit();
     }
-    // One thread does all but the disk's work: to hand it to another costs more than most of it.
+    // Everything except disk I/O runs on one thread: a hand-off costs more than most of the tasks.
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|e| Failure::error(format!("cannot start: the system gave no threads: {e}")))?;
+        .map_err(|e| Failure::error(format!("cannot start the async runtime: {e}")))?;
     let result = runtime.block_on(run(cli.command));
-    // A thread may wait for the keyboard, which must not hold up the end.
+    // A thread blocked on standard input must not delay the exit.
     runtime.shutdown_timeout(Duration::ZERO);
     result
 }
 
-/// A node may have a connection for each of many clients. Other programs expect a low limit, so it is raised for nodes alone.
+/// Raises the open file limit, because a node may serve many clients. Only nodes do this: other programs, such as a
+/// lock's command, expect a low limit.
 #[cfg(unix)]
-fn allow_many_files() {
+fn raise_open_file_limit() {
     use nix::sys::resource::{Resource, getrlimit, setrlimit};
     if let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        // Without it the node takes fewer clients.
+        // On failure, the node just accepts fewer clients.
         setrlimit(Resource::RLIMIT_NOFILE, most, most).ok();
     }
 }
 
 #[cfg(not(unix))]
-fn allow_many_files() {}
+fn raise_open_file_limit() {}
 
 async fn run(command: Command) -> Result<i32, Failure> {
     let exit = match command {
@@ -116,7 +117,7 @@ async fn run(command: Command) -> Result<i32, Failure> {
         Command::Node(args) => node::run(args).await,
         Command::Bootstrap(args) => bootstrap::run(args).await,
         Command::Ticket(args) => ticket::run(args).await,
-        Command::Backup(shot) => oneshot::run(shot.op.into(), shot.reach).await,
+        Command::Backup(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Restore(args) => backup::run_restore(args).await,
         Command::Inspect(args) => backup::inspect(&args),
         Command::Check(args) => check::run(args).await,
@@ -129,24 +130,24 @@ async fn run(command: Command) -> Result<i32, Failure> {
         Command::Man(args) => clap_mangen::generate_to(Cli::command(), &args.folder)
             .map(|()| Exit::Done)
             .map_err(|e| Failure::error(format!("cannot write to {}: {e}", args.folder.display()))),
-        Command::Locks(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Sessions(shot) => oneshot::run(shot.op.into(), shot.reach).await,
+        Command::Locks(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Sessions(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Bench(args) => bench::run(args).await.map(|()| Exit::Done),
-        Command::Put(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Get(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Erase(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Keys(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Owner(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Watch(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Status(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Seats(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Replace(shot) => oneshot::run(shot.op.into(), shot.reach).await,
-        Command::Resize(shot) => oneshot::run(shot.op.into(), shot.reach).await,
+        Command::Put(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Get(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Erase(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Keys(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Owner(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Watch(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Status(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Seats(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Replace(shot) => oneshot::run(shot.op.into(), shot.connection).await,
+        Command::Resize(shot) => oneshot::run(shot.op.into(), shot.connection).await,
         Command::Bucket { command: BucketCommand::Create(shot) } => {
-            oneshot::run(shot.op.into(), shot.reach).await
+            oneshot::run(shot.op.into(), shot.connection).await
         }
         Command::Bucket { command: BucketCommand::Drop(shot) } => {
-            oneshot::run(shot.op.into(), shot.reach).await
+            oneshot::run(shot.op.into(), shot.connection).await
         }
     };
     exit.map(|exit| exit as i32)

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::connection::ConnectionArgs;
 use super::operation::CallArgs;
 use super::parse::seconds;
-use super::reach::Reach;
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct BenchArgs {
@@ -39,7 +39,7 @@ pub(crate) struct BenchArgs {
     #[arg(long, env = "PAXOSKV_HISTORY", value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) reach: Reach,
+    pub(crate) connection: ConnectionArgs,
     #[command(flatten)]
     pub(crate) call: CallArgs,
 }

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use clap::{ArgAction, Args};
 use clap_complete::Shell;
 
-use super::reach::Reach;
+use super::connection::ConnectionArgs;
 
 #[derive(Args, Debug)]
 pub(crate) struct CheckArgs {
     #[command(flatten)]
-    pub(crate) reach: Reach,
+    pub(crate) connection: ConnectionArgs,
     /// Data directory to test [default: $XDG_DATA_HOME/paxoskv/CLUSTER/1]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,

@@ -1,7 +1,7 @@
-//! A file with options, so that command lines can be short.
+//! The configuration file.
 //!
-//! It is TOML, and its settings have the names of the options. The command line wins over the environment, and that over the
-//! file: also where a setting is not the same but conflicts, as a ticket does with a cluster's name.
+//! The file is TOML, and its keys are the option names. The command line overrides the environment, which overrides the
+//! file. This also applies to options that conflict, such as `--ticket` and `--cluster`.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ use crate::cli::failure::{Exit, Failure};
 /// The option that names the file.
 const OPTION: &str = "config";
 
-/// A file with options.
+/// A parsed configuration file.
 pub(crate) struct Config {
     path: PathBuf,
     text: String,
@@ -25,36 +25,36 @@ pub(crate) struct Config {
 }
 
 impl Config {
-    /// Reads the file that a command line names, or the environment.
+    /// Reads the file named by `--config` or `PAXOSKV_CONFIG`, if any.
     pub(crate) fn find(root: &Command, words: &[OsString]) -> Result<Option<Self>, Failure> {
         let Some((_, arguments)) = environment::read(root, words) else { return Ok(None) };
         let Some(path) = arguments.try_get_one::<OsString>(OPTION).ok().flatten().map(PathBuf::from) else {
             return Ok(None);
         };
-        let wrong = |what: String| Failure::new(Exit::Usage, format!("{}{what}", path.display()));
-        let text = std::fs::read_to_string(&path).map_err(|error| wrong(format!(": {error}")))?;
+        let invalid = |what: String| Failure::new(Exit::Usage, format!("{}{what}", path.display()));
+        let text = std::fs::read_to_string(&path).map_err(|error| invalid(format!(": {error}")))?;
         let settings: Table = text.parse().map_err(|error: toml::de::Error| {
             let line = error.span().map_or(1, |span| 1 + text[..span.start].matches('\n').count());
-            wrong(format!(", line {line}: {}", error.message()))
+            invalid(format!(", line {line}: {}", error.message()))
         })?;
         let config = Self { path, text, settings };
         match config.settings.keys().find(|name| !is_option(root, name)) {
             Some(name) => {
-                let place = config.place(name);
-                let why = format!("{place}: there is no option --{name} that a file can set");
+                let location = config.location(name);
+                let why = format!("{location}: there is no option --{name} that a file can set");
                 Err(Failure::new(Exit::Usage, why))
             }
             None => Ok(Some(config)),
         }
     }
 
-    /// Adds the options that the command line and the environment leave to the file.
+    /// Adds the file's options to `words`, except those that the command line or the environment overrides.
     pub(crate) fn complete(&self, root: &Command, words: Vec<OsString>) -> Vec<OsString> {
         let Some((command, _)) = environment::read(root, &words) else { return words };
-        let settled = environment::settled(root, &words);
+        let overridden = environment::overridden(root, &words);
         let all = command.get_arguments().chain(root.get_arguments().filter(|option| option.is_global_set()));
         let mut added = Vec::new();
-        for option in all.filter(|option| !settled.contains(option.get_id())) {
+        for option in all.filter(|option| !overridden.contains(option.get_id())) {
             let Some((name, value)) = name(option).and_then(|name| self.settings.get_key_value(name)) else {
                 continue;
             };
@@ -63,18 +63,20 @@ impl Config {
                     let is_on = *on && !environment::is_switched_off(option);
                     added.extend(is_on.then(|| format!("--{name}")));
                 }
-                Value::Array(all) => added.extend(all.iter().map(|one| format!("--{name}={}", plain(one)))),
-                one => added.push(format!("--{name}={}", plain(one))),
+                Value::Array(all) => {
+                    added.extend(all.iter().map(|one| format!("--{name}={}", to_argument(one))))
+                }
+                one => added.push(format!("--{name}={}", to_argument(one))),
             }
         }
-        // What follows two dashes is another command's.
+        // Arguments after `--` belong to another command.
         let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
         let (own, rest) = words.split_at(end);
         [own, &added.into_iter().map(OsString::from).collect::<Vec<_>>(), rest].concat()
     }
 
-    /// Where the file has that setting.
-    fn place(&self, name: &str) -> String {
+    /// The path and line number of a setting.
+    fn location(&self, name: &str) -> String {
         let has = |line: &str| {
             let name_of = line.trim_start().trim_start_matches(['"', '\'', '[']);
             name_of.split([' ', '\t', '=', '"', '\'', ']', '.']).next() == Some(name)
@@ -84,7 +86,7 @@ impl Config {
     }
 }
 
-/// Where a wrong value comes from, unless it was typed.
+/// Names the variable or file line that an invalid value came from. Returns `None` for the command line.
 pub(crate) fn source(
     config: Option<&Config>,
     root: &Command,
@@ -97,7 +99,7 @@ pub(crate) fn source(
     }
 }
 
-/// Likewise for what is wrong with an argument that is shown so, or begins so: `--timeout` or `[SEAT|_]`.
+/// Like [`source`], for a message that starts with an argument, such as `--timeout` or `[SEAT|_]`.
 pub(crate) fn source_of(
     config: Option<&Config>,
     root: &Command,
@@ -108,18 +110,18 @@ pub(crate) fn source_of(
     let setting = long.unwrap_or_default();
     let (command, arguments) = environment::read(root, words)?;
     let mut all = command.get_arguments().chain(root.get_arguments());
-    let is_it = |argument: &&Arg| match long {
+    let is_match = |argument: &&Arg| match long {
         Some(long) => argument.get_long() == Some(long),
-        // Among these only the seat has a variable.
+        // The seat is the only positional argument with a variable.
         None => argument.get_value_names().is_some_and(|names| shown == format!("[{}]", names[0])),
     };
-    let argument = all.find(is_it)?;
+    let argument = all.find(is_match)?;
     match arguments.value_source(argument.get_id().as_str()) {
         Some(ValueSource::CommandLine) => None,
         Some(ValueSource::EnvVariable) => argument.get_env().map(|name| name.to_string_lossy().into_owned()),
-        _ => {
-            config.filter(|config| config.settings.contains_key(setting)).map(|config| config.place(setting))
-        }
+        _ => config
+            .filter(|config| config.settings.contains_key(setting))
+            .map(|config| config.location(setting)),
     }
 }
 
@@ -128,15 +130,15 @@ fn is_option(command: &Command, setting: &str) -> bool {
         || command.get_subcommands().any(|inner| is_option(inner, setting))
 }
 
-/// The name of an option in files. It has none if its variable has another name: then it means something else than the options
-/// of other commands that are called the same.
+/// The option's key in the file. An option whose variable has a non-standard name has no key, because it differs in
+/// meaning from other commands' options of the same name.
 pub(super) fn name(option: &Arg) -> Option<&str> {
     let name = option.get_long()?;
     let variable = format!("PAXOSKV_{}", name.replace('-', "_").to_uppercase());
     (option.get_env()? == &*variable).then_some(name)
 }
 
-fn plain(value: &Value) -> String {
+fn to_argument(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
@@ -160,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_completes_a_command_line_and_does_not_change_it() {
+    fn command_line_overrides_file() {
         let config =
             config("cluster = 'demo'\ncluster-size = 5\nmemory = true\njoin = ['a:1', 'b:2']\njson = true\n")
                 .unwrap();
@@ -179,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_that_conflicts_with_what_is_typed_is_dropped() {
+    fn drops_settings_that_conflict_with_command_line() {
         for (text, line, expected) in [
             ("data = 'd'\nlisten = 'a:1'", "paxoskv node 1 --memory", "--listen=a:1"),
             ("memory = true", "paxoskv node 1 --data d", ""),
@@ -188,10 +190,10 @@ mod tests {
             ("ticket = 't'", "paxoskv node 1", "--ticket=t"),
             ("prefix = 'p'", "paxoskv watch k", ""),
             ("prefix = 'p'", "paxoskv watch", "--prefix=p"),
-            // They would make a pass of the ticket, and want --keys.
+            // These would turn the ticket into a pass, or require --keys.
             ("prefix = 'p'\nbucket = 'b'", "paxoskv ticket", ""),
             ("prefix = 'p'", "paxoskv bench", ""),
-            // Within the file, both stay.
+            // Conflicts within the file are left for clap to reject.
             ("data = 'd'\nmemory = true", "paxoskv node 1", "--data=d --memory"),
         ] {
             let expected = format!("{line} {expected}");
@@ -204,16 +206,16 @@ mod tests {
             Cli::try_parse_from(complete).unwrap_err().kind(),
             clap::error::ErrorKind::ArgumentConflict
         );
-        assert!(config("for = '30d'").is_err(), "a file makes no passes");
+        assert!(config("for = '30d'").is_err(), "a file must not create a pass");
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_line() {
+    fn errors_include_line_number() {
         for (text, expected) in
             [("cluster = 'a'\nsize = 3", "line 2: there is no option --size"), ("memory = \n", "line 1: ")]
         {
-            let wrong = config(text).err().expect("it is wrong");
-            assert!(wrong.contains(expected), "{wrong}");
+            let invalid = config(text).err().expect("invalid file");
+            assert!(invalid.contains(expected), "{invalid}");
         }
         let config = config("\ncluster-size = 99").unwrap();
         let (root, typed) = (Cli::command(), words("paxoskv node 1"));

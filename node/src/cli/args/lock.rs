@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::{ArgAction, Args};
 
+use super::connection::ConnectionArgs;
 use super::parse::time;
-use super::reach::Reach;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -36,7 +36,7 @@ pub(crate) struct LockArgs {
     #[arg(long = "json", env = "PAXOSKV_JSON", action = ArgAction::SetTrue)]
     pub(crate) _json: bool,
     #[command(flatten)]
-    pub(crate) reach: Reach,
+    pub(crate) connection: ConnectionArgs,
     /// Command to run, with its arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub(crate) command: Vec<OsString>,

@@ -14,12 +14,12 @@ mod backup;
 mod bench;
 mod check;
 pub(super) mod config;
+mod connection;
 pub(super) mod environment;
 mod lock;
 mod node;
 mod operation;
 mod parse;
-mod reach;
 #[cfg(test)]
 mod reference;
 mod ticket;
@@ -32,6 +32,7 @@ use clap::{Parser, Subcommand, ValueEnum};
 pub(crate) use backup::{InspectArgs, RestoreArgs};
 pub(crate) use bench::BenchArgs;
 pub(crate) use check::{CheckArgs, CompletionsArgs, ManArgs};
+pub(crate) use connection::ConnectionArgs;
 #[cfg(target_os = "linux")]
 pub(crate) use lock::BecomeArgs;
 pub(crate) use lock::LockArgs;
@@ -41,7 +42,6 @@ pub(crate) use operation::{
     Operation, OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs,
     WatchArgs,
 };
-pub(crate) use reach::Reach;
 pub(crate) use ticket::{PassArgs, TicketArgs};
 
 /// A replicated write-once key-value store for leader election, locks and unique names.
@@ -141,14 +141,14 @@ pub(crate) enum BucketCommand {
 }
 
 impl Command {
-    /// The log filter unless another is set: a node logs its state; other commands print their results alone.
+    /// The default log filter. Nodes log their state; other commands print only their results.
     pub(crate) fn log_filter(&self, as_json: bool) -> &'static str {
         match self {
             Self::Node(NodeArgs { shell: false, .. })
             | Self::Bootstrap(BootstrapArgs { shell: false, .. }) => "warn,paxoskv=info",
             Self::Node(_) | Self::Bootstrap(_) | Self::Demo(_) => "warn",
             Self::Restore(_) if !as_json => "warn",
-            // The last line says what went wrong. Programs read it as JSON; people also get warnings about secrets and keys.
+            // The last line reports the error. Text output also includes warnings about secrets and keys.
             _ if as_json => "error",
             _ => "error,paxoskv::cli::system::secret=warn,paxoskv::keys=warn",
         }
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn clap_finds_no_fault_with_the_definitions() {
+    fn clap_definitions_are_valid() {
         Cli::command().debug_assert();
     }
 
@@ -178,15 +178,15 @@ mod tests {
         let root = Cli::command();
         let nested = root.get_subcommands().flat_map(clap::Command::get_subcommands);
         for command in root.get_subcommands().chain(nested) {
-            // These mean something else than the options of other commands that are called the same. What is set for those must
-            // not make a pass, which gives rights to others, or change its rights.
-            let is_apart = |long| match command.get_name() {
+            // These differ in meaning from other commands' options of the same name. A variable set for those must not
+            // create a pass or change its permissions.
+            let is_exception = |long| match command.get_name() {
                 "ticket" => ["read-only", "prefix", "bucket", "for"].contains(&long),
                 "bench" => long == "prefix",
                 _ => false,
             };
             for option in command.get_arguments() {
-                let Some(long) = option.get_long().filter(|long| !is_apart(long)) else { continue };
+                let Some(long) = option.get_long().filter(|long| !is_exception(long)) else { continue };
                 let expected = format!("PAXOSKV_{}", long.replace('-', "_").to_uppercase());
                 assert_eq!(
                     option.get_env().and_then(|name| name.to_str()),
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seat_is_a_number_or_the_lowest() {
+    fn parses_node_arguments() {
         let Ok(Command::Node(node)) = parse("paxoskv node 2") else { panic!("a node") };
         assert_eq!(node.seat, Some(SeatArg::Seat(2)));
         let Ok(Command::Node(node)) = parse("paxoskv node _ --shell --join a:1,b:2 --join c:3") else {
@@ -207,8 +207,8 @@ mod tests {
         };
         assert_eq!(node.seat, Some(SeatArg::Lowest));
         assert_eq!(node.join, ["a:1", "b:2", "c:3"]);
-        for wrong in ["", "0", "32", "x", "-1"] {
-            assert!(parse(&format!("paxoskv node {wrong}")).is_err(), "{wrong}");
+        for invalid in ["", "0", "32", "x", "-1"] {
+            assert!(parse(&format!("paxoskv node {invalid}")).is_err(), "{invalid}");
         }
         let Ok(Command::Node(node)) = parse("paxoskv node --spare --memory") else { panic!("a node") };
         assert_eq!((node.seat, node.auto_replace), (None, Some(Duration::from_secs(10))));
@@ -233,16 +233,16 @@ mod tests {
     }
 
     #[test]
-    fn one_key_is_watched_or_a_prefix() {
+    fn watch_takes_a_key_or_a_prefix() {
         let Ok(Command::Watch(watch)) = parse("paxoskv watch k --from 2 --at a:1") else { panic!("a watch") };
         assert_eq!((watch.op.key.as_deref(), watch.op.from), (Some("k"), Some(2)));
-        for wrong in ["", " k --prefix p", " --prefix p --from 1"] {
-            assert!(parse(&format!("paxoskv watch{wrong}")).is_err(), "{wrong}");
+        for invalid in ["", " k --prefix p", " --prefix p --from 1"] {
+            assert!(parse(&format!("paxoskv watch{invalid}")).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn a_lock_has_a_command_after_two_dashes() {
+    fn lock_requires_a_command_after_two_dashes() {
         let Ok(Command::Lock(lock)) = parse("paxoskv lock l --timeout 1s -- sh -c x --at") else {
             panic!("a lock")
         };
@@ -250,13 +250,13 @@ mod tests {
             (&*lock.name, lock.command),
             ("l", ["sh", "-c", "x", "--at"].map(OsString::from).to_vec())
         );
-        for wrong in ["lock l", "lock l sh", "lock -- sh"] {
-            assert!(parse(&format!("paxoskv {wrong}")).is_err(), "{wrong}");
+        for invalid in ["lock l", "lock l sh", "lock -- sh"] {
+            assert!(parse(&format!("paxoskv {invalid}")).is_err(), "{invalid}");
         }
     }
 
     #[test]
-    fn data_is_on_disk_or_in_memory() {
+    fn data_conflicts_with_memory() {
         assert!(parse("paxoskv node 1 --data d --memory").is_err());
     }
 }

@@ -159,7 +159,7 @@ pub(crate) enum TransportArg {
 }
 
 impl TransportArg {
-    /// Those that this program was built with.
+    /// The transports compiled into this binary.
     pub(crate) fn built() -> &'static [Self] {
         if cfg!(feature = "libp2p") { &[Self::Ws, Self::Libp2p] } else { &[Self::Ws] }
     }

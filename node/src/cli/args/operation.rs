@@ -1,4 +1,4 @@
-//! The operations on a cluster, which are commands of the program and of the shell.
+//! Arguments of the operations that the CLI and the shell share.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -6,19 +6,19 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 use paxoskv::SessionId;
 
+use super::connection::ConnectionArgs;
 use super::parse::{sizes, time};
-use super::reach::Reach;
 
-/// A command that an observer does, and where the observer finds the cluster.
+/// The arguments of a one-shot command: its operation and its connection options.
 #[derive(Args, Debug)]
 pub(crate) struct OneShot<T: Args> {
     #[command(flatten)]
     pub(crate) op: T,
     #[command(flatten)]
-    pub(crate) reach: Reach,
+    pub(crate) connection: ConnectionArgs,
 }
 
-/// One operation on the cluster, of the program or of its shell.
+/// An operation on the cluster, from the command line or the shell.
 #[derive(Debug)]
 pub(crate) enum Operation {
     Put(PutArgs),
@@ -47,7 +47,7 @@ macro_rules! operation {
             }
         })*
         impl Operation {
-            /// How long it may take, if there is a limit.
+            /// The value of `--timeout`, if given.
             pub(crate) fn timeout(&self) -> Option<Duration> {
                 match self { $(Self::$variant(args) => args.call.timeout),* }
             }

@@ -1,4 +1,4 @@
-//! How values of options are read.
+//! Parsers for option values.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -22,33 +22,33 @@ pub(super) fn seconds(text: &str) -> Result<f64, String> {
     if (0.001..=1e6).contains(&seconds) { Ok(seconds) } else { Err("expected 0.001 to 1000000".into()) }
 }
 
-/// A ticket that was given, and perhaps to more people than it should.
+/// The value of `--ticket`.
 #[derive(Clone, Debug)]
 pub(crate) struct GivenTicket {
     pub(crate) ticket: Ticket,
-    /// The file that it comes from, if other users can read that.
-    pub(crate) open: Option<PathBuf>,
+    /// The ticket's file, if other users can read it.
+    pub(crate) exposed_file: Option<PathBuf>,
 }
 
 impl GivenTicket {
-    /// The secret in the ticket. Warns if other users can read it.
+    /// Returns the ticket's secret, and warns if other users can read its file.
     pub(crate) fn secret(&self) -> Option<Secret> {
-        if let Some(file) = &self.open {
-            warn!("the ticket in {} can be read by other users: chmod 600 prevents that", file.display());
+        if let Some(file) = &self.exposed_file {
+            warn!("the ticket in {} is readable by other users; run chmod 600 on it", file.display());
         }
         Secret::new(self.ticket.secret.as_deref()?).ok()
     }
 }
 
-/// A ticket, or `@` and the name of a file with one.
+/// Parses a ticket, or reads one from `@FILE`.
 pub(super) fn ticket(text: &str) -> Result<GivenTicket, String> {
     let file = text.strip_prefix('@').map(PathBuf::from);
     let read = match &file {
         Some(file) => {
-            std::fs::read_to_string(file).map_err(|e| format!("cannot read it from the file: {e}"))?
+            std::fs::read_to_string(file).map_err(|e| format!("cannot read the ticket file: {e}"))?
         }
         None => text.to_owned(),
     };
     let ticket = read.parse().map_err(|e: paxoskv::ticket::BadTicket| e.to_string())?;
-    Ok(GivenTicket { ticket, open: file.filter(|file| secret::others_can_read(file)) })
+    Ok(GivenTicket { ticket, exposed_file: file.filter(|file| secret::others_can_read(file)) })
 }

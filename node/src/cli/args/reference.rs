@@ -9,7 +9,7 @@ use clap::{Arg, ArgAction, Args, Command, CommandFactory};
 
 use super::config;
 use super::operation::CallArgs;
-use super::{Cli, Reach};
+use super::{Cli, ConnectionArgs};
 
 const BEGIN: &str =
     "<!-- BEGIN GENERATED: edit node/src/cli/args, then test with PAXOSKV_UPDATE_DOCS=1 -->\n";
@@ -96,7 +96,7 @@ fn section(name: &str, command: &Command, shared: &[(&str, Vec<String>)]) -> Str
 
 fn cli_reference(root: &Command) -> String {
     let shared = [
-        ("Connection", rows(&Reach::augment_args(Command::new("connection")))),
+        ("Connection", rows(&ConnectionArgs::augment_args(Command::new("connection")))),
         ("Request", rows(&CallArgs::augment_args(Command::new("request")))),
     ];
     let mut text = format!("\n## Global options\n{}", table(&rows(root)));

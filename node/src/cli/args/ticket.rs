@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use clap::{ArgAction, Args};
 
+use super::connection::ConnectionArgs;
 use super::parse::time;
-use super::reach::Reach;
 
 #[derive(Args, Debug)]
 pub(crate) struct TicketArgs {
     #[command(flatten)]
-    pub(crate) reach: Reach,
+    pub(crate) connection: ConnectionArgs,
     /// Maximum wait for a node [default: 10s]
     #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
     pub(crate) timeout: Option<Duration>,

@@ -1,16 +1,16 @@
-//! Command lines that make no sense, in one line: what is wrong, what is probably meant, and how the command is used.
+//! Condenses clap's errors to one line: the problem, a suggestion and the usage.
 
 use clap::error::{ContextKind, ContextValue};
 use clap::{Command, CommandFactory};
 
 use crate::cli::failure::{Exit, Failure};
 
-/// The failure of a line of this grammar; `help` is the command that tells more.
+/// Converts an error from parsing `T`. `help` is the command to suggest for details.
 pub(crate) fn failure<T: CommandFactory>(error: &clap::Error, help: &str) -> Failure {
     let text = error.to_string();
     let mut parts = text.split("\n\n").map(in_one_line);
     let first = parts.next().unwrap_or_default();
-    let mut message = hide_ticket(error, first.strip_prefix("error: ").unwrap_or(&first));
+    let mut message = redact_ticket(error, first.strip_prefix("error: ").unwrap_or(&first));
     let (mut tip, mut usage) = (None, None);
     for part in parts {
         match part.strip_prefix("tip: ") {
@@ -21,9 +21,9 @@ pub(crate) fn failure<T: CommandFactory>(error: &clap::Error, help: &str) -> Fai
     }
     let mut all = T::command();
     all.build();
-    if let Some(meant) = meant(&mut all, error) {
-        tip = Some(format!("a similar subcommand exists: '{}'", meant.get_name()));
-        usage = Some(in_one_line(&meant.render_usage().to_string()));
+    if let Some(closest) = closest(&mut all, error) {
+        tip = Some(format!("a similar subcommand exists: '{}'", closest.get_name()));
+        usage = Some(in_one_line(&closest.render_usage().to_string()));
     }
     if let Some(tip) = tip {
         message += &format!("; {tip}");
@@ -38,23 +38,22 @@ fn in_one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// The command that was probably meant by one that there is not: the most similar one, if no more than a third of its letters
-/// differ, or one.
-fn meant<'a>(all: &'a mut Command, error: &clap::Error) -> Option<&'a mut Command> {
+/// The subcommand closest to an unknown one. The edit distance may be a third of its length, or 1 for short names.
+fn closest<'a>(all: &'a mut Command, error: &clap::Error) -> Option<&'a mut Command> {
     let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidSubcommand) else { return None };
     let distance = |command: &&mut Command| strsim::osa_distance(command.get_name(), typed);
     let is_similar = |command: &&mut Command| distance(command) <= (command.get_name().len() / 3).max(1);
-    let all = all.get_subcommands_mut().flat_map(with_inner).filter(|command| !command.is_hide_set());
+    let all = all.get_subcommands_mut().flat_map(leaves).filter(|command| !command.is_hide_set());
     all.filter(is_similar).min_by_key(distance)
 }
 
-/// The commands of a command, or itself where it has none.
-fn with_inner(command: &mut Command) -> Vec<&mut Command> {
+/// The subcommands of `command`, or `command` itself if it has none.
+fn leaves(command: &mut Command) -> Vec<&mut Command> {
     if command.has_subcommands() { command.get_subcommands_mut().collect() } else { vec![command] }
 }
 
-/// The message without the value of --ticket, which is a secret even where it is not whole.
-fn hide_ticket(error: &clap::Error, message: &str) -> String {
+/// Redacts the value of `--ticket`, which is secret even if it is malformed.
+fn redact_ticket(error: &clap::Error, message: &str) -> String {
     let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
     let value = context(ContextKind::InvalidValue);
     if context(ContextKind::InvalidArg).starts_with("--ticket") && !value.is_empty() {
@@ -66,8 +65,7 @@ fn hide_ticket(error: &clap::Error, message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args::Cli;
-    use crate::cli::args::environment;
+    use crate::cli::args::{Cli, environment};
 
     #[track_caller]
     fn refused(line: &str) -> String {
@@ -78,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_command_and_its_usage_are_named() {
+    fn suggests_closest_command_with_usage() {
         for (line, words) in [
             ("paxoskv gte k", &["'gte'", "'get'", "Usage: paxoskv get [OPTIONS] <KEY>"][..]),
             ("paxoskv bucket creat b", &["'creat'", "'create'", "Usage: paxoskv bucket create"]),
@@ -94,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_is_not_shown_where_it_is_wrong() {
+    fn redacts_invalid_tickets() {
         for line in [
             "paxoskv node --ticket PAXOSKV:SECRET",
             "paxoskv node --ticket=SECRET",
@@ -108,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn help_shows_no_values_of_the_environment() {
+    fn help_hides_environment_values() {
         fn check(command: &mut Command) {
             let help = command.render_long_help().to_string();
             assert!(!help.contains("[env: PAXOSKV_TICKET="), "{help}");

@@ -1,4 +1,4 @@
-//! The time that a command has.
+//! A command's time limit.
 
 use std::time::Duration;
 
@@ -7,29 +7,29 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::cli::failure::Failure;
 
-/// How long a command may take unless --timeout says otherwise.
+/// The default for `--timeout`.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a command may take that is to try once: a timeout of 0 says that.
-const ONE_TRY: Duration = Duration::from_secs(1);
+/// The time limit for `--timeout 0`, which means a single attempt.
+const SINGLE_ATTEMPT: Duration = Duration::from_secs(1);
 
-/// The moment by which a command is done, with all its steps.
+/// The deadline shared by all steps of a command.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Deadline(Option<Instant>);
 
 impl Deadline {
-    /// The deadline of a command that begins now. Without a timeout it may take for ever.
+    /// Returns the deadline for a command that starts now. `None` means no limit.
     pub(crate) fn after(timeout: Option<Duration>) -> Self {
-        let timeout = timeout.map(|timeout| if timeout.is_zero() { ONE_TRY } else { timeout });
+        let timeout = timeout.map(|timeout| if timeout.is_zero() { SINGLE_ATTEMPT } else { timeout });
         Self(timeout.and_then(|timeout| Instant::now().checked_add(timeout)))
     }
 
-    /// The time that is left for a call, which keeps to it by itself; none where there is no limit.
+    /// The remaining time, or `None` if there is no limit.
     pub(crate) fn left(self) -> Option<Duration> {
         self.0.map(|at| at.saturating_duration_since(Instant::now()))
     }
 
-    /// Does a step before the first call, which fails at the deadline.
+    /// Runs a step that precedes the first request, so that a timeout is known to have had no effect.
     pub(crate) async fn limit<T>(self, step: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         match self.0 {
             Some(at) => {
@@ -47,28 +47,30 @@ mod tests {
     use crate::cli::failure::Exit;
 
     #[tokio::test]
-    async fn a_step_has_what_the_steps_before_it_left() {
+    async fn steps_share_one_deadline() {
         let deadline = Deadline::after(Some(Duration::from_millis(300)));
         let first = deadline.limit(async {
             tokio::time::sleep(Duration::from_millis(100)).await;
             Ok(())
         });
-        first.await.expect("there is time for it");
+        first.await.expect("within the deadline");
         assert!(deadline.left() <= Some(Duration::from_millis(200)));
-        let failure =
-            deadline.limit(std::future::pending::<Result<(), Failure>>()).await.expect_err("no time");
+        let failure = deadline
+            .limit(std::future::pending::<Result<(), Failure>>())
+            .await
+            .expect_err("past the deadline");
         assert_eq!(failure.exit, Exit::Unavailable);
         assert_eq!(deadline.left(), Some(Duration::ZERO));
     }
 
     #[test]
-    fn no_time_is_time_for_one_try() {
+    fn zero_timeout_allows_one_attempt() {
         let left = Deadline::after(Some(Duration::ZERO)).left().expect("a limit");
-        assert!(left > ONE_TRY / 2 && left <= ONE_TRY, "{left:?}");
+        assert!(left > SINGLE_ATTEMPT / 2 && left <= SINGLE_ATTEMPT, "{left:?}");
     }
 
     #[test]
-    fn more_time_than_a_clock_can_tell_is_no_limit() {
+    fn overflowing_timeout_means_no_limit() {
         assert_eq!(Deadline::after(Some(Duration::MAX)).left(), None);
         assert_eq!(Deadline::after(None).left(), None);
     }

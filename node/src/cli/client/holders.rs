@@ -1,4 +1,4 @@
-//! Who holds which lock, who leads, and what each session holds.
+//! `locks` and `sessions`.
 
 use futures::TryStreamExt;
 use paxoskv::json::{self, objects};
@@ -10,10 +10,10 @@ use crate::cli::args::{LocksArgs, SessionsArgs};
 use crate::cli::failure::Failure;
 use crate::cli::output;
 
-/// Prints all locks that are held, and all elections that have a leader.
+/// Prints all held locks and all elections that have a leader.
 pub(crate) async fn locks(cluster: &Cluster, args: &LocksArgs, deadline: Deadline) -> Result<(), Failure> {
     for (kind, keys) in [("lock", cluster.locks()), ("election", cluster.elections())] {
-        for held in all(keys, deadline).await? {
+        for held in collect_keys(keys, deadline).await? {
             let mut held = objects::held(&held);
             if args.call.json {
                 held[kind] = held["name"].take();
@@ -36,7 +36,7 @@ pub(crate) async fn sessions(
 ) -> Result<(), Failure> {
     let (mut held, keys) = (Vec::new(), cluster.keys("").bucket(&args.bucket));
     for (kind, keys) in [("lock", cluster.locks()), ("election", cluster.elections()), ("key", keys)] {
-        held.extend(all(keys, deadline).await?.into_iter().map(|held| (kind, held)));
+        held.extend(collect_keys(keys, deadline).await?.into_iter().map(|held| (kind, held)));
     }
     for session in objects::sessions(held) {
         if args.call.json {
@@ -53,7 +53,7 @@ pub(crate) async fn sessions(
     Ok(())
 }
 
-async fn all(keys: Keys, deadline: Deadline) -> Result<Vec<Listed>, Failure> {
+async fn collect_keys(keys: Keys, deadline: Deadline) -> Result<Vec<Listed>, Failure> {
     let keys = match deadline.left() {
         Some(left) => keys.timeout(left),
         None => keys,
@@ -61,16 +61,16 @@ async fn all(keys: Keys, deadline: Deadline) -> Result<Vec<Listed>, Failure> {
     Ok(keys.try_collect().await?)
 }
 
-/// Like `printer  token 4  anna@laptop  since 2026-12-20T07:25:00Z`. The name stands under `name`. A lock whose holder has not
-/// said who it is has the value `true`.
+/// Formats a holder as `printer  token 4  anna@laptop  since 2026-12-20T07:25:00Z`. `name` is the field that has the
+/// name. The value `true` means an anonymous holder, and is omitted.
 fn describe(held: &Json, name: &str) -> String {
-    let mut words = vec![shown(&held[name]), format!("token {}", held["token"])];
-    words.extend(Some(shown(&held["value"])).filter(|_| held["value"] != object!(true)));
+    let mut words = vec![display_json(&held[name]), format!("token {}", held["token"])];
+    words.extend(Some(display_json(&held["value"])).filter(|_| held["value"] != object!(true)));
     words.extend(held["since"].as_str().map(|since| format!("since {since}")));
     words.join("  ")
 }
 
-/// A name, or what a holder says of itself, as a list of keys would have it.
-fn shown(json: &Json) -> String {
+/// Formats a name or a holder's value as `keys` formats a key.
+fn display_json(json: &Json) -> String {
     json::to_cbor(json).map_or_else(|_| json.to_string(), |cbor| json::display_key(&cbor))
 }

@@ -1,4 +1,4 @@
-//! One operation, by an observer that joins for it and leaves again.
+//! One-shot commands: join as an observer, run one operation and leave.
 
 use std::cell::Cell;
 use std::pin::pin;
@@ -11,31 +11,30 @@ use super::deadline::{Deadline, TIMEOUT};
 use super::operation;
 use super::unreachable::Unreachable;
 use super::value::Dash;
-use crate::cli::args::{Operation, Reach};
+use crate::cli::args::{ConnectionArgs, Operation};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
 use crate::cli::system::secret;
 use crate::cli::system::signals::{self, Signals};
 
-/// How many ports of this machine are tried for nodes, if the cluster's size is not known.
+/// The number of local ports to try if the cluster size is unknown.
 const PORTS: u8 = 7;
 
-/// How long a watch waits for a node before it prints that it waits.
-const REMARK: Duration = Duration::from_secs(10);
+/// How long a watch waits for a connection before it prints a notice.
+const NOTICE_AFTER: Duration = Duration::from_secs(10);
 
-/// How long a node's refusal may take to be certain: until then another node might take this one in.
-const REFUSAL: Duration = Duration::from_secs(2);
+/// How long to wait for a refusal to become final. Until then, another node might accept this one.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long a goodbye may take.
-const GOODBYE: Duration = Duration::from_millis(500);
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Does the operation.
-pub(crate) async fn run(operation: Operation, reach: Reach) -> Result<Exit, Failure> {
+/// Connects, runs the operation and prints its result.
+pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Result<Exit, Failure> {
     let timeout = match &operation {
         Operation::Watch(_) | Operation::Backup(_) => operation.timeout(),
         _ => Some(operation.timeout().unwrap_or(TIMEOUT)),
     };
-    // Only a watch is ended by a signal as if nothing were wrong.
+    // Only a watch treats a signal as a successful exit.
     let mut signals = match &operation {
         Operation::Watch(_) => Some(signals::listen()?),
         _ => None,
@@ -43,43 +42,43 @@ pub(crate) async fn run(operation: Operation, reach: Reach) -> Result<Exit, Fail
     operation::check(&operation)?;
     let input = operation::read_input(&operation, Dash::StandardInput).await?;
     let deadline = Deadline::after(timeout);
-    let addresses = addresses(&reach);
-    let node = deadline.limit(observer(&reach, &addresses)).await?;
-    let alone = Cell::new(matches!(operation, Operation::Watch(_)));
+    let addresses = addresses(&connection);
+    let node = deadline.limit(observer(&connection, &addresses)).await?;
+    let unconnected = Cell::new(matches!(operation, Operation::Watch(_)));
     let done = tokio::select! {
         done = operation::run(node.cluster(), &operation, input, deadline) => match done {
-            // Its time was over before it was linked to a seat.
-            Ok(()) if alone.get() => Err(Error::Timeout { effect: Effect::None }.into()),
+            // The watch timed out before it connected to a seat.
+            Ok(()) if unconnected.get() => Err(Error::Timeout { effect: Effect::None }.into()),
             done => done,
         },
         refused = node.cluster().refused() => Err(refused.into()),
         () = next_signal(&mut signals) => Ok(()),
-        () = note_first_link(&node, &alone, &addresses) => Ok(()),
+        () = track_first_connection(&node, &unconnected, &addresses) => Ok(()),
     };
     let done = match done {
         Err(failure) if failure.exit == Exit::Unavailable => Err(explain(&node, failure, &addresses).await),
         done => done,
     };
-    tokio::time::timeout(GOODBYE, node.leave()).await.ok();
+    tokio::time::timeout(LEAVE_TIMEOUT, node.leave()).await.ok();
     done.map(|()| Exit::Done)
 }
 
-/// Notes that the node is linked to a seat. Prints once that it waits, if that takes long. Never ends.
-async fn note_first_link(node: &NativeNode, alone: &Cell<bool>, addresses: &[String]) {
-    if alone.get() {
+/// Clears `unconnected` once a seat is connected, and prints a notice if that is slow. Never returns.
+async fn track_first_connection(node: &NativeNode, unconnected: &Cell<bool>, addresses: &[String]) {
+    if unconnected.get() {
         let mut statuses = node.cluster().statuses();
-        let mut linked =
+        let mut connected =
             pin!(async { while statuses.next().await.is_some_and(|status| status.up() == 0) {} });
-        if tokio::time::timeout(REMARK, &mut linked).await.is_err() {
+        if tokio::time::timeout(NOTICE_AFTER, &mut connected).await.is_err() {
             logs::print(format!("waiting: {}\n", Unreachable::examine(addresses).await));
-            linked.await;
+            connected.await;
         }
-        alone.set(false);
+        unconnected.set(false);
     }
     std::future::pending().await
 }
 
-/// The next signal, if signals are listened to.
+/// Waits for the next signal, or forever if no handlers are installed.
 async fn next_signal(signals: &mut Option<Signals>) {
     match signals {
         Some(signals) => {
@@ -90,52 +89,55 @@ async fn next_signal(signals: &mut Option<Signals>) {
 }
 
 /// The addresses to try.
-pub(crate) fn addresses(reach: &Reach) -> Vec<String> {
-    if !reach.at.is_empty() {
-        return reach.at.clone();
+pub(crate) fn addresses(connection: &ConnectionArgs) -> Vec<String> {
+    if !connection.at.is_empty() {
+        return connection.at.clone();
     }
-    if let Some(given) = &reach.ticket {
+    if let Some(given) = &connection.ticket {
         let mut addresses = given.ticket.addresses.clone();
-        // Where there is another way, a program without libp2p does without it.
+        // Without libp2p support, skip multiaddrs if there are other addresses.
         if !cfg!(feature = "libp2p") && addresses.iter().any(|at| !at.starts_with('/')) {
             addresses.retain(|at| !at.starts_with('/'));
         }
         return addresses;
     }
-    let ports = 1..=u16::from(reach.cluster_size.unwrap_or(PORTS));
+    let ports = 1..=u16::from(connection.cluster_size.unwrap_or(PORTS));
     ports.map(|n| format!("127.0.0.1:{}", FIRST_PORT + n)).collect()
 }
 
-/// The secret of the ticket or the file that is named.
-pub(crate) async fn secret_of(reach: &Reach) -> Result<Option<Secret>, Failure> {
-    match &reach.ticket {
+/// Reads the secret from `--ticket` or `--secret-file`.
+pub(crate) async fn read_secret(connection: &ConnectionArgs) -> Result<Option<Secret>, Failure> {
+    match &connection.ticket {
         Some(given) => Ok(given.secret()),
-        None => secret::read(reach.secret_file.as_deref()).await,
+        None => secret::read(connection.secret_file.as_deref()).await,
     }
 }
 
-/// A node without a seat that joins at these addresses.
-pub(crate) async fn observer(reach: &Reach, addresses: &[String]) -> Result<NativeNode, Failure> {
-    observer_with(reach, secret_of(reach).await?, addresses).await
+/// Starts an observer that joins at `addresses`.
+pub(crate) async fn observer(
+    connection: &ConnectionArgs,
+    addresses: &[String],
+) -> Result<NativeNode, Failure> {
+    observer_with(connection, read_secret(connection).await?, addresses).await
 }
 
-/// Likewise, with this secret.
+/// Like [`observer`], with a secret that has already been read.
 pub(crate) async fn observer_with(
-    reach: &Reach,
+    connection: &ConnectionArgs,
     secret: Option<Secret>,
     addresses: &[String],
 ) -> Result<NativeNode, Failure> {
-    let mut builder = match reach.name() {
+    let mut builder = match connection.name() {
         Some(name) => native(name),
         None => native("").any_cluster(),
     };
-    if let Some(size) = reach.cluster_size {
+    if let Some(size) = connection.cluster_size {
         builder = builder.cluster_size(size);
     }
     if let Some(secret) = secret {
         builder = builder.secret(secret);
     }
-    if let Some(session_grace) = reach.session_grace {
+    if let Some(session_grace) = connection.session_grace {
         let suspend_after = session_grace / 2;
         builder = builder.settings(Settings { session_grace, suspend_after, ..Settings::default() });
     }
@@ -149,18 +151,18 @@ pub(crate) async fn observer_with(
     Ok(builder.start().await?)
 }
 
-/// Tells a cluster without a quorum from addresses at which no node answers, and these from nodes that refuse this one.
+/// Refines an `Unavailable` failure: the cluster has no quorum, no node answers, or the nodes refuse this one.
 pub(crate) async fn explain(node: &NativeNode, failure: Failure, addresses: &[String]) -> Failure {
     let probe = node.cluster().status().timeout(Duration::from_millis(1));
     match probe.await {
         Err(Error::NoQuorum { connected: 0, .. }) => {}
-        // A refusal ends the calls that are under way, this one too.
+        // A refusal fails all pending requests, including this probe.
         Err(refused @ Error::Refused { .. }) => return refused.into(),
         _ => return failure,
     }
     let unreachable = Unreachable::examine(addresses).await;
     if unreachable.may_refuse()
-        && let Ok(refused) = tokio::time::timeout(REFUSAL, node.cluster().refused()).await
+        && let Ok(refused) = tokio::time::timeout(REFUSAL_TIMEOUT, node.cluster().refused()).await
     {
         return refused.into();
     }

@@ -1,4 +1,4 @@
-//! Put, get, watch and so on, on a cluster that this process is linked to.
+//! Runs `put`, `get`, `watch` and the other operations on a connected cluster.
 
 use std::time::Duration;
 
@@ -19,26 +19,25 @@ use crate::cli::args::{
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output;
 
-/// Fails for what a one-shot command cannot do.
+/// Rejects options that work only in the shell.
 pub(crate) fn check(operation: &Operation) -> Result<(), Failure> {
     match operation {
         Operation::Put(args) if args.ephemeral => Err(Failure::new(
             Exit::Usage,
-            "--ephemeral binds the key to this command's own node, which leaves at once: put it in a node's shell, \
-             or bind it with --bound-to-session, or run a command with `paxoskv lock`",
+            "--ephemeral attaches the key to this command's session, which ends immediately; put it in a node's \
+             shell, use --bound-to-session, or run a command with `paxoskv lock`",
         )),
         _ => Ok(()),
     }
 }
 
-/// What an operation takes beside its arguments.
+/// An operation's input other than its arguments.
 pub(crate) struct Input {
-    /// What is put.
+    /// The value of a put.
     value: Option<Value>,
 }
 
-/// Reads what an operation takes. A value may be typed, or computed, which takes the time that it takes: an operation's
-/// own time begins later.
+/// Reads an operation's input. This can wait for a user or a pipe, so the time limit starts afterwards.
 pub(crate) async fn read_input(operation: &Operation, dash: Dash) -> Result<Input, Failure> {
     match operation {
         Operation::Put(args) => Ok(Input { value: Some(value::read(args, dash).await?) }),
@@ -46,7 +45,7 @@ pub(crate) async fn read_input(operation: &Operation, dash: Dash) -> Result<Inpu
     }
 }
 
-/// Does one operation, and prints its result.
+/// Runs one operation and prints its result.
 pub(crate) async fn run(
     cluster: &Cluster,
     operation: &Operation,
@@ -69,7 +68,7 @@ pub(crate) async fn run(
         Operation::Replace(args) => {
             let change = match args.with {
                 Some(waiting) => {
-                    copied_by(cluster, |seat| seat == waiting, deadline).await;
+                    wait_for_catch_up(cluster, |seat| seat == waiting, deadline).await;
                     cluster.replace_with(args.seat, waiting)
                 }
                 None => cluster.replace(args.seat),
@@ -78,11 +77,11 @@ pub(crate) async fn run(
         }
         Operation::Resize(args) => {
             let done = format!(r#"{{"cluster_size":{}}}"#, args.seats);
-            copied_by(cluster, |seat| seat <= args.seats, deadline).await;
+            wait_for_catch_up(cluster, |seat| seat <= args.seats, deadline).await;
             change_seats(cluster.resize(args.seats), &done, args.call.json, deadline).await
         }
         Operation::Backup(args) => backup::save(cluster, args, deadline).await,
-        // The end of a watch's time is no failure.
+        // A watch that reaches its time limit has succeeded.
         Operation::Watch(args) => match deadline.left() {
             Some(left) => tokio::time::timeout(left, watch(cluster, args)).await.unwrap_or(Ok(())),
             None => watch(cluster, args).await,
@@ -90,7 +89,7 @@ pub(crate) async fn run(
     }
 }
 
-/// Gives a call the time that is left, if there is a limit. The call keeps to it in all of its steps.
+/// Sets a request's timeout to the remaining time, if there is a limit.
 macro_rules! timed {
     ($call:expr, $deadline:expr) => {
         match $deadline.left() {
@@ -106,7 +105,7 @@ async fn put(
     deadline: Deadline,
     value: Option<Value>,
 ) -> Result<(), Failure> {
-    let value = value.ok_or_else(|| Failure::error("there is no value"))?;
+    let value = value.ok_or_else(|| Failure::error("missing value"))?;
     let mut put = cluster.put(key(&args.key)?, value).bucket(&args.bucket);
     if args.erasable {
         put = put.erasable();
@@ -123,16 +122,16 @@ async fn put(
     if args.ephemeral {
         put = put.bound_to(&timed!(cluster.session(), deadline).await?);
     }
-    let chosen = timed!(put, deadline).await.map_err(|error| unbound(error, args))?;
+    let chosen = timed!(put, deadline).await.map_err(|error| put_failure(error, args))?;
     output::line(&output::chosen(&chosen, args.call.json))
 }
 
-/// The failure of a put, in terms of what it was to be bound to.
-fn unbound(error: Error, args: &PutArgs) -> Failure {
+/// Converts a put's error, naming the `--bound-to` key if that is the cause.
+fn put_failure(error: Error, args: &PutArgs) -> Failure {
     match (&error, &args.bound_to) {
         (Error::LeaseEnded, Some(parent)) if args.bound_to_session.is_none() && !args.ephemeral => {
             let message = format!(
-                "{} was not put: {parent}, which it was to be bound to, has no value, or one that has ended; put that first",
+                "{} was not put: {parent}, the --bound-to key, is vacant or its value has ended; put that key first",
                 args.key
             );
             Failure { message, ..error.into() }
@@ -152,7 +151,7 @@ async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<()
     }
     let found = match get.await {
         Err(Error::Timeout { .. }) if args.wait => {
-            let message = format!("{} has no value yet; --timeout waits longer", args.key);
+            let message = format!("{} has no value yet; increase --timeout to wait longer", args.key);
             return Err(Failure::new(Exit::Unavailable, message));
         }
         found => found?,
@@ -172,7 +171,7 @@ async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<()
 }
 
 async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadline) -> Result<(), Failure> {
-    // Wrong arguments are found first. If something is invalid after that, it is to erase this entry.
+    // Validate the arguments first, so that a later `InvalidArgument` means that the entry cannot be erased.
     let key = key(&args.key)?;
     Bucket::new(&args.bucket)?;
     match timed!(cluster.erase(key), deadline).bucket(&args.bucket).await {
@@ -189,7 +188,7 @@ async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadline) -> Resul
     }
 }
 
-/// A key without an owner is as absent as one without a value, but the message is another.
+/// A key without a session has the same exit status as a vacant key, with a different message.
 async fn owner(cluster: &Cluster, args: &OwnerArgs, deadline: Deadline) -> Result<(), Failure> {
     let found = timed!(cluster.get(key(&args.key)?), deadline).bucket(&args.bucket).await?;
     match found.as_ref().map(|found| found.owner()) {
@@ -199,7 +198,7 @@ async fn owner(cluster: &Cluster, args: &OwnerArgs, deadline: Deadline) -> Resul
                 output::line("null")?;
             }
             Err(match found {
-                Some(_) => Failure::new(Exit::Absent, format!("{} is bound to no session", args.key)),
+                Some(_) => Failure::new(Exit::Absent, format!("{} is not attached to a session", args.key)),
                 None => absent(&args.key, false),
             })
         }
@@ -213,14 +212,14 @@ async fn watch(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failure> {
             states = states.from(Generation(from));
         }
         while let Some(state) = states.next().await {
-            output::line_at_leisure(objects::state(None, &state?).to_string()).await?;
+            output::line_async(objects::state(None, &state?).to_string()).await?;
         }
     } else {
         let prefix = args.prefix.as_deref().unwrap_or_default();
         let mut states = cluster.watch_prefix(prefix).bucket(&args.bucket);
         while let Some(state) = states.next().await {
             let (key, state) = state?;
-            output::line_at_leisure(objects::state(Some(&key), &state).to_string()).await?;
+            output::line_async(objects::state(Some(&key), &state).to_string()).await?;
         }
     }
     Ok(())
@@ -237,15 +236,15 @@ async fn create_bucket(
         BucketKind::Droppable => "droppable",
     };
     if (kind == "droppable") != args.droppable {
-        return Err(Failure::error(format!("bucket {:?} is there already, and is {kind}", args.name)));
+        return Err(Failure::error(format!("bucket {:?} already exists and is {kind}", args.name)));
     }
     output::line(&if args.call.json { format!(r#"{{"bucket":"{kind}"}}"#) } else { kind.to_owned() })
 }
 
 async fn drop_bucket(cluster: &Cluster, args: &DropBucketArgs, deadline: Deadline) -> Result<(), Failure> {
-    // A wrong name is found first. If something is invalid after that, it is to drop this bucket.
+    // Validate the name first, so that a later `InvalidArgument` means that the bucket cannot be dropped.
     if Bucket::new(&args.name)? == Bucket::default() {
-        return Err(Failure::new(Exit::Usage, "the bucket without a name is always there"));
+        return Err(Failure::new(Exit::Usage, "the unnamed bucket cannot be dropped"));
     }
     match timed!(cluster.drop_bucket(&args.name), deadline).await {
         Ok(true) if args.call.json => output::line(r#"{"dropped":true}"#),
@@ -254,7 +253,7 @@ async fn drop_bucket(cluster: &Cluster, args: &DropBucketArgs, deadline: Deadlin
             if args.call.json {
                 output::line(r#"{"dropped":false}"#)?;
             }
-            Err(Failure::new(Exit::Absent, format!("there is no bucket {:?}", args.name)))
+            Err(Failure::new(Exit::Absent, format!("bucket {:?} does not exist", args.name)))
         }
         Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
         Err(error) => Err(error.into()),
@@ -277,7 +276,7 @@ async fn keys(cluster: &Cluster, args: &KeysArgs, deadline: Deadline) -> Result<
 async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Result<(), Failure> {
     let status = timed!(cluster.status(), deadline).await?;
     let vacant = async { cluster.vacant_keys().await.unwrap_or_default() };
-    let vacant = tokio::time::timeout(PATIENCE, vacant).await.unwrap_or_default();
+    let vacant = tokio::time::timeout(VACANT_KEYS_TIMEOUT, vacant).await.unwrap_or_default();
     output::line(&output::status(&status, vacant, args.call.json))
 }
 
@@ -286,21 +285,21 @@ async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Resul
     status.seats.iter().try_for_each(|seat| output::line(&output::seat(seat, args.call.json)))
 }
 
-/// How long a seat may take to say how many keys are vacant.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long `status` waits for the number of vacant keys.
+const VACANT_KEYS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Waits until the nodes that are to get seats have copied what there is: so they can vote at once. Half of the time may pass with that; then
-/// the change says whether it can do without.
-async fn copied_by(cluster: &Cluster, comes: impl Fn(u8) -> bool, deadline: Deadline) {
+/// Waits for the `incoming` spares to catch up, so that they can vote immediately. Uses at most half of the remaining
+/// time; the reconfiguration then decides whether it can proceed.
+async fn wait_for_catch_up(cluster: &Cluster, incoming: impl Fn(u8) -> bool, deadline: Deadline) {
     let style = ProgressStyle::with_template("copying to the new seats {bar:30} {pos} %, {elapsed}");
     let bar = ProgressBar::new(100).with_finish(ProgressFinish::AndClear);
     let bar = if let Ok(style) = style { bar.with_style(style) } else { bar };
     let copied = async {
         while let Ok(status) = timed!(cluster.status(), deadline).await {
-            let copies = |seat: &&SeatStatus| {
-                seat.state == SeatState::Waiting && comes(seat.seat.get()) && !seat.has_copied()
+            let is_catching_up = |seat: &&SeatStatus| {
+                seat.state == SeatState::Waiting && incoming(seat.seat.get()) && !seat.has_copied()
             };
-            let least = status.seats.iter().filter(copies).map(|seat| seat.copied.unwrap_or(0)).min();
+            let least = status.seats.iter().filter(is_catching_up).map(|seat| seat.copied.unwrap_or(0)).min();
             let Some(percent) = least else { return };
             bar.set_position(percent.into());
             tokio::time::sleep(Duration::from_millis(100)).await;
@@ -312,7 +311,7 @@ async fn copied_by(cluster: &Cluster, comes: impl Fn(u8) -> bool, deadline: Dead
     }
 }
 
-/// Changes who sits where; `done` is the JSON for that.
+/// Runs a reconfiguration. `done` is the JSON to print on success.
 async fn change_seats(
     change: ChangeSeats,
     done: &str,
@@ -333,9 +332,9 @@ fn key(text: &str) -> Result<Key, Error> {
 
 fn absent(key: &str, local: bool) -> Failure {
     let message = if local {
-        format!("this seat has learned no value for {key}; without --local the other seats are asked, too")
+        format!("this seat has not learned a value for {key}; omit --local to read from a quorum")
     } else {
-        format!("{key} has no value; put gives it one")
+        format!("{key} has no value; set one with `put`")
     };
     Failure::new(Exit::Absent, message)
 }

@@ -1,4 +1,4 @@
-//! Why no node answered, for each address.
+//! Diagnoses why no node answered at each address.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -9,91 +9,93 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
-/// How long each step may take. It was tried for longer before.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// The time limit for each step. It is short because the command has already waited.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Something that every node answers.
-const QUESTION: &[u8] = b"GET /healthz HTTP/1.0\r\n\r\n";
+/// A request that every node answers.
+const REQUEST: &[u8] = b"GET /healthz HTTP/1.0\r\n\r\n";
 
-/// What is found at an address.
+/// The result of probing an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Found {
-    NoName,
+enum Diagnosis {
+    Unresolved,
     NoListener,
-    Silence,
-    /// It answers, so it would have been linked if it were a node with a version in common.
-    NoNode,
-    /// The system's words for anything else.
+    TimedOut,
+    /// Something answers. A node with a compatible version would have connected.
+    NotANode,
+    /// Any other error from the operating system.
     Other(String),
-    /// What cannot be tried here: an address of libp2p.
-    Untried,
+    /// A libp2p address, which is not probed.
+    NotProbed,
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NoName => " (this name is not known)",
-            Self::NoListener => " (nothing listens there)",
-            Self::Silence => " (it does not answer)",
-            Self::NoNode => " (what listens there is no node, or one of a distant release)",
+            Self::Unresolved => " (cannot resolve the host name)",
+            Self::NoListener => " (connection refused)",
+            Self::TimedOut => " (timed out)",
+            Self::NotANode => " (not a node, or an incompatible release)",
             Self::Other(error) => return write!(f, " ({error})"),
-            Self::Untried => "",
+            Self::NotProbed => "",
         })
     }
 }
 
 /// Addresses at which no node answered, and why.
-pub(crate) struct Unreachable(Vec<(String, Found)>);
+pub(crate) struct Unreachable(Vec<(String, Diagnosis)>);
 
 impl Unreachable {
-    /// Looks what is at each of them.
+    /// Probes all addresses concurrently.
     pub(crate) async fn examine(addresses: &[String]) -> Self {
-        let each = addresses.iter().map(async |address| (address.clone(), find(address).await));
+        let each = addresses.iter().map(async |address| (address.clone(), probe(address).await));
         Self(join_all(each).await)
     }
 
-    /// Whether a node may be there that has refused this one, or is about to.
+    /// Whether any address may belong to a node that refuses this one.
     pub(crate) fn may_refuse(&self) -> bool {
-        self.0.iter().any(|(_, found)| matches!(found, Found::NoNode | Found::Silence | Found::Untried))
+        self.0.iter().any(|(_, diagnosis)| {
+            matches!(diagnosis, Diagnosis::NotANode | Diagnosis::TimedOut | Diagnosis::NotProbed)
+        })
     }
 }
 
-/// One line that says what to do as well. Addresses of which the same is to be said stand together.
+/// One line with a hint. Consecutive addresses with the same result are grouped.
 impl fmt::Display for Unreachable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("no node answered at ")?;
-        for (i, (address, found)) in self.0.iter().enumerate() {
+        for (i, (address, diagnosis)) in self.0.iter().enumerate() {
             let next = self.0.get(i + 1).map(|(_, next)| next);
             write!(f, "{address}")?;
-            if next != Some(found) {
-                write!(f, "{found}")?;
+            if next != Some(diagnosis) {
+                write!(f, "{diagnosis}")?;
             }
             if next.is_some() {
                 f.write_str(", ")?;
             }
         }
-        f.write_str(": start one with `paxoskv node 1`, or say where one is with --at")
+        f.write_str(": start one with `paxoskv node 1`, or give its address with --at")
     }
 }
 
-async fn find(address: &str) -> Found {
-    let Ok(address) = address.parse::<paxoskv::ws::address::Address>() else { return Found::Untried };
-    let Ok(Ok(known)) = timeout(PATIENCE, lookup_host(address.authority())).await else {
-        return Found::NoName;
+async fn probe(address: &str) -> Diagnosis {
+    let Ok(address) = address.parse::<paxoskv::ws::address::Address>() else { return Diagnosis::NotProbed };
+    let Ok(Ok(resolved)) = timeout(PROBE_TIMEOUT, lookup_host(address.authority())).await else {
+        return Diagnosis::Unresolved;
     };
-    let known: Vec<_> = known.collect();
-    let mut stream = match timeout(PATIENCE, TcpStream::connect(known.as_slice())).await {
+    let resolved: Vec<_> = resolved.collect();
+    let mut stream = match timeout(PROBE_TIMEOUT, TcpStream::connect(resolved.as_slice())).await {
         Ok(Ok(stream)) => stream,
-        Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => return Found::NoListener,
-        Ok(Err(error)) => return Found::Other(error.to_string()),
-        Err(_) => return Found::Silence,
+        Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => return Diagnosis::NoListener,
+        Ok(Err(error)) => return Diagnosis::Other(error.to_string()),
+        Err(_) => return Diagnosis::TimedOut,
     };
     let answer = async {
-        stream.write_all(QUESTION).await?;
+        stream.write_all(REQUEST).await?;
         stream.read(&mut [0]).await
     };
-    // A connection that is closed is an answer, too.
-    if timeout(PATIENCE, answer).await.is_ok() { Found::NoNode } else { Found::Silence }
+    // Closing the connection counts as an answer.
+    if timeout(PROBE_TIMEOUT, answer).await.is_ok() { Diagnosis::NotANode } else { Diagnosis::TimedOut }
 }
 
 #[cfg(test)]
@@ -103,7 +105,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn each_address_has_its_reason() {
+    async fn reports_a_reason_for_each_address() {
         let listener = async || TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let (silent, closes, closed) = (listener().await, listener().await, listener().await);
         let [silent_at, closes_at, closed_at] =
@@ -125,8 +127,9 @@ mod tests {
         ];
         let unreachable = Unreachable::examine(&addresses).await;
         let expected = format!(
-            "no node answered at {closed_at}, {closed_at} (nothing listens there), {silent_at} (it does not answer), \
-             {closes_at} (what listens there is no node, or one of a distant release), nobody.invalid:1 (this name is not known), {multiaddr}: start"
+            "no node answered at {closed_at}, {closed_at} (connection refused), {silent_at} (timed out), \
+             {closes_at} (not a node, or an incompatible release), \
+             nobody.invalid:1 (cannot resolve the host name), {multiaddr}: start"
         );
         assert!(unreachable.to_string().starts_with(&expected), "{unreachable}");
         assert!(unreachable.may_refuse());

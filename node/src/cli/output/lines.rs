@@ -1,17 +1,17 @@
-//! Lines for a reader that may not read them: a terminal that was stopped by Ctrl-S, a pipe that is full.
+//! A line queue for output that can stall, such as a full pipe or a terminal stopped by Ctrl-S.
 //!
-//! A thread writes them, so that nothing else waits for the reader, such as a node's vote. Lines that find no room are
-//! dropped and counted. When there is room again, a line says how many they were.
+//! A dedicated thread writes the lines, so a slow reader never blocks the node. When the queue is full, lines are
+//! dropped, and their number is reported once it drains.
 
 use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How many bytes may wait.
-const ROOM: usize = 1 << 20;
+/// The queue's capacity in bytes.
+const CAPACITY: usize = 1 << 20;
 
-/// Lines that wait to be written, each with its newline.
+/// A queue of lines, each with its trailing newline.
 #[derive(Default)]
 pub(crate) struct Lines {
     state: Mutex<State>,
@@ -23,14 +23,13 @@ struct State {
     waiting: VecDeque<String>,
     bytes: usize,
     dropped: u64,
-    /// A line that no longer waits is being written.
+    /// A dequeued line is being written.
     writing: bool,
-    /// Nothing is written any more.
     closed: bool,
 }
 
 impl Lines {
-    /// Starts the thread that writes; it ends where writing fails.
+    /// Starts the writer thread. The first write error closes the queue.
     pub(crate) fn start(
         write: impl FnMut(String) -> io::Result<()> + Send + 'static,
     ) -> io::Result<Arc<Self>> {
@@ -40,14 +39,14 @@ impl Lines {
         Ok(lines)
     }
 
-    /// Adds a line, or counts it as dropped. Gives the line back where nothing is written any more.
+    /// Queues a line, or drops it if the queue is full. Returns the line as an error if the queue is closed.
     pub(crate) fn push(&self, line: String) -> Result<(), String> {
         let mut state = self.state();
         if state.closed {
             return Err(line);
         }
-        // There is room for one line at least, however long.
-        if state.bytes > 0 && state.bytes + line.len() > ROOM {
+        // An empty queue accepts a line of any length.
+        if state.bytes > 0 && state.bytes + line.len() > CAPACITY {
             state.dropped += 1;
         } else {
             state.bytes += line.len();
@@ -57,13 +56,13 @@ impl Lines {
         Ok(())
     }
 
-    /// Waits until all is written, but no longer than this.
+    /// Waits up to `limit` for all lines to be written.
     pub(crate) fn flush(&self, limit: Duration) {
         let busy = |state: &mut State| !state.closed && (state.writing || !state.is_empty());
         drop(self.changed.wait_timeout_while(self.state(), limit, busy));
     }
 
-    /// Writes nothing any more.
+    /// Stops the writer. Queued lines are discarded.
     pub(crate) fn close(&self) {
         self.state().closed = true;
         self.changed.notify_all();
@@ -81,7 +80,7 @@ impl Lines {
         }
     }
 
-    /// The next to be written; none where nothing is written any more.
+    /// Waits for the next line. Returns `None` once the queue is closed.
     fn next(&self) -> Option<String> {
         let mut state = self.state();
         state.writing = false;
@@ -93,9 +92,9 @@ impl Lines {
         }
         state.writing = true;
         let Some(line) = state.waiting.pop_front() else {
-            // The dropped lines came after those that found room.
+            // The dropped lines came after the queued ones.
             let dropped = std::mem::take(&mut state.dropped);
-            return Some(format!("{dropped} lines were dropped here, since nobody read them in time\n"));
+            return Some(format!("{dropped} lines were dropped because the output was not read in time\n"));
         };
         state.bytes -= line.len();
         Some(line)
@@ -113,11 +112,10 @@ mod tests {
     use super::*;
     use std::sync::mpsc;
 
-    /// Longer than anything here takes.
-    const PATIENCE: Duration = Duration::from_secs(60);
+    const TIMEOUT: Duration = Duration::from_secs(60);
 
     #[test]
-    fn nobody_waits_for_a_reader_and_what_is_dropped_is_counted() {
+    fn drops_and_counts_lines_instead_of_blocking() {
         let (read, reads) = mpsc::channel::<()>();
         let (sender, written) = mpsc::channel();
         let write = move |line| {
@@ -126,27 +124,27 @@ mod tests {
             sender.send(line).map_err(io::Error::other)
         };
         let lines = Lines::start(write).expect("a thread");
-        let long = "x".repeat(ROOM / 4);
+        let long = "x".repeat(CAPACITY / 4);
         for _ in 0..100 {
             lines.push(long.clone()).expect("open");
         }
         lines.flush(Duration::from_millis(1));
         drop(read);
-        lines.flush(PATIENCE);
+        lines.flush(TIMEOUT);
         let all: Vec<String> = written.try_iter().collect();
         let (last, whole) = all.split_last().expect("lines");
         assert!(whole.len() <= 5 && whole.iter().all(|line| *line == long), "{}", whole.len());
         assert!(last.starts_with(&format!("{} lines were dropped", 100 - whole.len())), "{last}");
         lines.push("later".into()).expect("open");
-        lines.flush(PATIENCE);
+        lines.flush(TIMEOUT);
         assert_eq!(written.try_recv().as_deref(), Ok("later"));
     }
 
     #[test]
-    fn what_cannot_be_written_comes_back() {
+    fn push_returns_line_after_write_error() {
         let lines = Lines::start(|_| Err(io::ErrorKind::BrokenPipe.into())).expect("a thread");
         lines.push("lost".into()).expect("open");
-        lines.flush(PATIENCE);
+        lines.flush(TIMEOUT);
         assert_eq!(lines.push("back".into()), Err("back".into()));
     }
 }

@@ -1,4 +1,4 @@
-//! Logs and errors, on standard error; above the prompt, while there is one.
+//! Writes logs and errors to standard error, or above the shell's prompt.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,24 +12,23 @@ use super::lines::Lines;
 use crate::cli::args::LogFormat;
 use crate::cli::failure::{Exit, Failure};
 
-/// Prints lines while there is a prompt.
+/// The queue for printing above the prompt, while there is one.
 static PROMPT: Mutex<Option<Arc<Lines>>> = Mutex::new(None);
 
 /// Whether failures are reported as JSON.
 static JSON: AtomicBool = AtomicBool::new(false);
 
-/// How long the last lines may take to be written.
-const LAST_LINES: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Logs what `filter` names, or else RUST_LOG, or else `default`.
+/// Installs the log subscriber. The filter is `filter`, or else `RUST_LOG`, or else `default`.
 pub(crate) fn init(filter: Option<&str>, default: &str, format: LogFormat) -> Result<(), Failure> {
     let from_environment = std::env::var("RUST_LOG").ok().filter(|filter| !filter.is_empty());
-    let place = if filter.is_some() { "--log" } else { "RUST_LOG" };
+    let source = if filter.is_some() { "--log" } else { "RUST_LOG" };
     let filter = filter.map(str::to_owned).or(from_environment).unwrap_or_else(|| default.to_owned());
     let parsed: Targets = filter.parse().map_err(|e| {
         Failure::new(
             Exit::Usage,
-            format!("{place}: {filter:?} is no log filter ({e}): try info or paxoskv=debug"),
+            format!("{source}: {filter:?} is not a valid log filter ({e}); try info or paxoskv=debug"),
         )
     })?;
     let log = tracing_subscriber::fmt::layer().with_target(false);
@@ -44,12 +43,12 @@ pub(crate) fn init(filter: Option<&str>, default: &str, format: LogFormat) -> Re
     Ok(())
 }
 
-/// Whether a terminal gets colours, by the variables NO_COLOR and TERM.
+/// Whether to use colours, given the values of `NO_COLOR` and `TERM`.
 fn has_colours(no_color: &str, term: &str) -> bool {
     no_color.is_empty() && term != "dumb"
 }
 
-/// From now on lines go to the printer that draws the prompt, or where there is none, to standard error.
+/// Redirects lines to the prompt's printer, or back to standard error if it is `None`.
 pub(crate) fn set_prompt(printer: Option<Arc<Lines>>) {
     let before = std::mem::replace(&mut *PROMPT.lock().unwrap_or_else(PoisonError::into_inner), printer);
     if let Some(before) = before {
@@ -57,7 +56,7 @@ pub(crate) fn set_prompt(printer: Option<Arc<Lines>>) {
     }
 }
 
-/// Prints lines, each with its newline, above the prompt if there is one; soon, and without waiting.
+/// Queues newline-terminated lines without blocking. They appear above the prompt if there is one.
 pub(crate) fn print(lines: String) {
     let prompt = PROMPT.lock().unwrap_or_else(PoisonError::into_inner);
     let left = match &*prompt {
@@ -69,12 +68,12 @@ pub(crate) fn print(lines: String) {
     }
 }
 
-/// Reports failures as JSON from now on, or as text.
+/// Sets whether failures are reported as JSON or as text.
 pub(crate) fn report_as_json(as_json: bool) {
     JSON.store(as_json, Ordering::Relaxed);
 }
 
-/// Prints a failure's line, if there is anything to report; the result is the exit status.
+/// Prints a failure, unless its status is success, and returns the exit status.
 pub(crate) fn report(failure: &Failure) -> i32 {
     if let Some(line) = failure.line(JSON.load(Ordering::Relaxed)) {
         print_now(&line);
@@ -82,16 +81,16 @@ pub(crate) fn report(failure: &Failure) -> i32 {
     failure.exit as i32
 }
 
-/// Prints a line to standard error at once, prompt or not, unless nobody reads there.
+/// Prints a line to standard error, bypassing the prompt, and flushes it.
 pub(crate) fn print_now(line: &str) {
     to_standard_error(format!("{line}\n"));
     flush();
 }
 
-/// Waits until all lines for standard error are written, unless nobody reads there.
+/// Waits up to [`FLUSH_TIMEOUT`] for queued lines to reach standard error.
 pub(crate) fn flush() {
     if let Some(lines) = standard_error() {
-        lines.flush(LAST_LINES);
+        lines.flush(FLUSH_TIMEOUT);
     }
 }
 
@@ -102,7 +101,7 @@ fn to_standard_error(lines: String) {
     }
 }
 
-/// The thread that writes to standard error; none where the system gave none.
+/// The queue for standard error, or `None` if its thread could not be spawned.
 fn standard_error() -> Option<&'static Lines> {
     static LINES: OnceLock<Option<Arc<Lines>>> = OnceLock::new();
     let start = || {
@@ -120,7 +119,7 @@ fn write(lines: String) {
     io::stderr().write_all(lines.as_bytes()).ok();
 }
 
-/// Where the subscriber writes each event, whole.
+/// The subscriber's writer. Each write is one complete event.
 struct Output;
 
 impl Write for Output {
@@ -138,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn colours_can_be_refused() {
+    fn no_color_and_dumb_terminal_disable_colours() {
         assert!(has_colours("", "xterm"));
         assert!(!has_colours("1", "xterm"));
         assert!(!has_colours("", "dumb"));

@@ -16,17 +16,17 @@ use serde_json::{Value as Json, json as object};
 
 use super::failure::{Exit, Failure};
 
-/// Prints one line. Where nobody reads any more, as in `paxoskv keys | head`, the command ends without an error: the failure
-/// has status 0, and is not reported.
+/// Prints one line. If the pipe is closed, as in `paxoskv keys | head`, returns a failure with status 0, which ends the
+/// command silently.
 pub(crate) fn line(text: &str) -> Result<(), Failure> {
     bytes(format!("{text}\n").as_bytes())
 }
 
-/// Prints the bytes of a value as they are, and no newline.
+/// Prints the raw bytes or text of a value, without a newline.
 pub(crate) fn content(cbor: &[u8]) -> Result<(), Failure> {
     let content = json::content(cbor);
-    let none = "the value is neither bytes nor text, so there is nothing to print as it is: leave --raw out";
-    bytes(&content.ok_or_else(|| Failure::error(none))?)
+    let message = "the value is neither bytes nor text, so it cannot be printed raw; omit --raw";
+    bytes(&content.ok_or_else(|| Failure::error(message))?)
 }
 
 /// Like [`line()`], without a newline.
@@ -34,13 +34,13 @@ pub(crate) fn bytes(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let written = out.write_all(bytes).and_then(|()| out.flush());
     written.map_err(|e| match e.kind() {
-        io::ErrorKind::BrokenPipe => Failure::new(Exit::Done, "nobody reads standard output any more"),
+        io::ErrorKind::BrokenPipe => Failure::new(Exit::Done, "standard output is closed"),
         _ => Failure::error(format!("cannot write to standard output: {e}")),
     })
 }
 
-/// Prints one line on a thread of its own, since it may wait for a reader: the command can be stopped meanwhile.
-pub(crate) async fn line_at_leisure(text: String) -> Result<(), Failure> {
+/// Prints one line on a blocking thread, so that a slow reader cannot prevent cancellation.
+pub(crate) async fn line_async(text: String) -> Result<(), Failure> {
     let printing = tokio::task::spawn_blocking(move || line(&text));
     printing.await.unwrap_or_else(|e| Err(Failure::error(format!("cannot write to standard output: {e}"))))
 }
@@ -87,7 +87,7 @@ pub(crate) fn saved(saved: &SavedKey, as_json: bool) -> String {
     object!({ "bucket": saved.id.bucket(), "key": key, "value": value, "generation": generation }).to_string()
 }
 
-/// A session's id.
+/// A session ID.
 pub(crate) fn session(id: SessionId, as_json: bool) -> String {
     if as_json { object!({ "session": id.to_string() }).to_string() } else { id.to_string() }
 }
@@ -111,7 +111,7 @@ pub(crate) fn status(status: &Status, vacant: u64, as_json: bool) -> String {
     text
 }
 
-/// A seat, the store that holds it and since which epoch, and how much of what there is that store has copied.
+/// A seat with its store, the epoch in which the store took it, and its catch-up progress.
 pub(crate) fn seat(seat: &SeatStatus, as_json: bool) -> String {
     let mut line = object!(seat);
     let store = seat.store.map(|store| store.to_string());

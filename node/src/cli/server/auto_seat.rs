@@ -1,5 +1,7 @@
-//! A node that was told no seat takes the lowest that is free. Several may come at the same moment, on machines that know nothing of one
-//! another, and take the same: then one has it, and the others take the next.
+//! Chooses a seat for a node that was started without one.
+//!
+//! The node takes the lowest free seat. Nodes that start at the same time on different machines may choose the same
+//! seat; one keeps it, and the others move to the next.
 
 use std::future::pending;
 use std::path::PathBuf;
@@ -13,30 +15,31 @@ use paxoskv_core::replica::stored_acceptor;
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
 
-use super::launch::{folder, introduction, start_lowest, wait};
-use super::leave::GOODBYE;
+use super::launch::{banner, folder, start_lowest, wait};
+use super::leave::LEAVE_TIMEOUT;
 use super::spare;
-use crate::cli::args::{NodeArgs, Reach};
+use crate::cli::args::{ConnectionArgs, NodeArgs};
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
 use crate::cli::failure::{Exit, Failure, IN_USE};
 use crate::cli::system::signals;
 
-/// For how long another node has to be in the same seat. A bootstrap that is under way mostly ends before, and settles it.
-const CERTAIN: Duration = Duration::from_secs(2);
+/// How long a seat conflict must last before this node moves. A bootstrap in progress usually resolves it sooner.
+const CONFLICT_DELAY: Duration = Duration::from_secs(2);
 
-/// Starts a node in a seat that this machine has had, or else in an empty one, or as a spare. And whether it is new there.
+/// Starts a node in a seat that this machine has a store for, or else in an empty seat, or as a spare. Also returns
+/// whether the store is new.
 pub(super) async fn start(
     args: &mut NodeArgs,
     secret: &Option<Secret>,
 ) -> Result<(NativeNode, bool), Failure> {
-    let had = |seat: &u8| place(args, *seat).is_some_and(|folder| LogStorage::exists(&folder));
-    let had: Vec<u8> = (1..=Seat::MAX).filter(had).collect();
-    if !had.is_empty() {
+    let existing = |seat: &u8| seat_dir(args, *seat).is_some_and(|folder| LogStorage::exists(&folder));
+    let existing: Vec<u8> = (1..=Seat::MAX).filter(existing).collect();
+    if !existing.is_empty() {
         let was_spare = args.spare;
-        args.spare |= had.iter().any(|seat| *seat > args.cluster_size);
-        match start_lowest(args, secret, &had).await {
-            // By a ticket alone, each machine has one node. This is perhaps the same command once more.
+        args.spare |= existing.iter().any(|seat| *seat > args.cluster_size);
+        match start_lowest(args, secret, &existing).await {
+            // With only a ticket, a machine runs one node, so a store in use probably means a repeated command.
             Err(failure) if failure.code == IN_USE && (was_spare || args.seat.is_some()) => {
                 args.spare = was_spare;
             }
@@ -46,65 +49,65 @@ pub(super) async fn start(
     Ok((start_new(args, secret, &[]).await?, true))
 }
 
-/// Starts a node with a new store, in none of the seats that it was outrun in.
+/// Starts a node with a new store, avoiding the seats that it has lost to other nodes.
 async fn start_new(
     args: &mut NodeArgs,
     secret: &Option<Secret>,
-    outrun: &[u8],
+    lost_seats: &[u8],
 ) -> Result<NativeNode, Failure> {
     let (mut seats, is_bootstrapped) = free_seats(args, secret).await?;
-    seats.retain(|seat| !outrun.contains(seat));
+    seats.retain(|seat| !lost_seats.contains(seat));
     args.spare |= is_bootstrapped;
     start_lowest(args, secret, &seats).await
 }
 
-/// Runs a node that is new in its seat until it stops. While another node has that seat, it takes another one.
+/// Runs a node with a new store until it stops, moving to another seat whenever its own is taken.
 pub(super) async fn serve(
     mut node: NativeNode,
     mut args: NodeArgs,
     secret: &Option<Secret>,
 ) -> Result<Exit, Failure> {
-    let (mut outrun, mut may_leave) = (Vec::new(), true);
+    let (mut lost_seats, mut may_leave) = (Vec::new(), true);
     loop {
         let done = if args.spare {
             spare::serve(node.clone(), &args, secret).await.map(Some)
         } else {
-            info!("{}", introduction(&node, &args));
-            let leaves = async { if may_leave { is_outrun(&node).await } else { pending().await } };
+            info!("{}", banner(&node, &args));
+            let leaves = async { if may_leave { seat_conflict(&node).await } else { pending().await } };
             let stopped = wait(&node, &mut signals::listen()?, leaves).await;
-            stopped.map(|outrun| outrun.is_none().then_some(Exit::Done))
+            stopped.map(|conflict| conflict.is_none().then_some(Exit::Done))
         };
-        // One that was taken out of its seat ends for good.
+        // A node that was removed from its seat exits permanently.
         let is_refused = matches!(node.cluster().refused().now_or_never(), Some(Error::Refused { .. }));
         let seat = node.seat().map_or(0, Seat::get);
         match done {
             Ok(Some(exit)) => return Ok(exit),
-            Err(failure) if !is_refused || outrun.len() == usize::from(Seat::MAX) => return Err(failure),
-            Err(failure) => info!("this node takes another seat: {}", failure.message),
+            Err(failure) if !is_refused || lost_seats.len() == usize::from(Seat::MAX) => return Err(failure),
+            Err(failure) => info!("moving to another seat: {}", failure.message),
             Ok(None) => {
                 node.stopped().await?;
                 if has_voted(&args, seat).await? {
                     info!("this node stays in seat {seat} until the bootstrap is decided");
-                    (node, may_leave) = (spare::start_anew(&args, secret, seat, None).await?, false);
+                    (node, may_leave) = (spare::restart(&args, secret, seat, None).await?, false);
                     continue;
                 }
-                info!("this node takes another seat: seat {seat} has one");
+                info!("moving to another seat: seat {seat} is taken by another node");
             }
         }
-        outrun.push(seat);
-        if let Some(folder) = place(&args, seat) {
+        lost_seats.push(seat);
+        if let Some(folder) = seat_dir(&args, seat) {
             LogStorage::set_aside(&folder, Aside::Unused)
                 .map_err(|error| Failure::error(error.to_string()))?;
         }
         args.storage = MemoryStorage::default();
-        node = start_new(&mut args, secret, &outrun).await?;
+        node = start_new(&mut args, secret, &lost_seats).await?;
         args.spare |= spare::is_successor(&node);
     }
 }
 
-/// Whether the store of a node that has stopped has promised anything. The bootstrap may name it then, and have no quorum without it.
+/// Whether a stopped node's store has made any promise. If so, the bootstrap may include it and need it for a quorum.
 async fn has_voted(args: &NodeArgs, seat: u8) -> Result<bool, Failure> {
-    let records = match place(args, seat) {
+    let records = match seat_dir(args, seat) {
         Some(folder) => LogStorage::read(&folder),
         None => args.storage.clone().open().await.map(|loaded| loaded.records),
     };
@@ -112,41 +115,41 @@ async fn has_voted(args: &NodeArgs, seat: u8) -> Result<bool, Failure> {
     Ok(records.iter().any(|record| stored_acceptor(record).is_some()))
 }
 
-/// Resolves when another node has been in this one's seat for a while, and there is no cluster yet.
-async fn is_outrun(node: &NativeNode) {
+/// Resolves once another node has held this seat for [`CONFLICT_DELAY`] and the cluster is not yet bootstrapped.
+async fn seat_conflict(node: &NativeNode) {
     let mut statuses = node.cluster().statuses();
-    let has_none = |status: &Status| {
+    let is_displaced = |status: &Status| {
         status.seats.iter().all(|seat| seat.state != SeatState::Own && seat.since.is_none())
     };
     let mut since = None;
     loop {
-        let is_certain = async {
+        let confirmed = async {
             match since {
-                Some(since) => sleep_until(since + CERTAIN).await,
+                Some(since) => sleep_until(since + CONFLICT_DELAY).await,
                 None => pending().await,
             }
         };
         tokio::select! {
             status = statuses.next() => match status {
-                Some(status) if has_none(&status) => since = since.or_else(|| Some(Instant::now())),
+                Some(status) if is_displaced(&status) => since = since.or_else(|| Some(Instant::now())),
                 Some(_) => since = None,
                 None => return pending().await,
             },
-            () = is_certain => return,
+            () = confirmed => return,
         }
     }
 }
 
-/// The folder for the data of this seat, if there is any.
-fn place(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
+/// The data directory for a seat, or `None` with `--memory` or without a default location.
+fn seat_dir(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
     let folder = folder(args, seat).or_else(|| data_folder(&args.cluster, Seat::new(seat)?));
     folder.filter(|_| !args.memory)
 }
 
-/// The seats that a new node may take: those that are empty, or else those that the cluster does not have yet. And whether the node joins a
-/// cluster that is there, whose size may be another than it was told.
+/// Returns the seats that a new node may take: the empty ones, or else those beyond the cluster's size. Also returns
+/// whether it joins an existing cluster, whose size may differ from the configured one.
 async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>, bool), Failure> {
-    let reach = Reach {
+    let connection = ConnectionArgs {
         at: args.join.clone(),
         cluster: Some(args.cluster.clone()),
         cluster_size: None,
@@ -154,7 +157,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         ticket: None,
         session_grace: None,
     };
-    let observer = oneshot::observer_with(&reach, secret.clone(), &args.join).await?;
+    let observer = oneshot::observer_with(&connection, secret.clone(), &args.join).await?;
     let status = tokio::select! {
         status = observer.cluster().status().timeout(TIMEOUT) => status.map_err(Failure::from),
         refused = observer.cluster().refused() => Err(refused.into()),
@@ -165,12 +168,12 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         }
         status => status,
     };
-    tokio::time::timeout(GOODBYE, observer.leave()).await.ok();
+    tokio::time::timeout(LEAVE_TIMEOUT, observer.leave()).await.ok();
     let status = status?;
-    // A store that is away makes room for another one, if that is wanted.
+    // With `--auto-replace`, the seat of a lost store counts as free.
     let replaces = args.auto_replace.is_some();
     let is_free = |state| state == SeatState::Empty || replaces && state == SeatState::Lost;
-    // The cluster may have fewer seats now than the ticket promises.
+    // The cluster may currently have fewer seats than the ticket specifies.
     let state = |n: u8| status.seats.iter().find(|seat| seat.seat.get() == n).map(|seat| seat.state);
     let seats = 1..=args.cluster_size.max(u8::try_from(status.cluster_size).unwrap_or(Seat::MAX));
     let free: Vec<u8> = seats.filter(|n| state(*n).is_none_or(is_free)).collect();
@@ -180,8 +183,8 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         let spares = (size.saturating_add(1)..=Seat::MAX).filter(|n| state(*n).is_none());
         return Ok((spares.collect(), true));
     }
-    // A node that waits to bootstrap a cluster says the size that it was told. One that only joins does not know it yet.
-    let is_to_begin = status.cluster_size == u32::from(args.cluster_size)
+    // A node that is waiting to bootstrap reports its configured size. A joining node does not know the size yet.
+    let awaits_bootstrap = status.cluster_size == u32::from(args.cluster_size)
         && status.seats.iter().all(|seat| seat.store.is_none());
-    Ok((free, !is_to_begin))
+    Ok((free, !awaits_bootstrap))
 }

@@ -1,4 +1,4 @@
-//! The first node of a new cluster, and the ticket by which others come in.
+//! `bootstrap`: runs the first node of a new cluster and prints a ticket for the others.
 
 use std::convert::Infallible;
 use std::io::Write;
@@ -14,33 +14,32 @@ use tracing::{info, warn};
 use super::{launch, node};
 use crate::cli::args::{BootstrapArgs, NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure};
-use crate::cli::system::atomic_file::WholeFile;
+use crate::cli::system::atomic_file::AtomicFile;
 use crate::cli::system::secret;
 use crate::cli::tools::ticket;
 
-/// How often the node looks whether others have come.
-const LOOK: Duration = Duration::from_millis(500);
+/// How often to check for new nodes.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How long a change of the cluster's size may take.
-const PATIENCE: Duration = Duration::from_secs(10);
+const RESIZE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The file in the data folder that holds the secret which was made for the cluster.
-const SECRET: &str = "secret";
+/// The file in the data directory that holds the generated secret.
+const SECRET_FILE: &str = "secret";
 
-/// Runs the node, and prints a ticket as soon as it is there.
+/// Starts the node, prints a ticket and runs until the node stops.
 pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
-    let folder = args.data.clone().or_else(|| data_folder(&args.cluster, Seat::new(1)?));
+    let dir = args.data.clone().or_else(|| data_folder(&args.cluster, Seat::new(1)?));
     let secret = match &args.secret_file {
         Some(file) => secret::read(Some(file)).await?,
-        None => Some(kept_secret(folder.as_deref().filter(|_| !args.memory))?),
+        None => Some(load_or_generate_secret(dir.as_deref().filter(|_| !args.memory))?),
     };
     let (size, grows) = (args.cluster_size, args.allow_one);
-    let args = arguments(args);
+    let args = node_args(args);
     let first = launch::start(&args, &secret, 1).await?;
     let text = ticket(&first, &args, &secret, size)?;
     ticket::print(&text)?;
     info!(
-        "start other nodes with `paxoskv node --ticket @FILE`; the ticket for that file is on standard output"
+        "save the ticket from standard output in FILE, then start other nodes with `paxoskv node --ticket @FILE`"
     );
     tokio::select! {
         done = node::serve(&first, &args) => done,
@@ -48,8 +47,8 @@ pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
     }
 }
 
-/// What it takes to run seat 1.
-fn arguments(args: BootstrapArgs) -> NodeArgs {
+/// The equivalent `node` arguments for seat 1.
+fn node_args(args: BootstrapArgs) -> NodeArgs {
     NodeArgs {
         seat: Some(SeatArg::Seat(1)),
         ticket: None,
@@ -76,71 +75,72 @@ fn arguments(args: BootstrapArgs) -> NodeArgs {
     }
 }
 
-/// The secret that is kept in this folder; a new one where there is none, or no folder.
-fn kept_secret(folder: Option<&Path>) -> Result<Secret, Failure> {
-    let wrong = |error: String| Failure::error(format!("cannot make a secret: {error}"));
-    let file = folder.map(|folder| folder.join(SECRET));
+/// Loads the secret from `dir`, or generates one and saves it there. Without a directory it is not saved.
+fn load_or_generate_secret(dir: Option<&Path>) -> Result<Secret, Failure> {
+    let failed = |error: String| Failure::error(format!("cannot create a secret: {error}"));
+    let file = dir.map(|dir| dir.join(SECRET_FILE));
     if let Some(known) = file.as_ref().and_then(|file| std::fs::read(file).ok()) {
-        return Secret::new(&known).map_err(|e| wrong(e.to_string()));
+        return Secret::new(&known).map_err(|e| failed(e.to_string()));
     }
     let mut random = [0; 24];
-    getrandom::fill(&mut random).map_err(|e| wrong(e.to_string()))?;
+    getrandom::fill(&mut random).map_err(|e| failed(e.to_string()))?;
     let text = Hex(&random).to_string();
     if let Some(file) = file {
-        write_private(&file, text.as_bytes()).map_err(|e| wrong(format!("{}: {e}", file.display())))?;
+        write_private(&file, text.as_bytes()).map_err(|e| failed(format!("{}: {e}", file.display())))?;
     }
-    Secret::new(text.as_bytes()).map_err(|e| wrong(e.to_string()))
+    Secret::new(text.as_bytes()).map_err(|e| failed(e.to_string()))
 }
 
-/// Writes a file that only its owner can read: all of it, or none.
+/// Atomically writes a file that only its owner can read.
 fn write_private(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
-    if let Some(folder) = file.parent() {
-        std::fs::create_dir_all(folder)?;
+    if let Some(dir) = file.parent() {
+        std::fs::create_dir_all(dir)?;
     }
-    let whole = WholeFile::create(file)?;
-    whole.file().write_all(bytes)?;
-    whole.keep().map(drop)
+    let output_file = AtomicFile::create(file)?;
+    output_file.file().write_all(bytes)?;
+    output_file.commit().map(drop)
 }
 
-/// The ticket for a cluster that is to have so many seats.
+/// Encodes the ticket for a cluster whose target size is `size`.
 fn ticket(first: &NativeNode, args: &NodeArgs, secret: &Option<Secret>, size: u8) -> Result<String, Failure> {
     let address = first.address().map(|address| address.to_string());
     let addresses = first.multiaddrs().iter().cloned().chain(address).collect();
     ticket::text(&Ticket {
         cluster: args.cluster.clone(),
         cluster_size: size,
-        addresses: ticket::of_use(addresses),
+        addresses: ticket::shareable(addresses),
         secret: secret.as_ref().map(|secret| secret.reveal().to_vec()),
     })
 }
 
-/// Gives the cluster more seats as nodes come, up to that size: each time so many that one of them may fail.
+/// Grows the cluster towards `target` seats as nodes join.
 async fn grow(cluster: &Cluster, target: u8) -> Infallible {
     loop {
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Ok(status) = cluster.status().await else { continue };
         if let Some(size) = next_size(&status, target) {
-            match cluster.resize(size).timeout(PATIENCE).await {
-                Ok(()) => info!("the cluster has {size} seats now"),
-                Err(error) => warn!("the cluster did not get {size} seats: {error}"),
+            match cluster.resize(size).timeout(RESIZE_TIMEOUT).await {
+                Ok(()) => info!("resized the cluster to {size} seats"),
+                Err(error) => warn!("cannot resize the cluster to {size} seats: {error}"),
             }
         }
     }
 }
 
-/// The size that a cluster can have by those that are there, if it is larger than the one that it has.
+/// The largest size above the current one that the available nodes support. It is odd or `target`, and has either every
+/// seat filled or one more than a quorum.
 fn next_size(status: &Status, target: u8) -> Option<u8> {
-    let is_there = |seat: &&SeatStatus| match seat.state {
+    let is_available = |seat: &&SeatStatus| match seat.state {
         SeatState::Own | SeatState::Connected => true,
         SeatState::Waiting => seat.has_copied(),
         SeatState::Lost | SeatState::Empty => false,
     };
-    let can_have = |size: &u8| {
-        let there = status.seats.iter().filter(|seat| seat.seat.get() <= *size).filter(is_there);
-        there.count() >= usize::from(*size).min(usize::from(*size) / 2 + 2)
+    let is_supported = |size: &u8| {
+        let available = status.seats.iter().filter(|seat| seat.seat.get() <= *size).filter(is_available);
+        available.count() >= usize::from(*size).min(usize::from(*size) / 2 + 2)
     };
     let now = u8::try_from(status.cluster_size).unwrap_or(target);
-    (now.saturating_add(1)..=target).rev().filter(|size| size % 2 == 1 || *size == target).find(can_have)
+    (now.saturating_add(1)..=target).rev().filter(|size| size % 2 == 1 || *size == target).find(is_supported)
 }
 
 #[cfg(test)]
@@ -150,20 +150,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_node_replaces_lost_stores_as_it_is_told() {
+    fn passes_auto_replace_to_the_node() {
         #[derive(clap::Parser)]
         struct Line {
             #[command(flatten)]
             args: BootstrapArgs,
         }
         let time =
-            |line: &str| arguments(<Line as clap::Parser>::parse_from(line.split(' ')).args).auto_replace;
+            |line: &str| node_args(<Line as clap::Parser>::parse_from(line.split(' ')).args).auto_replace;
         assert_eq!(time("bootstrap"), None);
         assert_eq!(time("bootstrap --auto-replace 10m"), Some(Duration::from_secs(600)));
     }
 
     #[test]
-    fn a_cluster_grows_once_one_of_its_seats_may_fail() {
+    fn grows_when_new_size_tolerates_a_failure() {
         let grows = |size: u32, waiting: u8, target| {
             let seat = |n: u8| {
                 let state = if u32::from(n) <= size { SeatState::Connected } else { SeatState::Waiting };

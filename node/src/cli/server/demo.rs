@@ -1,4 +1,4 @@
-//! A whole cluster in one process: real nodes on real sockets, with memory for disks.
+//! `demo`: a cluster in one process, with real sockets and in-memory storage.
 
 use paxoskv::{FIRST_PORT, NativeNode, native};
 use tokio::net::TcpListener;
@@ -33,10 +33,10 @@ pub(crate) async fn run(args: DemoArgs) -> Result<Exit, Failure> {
         }
         nodes.push(node.start().await?);
     }
-    shell::run(&nodes, &introduction(&nodes)).await
+    shell::run(&nodes, &banner(&nodes)).await
 }
 
-/// The seat's usual port, or any that is free.
+/// Binds the seat's default port, or any free port if that fails.
 async fn listen(seat: u8) -> std::io::Result<TcpListener> {
     match TcpListener::bind(("127.0.0.1", FIRST_PORT + u16::from(seat))).await {
         Ok(listener) => Ok(listener),
@@ -44,7 +44,7 @@ async fn listen(seat: u8) -> std::io::Result<TcpListener> {
     }
 }
 
-fn introduction(nodes: &[NativeNode]) -> String {
+fn banner(nodes: &[NativeNode]) -> String {
     let mut text = format!("A cluster of {} nodes in this process, in memory:", nodes.len());
     for node in nodes {
         if let (Some(seat), Some(address)) = (node.seat(), node.address()) {

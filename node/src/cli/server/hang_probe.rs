@@ -1,6 +1,6 @@
-//! Tells a node that hangs from one that is gone.
+//! Distinguishes a hung node from a dead one.
 //!
-//! Both are silent on their links. But the system of a process that hangs still takes connections for it, and nobody ever reads them.
+//! Both are silent, but the kernel still accepts connections for a hung process, which then never reads them.
 
 use std::time::Duration;
 
@@ -10,22 +10,22 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// How long a machine has to take a connection, and then a process to close it.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// The time limit for connecting, and again for the peer to close the connection.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Whether a process that hangs listens on one of these addresses, of WebSockets or of libp2p over TCP.
-pub(super) async fn hangs(addresses: &[String]) -> bool {
-    let probes = addresses.iter().filter_map(|address| host_and_port(address)).map(hangs_at);
+/// Whether a hung process is listening on any of these WebSocket or libp2p TCP addresses.
+pub(super) async fn is_hung(addresses: &[String]) -> bool {
+    let probes = addresses.iter().filter_map(|address| host_and_port(address)).map(is_hung_at);
     join_all(probes).await.contains(&true)
 }
 
-async fn hangs_at(address: (String, u16)) -> bool {
-    let Ok(Ok(mut stream)) = timeout(PATIENCE, TcpStream::connect(address)).await else { return false };
-    // A process that runs closes a connection on which nothing will come.
-    stream.shutdown().await.is_ok() && timeout(PATIENCE, stream.read(&mut [0])).await.is_err()
+async fn is_hung_at(address: (String, u16)) -> bool {
+    let Ok(Ok(mut stream)) = timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await else { return false };
+    // A responsive process closes the connection when it reads end-of-file.
+    stream.shutdown().await.is_ok() && timeout(PROBE_TIMEOUT, stream.read(&mut [0])).await.is_err()
 }
 
-/// Where TCP leads to the node itself. The address of a relay says nothing of the node behind it.
+/// The node's direct TCP endpoint. Relayed addresses are skipped, because they would probe the relay.
 fn host_and_port(address: &str) -> Option<(String, u16)> {
     if let Ok(Address { host, port, path, .. }) = address.parse() {
         return (path == "/ws").then_some((host, port));
@@ -45,19 +45,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_listener_hangs_while_it_is_there_and_takes_no_connection() {
+    async fn detects_listener_that_never_accepts() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let addresses = [format!("ws://127.0.0.1:{port}"), format!("/ip4/127.0.0.1/tcp/{port}/p2p/name")];
-        assert!(hangs(&addresses[..1]).await && hangs(&addresses[1..]).await);
-        assert!(!hangs(&[format!("/ip4/127.0.0.1/tcp/{port}/p2p/name/p2p-circuit")]).await);
+        assert!(is_hung(&addresses[..1]).await && is_hung(&addresses[1..]).await);
+        assert!(!is_hung(&[format!("/ip4/127.0.0.1/tcp/{port}/p2p/name/p2p-circuit")]).await);
         let runs = async {
             loop {
                 drop(listener.accept().await);
             }
         };
-        assert!(tokio::select! { hangs = hangs(&addresses) => !hangs, () = runs => false });
+        assert!(tokio::select! { hung = is_hung(&addresses) => !hung, () = runs => false });
         drop(listener);
-        assert!(!hangs(&addresses).await);
+        assert!(!is_hung(&addresses).await);
     }
 }

@@ -1,4 +1,4 @@
-//! Starts nodes as the command line says, and waits for their end.
+//! Starts a node from its arguments, and waits for it to stop.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,19 +11,19 @@ use crate::cli::args::{NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure, IN_USE};
 use crate::cli::system::signals::Signals;
 
-/// How many heartbeats a peer may miss before it is suspected, if its timeout is shorter than usual.
+/// The minimum number of heartbeats per peer timeout. A short timeout shortens the heartbeat interval.
 const HEARTBEATS: u32 = 6;
 
-/// A heartbeat, or half a session's grace, is 10 ms at least.
-const LEAST_TIMEOUT: Duration = Duration::from_millis(10 * HEARTBEATS as u64);
-const LEAST_GRACE: Duration = Duration::from_millis(20);
+/// These keep the heartbeat interval, and half of the session grace, at 10 ms or more.
+const MIN_PEER_TIMEOUT: Duration = Duration::from_millis(10 * HEARTBEATS as u64);
+const MIN_SESSION_GRACE: Duration = Duration::from_millis(20);
 
 /// Starts a node in a seat.
 pub(crate) async fn start(args: &NodeArgs, secret: &Option<Secret>, seat: u8) -> Result<NativeNode, Failure> {
     start_as(args, secret, seat, None).await
 }
 
-/// Starts a node in a seat; or a spare that stands in for the store in another one.
+/// Starts a node in `seat`, or a spare that stands in for the store in `stands_in`.
 pub(super) async fn start_as(
     args: &NodeArgs,
     secret: &Option<Secret>,
@@ -31,16 +31,17 @@ pub(super) async fn start_as(
     stands_in: Option<Seat>,
 ) -> Result<NativeNode, Failure> {
     let (peer_timeout, session_grace) = (args.peer_timeout, args.session_grace);
-    // The settings that follow from these have limits of their own. An error names the option that can be changed.
-    for (option, time, least) in
-        [("--peer-timeout", peer_timeout, LEAST_TIMEOUT), ("--session-grace", session_grace, LEAST_GRACE)]
-    {
-        if time < least {
-            let message = format!("{option} must be at least {}ms", least.as_millis());
+    // The derived settings have their own limits. Check them here, so that the error names the option to change.
+    for (option, time, min) in [
+        ("--peer-timeout", peer_timeout, MIN_PEER_TIMEOUT),
+        ("--session-grace", session_grace, MIN_SESSION_GRACE),
+    ] {
+        if time < min {
+            let message = format!("{option} must be at least {}ms", min.as_millis());
             return Err(Failure::new(Exit::Usage, message));
         }
     }
-    // An owner has to notice its loss well before any other node does.
+    // A holder must detect the loss of its session well before other nodes do.
     let suspend_after = session_grace / 2;
     let (auto_replace, keep_names_for) = (args.auto_replace, args.keep_names_for);
     let mut settings = Settings {
@@ -78,12 +79,12 @@ pub(super) async fn start_as(
         builder = builder.allow_host(name);
     }
     if args.transport.contains(&TransportArg::Libp2p) {
-        builder = link_over_libp2p(builder, args)?;
+        builder = enable_libp2p(builder, args)?;
     } else if !args.libp2p_listen.is_empty() {
-        let message = "--libp2p-listen says where to listen over libp2p: add --transport libp2p or ws,libp2p";
+        let message = "--libp2p-listen requires --transport libp2p or ws,libp2p";
         return Err(Failure::new(Exit::Usage, message));
     }
-    // With --join, the usual ports are not tried: an unrelated cluster may run there, and would refuse this node.
+    // With --join, the default ports are not tried: an unrelated cluster there would refuse this node.
     if args.is_first {
         builder = builder.join_nobody();
     }
@@ -93,31 +94,30 @@ pub(super) async fn start_as(
     Ok(builder.start().await?)
 }
 
-/// Links to other seats over libp2p, and over WebSocket only where that is wanted, too.
+/// Enables libp2p, and keeps WebSocket between seats only if it was also requested.
 #[cfg(feature = "libp2p")]
-fn link_over_libp2p(builder: NativeBuilder, args: &NodeArgs) -> Result<NativeBuilder, Failure> {
-    let by_ws = args.transport.contains(&TransportArg::Ws);
-    let builder = if by_ws { builder.libp2p() } else { builder.libp2p_only() };
+fn enable_libp2p(builder: NativeBuilder, args: &NodeArgs) -> Result<NativeBuilder, Failure> {
+    let with_ws = args.transport.contains(&TransportArg::Ws);
+    let builder = if with_ws { builder.libp2p() } else { builder.libp2p_only() };
     Ok(args.libp2p_listen.iter().fold(builder, |builder, address| builder.libp2p_listen(address)))
 }
 
 #[cfg(not(feature = "libp2p"))]
-fn link_over_libp2p(_: NativeBuilder, _: &NodeArgs) -> Result<NativeBuilder, Failure> {
+fn enable_libp2p(_: NativeBuilder, _: &NodeArgs) -> Result<NativeBuilder, Failure> {
     Err(Failure::new(
         Exit::Usage,
-        "this program was built without libp2p: build it with `cargo build --release`",
+        "this binary was built without libp2p; rebuild it with `cargo build --release`",
     ))
 }
 
-/// The folder of --data. A folder belongs to one seat, so with `_` each seat has one in it.
+/// The directory from `--data`. A directory belongs to one seat, so an automatic seat gets a subdirectory.
 pub(super) fn folder(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
     let folder = args.data.as_ref()?;
     Some(if args.seat != Some(SeatArg::Seat(seat)) { folder.join(seat.to_string()) } else { folder.clone() })
 }
 
-/// Starts a node in the lowest seat that is free on this machine: one whose port and whose store no process has open. Both
-/// are found out by opening them, so two processes that start at once cannot take the same seat. Where other processes have all of them, the
-/// failure has the code [`IN_USE`].
+/// Starts a node in the first of `seats` whose port and store are free on this machine. Both are tested by opening
+/// them, so concurrent processes cannot take the same seat. If all are in use, the failure has the code [`IN_USE`].
 pub(super) async fn start_lowest(
     args: &NodeArgs,
     secret: &Option<Secret>,
@@ -136,13 +136,11 @@ pub(super) async fn start_lowest(
         }
     }
     let (count, why) = (seats.len(), last.message);
-    let message = format!(
-        "none of the {count} seats that this node may take is free on this machine; the last one: {why}"
-    );
+    let message = format!("none of the {count} candidate seats is free on this machine; last error: {why}");
     Err(Failure { message, ..last })
 }
 
-pub(super) fn introduction(node: &NativeNode, args: &NodeArgs) -> String {
+pub(super) fn banner(node: &NativeNode, args: &NodeArgs) -> String {
     let seat = node.seat().map_or("no seat".into(), |seat| seat.to_string());
     let seat = if args.spare { format!("a spare for {seat}") } else { seat };
     let address = node.address().map(|address| address.to_string());
@@ -155,16 +153,17 @@ pub(super) fn introduction(node: &NativeNode, args: &NodeArgs) -> String {
     format!("{seat}{of} in cluster {}, listening on {address}, data {data}", args.cluster)
 }
 
-/// Waits until the node stops, or a signal stops it; or until it has to start anew, for which it leaves.
+/// Waits until the node stops, or is stopped by a signal. If `restart` resolves first, the node leaves and its result
+/// is returned.
 pub(super) async fn wait<T>(
     node: &NativeNode,
     signals: &mut Signals,
-    anew: impl Future<Output = T>,
+    restart: impl Future<Output = T>,
 ) -> Result<Option<T>, Failure> {
     tokio::select! {
-        anew = anew => {
+        restart = restart => {
             leave(std::slice::from_ref(node)).await;
-            Ok(Some(anew))
+            Ok(Some(restart))
         }
         refused = node.cluster().refused() => {
             leave(std::slice::from_ref(node)).await;
@@ -176,7 +175,7 @@ pub(super) async fn wait<T>(
             info!("leaving");
             tokio::select! {
                 () = leave(std::slice::from_ref(node)) => Ok(None),
-                _ = signals.next() => Err(Failure::error("stopped without a goodbye; nothing is lost")),
+                _ = signals.next() => Err(Failure::error("stopped without notifying peers; no data was lost")),
             }
         }
     }

@@ -5,16 +5,16 @@ use std::time::Duration;
 use paxoskv::NativeNode;
 use tracing::warn;
 
-/// How long a node's goodbye may take.
-pub(crate) const GOODBYE: Duration = Duration::from_secs(5);
+/// The time limit for notifying the other nodes and stopping.
+pub(crate) const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Says goodbye for these nodes, so that the others need not wait to find out.
+/// Stops these nodes and notifies their peers, which then need not wait for a timeout.
 pub(crate) async fn leave(nodes: &[NativeNode]) {
     let leaving = futures::future::join_all(nodes.iter().map(async |node| {
         node.leave().await;
         node.stopped().await.ok();
     }));
-    if tokio::time::timeout(GOODBYE, leaving).await.is_err() {
-        warn!("the goodbye took too long; the others will notice by themselves");
+    if tokio::time::timeout(LEAVE_TIMEOUT, leaving).await.is_err() {
+        warn!("timed out leaving the cluster; the other nodes will detect the disconnection");
     }
 }

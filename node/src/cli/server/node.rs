@@ -1,4 +1,4 @@
-//! A node that runs until it is asked to leave.
+//! `node`: runs a node until it is stopped.
 
 use std::future::pending;
 
@@ -6,7 +6,7 @@ use paxoskv::NativeNode;
 use paxoskv::ticket::Ticket;
 use tracing::info;
 
-use super::launch::{introduction, start, start_lowest, wait};
+use super::launch::{banner, start, start_lowest, wait};
 use super::{auto_seat, shell, spare};
 use crate::cli::args::{NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure, IN_USE};
@@ -25,7 +25,7 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
     let secret = match (secret, secret::read(args.second_secret_file.as_deref()).await?) {
         (Some(secret), Some(second)) => Some(secret.accepting(&second)),
         (None, Some(_)) => {
-            let why = "--second-secret-file is for nodes that have a secret: say it with --secret-file";
+            let why = "--second-secret-file requires a primary secret; add --secret-file";
             return Err(Failure::new(Exit::Usage, why));
         }
         (secret, None) => secret,
@@ -33,7 +33,7 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
     if args.transport.is_empty() {
         args.transport.push(TransportArg::Ws);
     }
-    let (node, is_newcomer) = match args.seat {
+    let (node, is_new) = match args.seat {
         Some(SeatArg::Seat(seat)) => (start(&args, &secret, seat).await?, false),
         Some(SeatArg::Lowest) if !args.spare => {
             let seats: Vec<u8> = (1..=args.cluster_size).collect();
@@ -47,7 +47,7 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
     args.spare |= spare::is_successor(&node);
     if args.shell {
         serve(&node, &args).await
-    } else if is_newcomer {
+    } else if is_new {
         auto_seat::serve(node, args, &secret).await
     } else if args.spare {
         spare::serve(node, &args, &secret).await
@@ -56,12 +56,12 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
     }
 }
 
-/// Runs a node that was started until it stops, with a shell if that is wanted.
+/// Runs a started node until it stops, with a shell if `--shell` is set.
 pub(crate) async fn serve(node: &NativeNode, args: &NodeArgs) -> Result<Exit, Failure> {
     if args.shell {
-        return shell::run(std::slice::from_ref(node), &introduction(node, args)).await;
+        return shell::run(std::slice::from_ref(node), &banner(node, args)).await;
     }
-    info!("{}", introduction(node, args));
+    info!("{}", banner(node, args));
     wait(node, &mut signals::listen()?, pending::<()>()).await.map(|_| Exit::Done)
 }
 
@@ -72,7 +72,7 @@ fn use_ticket(args: &mut NodeArgs, ticket: Ticket) {
         if multiaddrs < ticket.addresses.len() {
             args.transport.push(TransportArg::Ws);
         }
-        // Where there is another way, a program without libp2p does without it.
+        // Without libp2p support, skip multiaddrs if there are other addresses.
         if multiaddrs > 0
             && (args.transport.is_empty() || TransportArg::built().contains(&TransportArg::Libp2p))
         {
@@ -84,5 +84,4 @@ fn use_ticket(args: &mut NodeArgs, ticket: Ticket) {
     args.join.extend(ticket.addresses.into_iter().filter(|at| if at.starts_with('/') { libp2p } else { ws }));
     args.cluster = ticket.cluster;
     args.cluster_size = ticket.cluster_size;
-    // An empty secret is none.
 }

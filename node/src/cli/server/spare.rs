@@ -1,5 +1,7 @@
-//! A node that waits for a seat which the cluster does not have. It may get another one: `paxoskv replace SEAT --with` gives it that of
-//! a lost store, and with `--auto-replace` it stands in for a store that is away.
+//! Runs a spare: a node that waits for a seat beyond the cluster's size.
+//!
+//! A spare can also get an existing seat. `paxoskv replace SEAT --with` gives it the seat of a lost store, and with
+//! `--auto-replace` it stands in for an absent one.
 
 use std::future::pending;
 use std::time::Duration;
@@ -10,32 +12,32 @@ use paxoskv::{NativeNode, Seat, SeatState, SeatStatus, Secret, Status};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
 
-use super::hang_probe::hangs;
-use super::launch::{introduction, start_as, wait};
+use super::hang_probe::is_hung;
+use super::launch::{banner, start_as, wait};
 use crate::cli::args::NodeArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::system::signals;
 
-/// How long a spare tries to start anew, and how long it waits in between.
-const PATIENCE: Duration = Duration::from_secs(5);
-const PAUSE: Duration = Duration::from_millis(100);
+/// How long a restart is retried, and the delay between attempts.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// How often a spare looks whether a node still hangs.
-const LOOK: Duration = Duration::from_secs(2);
+/// How often to probe a hung node.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// A spare begins to stand in after a tenth of the time of `--auto-replace`. The seats then wait for the whole time.
-const EARLY: u32 = 10;
-/// It gives up after so many times that time.
-const LATE: u32 = 4;
+/// A spare starts to stand in after the `--auto-replace` time divided by this. The seats then wait the full time.
+const STAND_IN_DIVISOR: u32 = 10;
+/// It gives up after this multiple of the `--auto-replace` time.
+const GIVE_UP_FACTOR: u32 = 4;
 
-/// The reason why a spare starts anew: a node sits in one seat from its start to its end.
+/// Why a spare restarts. A node cannot change its seat while it runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Move {
     /// It was given this seat.
     Given(Seat),
-    /// The store in this seat is away.
+    /// The store in this seat is absent.
     StandIn(Seat),
-    /// That store has not been taken out.
+    /// The absent store was not removed, so the node becomes a spare again.
     Back,
 }
 
@@ -43,12 +45,13 @@ struct Spare {
     own: Seat,
     /// The seat whose store this node stands in for.
     stands_in: Option<Seat>,
-    /// The last seat that it stood in for. Where several are lost they take turns, since this node may not reach one that others do.
+    /// The last seat that it stood in for. Lost seats are tried in turn, because one may be unreachable only from this
+    /// node.
     last: Option<Seat>,
     auto_replace: Option<Duration>,
 }
 
-/// Whether an earlier store in the node's folder was taken out of its seat. That makes the node a spare, whatever it was told.
+/// Whether a previous store in the node's directory was removed from its seat. If so, the node is always a spare.
 pub(super) fn is_successor(node: &NativeNode) -> bool {
     node.folder().is_some_and(|folder| Aside::TakenOut.folder(folder).exists())
 }
@@ -60,18 +63,18 @@ pub(super) async fn serve(
     secret: &Option<Secret>,
 ) -> Result<Exit, Failure> {
     let mut signals = signals::listen()?;
-    let Some(own) = node.seat() else { return Err(Failure::error("a spare waits for a seat")) };
+    let Some(own) = node.seat() else { return Err(Failure::error("a spare needs a seat number")) };
     let mut spare = Spare { own, stands_in: None, last: None, auto_replace: args.auto_replace };
     loop {
-        info!("{}", introduction(&node, args));
+        info!("{}", banner(&node, args));
         spare.stands_in = match wait(&node, &mut signals, spare.next_move(&node)).await {
             Ok(None) => return Ok(Exit::Done),
             Ok(Some(Move::Given(seat))) => {
-                info!("this node was given {seat}, and starts anew there");
+                info!("this node was given {seat}; restarting in that seat");
                 None
             }
             Ok(Some(Move::StandIn(seat))) => {
-                info!("{seat} is lost: this node starts anew, and gets that seat if it stays lost");
+                info!("{seat} is lost; restarting to take it over if it stays lost");
                 spare.last = Some(seat);
                 Some(seat)
             }
@@ -82,40 +85,40 @@ pub(super) async fn serve(
             }
             Err(failure) => return Err(failure),
         };
-        // Its store knows which seat it has.
-        node = start_anew(args, secret, own.get(), spare.stands_in).await?;
+        // The store records which seat it holds.
+        node = restart(args, secret, own.get(), spare.stands_in).await?;
     }
 }
 
-/// Starts a node that has just stopped. It may take a moment until its ports are free.
-pub(super) async fn start_anew(
+/// Restarts a node that has just stopped, retrying until its ports are free.
+pub(super) async fn restart(
     args: &NodeArgs,
     secret: &Option<Secret>,
     seat: u8,
     stands_in: Option<Seat>,
 ) -> Result<NativeNode, Failure> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
         match start_as(args, secret, seat, stands_in).await {
-            Err(_) if Instant::now() < deadline => sleep(PAUSE).await,
+            Err(_) if Instant::now() < deadline => sleep(RETRY_DELAY).await,
             started => return started,
         }
     }
 }
 
 impl Spare {
-    /// Waits until the node has to start anew.
+    /// Waits until the node has to restart.
     async fn next_move(&self, node: &NativeNode) -> Move {
         let mut statuses = node.cluster().statuses();
         let mut due: Option<(Move, Instant)> = None;
-        let (mut epoch, mut is_told) = (None, None);
+        let (mut epoch, mut warned) = (None, None);
         loop {
             let is_due = async {
                 match due {
                     Some((next, at)) => {
                         sleep_until(at).await;
                         if let Move::StandIn(seat) = next {
-                            while_it_hangs(node, seat, &mut is_told).await;
+                            wait_while_hung(node, seat, &mut warned).await;
                         }
                         next
                     }
@@ -131,7 +134,7 @@ impl Spare {
                 // A new node passes through old rosters, whose stores may be long gone.
                 due.take_if(|(next, _)| matches!(next, Move::StandIn(_)));
             }
-            // The time counts from when that was so first.
+            // Keep the original deadline while the planned move is unchanged.
             due = self.plan(&status).map(|(next, after)| match due {
                 Some((before, at)) if before == next => (next, at),
                 _ => (next, Instant::now() + after),
@@ -139,9 +142,9 @@ impl Spare {
         }
     }
 
-    /// The reason why the node will start anew if the cluster stays like this, and after which time.
+    /// The next move and its delay, assuming that the status does not change.
     fn plan(&self, status: &Status) -> Option<(Move, Duration)> {
-        if sits(status) {
+        if has_seat(status) {
             return None;
         }
         if let Some(seat) = given_seat(status, self.stands_in.unwrap_or(self.own)) {
@@ -149,11 +152,11 @@ impl Spare {
         }
         let time = self.auto_replace?;
         if self.stands_in.is_some() {
-            return Some((Move::Back, time * LATE));
+            return Some((Move::Back, time * GIVE_UP_FACTOR));
         }
         let after = |seat: &SeatStatus| match (seat.state, seat.store) {
-            (SeatState::Lost, _) => Some(time / EARLY),
-            // Somebody may be about to start a node there.
+            (SeatState::Lost, _) => Some(time / STAND_IN_DIVISOR),
+            // An operator may be about to start a node in this seat.
             (SeatState::Empty, None) => Some(time),
             _ => None,
         };
@@ -164,23 +167,23 @@ impl Spare {
     }
 }
 
-/// Waits for as long as the node in a lost seat merely hangs. `is_told` is the seat of which that was logged last.
-async fn while_it_hangs(node: &NativeNode, seat: Seat, is_told: &mut Option<Seat>) {
+/// Waits while the node in a lost seat is hung rather than dead. `warned` is the last seat that was logged.
+async fn wait_while_hung(node: &NativeNode, seat: Seat, warned: &mut Option<Seat>) {
     let Some(status) = node.cluster().statuses().next().await else { return };
     let holds = |of: &&SeatStatus| of.seat == seat && of.state == SeatState::Lost;
     let Some(store) = status.seats.iter().find(holds).and_then(|of| of.store) else { return };
-    while hangs(&node.cluster().addresses(store).await).await {
-        if is_told.replace(seat) != Some(seat) {
+    while is_hung(&node.cluster().addresses(store).await).await {
+        if warned.replace(seat) != Some(seat) {
             warn!(
-                "the node in {seat} hangs, and keeps its seat: end its process, or say `paxoskv replace {}`",
+                "the node in {seat} is hung and keeps its seat; kill its process, or run `paxoskv replace {}`",
                 seat.get()
             );
         }
-        sleep(LOOK).await;
+        sleep(PROBE_INTERVAL).await;
     }
 }
 
-/// The seat that the node is given instead of the one that it waits for.
+/// The seat that the node was given instead of `waits_for`, if any.
 fn given_seat(status: &Status, waits_for: Seat) -> Option<Seat> {
     let is_own = |seat: &&SeatStatus| seat.state == SeatState::Waiting && seat.seat == waits_for;
     let store = status.seats.iter().find(is_own)?.store;
@@ -188,9 +191,9 @@ fn given_seat(status: &Status, waits_for: Seat) -> Option<Seat> {
     status.seats.iter().find(holds).map(|seat| seat.seat)
 }
 
-/// Whether the node has a seat. Once it sits, another one may wait for its old seat. An empty seat with a store is the node's own before
-/// it votes.
-fn sits(status: &Status) -> bool {
+/// Whether the node holds a seat; another spare may then be waiting under its old number. An empty seat with a store is
+/// the node's own, before it can vote.
+fn has_seat(status: &Status) -> bool {
     status.seats.iter().any(|seat| match seat.state {
         SeatState::Own => true,
         state => state == SeatState::Empty && seat.store.is_some(),
@@ -204,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spare_stands_in_for_lost_seats_in_turns() {
+    fn stands_in_for_lost_seats_in_turn() {
         let seat = |n| Seat::new(n).unwrap();
         let status = |states: [SeatState; 3]| Status {
             cluster: String::new(),
@@ -227,8 +230,8 @@ mod tests {
         assert_eq!(next([up, lost, up], None, None), stands_in(2, 1));
         assert_eq!(next([up, lost, up], Some(seat(2)), None), stands_in(2, 1));
         assert_eq!(next([up, empty, up], None, None), stands_in(2, 10));
-        assert_eq!(next([up, lost, lost], None, None), None, "the others are no quorum");
+        assert_eq!(next([up, lost, lost], None, None), None, "the others are not a quorum");
         assert_eq!(next([up, lost, up], None, Some(seat(2))), Some((Move::Back, Duration::from_secs(40))));
-        assert_eq!(next([up, lost, SeatState::Own], None, None), None, "it sits");
+        assert_eq!(next([up, lost, SeatState::Own], None, None), None, "it has a seat");
     }
 }

@@ -1,18 +1,18 @@
-//! A file that only its owner can read, and that gets its name once all of it is on the disk.
+//! Files that only their owner can read, and that appear under their name only when complete and synced.
 
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// A file that is being written, as `NAME.RANDOM.part`. Dropping it removes the part, and leaves an earlier file of the name as it was.
-pub(crate) struct WholeFile {
+/// A file being written as `NAME.RANDOM.part`. Dropping it deletes the partial file and leaves `NAME` unchanged.
+pub(crate) struct AtomicFile {
     file: File,
     part: PathBuf,
     name: PathBuf,
 }
 
-impl WholeFile {
-    /// Begins a file. If the name is a link to a file, the link stays and its target is replaced.
+impl AtomicFile {
+    /// Creates the partial file. If `name` is a symbolic link, its target will be replaced.
     pub(crate) fn create(name: &Path) -> io::Result<Self> {
         let name = fs::canonicalize(name).or_else(|_| std::path::absolute(name))?;
         let mut part = name.clone().into_os_string();
@@ -28,19 +28,19 @@ impl WholeFile {
         &self.file
     }
 
-    /// Gives the file its name, durably. Returns its length in bytes.
-    pub(crate) fn keep(self) -> io::Result<u64> {
+    /// Syncs the file and renames it durably. Returns its length in bytes.
+    pub(crate) fn commit(self) -> io::Result<u64> {
         self.file.sync_all()?;
         fs::rename(&self.part, &self.name)?;
-        // Windows opens no folders, and a folder for backups may be one that can only be written.
-        if let Some(Ok(folder)) = self.name.parent().map(File::open) {
-            folder.sync_all()?;
+        // Opening the directory fails on Windows, and if the directory is write-only.
+        if let Some(Ok(dir)) = self.name.parent().map(File::open) {
+            dir.sync_all()?;
         }
         Ok(self.file.metadata()?.len())
     }
 }
 
-impl Drop for WholeFile {
+impl Drop for AtomicFile {
     fn drop(&mut self) {
         fs::remove_file(&self.part).ok();
     }
@@ -53,24 +53,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_writers_of_one_name_do_not_mix() {
-        let folder = tempfile::tempdir().unwrap();
-        let name = folder.path().join("monday");
-        let first = WholeFile::create(&name).unwrap();
+    fn concurrent_writers_do_not_interleave() {
+        let dir = tempfile::tempdir().unwrap();
+        let name = dir.path().join("monday");
+        let first = AtomicFile::create(&name).unwrap();
         first.file().write_all(b"first").unwrap();
-        let second = WholeFile::create(&name).unwrap();
+        let second = AtomicFile::create(&name).unwrap();
         second.file().write_all(b"sec").unwrap();
-        first.keep().unwrap();
+        first.commit().unwrap();
         assert_eq!(fs::read(&name).unwrap(), b"first");
     }
 
     #[test]
-    fn a_file_that_is_not_finished_leaves_the_earlier_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let name = folder.path().join("monday");
+    fn uncommitted_file_keeps_previous_contents() {
+        let dir = tempfile::tempdir().unwrap();
+        let name = dir.path().join("monday");
         fs::write(&name, "earlier").unwrap();
-        WholeFile::create(&name).unwrap().file().write_all(b"half").unwrap();
+        AtomicFile::create(&name).unwrap().file().write_all(b"half").unwrap();
         assert_eq!(fs::read(&name).unwrap(), b"earlier");
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
     }
 }

@@ -1,4 +1,4 @@
-//! The cluster's secret, from a file.
+//! Reads the cluster's secret from a file.
 
 use std::path::Path;
 
@@ -7,8 +7,8 @@ use tracing::warn;
 
 use crate::cli::failure::Failure;
 
-/// How many bytes a secret should have.
-const LEAST: usize = 16;
+/// A secret with fewer bytes than this causes a warning.
+const MIN_LEN: usize = 16;
 
 /// Reads the secret, if a file is named, and warns if it is weak.
 pub(crate) async fn read(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
@@ -20,8 +20,8 @@ pub(crate) async fn read(file: Option<&Path>) -> Result<Option<Secret>, Failure>
     Ok(Some(secret))
 }
 
-/// Reads a secret, and says what is wrong with it, if it is easier to learn than it should be. The file can be a pipe that
-/// somebody has yet to write to, so it is read on a thread of its own.
+/// Returns the secret and a description of its weakness, if any. Reads on a blocking thread, because the file may be a
+/// pipe with no writer yet.
 pub(crate) async fn inspect(file: &Path) -> Result<(Secret, Option<String>), Failure> {
     let (file, shown) = (file.to_path_buf(), file.display().to_string());
     let failed = |e: String| Failure::error(format!("cannot read the secret in {shown}: {e}"));
@@ -33,24 +33,24 @@ pub(crate) async fn inspect(file: &Path) -> Result<(Secret, Option<String>), Fai
     Ok((secret, weakness))
 }
 
-/// What makes a secret easier to learn than it should be, and what to do.
+/// Describes why a secret is weak, and how to fix it.
 fn weakness(secret: &Secret, others_can_read: bool) -> Option<String> {
-    let short = secret.reveal().len() < LEAST;
-    let short = short.then_some("is shorter than 16 bytes, and can be guessed: make one of 32 random bytes");
-    let open = others_can_read.then_some("can be read by other users: chmod 600 prevents that");
-    let all: Vec<&str> = short.into_iter().chain(open).collect();
+    let short = secret.reveal().len() < MIN_LEN;
+    let short = short.then_some("is shorter than 16 bytes and could be guessed: use 32 random bytes");
+    let exposed = others_can_read.then_some("is readable by other users: run chmod 600 on the file");
+    let all: Vec<&str> = short.into_iter().chain(exposed).collect();
     (!all.is_empty()).then(|| all.join("; it "))
 }
 
-/// Whether other users than the owner can read a file.
+/// Whether users other than the owner can read a file.
 #[cfg(unix)]
 pub(crate) fn others_can_read(file: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt;
-    // systemd gives a service its files by a list of users, which shows as rights of the group.
-    let from_systemd =
-        std::env::var_os("CREDENTIALS_DIRECTORY").is_some_and(|folder| file.starts_with(folder));
+    // systemd grants access to credentials with an ACL, which shows up as group permissions.
+    let from_systemd = std::env::var_os("CREDENTIALS_DIRECTORY").is_some_and(|dir| file.starts_with(dir));
     let others = if from_systemd { 0o004 } else { 0o044 };
-    std::fs::metadata(file).is_ok_and(|about| about.is_file() && about.permissions().mode() & others != 0)
+    std::fs::metadata(file)
+        .is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & others != 0)
 }
 
 #[cfg(not(unix))]
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_that_is_short_or_not_private_is_warned_of() {
+    fn warns_about_short_or_readable_secrets() {
         let weakness = |bytes: &[u8], others| weakness(&Secret::new(bytes).expect("a secret"), others);
         assert_eq!(weakness(&[7; 16], false), None);
         let short = weakness(b"123456789012345\n", false).expect("it is short");
@@ -74,7 +74,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn a_file_is_private_if_only_its_owner_can_read_it() {
+    fn detects_group_and_world_readable_files() {
         use std::os::unix::fs::PermissionsExt;
         let file = tempfile::NamedTempFile::new().expect("a file");
         for (mode, others) in [(0o600, false), (0o400, false), (0o640, true), (0o604, true)] {

@@ -1,8 +1,8 @@
-//! Signals to the process: Ctrl-C, and the request to end.
+//! Handles Ctrl-C and SIGTERM.
 
 use crate::cli::failure::Failure;
 
-/// A signal.
+/// A request to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Signal {
     /// Ctrl-C.
@@ -48,7 +48,7 @@ mod system {
             Ok(Self)
         }
 
-        /// The next Ctrl-C, which is all there is here.
+        /// Waits for Ctrl-C, the only signal on this platform.
         pub(crate) async fn next(&mut self) -> Signal {
             if tokio::signal::ctrl_c().await.is_err() {
                 std::future::pending::<()>().await;
@@ -60,7 +60,7 @@ mod system {
 
 pub(crate) use system::Signals;
 
-/// Receives signals from now on, which then no longer end the process.
+/// Installs the handlers. From then on, these signals no longer terminate the process.
 pub(crate) fn listen() -> Result<Signals, Failure> {
     Signals::listen().map_err(|e| Failure::error(format!("cannot listen for Ctrl-C: {e}")))
 }

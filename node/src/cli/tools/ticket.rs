@@ -1,4 +1,4 @@
-//! Prints tickets.
+//! `ticket`: prints a join ticket or a pass.
 
 use std::io::IsTerminal;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -8,66 +8,65 @@ use paxoskv::pass::Pass;
 use paxoskv::ticket::{MAX_LEN, Ticket};
 use paxoskv::{NativeNode, Secret};
 
-use crate::cli::args::{PassArgs, Reach, TicketArgs};
+use crate::cli::args::{ConnectionArgs, PassArgs, TicketArgs};
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
 
-/// How many addresses a ticket carries; more of them make the QR code larger than they help.
+/// The maximum number of addresses in a ticket. More would enlarge the QR code for little benefit.
 const MAX_ADDRESSES: usize = 8;
 
-/// How long a goodbye may take.
-const GOODBYE: Duration = Duration::from_millis(500);
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Asks a node what a new one must know, and prints it.
+/// Prints a pass if a pass option is given, and otherwise a ticket for the running cluster.
 pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
-    let TicketArgs { reach, timeout, pass, .. } = args;
-    if let Some(pass) = pass_of(pass)? {
-        let secret = oneshot::secret_of(&reach).await?.ok_or_else(|| {
-            Failure::new(Exit::Usage, "a pass is signed with the cluster's secret: say where that is with --secret-file; without a secret nobody needs a pass")
+    let TicketArgs { connection, timeout, pass, .. } = args;
+    if let Some(pass) = requested_pass(pass)? {
+        let secret = oneshot::read_secret(&connection).await?.ok_or_else(|| {
+            let message = "a pass is signed with the cluster's secret, so --secret-file is required; \
+                           a cluster without a secret needs no pass";
+            Failure::new(Exit::Usage, message)
         })?;
         output::line(&pass.sign(&secret))?;
         return Ok(Exit::Done);
     }
-    let addresses = oneshot::addresses(&reach);
-    let secret = oneshot::secret_of(&reach).await?;
-    let node = oneshot::observer_with(&reach, secret.clone(), &addresses).await?;
-    let made = tokio::select! {
-        made = make(&node, &reach, secret.as_ref(), timeout.unwrap_or(TIMEOUT)) => made,
+    let addresses = oneshot::addresses(&connection);
+    let secret = oneshot::read_secret(&connection).await?;
+    let node = oneshot::observer_with(&connection, secret.clone(), &addresses).await?;
+    let ticket = tokio::select! {
+        ticket = fetch(&node, &connection, secret.as_ref(), timeout.unwrap_or(TIMEOUT)) => ticket,
         refused = node.cluster().refused() => Err(refused.into()),
     };
-    let made = match made {
+    let ticket = match ticket {
         Err(failure) if failure.exit == Exit::Unavailable => {
             Err(oneshot::explain(&node, failure, &addresses).await)
         }
-        made => made,
+        ticket => ticket,
     };
-    tokio::time::timeout(GOODBYE, node.leave()).await.ok();
-    print(&text(&made?)?)?;
+    tokio::time::timeout(LEAVE_TIMEOUT, node.leave()).await.ok();
+    print(&text(&ticket?)?)?;
     Ok(Exit::Done)
 }
 
-/// The pass that is asked for, if it is one.
-fn pass_of(args: PassArgs) -> Result<Option<Pass>, Failure> {
+/// Returns the requested pass, or `None` if no pass option is given.
+fn requested_pass(args: PassArgs) -> Result<Option<Pass>, Failure> {
     let PassArgs { read_only, mut prefix, bucket, good_for } = args;
     if !read_only && prefix.is_empty() && bucket.is_none() && good_for.is_none() {
         return Ok(None);
     }
     if prefix.is_empty() && bucket.is_some() {
-        prefix.push(String::new()); // all names, of that bucket alone
+        prefix.push(String::new()); // every name in that bucket
     }
     let until = good_for.map(|time| {
         let until = SystemTime::now().checked_add(time).and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-        until
-            .map(|at| at.as_secs())
-            .ok_or_else(|| Failure::new(Exit::Usage, "--for is later than clocks can tell"))
+        until.map(|at| at.as_secs()).ok_or_else(|| Failure::new(Exit::Usage, "--for is too large"))
     });
     let bucket = bucket.unwrap_or_default();
     Ok(Some(Pass { write: !read_only, bucket, prefixes: prefix, until: until.transpose()? }))
 }
 
-/// A ticket as text, which may not be too long.
+/// Encodes a ticket. Fails if the result exceeds [`MAX_LEN`].
 pub(crate) fn text(ticket: &Ticket) -> Result<String, Failure> {
     let text = ticket.to_string();
     if text.len() > MAX_LEN {
@@ -76,7 +75,7 @@ pub(crate) fn text(ticket: &Ticket) -> Result<String, Failure> {
     Ok(text)
 }
 
-/// Prints a ticket, and its QR code in a terminal.
+/// Prints a ticket, with a QR code if standard output is a terminal.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     output::line(text)?;
     if std::io::stdout().is_terminal() {
@@ -88,31 +87,30 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Asks a node what a new one must know.
-async fn make(
+/// Builds a ticket from the cluster's status and announced addresses.
+async fn fetch(
     node: &NativeNode,
-    reach: &Reach,
+    connection: &ConnectionArgs,
     secret: Option<&Secret>,
     timeout: Duration,
 ) -> Result<Ticket, Failure> {
     let status = node.cluster().status().timeout(timeout).await?;
     let cluster_size = u8::try_from(status.cluster_size)
-        .map_err(|_| Failure::error("the node tells of a cluster that is larger than one can be"))?;
-    let mut addresses = of_use(node.known_addresses());
+        .map_err(|_| Failure::error("the node reported an invalid cluster size"))?;
+    let mut addresses = shareable(node.known_addresses());
     if addresses.is_empty() {
-        addresses = of_use(reach.at.clone());
+        addresses = shareable(connection.at.clone());
     }
     if addresses.is_empty() {
-        let message = "the cluster's nodes do not tell where they can be reached: say where one is with --at";
+        let message = "the cluster's nodes announce no addresses; give one with --at";
         return Err(Failure::error(message));
     }
     let secret = secret.map(|secret| secret.reveal().to_vec());
     Ok(Ticket { cluster: status.cluster, cluster_size, addresses, secret })
 }
 
-/// Those of the addresses that others can use. Those of one machine alone are of use where there are no others, which is on that
-/// machine.
-pub(crate) fn of_use(mut addresses: Vec<String>) -> Vec<String> {
+/// Selects the addresses to share. Loopback addresses are kept only if there are no others.
+pub(crate) fn shareable(mut addresses: Vec<String>) -> Vec<String> {
     if !addresses.iter().all(|address| is_loopback(address)) {
         addresses.retain(|address| !is_loopback(address));
     }
@@ -120,7 +118,7 @@ pub(crate) fn of_use(mut addresses: Vec<String>) -> Vec<String> {
     addresses
 }
 
-/// Whether an address is of use on its own machine alone.
+/// Whether an address, URL or multiaddr is on the loopback interface.
 pub(crate) fn is_loopback(address: &str) -> bool {
     let starts = ["127.", "localhost:", "[::1]:", "ws://127.", "ws://localhost", "/ip4/127.", "/ip6/::1/"];
     starts.iter().any(|start| address.starts_with(start))

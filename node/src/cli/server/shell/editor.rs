@@ -18,13 +18,13 @@ use crate::cli::output::logs;
 
 const PROMPT: &str = "paxoskv> ";
 
-/// Commands whose first word is a key.
+/// Commands whose first argument is a key.
 const KEYED: [&str; 5] = ["put", "get", "erase", "owner", "watch"];
 
-/// Lines that are kept from one session to the next.
+/// The number of history lines to keep.
 const HISTORY: usize = 1000;
 
-/// Reads lines at the terminal, below all that is printed meanwhile.
+/// Starts reading lines from the terminal. Other output appears above the prompt.
 pub(super) fn start() -> Result<Input, Failure> {
     terminal::save();
     let failed = |e: ReadlineError| Failure::error(format!("cannot read from the terminal: {e}"));
@@ -33,7 +33,7 @@ pub(super) fn start() -> Result<Input, Failure> {
     editor.set_helper(Some(Words::default()));
     let history = history_file();
     if let Some(file) = &history {
-        // The first session has no history, and a history that cannot be read is not needed.
+        // A missing or unreadable history file is not an error.
         editor.load_history(file).ok();
     }
     // Without a printer, as on a dumb terminal, lines go to standard error.
@@ -59,21 +59,21 @@ pub(super) fn start() -> Result<Input, Failure> {
     }))
 }
 
-/// Prints on a thread of its own, since the printer may wait for the prompt.
+/// Prints on a dedicated thread, because the printer can block on the prompt.
 fn print_above(mut printer: impl ExternalPrinter + Send + 'static) -> io::Result<Arc<Lines>> {
     Lines::start(move |line| printer.print(line).map_err(io::Error::other))
 }
 
-/// `$XDG_STATE_HOME/paxoskv/history`, by default below `~/.local/state`; `None` where there is no such folder.
+/// `$XDG_STATE_HOME/paxoskv/history`, by default under `~/.local/state`. `None` if the directory cannot be created.
 fn history_file() -> Option<PathBuf> {
     let xdg = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
     let state = xdg.or_else(|| std::env::home_dir().map(|home| home.join(".local/state")))?;
-    let folder = state.join("paxoskv");
-    fs::create_dir_all(&folder).ok()?;
-    Some(folder.join("history"))
+    let dir = state.join("paxoskv");
+    fs::create_dir_all(&dir).ok()?;
+    Some(dir.join("history"))
 }
 
-/// Puts the terminal back as it was: a prompt that was cut short cannot do it.
+/// Restores the terminal's settings, which an interrupted prompt cannot do itself.
 pub(super) fn restore_terminal() {
     terminal::restore();
 }
@@ -103,7 +103,7 @@ mod terminal {
     pub(super) fn restore() {}
 }
 
-/// Completes commands, and the keys that were named in this session.
+/// Completes commands, and keys used earlier in this shell.
 #[derive(Default, Helper, Highlighter, Hinter, Validator)]
 struct Words {
     keys: BTreeSet<String>,
@@ -124,13 +124,13 @@ impl Words {
     fn complete_word(&self, before: &str) -> (usize, Vec<String>) {
         let start = before.rfind(' ').map_or(0, |space| space + 1);
         let word = &before[start..];
-        let beginning = |known: &str| known.starts_with(word).then(|| format!("{known} "));
+        let candidate = |known: &str| known.starts_with(word).then(|| format!("{known} "));
         let found = match before[..start].trim() {
-            "" => COMMANDS.iter().copied().filter_map(beginning).collect(),
+            "" => COMMANDS.iter().copied().filter_map(candidate).collect(),
             command if KEYED.contains(&command) => {
-                self.keys.iter().map(String::as_str).filter_map(beginning).collect()
+                self.keys.iter().map(String::as_str).filter_map(candidate).collect()
             }
-            "help" => COMMANDS.iter().copied().filter_map(beginning).collect(),
+            "help" => COMMANDS.iter().copied().filter_map(candidate).collect(),
             _ => Vec::new(),
         };
         (start, found)
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_complete_at_the_start_and_keys_after_them() {
+    fn completes_commands_and_keys() {
         let mut words = Words::default();
         words.learn("put leader me");
         words.learn("get 'a b'");

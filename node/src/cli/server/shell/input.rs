@@ -1,4 +1,5 @@
-//! Lines of input. Reading them blocks, so a thread of its own does it, which reads the next line when the last one is done.
+//! The shell's input. A dedicated thread does the blocking reads, and reads each line only after the previous one has
+//! been handled.
 
 use std::io::BufRead;
 use std::sync::mpsc;
@@ -9,24 +10,24 @@ use futures::channel::mpsc::{UnboundedReceiver, unbounded};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
 
-/// A line, or why it is none, and the channel that reports when it is done.
-pub(super) struct Typed {
+/// A line or a read error, with a channel to signal that it has been handled.
+pub(super) struct InputLine {
     pub(super) text: Result<String, Failure>,
     pub(super) done: mpsc::Sender<()>,
 }
 
 /// Where lines come from.
 pub(super) struct Input {
-    lines: UnboundedReceiver<Typed>,
+    lines: UnboundedReceiver<InputLine>,
 }
 
 impl Input {
     /// The next line; `None` at the end.
-    pub(super) async fn next(&mut self) -> Option<Typed> {
+    pub(super) async fn next(&mut self) -> Option<InputLine> {
         self.lines.next().await
     }
 
-    /// Lines from a function that is called on a thread of its own, until it has no more.
+    /// Calls `read` on a dedicated thread until it returns `None`.
     pub(super) fn from_thread(
         mut read: impl FnMut() -> Option<Result<String, Failure>> + Send + 'static,
     ) -> Self {
@@ -34,8 +35,8 @@ impl Input {
         std::thread::spawn(move || {
             while let Some(text) = read() {
                 let (done, wait) = mpsc::channel();
-                // Both fail only where the shell has ended.
-                if sender.unbounded_send(Typed { text, done }).is_err() || wait.recv().is_err() {
+                // These fail only after the shell has exited.
+                if sender.unbounded_send(InputLine { text, done }).is_err() || wait.recv().is_err() {
                     return;
                 }
             }
@@ -59,13 +60,13 @@ pub(super) fn script() -> Input {
     })
 }
 
-/// A line of a script. What is no text is refused: as anything else it would be another key, or another value.
+/// Decodes a script line. Invalid UTF-8 is rejected, because lossy decoding would change the key or value.
 fn text(line: &[u8]) -> Result<String, Failure> {
-    let no_text = |_| {
+    let invalid = |_| {
         let shown = String::from_utf8_lossy(line);
-        Failure::new(Exit::Usage, format!("this line is no UTF-8, and was not run: {}", shown.trim_end()))
+        Failure::new(Exit::Usage, format!("skipped a line that is not valid UTF-8: {}", shown.trim_end()))
     };
-    str::from_utf8(line).map(|text| text.trim_end().to_owned()).map_err(no_text)
+    str::from_utf8(line).map(|text| text.trim_end().to_owned()).map_err(invalid)
 }
 
 #[cfg(test)]
@@ -73,8 +74,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_that_is_no_text_is_not_run() {
+    fn rejects_invalid_utf8() {
         assert_eq!(text(b"put a \xc3\xa4 \r\n").expect("text"), "put a \u{e4}");
-        assert!(text(b"put a \xe4\n").expect_err("Latin-1").message.contains("no UTF-8"));
+        assert!(text(b"put a \xe4\n").expect_err("Latin-1").message.contains("not valid UTF-8"));
     }
 }

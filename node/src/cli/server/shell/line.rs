@@ -1,20 +1,20 @@
-//! One line of the shell.
+//! Parses shell commands.
 
 use clap::{Parser, Subcommand};
 
 use crate::cli::args::{
     BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, Operation,
     OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs, WatchArgs,
+    environment, usage,
 };
-use crate::cli::args::{environment, usage};
 use crate::cli::failure::{Exit, Failure};
 
-/// What a line asks for.
+/// A parsed line.
 #[derive(Debug)]
 pub(super) enum Line {
     Nothing,
     Exit,
-    /// This text.
+    /// Help text to print.
     Help(String),
     Operation(Operation),
 }
@@ -80,14 +80,14 @@ enum BucketCommand {
     Drop(DropBucketArgs),
 }
 
-/// What can stand first in a line.
+/// The command names, for completion.
 pub(super) const COMMANDS: [&str; 17] = [
     "put", "get", "erase", "owner", "watch", "keys", "locks", "sessions", "bucket", "session", "status",
     "seats", "replace", "resize", "backup", "help", "exit",
 ];
 
-/// The commands in what was typed or pasted, which may have several lines. A line goes on in the next one where a quote is open,
-/// or after a backslash.
+/// Splits typed or pasted text into commands. An open quote or a trailing backslash continues a command on the next
+/// line.
 pub(super) fn commands(text: &str) -> Vec<String> {
     let mut commands = Vec::new();
     let mut open = String::new();
@@ -110,10 +110,10 @@ pub(super) fn wants_json(command: &str) -> bool {
     environment::wants_json(shlex::split(command).unwrap_or_default())
 }
 
-/// Reads one command: words as in a shell, with quotes, backslashes and `#` comments.
+/// Parses one command, with shell-style quotes, backslashes and `#` comments.
 pub(super) fn parse(text: &str) -> Result<Line, Failure> {
     let Some(words) = shlex::split(text) else {
-        return Err(Failure::new(Exit::Usage, "a quote is not closed, or the line ends in a backslash"));
+        return Err(Failure::new(Exit::Usage, "unclosed quote or trailing backslash"));
     };
     if words.is_empty() {
         return Ok(Line::Nothing);
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn each_line_that_is_pasted_is_a_command() {
+    fn splits_pasted_lines_into_commands() {
         assert_eq!(commands("put a b"), ["put a b"]);
         assert_eq!(
             commands("put a b\nput c d # it's\n\nget a\n"),
@@ -167,14 +167,14 @@ mod tests {
     }
 
     #[test]
-    fn comments_and_empty_lines_ask_for_nothing() {
+    fn ignores_comments_and_empty_lines() {
         for text in ["", "   ", "# put a b", "\t"] {
             assert!(matches!(parse(text), Ok(Line::Nothing)), "{text:?}");
         }
     }
 
     #[test]
-    fn the_last_word_is_exit() {
+    fn parses_exit_and_quit() {
         assert!(matches!(parse("exit"), Ok(Line::Exit)));
         assert!(matches!(parse("quit"), Ok(Line::Exit)));
     }
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_command_is_a_usage_error_of_one_line() {
+    fn invalid_commands_give_one_line_usage_errors() {
         for text in ["frobnicate", "put a", "get", "put 'a b", "put a b --timeout soon"] {
             let failure = parse(text).expect_err(text);
             assert_eq!(failure.exit, Exit::Usage);

@@ -1,8 +1,8 @@
-//! Commands that are typed, or come from a pipe: the same as the one-shot commands, at a node of this process.
+//! The shell: runs the same operations as the one-shot commands, on a node in this process.
 //!
-//! At a terminal there is a prompt, with history and completion. Ctrl-C ends the call or clears the line; `exit` or Ctrl-D
-//! leaves. Otherwise standard input is a script: one command a line, `#` starts a comment, and an error does not end the
-//! script. The exit status is that of the last command that failed, or 0.
+//! On a terminal it shows a prompt with history and completion. Ctrl-C cancels the request or clears the line, and
+//! `exit` or Ctrl-D exits. Otherwise standard input is a script: one command per line, `#` starts a comment, and errors
+//! do not stop it. A script's exit status is that of the last failed command, or 0.
 
 mod editor;
 mod input;
@@ -21,19 +21,19 @@ use crate::cli::client::value::Dash;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
 use crate::cli::system::signals::{self, Signal, Signals};
-use input::{Input, Typed};
+use input::{Input, InputLine};
 use line::Line;
 
-/// Runs a shell at the first of these nodes until its input ends; then all of them leave.
-pub(crate) async fn run(nodes: &[NativeNode], introduction: &str) -> Result<Exit, Failure> {
-    let Some(first) = nodes.first() else { return Err(Failure::error("there is no node")) };
+/// Runs a shell on the first node until the input ends. All the nodes then leave.
+pub(crate) async fn run(nodes: &[NativeNode], banner: &str) -> Result<Exit, Failure> {
+    let Some(first) = nodes.first() else { return Err(Failure::error("the shell needs a node")) };
     let interactive = std::io::stdin().is_terminal();
     let input = if interactive {
-        output::line(introduction)?;
-        output::line("`help` lists the commands; `exit` or Ctrl-D leaves.")?;
+        output::line(banner)?;
+        output::line("`help` lists the commands; `exit` or Ctrl-D quits.")?;
         editor::start()?
     } else {
-        logs::print(format!("{introduction}\n"));
+        logs::print(format!("{banner}\n"));
         input::script()
     };
     let mut shell = Shell {
@@ -70,12 +70,12 @@ impl Shell<'_> {
             let node = self.node;
             tokio::select! {
                 typed = input.next() => match typed {
-                    Some(Typed { text, done }) => {
+                    Some(InputLine { text, done }) => {
                         let text = text.map_err(|e| self.report(&e)).unwrap_or_default();
-                        if !self.typed(&text).await? {
+                        if !self.run_input(&text).await? {
                             return Ok(());
                         }
-                        // The thread shows the next prompt only now.
+                        // Let the input thread show the next prompt.
                         done.send(()).ok();
                     }
                     None => return Ok(()),
@@ -88,19 +88,19 @@ impl Shell<'_> {
         }
     }
 
-    /// Does what was typed; gives false where that ends the shell.
-    async fn typed(&mut self, text: &str) -> Result<bool, Failure> {
+    /// Runs every command in `text`. Returns `false` if the shell should exit.
+    async fn run_input(&mut self, text: &str) -> Result<bool, Failure> {
         for command in line::commands(text) {
             logs::report_as_json(line::wants_json(&command));
-            if !self.line(&command).await? {
+            if !self.run_command(&command).await? {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Does one command; gives false where it was the last.
-    async fn line(&mut self, text: &str) -> Result<bool, Failure> {
+    /// Runs one command. Returns `false` if the shell should exit.
+    async fn run_command(&mut self, text: &str) -> Result<bool, Failure> {
         let operation = match line::parse(text) {
             Ok(Line::Nothing) => return Ok(true),
             Ok(Line::Exit) => return Ok(false),
@@ -136,7 +136,7 @@ impl Shell<'_> {
                     if matches!(operation, Operation::Watch(_)) {
                         logs::print_now("");
                     } else {
-                        logs::print_now("\ncancelled; a put may have happened all the same");
+                        logs::print_now("\ncancelled; a put may still take effect");
                     }
                     return Ok(true);
                 }

@@ -1,4 +1,4 @@
-//! One client: a call, its answer, the next call.
+//! One client's request loop.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,25 +13,25 @@ use super::history::{Answer, Line, Writer};
 use super::plan::{Call, Calls, Plan};
 use super::report::{Kind, Report};
 
-/// How long a client waits after an error that came at once, so as not to spin.
-const PAUSE: Duration = Duration::from_millis(20);
+/// The delay after an immediate error, to avoid a busy loop.
+const ERROR_BACKOFF: Duration = Duration::from_millis(20);
 
 pub(super) struct Client {
     pub(super) number: u32,
     pub(super) node: NativeNode,
     pub(super) plan: Plan,
     pub(super) timeout: Duration,
-    /// The zero of all clients' clocks.
+    /// The origin of all clients' timestamps.
     pub(super) start: Instant,
-    /// When the client makes no more calls.
+    /// When to stop sending requests.
     pub(super) end: Instant,
-    /// When the calls that are under way are given up.
-    pub(super) last: Instant,
-    /// True when the client has to end early.
+    /// When to abandon requests in flight.
+    pub(super) drain_deadline: Instant,
+    /// Set to stop the client early.
     pub(super) stopped: watch::Receiver<bool>,
-    /// Calls of all clients.
+    /// The number of finished requests, across all clients.
     pub(super) done: Arc<AtomicU64>,
-    /// One for all clients: its histograms take half a megabyte.
+    /// Shared by all clients, because its histograms take half a megabyte.
     pub(super) report: Arc<Mutex<Report>>,
     pub(super) history: Option<Writer>,
 }
@@ -44,7 +44,7 @@ impl Client {
             let called = Instant::now();
             let result = tokio::select! {
                 result = perform(self.node.cluster(), &call, self.timeout) => result.map_err(|e| e.to_string()),
-                () = sleep_until(self.last) => Err("pending at the end".into()),
+                () = sleep_until(self.drain_deadline) => Err("pending at the end".into()),
                 _ = self.stopped.wait_for(|stopped| *stopped) => Err("pending at the end".into()),
             };
             let returned = Instant::now();
@@ -54,8 +54,8 @@ impl Client {
             if let Some(history) = &self.history {
                 history.write(self.line(call, called, returned, result));
             }
-            if failed.is_some() && returned - called < PAUSE {
-                tokio::time::sleep(PAUSE).await;
+            if failed.is_some() && returned - called < ERROR_BACKOFF {
+                tokio::time::sleep(ERROR_BACKOFF).await;
             }
         }
     }

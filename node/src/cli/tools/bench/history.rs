@@ -1,7 +1,7 @@
-//! Every call and its result, one JSON object a line, for checkers of linearizability.
+//! Records every request and its result as JSON lines, for linearizability checkers.
 //!
-//! A call that failed (`"ok":null`) may have taken effect, at any time after it was made, `return_ns` or not: so may a
-//! put that timed out, or was under way when the run ended. An absent key is `"ok":{"value":null,"generation":null}`.
+//! A failed request (`"ok":null`) may take effect at any time after it was sent, even after `return_ns`. This includes
+//! puts that timed out or were in flight when the run ended. A vacant key is `"ok":{"value":null,"generation":null}`.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -15,7 +15,7 @@ use serde_json::Value as Json;
 
 use crate::cli::failure::Failure;
 
-/// One call.
+/// One request and its result.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Line {
     pub(super) client: u32,
@@ -23,31 +23,31 @@ pub(super) struct Line {
     pub(super) key: String,
     /// The value of a put.
     pub(super) value: Option<String>,
-    /// On one monotonic clock.
+    /// Nanoseconds since the start of the run, on a monotonic clock that all clients share.
     pub(super) call_ns: u64,
     pub(super) return_ns: u64,
     pub(super) ok: Option<Answer>,
     pub(super) error: Option<String>,
 }
 
-/// What the cluster answered.
+/// The result of a successful request.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Answer {
     pub(super) value: Json,
     pub(super) generation: Option<Generation>,
-    /// Of an erase: whether there was a value.
+    /// For an erase, whether there was a value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) erased: Option<bool>,
 }
 
-/// A file that a thread of its own writes, so that no client waits for the disk.
+/// The history file. A dedicated thread writes it, so that clients never wait for the disk.
 pub(super) struct History {
     lines: mpsc::Sender<Line>,
     thread: JoinHandle<io::Result<()>>,
     path: PathBuf,
 }
 
-/// Takes one client's lines.
+/// A client's handle for appending lines.
 pub(super) struct Writer(mpsc::Sender<Line>);
 
 impl Writer {
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_has_the_names_that_checkers_read() {
+    fn line_format_is_stable() {
         let answer = Answer { value: "v".into(), generation: Some(Generation::default()), erased: None };
         let line = Line {
             client: 3,
@@ -107,14 +107,17 @@ mod tests {
             ok: Some(answer),
             error: None,
         };
-        let expected = r#"{"client":3,"op":"put","key":"k","value":"v","call_ns":1,"return_ns":2,"ok":{"value":"v","generation":0},"error":null}"#;
+        let expected = concat!(
+            r#"{"client":3,"op":"put","key":"k","value":"v","call_ns":1,"return_ns":2,"#,
+            r#""ok":{"value":"v","generation":0},"error":null}"#
+        );
         assert_eq!(serde_json::to_string(&line).unwrap(), expected);
     }
 
     #[test]
-    fn all_lines_are_in_the_file() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("history");
+    fn finish_writes_all_lines() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("history");
         let history = History::create(&path).unwrap();
         let writer = history.writer();
         for n in 0..100 {

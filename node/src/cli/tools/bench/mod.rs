@@ -1,11 +1,11 @@
-//! Puts and gets per second, and how long they take: clients that each wait for an answer before they ask again.
+//! `bench`: measures throughput and latency with closed-loop clients, each with one request in flight.
 //!
-//! | file | what |
+//! | Module | Purpose |
 //! |---|---|
-//! | `client` | what one client does |
-//! | `plan` | which keys and values it does it with |
-//! | `history` | every call and its result, for checkers |
-//! | `report` | the figures |
+//! | `client` | One client's request loop |
+//! | `plan` | The workload: operations, keys and values |
+//! | `history` | A log of requests, for linearizability checkers |
+//! | `report` | Throughput and latency statistics |
 
 mod client;
 mod history;
@@ -34,11 +34,11 @@ use history::History;
 use plan::Plan;
 use report::Report;
 
-/// How long a node on this machine may take to accept a connection.
-const PROBE: Duration = Duration::from_millis(300);
+/// The connect timeout for probing local ports.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// How long calls that are under way at the end may still take.
-const LAST_CALLS: Duration = Duration::from_secs(2);
+/// How long to wait for requests still in flight at the end of the run.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs the benchmark.
 pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
@@ -61,7 +61,7 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
             timeout: call_timeout,
             start,
             end,
-            last: end + LAST_CALLS,
+            drain_deadline: end + DRAIN_TIMEOUT,
             stopped: stopped.clone(),
             done: done.clone(),
             report: report.clone(),
@@ -74,7 +74,7 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     let mut all = std::pin::pin!(join_all(clients));
     let ends = tokio::select! {
         ends = &mut all => ends,
-        // Ctrl-C ends it early, with the figures so far.
+        // Ctrl-C stops the run early and reports the results so far.
         _ = signals.next() => {
             stop.send_replace(true);
             all.await
@@ -97,37 +97,38 @@ pub(crate) async fn run(args: BenchArgs) -> Result<(), Failure> {
     report.failure().map_or(Ok(()), Err)
 }
 
-/// Observers, spread over the addresses. Each joins at one of them, and learns of the others there.
+/// Starts observers, spread over the addresses. Each discovers the other nodes after it joins.
 async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, Failure> {
-    let mut addresses = oneshot::addresses(&args.reach);
-    let by_ticket = args.reach.at.is_empty() && args.reach.ticket.is_some();
-    if args.reach.at.is_empty() && !by_ticket {
+    let mut addresses = oneshot::addresses(&args.connection);
+    let by_ticket = args.connection.at.is_empty() && args.connection.ticket.is_some();
+    if args.connection.at.is_empty() && !by_ticket {
         let answers =
-            join_all(addresses.iter().map(|address| timeout(PROBE, TcpStream::connect(address)))).await;
-        let mut there = answers.iter().map(|answer| matches!(answer, Ok(Ok(_))));
+            join_all(addresses.iter().map(|address| timeout(PROBE_TIMEOUT, TcpStream::connect(address))))
+                .await;
+        let mut listening = answers.iter().map(|answer| matches!(answer, Ok(Ok(_))));
         let all = addresses.clone();
-        addresses.retain(|_| there.next().unwrap_or(false));
+        addresses.retain(|_| listening.next().unwrap_or(false));
         if addresses.is_empty() {
             return Err(Failure::new(
                 Exit::Unavailable,
                 format!(
-                    "no node listens at {}: start some, or name their addresses with --at",
+                    "no node is listening on {}; start a cluster, or give its addresses with --at",
                     all.join(", ")
                 ),
             ));
         }
     }
-    let secret = oneshot::secret_of(&args.reach).await?;
+    let secret = oneshot::read_secret(&args.connection).await?;
     let count = args.clients.min(args.connections) as usize;
     let nodes = addresses.iter().cycle().take(count).map(async |address| {
-        // Some addresses of a ticket may be out of reach.
+        // Some of a ticket's addresses may be unreachable.
         let at = if by_ticket { &addresses } else { std::slice::from_ref(address) };
-        let node = oneshot::observer_with(&args.reach, secret.clone(), at).await?;
-        let linked = tokio::select! {
+        let node = oneshot::observer_with(&args.connection, secret.clone(), at).await?;
+        let connected = tokio::select! {
             status = node.cluster().status().timeout(limit) => status.map(drop).map_err(Failure::from),
             refused = node.cluster().refused() => Err(refused.into()),
         };
-        match linked {
+        match connected {
             Ok(()) => Ok(node),
             Err(failure) if failure.exit == Exit::Unavailable => {
                 Err(oneshot::explain(&node, failure, at).await)
@@ -153,7 +154,7 @@ async fn progress(seconds: f64, done: Arc<AtomicU64>) {
         tokio::time::sleep(STEP).await;
         let now = done.load(Ordering::Relaxed);
         bar.set_position(u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX));
-        bar.set_message(format!("{:.0} calls/s", (now - before) as f64 / STEP.as_secs_f64()));
+        bar.set_message(format!("{:.0} requests/s", (now - before) as f64 / STEP.as_secs_f64()));
         before = now;
     }
 }

@@ -1,4 +1,4 @@
-//! The calls that a client makes.
+//! Generates the workload.
 
 use std::collections::VecDeque;
 
@@ -8,22 +8,22 @@ use crate::cli::failure::{Exit, Failure};
 /// How many of its own keys a client remembers, to get and erase them.
 const REMEMBERED: usize = 1024;
 
-/// Of fresh keys and of values, in bytes.
-const KEY: usize = 16;
-const VALUE: usize = 64;
+/// The lengths of generated keys and values, in bytes.
+const KEY_LEN: usize = 16;
+const VALUE_LEN: usize = 64;
 
-/// The plan that all clients follow.
+/// The workload parameters, shared by all clients.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     keys: Option<u64>,
     prefix: String,
     gets: u8,
     erases: u8,
-    /// Marks the values of this run.
+    /// A random ID that makes this run's values unique.
     run: u64,
 }
 
-/// One call.
+/// One request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Call {
     Put { key: String, value: String, erasable: bool },
@@ -34,7 +34,7 @@ pub(super) enum Call {
 impl Plan {
     pub(super) fn new(args: &BenchArgs) -> Result<Self, Failure> {
         if args.gets + args.erases > 100 {
-            let why = "--gets and --erases are percents of all calls: together at most 100";
+            let why = "--gets and --erases are percentages and must add up to at most 100";
             return Err(Failure::new(Exit::Usage, why));
         }
         let run = fastrand::u64(..);
@@ -43,39 +43,39 @@ impl Plan {
     }
 }
 
-/// The calls of one client, without end.
+/// An endless sequence of requests for one client.
 pub(super) struct Calls {
     plan: Plan,
     client: u32,
     puts: u64,
-    mine: VecDeque<String>,
+    own_keys: VecDeque<String>,
 }
 
 impl Calls {
     pub(super) fn new(plan: Plan, client: u32) -> Self {
-        Self { plan, client, puts: 0, mine: VecDeque::new() }
+        Self { plan, client, puts: 0, own_keys: VecDeque::new() }
     }
 
     pub(super) fn next(&mut self) -> Call {
         let percent = fastrand::u8(0..100);
         if percent < self.plan.gets {
-            if let Some(key) = self.some_key() {
+            if let Some(key) = self.pick_key() {
                 return Call::Get { key };
             }
         } else if percent < self.plan.gets + self.plan.erases
-            && let Some(key) = self.some_key()
+            && let Some(key) = self.pick_key()
         {
             return Call::Erase { key };
         }
         self.put()
     }
 
-    /// A key that may have a value: any of the keys of --keys, or one that this client has put.
-    fn some_key(&self) -> Option<String> {
+    /// Picks a key that may have a value: one from the `--keys` pool, or one that this client has put.
+    fn pick_key(&self) -> Option<String> {
         match self.plan.keys {
             Some(keys) => Some(self.numbered(fastrand::u64(..keys))),
-            None if self.mine.is_empty() => None,
-            None => self.mine.get(fastrand::usize(..self.mine.len())).cloned(),
+            None if self.own_keys.is_empty() => None,
+            None => self.own_keys.get(fastrand::usize(..self.own_keys.len())).cloned(),
         }
     }
 
@@ -84,16 +84,16 @@ impl Calls {
         let key = match self.plan.keys {
             Some(keys) => self.numbered(fastrand::u64(..keys)),
             None => {
-                let key = format!("{:0KEY$x}", fastrand::u64(..));
-                if self.mine.len() == REMEMBERED {
-                    self.mine.pop_front();
+                let key = format!("{:0KEY_LEN$x}", fastrand::u64(..));
+                if self.own_keys.len() == REMEMBERED {
+                    self.own_keys.pop_front();
                 }
-                self.mine.push_back(key.clone());
+                self.own_keys.push_back(key.clone());
                 key
             }
         };
         let value = format!("{:016x}-{}-{}-", self.plan.run, self.client, self.puts);
-        Call::Put { key, value: format!("{value:.<VALUE$}"), erasable: self.plan.erases > 0 }
+        Call::Put { key, value: format!("{value:.<VALUE_LEN$}"), erasable: self.plan.erases > 0 }
     }
 
     fn numbered(&self, n: u64) -> String {
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_drawn_from_as_many_as_the_option_says() {
+    fn draws_keys_from_the_pool() {
         let mut calls = Calls::new(plan(Some(3), 40, 30), 0);
         let mut seen = std::collections::BTreeSet::new();
         for _ in 0..300 {
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn without_anything_to_get_the_first_call_is_a_put() {
+    fn first_request_is_a_put_without_a_pool() {
         assert!(matches!(Calls::new(plan(None, 100, 0), 0).next(), Call::Put { .. }));
         let mut calls = Calls::new(plan(None, 100, 0), 0);
         calls.next();

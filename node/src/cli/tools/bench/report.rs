@@ -1,4 +1,4 @@
-//! The figures of a run.
+//! Throughput and latency statistics.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 
 use crate::cli::failure::{Exit, Failure};
 
-/// The kind of a call.
+/// The kind of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Put,
@@ -17,68 +17,70 @@ pub(super) enum Kind {
 
 const KINDS: [(Kind, &str); 3] = [(Kind::Put, "puts"), (Kind::Get, "gets"), (Kind::Erase, "erases")];
 
-/// Counts and times of one kind of call.
+/// Statistics for one kind of request.
 #[derive(Default)]
-struct Times {
-    /// How long calls took, in microseconds; none before the first call.
+struct Stats {
+    /// Latencies of successful requests, in microseconds. `None` until the first success.
     took: Option<Histogram<u64>>,
     failed: u64,
     error: Option<String>,
 }
 
-impl Times {
+impl Stats {
     fn count(&self) -> u64 {
         self.took.as_ref().map_or(0, Histogram::len)
     }
 
-    /// Milliseconds within which that share of calls was done.
+    /// The latency at a quantile, in milliseconds.
     fn quantile(&self, share: f64) -> f64 {
         self.took.as_ref().map_or(0.0, |took| took.value_at_quantile(share) as f64 / 1000.0)
     }
 }
 
-/// Counts and times of all clients.
+/// Statistics for all clients.
 #[derive(Default)]
 pub(super) struct Report {
-    times: [Times; KINDS.len()],
+    stats: [Stats; KINDS.len()],
 }
 
 impl Report {
     pub(super) fn record(&mut self, kind: Kind, took: Duration, error: Option<&str>) {
-        let times = &mut self.times[kind as usize];
+        let stats = &mut self.stats[kind as usize];
         match error {
             Some(error) => {
-                times.failed += 1;
-                times.error = Some(error.to_owned());
+                stats.failed += 1;
+                stats.error = Some(error.to_owned());
             }
             None => {
                 let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-                if let Some(histogram) = histogram(&mut times.took) {
-                    // Grows as needed; the hours that it cannot hold do not occur.
+                if let Some(histogram) = histogram(&mut stats.took) {
+                    // The histogram resizes itself, so only an unrealistic latency can fail.
                     histogram.record(micros).ok();
                 }
             }
         }
     }
 
-    /// The figures: a line for each kind of call, or JSON.
+    /// Formats the results as one line per kind of request, or as JSON.
     pub(super) fn render(&self, took: Duration, clients: u32, as_json: bool) -> String {
         let seconds = took.as_secs_f64().max(f64::EPSILON);
         let mut lines = vec![format!("{clients} clients, {seconds:.1} s")];
         let mut object = Map::new();
         object.insert("clients".into(), clients.into());
         object.insert("seconds".into(), round(seconds).into());
-        for ((kind, name), times) in KINDS.iter().zip(&self.times) {
-            let (count, failed) = (times.count(), times.failed);
-            let (per_second, p50, p99) = (count as f64 / seconds, times.quantile(0.5), times.quantile(0.99));
+        for ((kind, name), stats) in KINDS.iter().zip(&self.stats) {
+            let (count, failed) = (stats.count(), stats.failed);
+            let (per_second, p50, p99) = (count as f64 / seconds, stats.quantile(0.5), stats.quantile(0.99));
             object.insert(
                 (*name).into(),
-                json!({ "count": count, "per_second": round(per_second), "p50_ms": p50, "p99_ms": p99, "failed": failed }),
+                json!({
+                    "count": count, "per_second": round(per_second), "p50_ms": p50, "p99_ms": p99, "failed": failed,
+                }),
             );
             if *kind != Kind::Erase || count + failed > 0 {
                 let mut line =
                     format!("{name:6} {per_second:>9.0}/s   p50 {p50:>8.3} ms   p99 {p99:>8.3} ms");
-                if let Some(error) = &times.error {
+                if let Some(error) = &stats.error {
                     line += &format!("   {failed} failed: {error}");
                 }
                 lines.push(line);
@@ -87,18 +89,18 @@ impl Report {
         if as_json { Json::Object(object).to_string() } else { lines.join("\n") }
     }
 
-    /// The failure of a run in which no call succeeded.
+    /// Returns a failure if no request succeeded.
     pub(super) fn failure(&self) -> Option<Failure> {
-        if self.times.iter().any(|times| times.count() > 0) {
+        if self.stats.iter().any(|stats| stats.count() > 0) {
             return None;
         }
-        let error = self.times.iter().find_map(|times| times.error.clone());
-        let why = error.unwrap_or_else(|| "there was no time for any".into());
-        Some(Failure::new(Exit::Unavailable, format!("no call was done: {why}")))
+        let error = self.stats.iter().find_map(|stats| stats.error.clone());
+        let why = error.unwrap_or_else(|| "the run was too short".into());
+        Some(Failure::new(Exit::Unavailable, format!("no request succeeded: {why}")))
     }
 }
 
-/// Three significant digits, from a microsecond to however long it takes.
+/// Creates the histogram on first use, with three significant digits and no upper limit.
 fn histogram(took: &mut Option<Histogram<u64>>) -> Option<&mut Histogram<u64>> {
     if took.is_none() {
         *took = Histogram::new(3).ok();
@@ -115,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_are_counted_by_their_kind() {
+    fn counts_requests_by_kind() {
         let mut all = Report::default();
         all.record(Kind::Put, Duration::from_millis(1), None);
         all.record(Kind::Put, Duration::from_millis(3), None);
@@ -130,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_in_which_nothing_was_done_is_a_failure() {
+    fn run_without_successes_fails() {
         let mut report = Report::default();
         report.record(Kind::Put, Duration::from_millis(1), Some("no quorum"));
         let failure = report.failure().unwrap();

@@ -1,45 +1,45 @@
-//! Whether the disk is fast enough.
+//! Checks the disk's sync latency.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use super::Found;
+use super::Finding;
 
-/// How often the disk is tried.
+/// The number of writes to time.
 const WRITES: u32 = 20;
 
-/// A disk that takes longer than this for a small write is slow.
+/// A higher median latency than this is reported as a problem.
 const SLOW: Duration = Duration::from_millis(20);
 
-/// Measures how long a small write takes until it is durable, which is what a put waits for.
-pub(super) fn check(folder: Option<PathBuf>) -> Found {
-    let folder = folder.ok_or("there is no home directory: say where the data is to be with --data")?;
-    let there = folder.ancestors().find(|folder| folder.is_dir()).unwrap_or(Path::new("/"));
-    let shown = there.display();
-    let took = time_write(there).map_err(|error| format!("cannot write to {shown}: {error}"))?;
-    let free = free_bytes(there).map_or(String::new(), |free| format!(", {} MiB free", free >> 20));
-    judge(format!("{shown} takes {:.1} ms for a write{free}", took.as_secs_f64() * 1e3), took)
+/// Measures the latency of a small synced write, which every put waits for.
+pub(super) fn check(dir: Option<PathBuf>) -> Finding {
+    let dir = dir.ok_or("cannot determine a default data directory; use --data DIR")?;
+    let existing = dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("/"));
+    let shown = existing.display();
+    let took = time_write(existing).map_err(|error| format!("cannot write to {shown}: {error}"))?;
+    let free = free_bytes(existing).map_or(String::new(), |free| format!(", {} MiB free", free >> 20));
+    check_latency(format!("{shown} syncs a write in {:.1} ms{free}", took.as_secs_f64() * 1e3), took)
 }
 
-fn judge(found: String, took: Duration) -> Found {
+fn check_latency(found: String, took: Duration) -> Finding {
     match took > SLOW {
-        true => Err(format!("{found}: each put waits for that, so take a faster disk")),
+        true => Err(format!("{found}: every put waits for a sync, so use a faster disk")),
         false => Ok(found),
     }
 }
 
-fn time_write(folder: &Path) -> io::Result<Duration> {
-    let path = folder.join(format!(".paxoskv-check-{}", std::process::id()));
+fn time_write(dir: &Path) -> io::Result<Duration> {
+    let path = dir.join(format!(".paxoskv-check-{}", std::process::id()));
     let measure = || {
         let mut file = File::create(&path)?;
         let mut times = Vec::new();
         for _ in 0..WRITES {
-            let began = Instant::now();
+            let start = Instant::now();
             file.write_all(&[0; 512])?;
             file.sync_data()?;
-            times.push(began.elapsed());
+            times.push(start.elapsed());
         }
         times.sort_unstable();
         Ok(times[times.len() / 2])
@@ -50,9 +50,9 @@ fn time_write(folder: &Path) -> io::Result<Duration> {
 }
 
 #[cfg(unix)]
-fn free_bytes(folder: &Path) -> Option<u64> {
-    let there = nix::sys::statvfs::statvfs(folder).ok()?;
-    Some(there.blocks_available() as u64 * there.fragment_size() as u64)
+fn free_bytes(dir: &Path) -> Option<u64> {
+    let stats = nix::sys::statvfs::statvfs(dir).ok()?;
+    Some(stats.blocks_available() as u64 * stats.fragment_size() as u64)
 }
 
 #[cfg(not(unix))]
@@ -65,11 +65,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_disk_is_told_of() {
-        assert_eq!(judge("fine".into(), SLOW), Ok("fine".into()));
-        let wrong = judge("fine".into(), SLOW * 2).unwrap_err();
-        assert!(wrong.contains("faster disk"), "{wrong}");
-        let folder = tempfile::tempdir().unwrap();
-        assert!(time_write(folder.path()).unwrap() > Duration::ZERO);
+    fn reports_slow_disk() {
+        assert_eq!(check_latency("fine".into(), SLOW), Ok("fine".into()));
+        let problem = check_latency("fine".into(), SLOW * 2).unwrap_err();
+        assert!(problem.contains("faster disk"), "{problem}");
+        let dir = tempfile::tempdir().unwrap();
+        assert!(time_write(dir.path()).unwrap() > Duration::ZERO);
     }
 }

@@ -1,4 +1,4 @@
-//! Looks for what keeps a node of this machine from working, or makes it slow.
+//! `check`: finds problems that would stop or slow down a node on this machine.
 
 mod disk;
 mod nodes;
@@ -17,69 +17,72 @@ use crate::cli::failure::{Exit, Failure};
 use crate::cli::output;
 use crate::cli::system::secret;
 
-/// What came of one check: what was found, or what is wrong and what to do.
-type Found = Result<String, String>;
+/// The result of one check: a description, or a problem and its remedy.
+type Finding = Result<String, String>;
 
 /// Checks the disk, the cluster's nodes, the port for a node of this machine, and the secret.
 pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
-    let file = args.reach.secret_file.as_deref();
+    let file = args.connection.secret_file.as_deref();
     let (secret, weakness) = match file {
         Some(file) => {
             let (secret, weakness) = secret::inspect(file).await?;
             (Some(secret), weakness)
         }
-        None => (oneshot::secret_of(&args.reach).await?, None),
+        None => (oneshot::read_secret(&args.connection).await?, None),
     };
-    let mut findings = vec![("disk".to_owned(), disk::check(folder(&args)))];
-    findings.extend(nodes::check(&args.reach, &secret).await);
+    let mut findings = vec![("disk".to_owned(), disk::check(data_dir(&args)))];
+    findings.extend(nodes::check(&args.connection, &secret).await);
     findings.push(("port".to_owned(), check_port(&args.listen).await));
-    let of_secret = match args.reach.ticket.as_ref().filter(|_| secret.is_some()).map(|given| &given.open) {
-        Some(Some(file)) => {
-            Err(format!("{} can be read by other users: chmod 600 prevents that", file.display()))
-        }
-        Some(None) => Ok("the ticket has one".to_owned()),
-        None => check_secret(file, weakness, &args.listen),
-    };
-    findings.push(("secret".to_owned(), of_secret));
+    let secret_finding =
+        match args.connection.ticket.as_ref().filter(|_| secret.is_some()).map(|given| &given.exposed_file) {
+            Some(Some(file)) => {
+                Err(format!("{} is readable by other users: run chmod 600 on the file", file.display()))
+            }
+            Some(None) => Ok("provided by the ticket".to_owned()),
+            None => check_secret(file, weakness, &args.listen),
+        };
+    findings.push(("secret".to_owned(), secret_finding));
     for (what, found) in &findings {
-        let (is_fine, text) = (found.is_ok(), found.as_ref().unwrap_or_else(|why| why));
+        let (is_ok, text) = (found.is_ok(), found.as_ref().unwrap_or_else(|why| why));
         output::line(&match args.json {
-            true => json!({ "check": what, "ok": is_fine, "detail": text }).to_string(),
-            false => format!("{:<5}  {what}: {text}", if is_fine { "ok" } else { "wrong" }),
+            true => json!({ "check": what, "ok": is_ok, "detail": text }).to_string(),
+            false => format!("{:<5}  {what}: {text}", if is_ok { "ok" } else { "wrong" }),
         })?;
     }
     Ok(if findings.iter().all(|(_, found)| found.is_ok()) { Exit::Done } else { Exit::Error })
 }
 
-/// The folder that has, or would get, the data.
-fn folder(args: &CheckArgs) -> Option<PathBuf> {
-    let cluster = args.reach.name().unwrap_or("default");
+/// The data directory, which need not exist yet.
+fn data_dir(args: &CheckArgs) -> Option<PathBuf> {
+    let cluster = args.connection.name().unwrap_or("default");
     args.data.clone().or_else(|| data_folder(cluster, Seat::new(1)?))
 }
 
-/// Checks whether a node could listen there, or does.
-async fn check_port(listen: &str) -> Found {
+/// Checks that the address is free or used by a node.
+async fn check_port(listen: &str) -> Finding {
     match TcpListener::bind(listen).await {
         Ok(_) => Ok(format!("{listen} is free")),
         Err(error) if error.kind() == ErrorKind::AddrInUse => match nodes::is_node(listen).await {
-            true => Ok(format!("a node listens at {listen}")),
+            true => Ok(format!("a node is listening on {listen}")),
             false => Err(format!(
-                "another program listens at {listen}: end it, or let the node listen elsewhere with --listen"
+                "another program is listening on {listen}; stop it, or choose another address with --listen"
             )),
         },
-        Err(error) => Err(format!("no node can listen at {listen}: {error}; --listen says where it is to")),
+        Err(error) => {
+            Err(format!("cannot listen on {listen}: {error}; choose another address with --listen"))
+        }
     }
 }
 
-fn check_secret(file: Option<&Path>, weakness: Option<String>, listen: &str) -> Found {
+fn check_secret(file: Option<&Path>, weakness: Option<String>, listen: &str) -> Finding {
     match (file, weakness) {
         (Some(file), Some(weakness)) => Err(format!("{} {weakness}", file.display())),
-        (Some(file), None) => Ok(format!("nothing is wrong with {}", file.display())),
+        (Some(file), None) => Ok(format!("no problems found with {}", file.display())),
         (None, _) if ticket::is_loopback(listen) => {
-            Ok("there is none, and a node that this machine alone can reach needs none".to_owned())
+            Ok("not set; a node on a loopback address needs none".to_owned())
         }
         (None, _) => Err(format!(
-            "a node that listens at {listen} needs one: write 32 random bytes to a file, and name it with --secret-file"
+            "required to listen on {listen}; write 32 random bytes to a file and pass it with --secret-file"
         )),
     }
 }

@@ -1,4 +1,4 @@
-//! Whether this machine reaches the cluster's nodes, and how these are.
+//! Checks that the cluster's nodes are reachable and healthy.
 
 use std::time::{Duration, SystemTime};
 
@@ -9,42 +9,43 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::Found;
-use crate::cli::args::Reach;
+use super::Finding;
+use crate::cli::args::ConnectionArgs;
 use crate::cli::client::oneshot;
 use crate::cli::tools::ticket;
 
 /// How long a node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Clocks that differ by more than this are worth a word: deadlines of keys go by them.
-const APART: Duration = Duration::from_secs(5);
+/// A larger clock skew is reported, because key expiry depends on the clocks.
+const MAX_SKEW: Duration = Duration::from_secs(5);
 
-/// Checks the addresses that were typed, or else the usual ones; then those that the cluster's members have announced, and
-/// whether each seat can be reached at any of them.
-pub(super) async fn check(reach: &Reach, secret: &Option<Secret>) -> Vec<(String, Found)> {
-    let typed = oneshot::addresses(reach);
-    let mut all = check_all(reach, secret, &typed, !reach.at.is_empty()).await;
+/// Checks the given or default addresses, then those that the members announce, and finally that every seat is
+/// reachable.
+pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) -> Vec<(String, Finding)> {
+    let given = oneshot::addresses(connection);
+    let mut all = check_all(connection, secret, &given, !connection.at.is_empty()).await;
     if all.is_empty() {
-        let why = format!("none answers at {}: start one, or say where with --at", typed.join(", "));
+        let why =
+            format!("no node answered at {}; start one, or give its address with --at", given.join(", "));
         return vec![("nodes".to_owned(), Err(why))];
     }
-    let Some((status, announced)) = link(reach, secret, &typed).await else { return all };
-    let typed: Vec<&str> = typed.iter().filter_map(|address| plain(address)).collect();
-    let others = announced.iter().filter_map(|address| plain(address)).filter(|other| !typed.contains(other));
-    let others = ticket::of_use(others.map(str::to_owned).collect());
-    // A member may have been elsewhere before, or have an address that is of use on its own machine alone.
-    all.extend(check_all(reach, secret, &others, false).await);
+    let Some((status, announced)) = connect_to_seats(connection, secret, &given).await else { return all };
+    let given: Vec<&str> = given.iter().filter_map(|address| plain(address)).collect();
+    let others = announced.iter().filter_map(|address| plain(address)).filter(|other| !given.contains(other));
+    let others = ticket::shareable(others.map(str::to_owned).collect());
+    // An announced address may be stale, or valid only on the member's own machine.
+    all.extend(check_all(connection, secret, &others, false).await);
     let mut missing = missing_seats(&status);
     if !missing.is_empty() && announced.iter().any(|address| address.starts_with('/')) {
-        // Members may link over libp2p alone.
-        let Some((status, _)) = link(reach, secret, &announced).await else { return all };
+        // Members may be reachable only over libp2p.
+        let Some((status, _)) = connect_to_seats(connection, secret, &announced).await else { return all };
         missing = missing_seats(&status);
     }
     let found = match missing.is_empty() {
-        true => Ok(format!("this machine reaches all {}", status.cluster_size)),
+        true => Ok(format!("all {} are reachable from this machine", status.cluster_size)),
         false => Err(format!(
-            "this machine does not reach {}: start a node there, or see whether a firewall is between",
+            "this machine cannot reach {}; start the missing nodes, or check the firewall",
             missing.join(" and ")
         )),
     };
@@ -52,135 +53,139 @@ pub(super) async fn check(reach: &Reach, secret: &Option<Secret>) -> Vec<(String
     all
 }
 
-/// What is found at each of these addresses. Unless a node has to be there, one at which nothing answers is left out.
+/// Checks each address. Unless `required` is set, addresses that accept no connection are omitted.
 async fn check_all(
-    reach: &Reach,
+    connection: &ConnectionArgs,
     secret: &Option<Secret>,
     addresses: &[String],
-    has_to_be: bool,
-) -> Vec<(String, Found)> {
+    required: bool,
+) -> Vec<(String, Finding)> {
     let each = addresses.iter().map(async |address| {
         let found = match connect(address).await {
-            Err(_) if !has_to_be => return None,
+            Err(_) if !required => return None,
             Err(why) => Err(why),
-            Ok(()) => check_node(reach, secret, address).await,
+            Ok(()) => check_node(connection, secret, address).await,
         };
         Some((address.clone(), found))
     });
     join_all(each).await.into_iter().flatten().collect()
 }
 
-/// The host and the port of an address at which a node speaks HTTP without TLS.
+/// The `host:port` of an address that serves HTTP without TLS.
 fn plain(address: &str) -> Option<&str> {
     Some(address.strip_prefix("ws://").unwrap_or(address)).filter(|plain| !plain.contains('/'))
 }
 
-/// Whether something listens at an address, as far as that can be told without its protocol.
+/// Checks that a plain address accepts TCP connections. Other addresses always pass.
 async fn connect(address: &str) -> Result<(), String> {
     let Some(plain) = plain(address) else { return Ok(()) };
-    let connected = timeout(PATIENCE, TcpStream::connect(plain)).await;
+    let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(plain)).await;
     let connected =
-        connected.map_err(|_| format!("nothing answers within {PATIENCE:?}: is a firewall between?"))?;
+        connected.map_err(|_| format!("no response within {PROBE_TIMEOUT:?}; check the firewall"))?;
     connected.map(drop).map_err(|error| format!("cannot connect: {error}"))
 }
 
-/// Joins at one address alone, and asks how the cluster is.
-async fn check_node(reach: &Reach, secret: &Option<Secret>, address: &str) -> Found {
+/// Joins through one address and checks the cluster's status and the node's clock.
+async fn check_node(connection: &ConnectionArgs, secret: &Option<Secret>, address: &str) -> Finding {
     let one = [address.to_owned()];
     let node =
-        oneshot::observer_with(reach, secret.clone(), &one).await.map_err(|failure| failure.message)?;
+        oneshot::observer_with(connection, secret.clone(), &one).await.map_err(|failure| failure.message)?;
     let status = tokio::select! {
-        status = node.cluster().status().timeout(PATIENCE) => status.map_err(|error| error.to_string()),
+        status = node.cluster().status().timeout(PROBE_TIMEOUT) => status.map_err(|error| error.to_string()),
         refused = node.cluster().refused() => Err(refused.to_string()),
     };
-    timeout(PATIENCE, node.leave()).await.ok();
+    timeout(PROBE_TIMEOUT, node.leave()).await.ok();
     let found = describe(&status?)?;
     let clock = match plain(address) {
-        Some(plain) => clock_of(plain).await,
+        Some(plain) => remote_time(plain).await,
         None => None,
     };
-    with_clock(found, clock.map(distance))
+    check_skew(found, clock.map(clock_skew))
 }
 
-/// Adds how far a node's clock and that of this machine are apart, if that is too much.
-fn with_clock(found: String, apart: Option<Duration>) -> Found {
-    match apart {
-        Some(apart) if apart > APART => Err(format!(
-            "{found}; its clock and that of this machine are {} s apart: let both follow a time server",
-            apart.as_secs()
+/// Turns a finding into a problem if the clock skew is too large.
+fn check_skew(found: String, skew: Option<Duration>) -> Finding {
+    match skew {
+        Some(skew) if skew > MAX_SKEW => Err(format!(
+            "{found}; its clock differs from this machine's by {} s; synchronise both with a time server",
+            skew.as_secs()
         )),
         _ => Ok(found),
     }
 }
 
-fn describe(status: &Status) -> Found {
-    let found = format!("{status} of the cluster {:?}", status.cluster);
+fn describe(status: &Status) -> Finding {
+    let found = format!("{status} in cluster {:?}", status.cluster);
     match status.quorum {
         true => Ok(found),
         false if status.up() >= status.needed() => {
             Err(format!("{found}: enough seats are up, but they cannot vote yet; see their logs"))
         }
-        false => Err(format!("{found}: start more of its nodes, or see which of them it cannot reach")),
+        false => Err(format!("{found}: start more nodes, or check the connections between them")),
     }
 }
 
-/// Links to all seats, as far as this machine can. Gives how the cluster is by these links, and the addresses that its members
-/// have announced; nothing if there is no link.
-async fn link(reach: &Reach, secret: &Option<Secret>, addresses: &[String]) -> Option<(Status, Vec<String>)> {
-    let node = oneshot::observer_with(reach, secret.clone(), addresses).await.ok()?;
+/// Connects to as many seats as possible. Returns the resulting status and the announced addresses, or `None` if no
+/// seat is reachable.
+async fn connect_to_seats(
+    connection: &ConnectionArgs,
+    secret: &Option<Secret>,
+    addresses: &[String],
+) -> Option<(Status, Vec<String>)> {
+    let node = oneshot::observer_with(connection, secret.clone(), addresses).await.ok()?;
     let (mut statuses, mut last) = (node.cluster().statuses(), None);
-    let linking = async {
+    let connecting = async {
         while let Some(status) = statuses.next().await {
             if missing_seats(last.insert(status)).is_empty() {
                 break;
             }
         }
     };
-    timeout(PATIENCE, linking).await.ok();
+    timeout(PROBE_TIMEOUT, connecting).await.ok();
     let announced = node.known_addresses();
-    timeout(PATIENCE, node.leave()).await.ok();
+    timeout(PROBE_TIMEOUT, node.leave()).await.ok();
     last.filter(|status| status.up() > 0).map(|status| (status, announced))
 }
 
-/// The seats to which there is no link.
+/// The seats that are not connected.
 fn missing_seats(status: &Status) -> Vec<String> {
     let seats = status.seats.iter().filter(|seat| matches!(seat.state, SeatState::Lost | SeatState::Empty));
     seats.map(|seat| seat.seat.to_string()).collect()
 }
 
-fn distance(other: SystemTime) -> Duration {
+fn clock_skew(other: SystemTime) -> Duration {
     let now = SystemTime::now();
     now.duration_since(other).or_else(|_| other.duration_since(now)).unwrap_or_default()
 }
 
-/// The time that a node's HTTP answers with.
-async fn clock_of(address: &str) -> Option<SystemTime> {
-    let answer = ask(address, "/healthz").await?;
-    let date = answer.lines().find_map(|line| {
+/// Reads a node's clock from its HTTP `Date` header.
+async fn remote_time(address: &str) -> Option<SystemTime> {
+    let response = http_get(address, "/healthz").await?;
+    let date = response.lines().find_map(|line| {
         let (name, value) = line.split_once(':')?;
         name.eq_ignore_ascii_case("date").then(|| value.trim())
     })?;
     httpdate::parse_http_date(date).ok()
 }
 
-/// Whether it is a node that listens there.
+/// Whether the listener at `address` is a PaxosKV node.
 pub(super) async fn is_node(address: &str) -> bool {
-    ask(address, "/readyz").await.is_some_and(|answer| answer.contains("[quorum:"))
+    http_get(address, "/readyz").await.is_some_and(|response| response.contains("[quorum:"))
 }
 
-/// What is answered over HTTP, with its headers.
-async fn ask(address: &str, path: &str) -> Option<String> {
-    let asking = async {
+/// Returns the response to a GET request, including its headers.
+async fn http_get(address: &str, path: &str) -> Option<String> {
+    let exchange = async {
         let mut stream = TcpStream::connect(address).await.ok()?;
-        // Nodes know their machine by its IP address, and not by each of its names.
+        // A node accepts its IP address as the host, but not every name of its machine.
         let host = stream.peer_addr().ok()?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await.ok()?;
-        let mut answer = String::new();
-        stream.take(4096).read_to_string(&mut answer).await.ok()?;
-        Some(answer)
+        let mut response = String::new();
+        stream.take(4096).read_to_string(&mut response).await.ok()?;
+        Some(response)
     };
-    timeout(PATIENCE, asking).await.ok()?
+    timeout(PROBE_TIMEOUT, exchange).await.ok()?
 }
 
 #[cfg(test)]
@@ -188,12 +193,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clocks_that_differ_are_told_of() {
-        for apart in [None, Some(Duration::ZERO), Some(APART)] {
-            assert_eq!(with_clock("fine".into(), apart), Ok("fine".into()));
+    fn reports_clock_skew() {
+        for skew in [None, Some(Duration::ZERO), Some(MAX_SKEW)] {
+            assert_eq!(check_skew("fine".into(), skew), Ok("fine".into()));
         }
-        let wrong = with_clock("fine".into(), Some(APART + Duration::from_secs(60))).unwrap_err();
-        assert!(wrong.contains("s apart") && wrong.contains("time server"), "{wrong}");
-        assert_eq!(distance(SystemTime::now() + Duration::from_secs(3600)).as_secs().div_ceil(60), 60);
+        let problem = check_skew("fine".into(), Some(MAX_SKEW + Duration::from_secs(60))).unwrap_err();
+        assert!(problem.contains("by 65 s") && problem.contains("time server"), "{problem}");
+        assert_eq!(clock_skew(SystemTime::now() + Duration::from_secs(3600)).as_secs().div_ceil(60), 60);
     }
 }

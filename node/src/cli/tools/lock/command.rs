@@ -1,4 +1,4 @@
-//! The command that runs while a lock is held.
+//! The child process that runs under the lock.
 
 use std::ffi::OsString;
 use std::io;
@@ -10,45 +10,44 @@ use tokio::process::{Child, Command};
 use super::signals::Received;
 use crate::cli::failure::{Exit, Failure};
 
-/// A command that runs.
+/// A running command. Dropping it kills the process.
 pub(super) struct Running(Child);
 
 impl Running {
     /// Starts the command with this environment variable.
     pub(super) fn start(command: &[OsString], variable: (&str, String)) -> Result<Self, Failure> {
-        let (program, arguments) =
-            command.split_first().ok_or_else(|| Failure::error("there is no command"))?;
-        let mut command = prepared(program);
+        let (program, arguments) = command.split_first().ok_or_else(|| Failure::error("no command given"))?;
+        let mut command = build_command(program);
         command.args(arguments).env(variable.0, variable.1).kill_on_drop(true);
         command.spawn().map(Self).map_err(|error| cannot_run(program, &error))
     }
 
-    /// Waits for its end; the result is the exit status, as a shell would have it.
-    pub(super) async fn ended(&mut self) -> io::Result<i32> {
-        self.0.wait().await.map(code)
+    /// Waits for the command to exit, and returns its status as a shell would.
+    pub(super) async fn wait(&mut self) -> io::Result<i32> {
+        self.0.wait().await.map(exit_code)
     }
 
-    /// Makes it end: at once, unless there is time to ask it first.
-    pub(super) async fn end(&mut self, time: Duration) {
+    /// Asks the command to exit, and kills it after `time`. If `time` is zero, kills it immediately.
+    pub(super) async fn terminate(&mut self, time: Duration) {
         if !time.is_zero() {
-            self.ask_to_end();
+            self.request_exit();
             if tokio::time::timeout(time, self.0.wait()).await.is_ok() {
                 return;
             }
         }
-        // This fails where the command has just ended by itself.
+        // This fails if the command has just exited.
         self.0.kill().await.ok();
     }
 
-    /// Passes a signal on, unless the command has it already.
-    pub(super) fn pass_on(&mut self, received: Received) {
-        if !received.was_for_all {
+    /// Forwards a signal, unless the command has already received it.
+    pub(super) fn forward(&mut self, received: Received) {
+        if !received.sent_to_group {
             self.signal(received.number);
         }
     }
 
     #[cfg(unix)]
-    fn ask_to_end(&mut self) {
+    fn request_exit(&mut self) {
         self.signal(nix::sys::signal::Signal::SIGTERM as i32);
     }
 
@@ -57,7 +56,7 @@ impl Running {
         use nix::sys::signal::{Signal, kill};
         use nix::unistd::Pid;
 
-        // A child has a process id until its end was waited for.
+        // The child has a process ID until it is reaped.
         let pid = self.0.id().and_then(|id| i32::try_from(id).ok());
         if let (Some(pid), Ok(signal)) = (pid, Signal::try_from(number)) {
             kill(Pid::from_raw(pid), signal).ok();
@@ -65,48 +64,48 @@ impl Running {
     }
 
     #[cfg(not(unix))]
-    fn ask_to_end(&mut self) {
+    fn request_exit(&mut self) {
         self.0.start_kill().ok();
     }
 
     #[cfg(not(unix))]
     fn signal(&mut self, _: i32) {
-        self.ask_to_end();
+        self.request_exit();
     }
 }
 
-/// The failure to run a command, with the status that a shell has for it.
+/// Converts a spawn error, with the exit status that a shell would use.
 fn cannot_run(program: &OsString, error: &io::Error) -> Failure {
     let exit = if error.kind() == io::ErrorKind::NotFound { Exit::NoCommand } else { Exit::CannotRun };
     Failure::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
 }
 
 #[cfg(unix)]
-fn code(status: ExitStatus) -> i32 {
+fn exit_code(status: ExitStatus) -> i32 {
     use std::os::unix::process::ExitStatusExt;
     status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(Exit::Error as i32)
 }
 
 #[cfg(not(unix))]
-fn code(status: ExitStatus) -> i32 {
+fn exit_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or(Exit::Error as i32)
 }
 
 #[cfg(not(target_os = "linux"))]
-fn prepared(program: &OsString) -> Command {
+fn build_command(program: &OsString) -> Command {
     Command::new(program)
 }
 
-/// On Linux a process can ask to end with its parent. Only the process itself can ask for that, so this program is started
-/// once more, asks, and becomes the command.
+/// On Linux, a process can request to be killed when its parent exits, but only for itself. So this binary is run again
+/// with `become`, which makes the request and then executes the command.
 #[cfg(target_os = "linux")]
-fn prepared(program: &OsString) -> Command {
+fn build_command(program: &OsString) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0("paxoskv").args(["become", &std::process::id().to_string(), "--"]).arg(program);
     command
 }
 
-/// Becomes the command, and ends with the process of that number, whatever ends it. Returns where that fails.
+/// Replaces this process with the command, which is killed when `parent` exits for any reason. Returns only on failure.
 #[cfg(target_os = "linux")]
 pub(crate) fn become_command(parent: i32, command: &[OsString]) -> Failure {
     use std::os::unix::process::CommandExt;
@@ -116,17 +115,19 @@ pub(crate) fn become_command(parent: i32, command: &[OsString]) -> Failure {
     use nix::unistd::getppid;
 
     let Some((program, arguments)) = command.split_first() else {
-        return Failure::error("there is no command");
+        return Failure::error("no command given");
     };
     if let Err(error) = set_pdeathsig(Signal::SIGKILL) {
-        return Failure::error(format!("the command would go on without the lock: {error}"));
+        return Failure::error(format!(
+            "cannot ensure that the command is killed when the lock's process exits: {error}"
+        ));
     }
-    // It may have ended before that.
+    // The parent may have exited before the request.
     if getppid().as_raw() != parent {
-        return Failure::error("the lock's process has ended already");
+        return Failure::error("the lock's process has already exited");
     }
     if let Err(error) = super::signals::unblock() {
-        return Failure::error(format!("no signal would reach the command: {error}"));
+        return Failure::error(format!("cannot unblock signals for the command: {error}"));
     }
     cannot_run(program, &std::process::Command::new(program).args(arguments).exec())
 }

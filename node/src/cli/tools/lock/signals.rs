@@ -1,15 +1,15 @@
-//! The signals that would end this process alone: its command has to hear of each of them, once.
+//! Catches terminating signals, so that the command receives each exactly once.
 
-/// A signal that this process was sent.
+/// A signal received by this process.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Received {
     pub(super) number: i32,
-    /// Whether the command was sent it, too, as all processes in the foreground of a terminal are by Ctrl-C, and when it is closed.
-    pub(super) was_for_all: bool,
+    /// Whether the command received it too. A terminal sends Ctrl-C and hang-ups to the whole foreground group.
+    pub(super) sent_to_group: bool,
 }
 
 impl Received {
-    /// The exit status of a process that ends by it.
+    /// The exit status of a process terminated by this signal.
     pub(super) fn status(self) -> i32 {
         128 + self.number
     }
@@ -18,10 +18,9 @@ impl Received {
 #[cfg(unix)]
 use nix::sys::signal::Signal;
 
-/// Those that end a process and can be caught. After SIGKILL, and after signals that nobody sends, the system ends the command,
-/// where it can.
+/// The terminating signals to catch. After any other, such as SIGKILL, the kernel kills the command on Linux.
 #[cfg(unix)]
-const ENDING: [Signal; 7] = [
+const TERMINATING: [Signal; 7] = [
     Signal::SIGHUP,
     Signal::SIGINT,
     Signal::SIGQUIT,
@@ -31,7 +30,7 @@ const ENDING: [Signal; 7] = [
     Signal::SIGTERM,
 ];
 
-/// Linux says who has sent a signal.
+/// Linux reports the sender of a signal.
 #[cfg(target_os = "linux")]
 mod system {
     use futures::StreamExt;
@@ -41,16 +40,16 @@ mod system {
     use nix::sys::signalfd::{SfdFlags, SignalFd};
     use nix::unistd::{getpid, getsid};
 
-    use super::{ENDING, Received};
+    use super::{Received, TERMINATING};
 
     pub(in super::super) struct Signals(UnboundedReceiver<Received>);
 
     impl Signals {
-        /// To be called before there are other threads: each has to block these signals, and inherits that.
+        /// Call this before spawning threads: every thread must block these signals, and inherits the mask.
         pub(super) fn listen() -> std::io::Result<Self> {
-            // Those that are ignored, as by `nohup`, stay so, here and in the command.
+            // Ignored signals, as under `nohup`, stay ignored here and in the command.
             let ignored = std::fs::read_to_string("/proc/self/status").map_or(0, |status| ignored(&status));
-            let wanted = ENDING.into_iter().filter(|signal| ignored >> (*signal as i32 - 1) & 1 == 0);
+            let wanted = TERMINATING.into_iter().filter(|signal| ignored >> (*signal as i32 - 1) & 1 == 0);
             let mask: SigSet = wanted.collect();
             mask.thread_block()?;
             let signals = SignalFd::with_flags(&mask, SfdFlags::SFD_CLOEXEC)?;
@@ -79,24 +78,24 @@ mod system {
         }
     }
 
-    /// Lets signals through again, before this process becomes another program: it would inherit that they are blocked.
+    /// Unblocks the signals before `exec`, because the command would inherit the mask.
     pub(in super::super) fn unblock() -> nix::Result<()> {
-        SigSet::from_iter(ENDING).thread_unblock()
+        SigSet::from_iter(TERMINATING).thread_unblock()
     }
 
-    /// The terminal's signals come from the kernel, and all others from processes.
+    /// Signals from the terminal are sent by the kernel; all others by processes.
     fn received(number: u32, code: i32) -> Received {
         let number = i32::try_from(number).unwrap_or(Signal::SIGTERM as i32);
-        let is_for_all = match Signal::try_from(number) {
+        let targets_group = match Signal::try_from(number) {
             Ok(Signal::SIGINT | Signal::SIGQUIT) => true,
-            // A terminal that is closed sends it to the leader of its session alone, and to the others when that has ended.
+            // On a hang-up only the session leader is signalled. The others are signalled when it exits.
             Ok(Signal::SIGHUP) => getsid(None) != Ok(getpid()),
             _ => false,
         };
-        Received { number, was_for_all: is_for_all && code == nix::libc::SI_KERNEL }
+        Received { number, sent_to_group: targets_group && code == nix::libc::SI_KERNEL }
     }
 
-    /// The signals that a process ignores, by bits, from what the system says about it.
+    /// Parses the mask of ignored signals from `/proc/self/status`.
     fn ignored(status: &str) -> u64 {
         let bits = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
         bits.and_then(|bits| u64::from_str_radix(bits.trim(), 16).ok()).unwrap_or(0)
@@ -107,7 +106,7 @@ mod system {
         use super::*;
 
         #[test]
-        fn what_is_ignored_is_found() {
+        fn parses_ignored_signals() {
             assert_eq!(ignored("Name:\tx\nSigIgn:\t0000000000001001\nSigCgt:\t0000000000000002\n"), 0x1001);
             assert_eq!(ignored(""), 0);
         }
@@ -122,7 +121,7 @@ mod system {
     use nix::unistd::{getpgrp, tcgetpgrp};
     use tokio::signal::unix::{SignalKind, signal};
 
-    use super::{ENDING, Received};
+    use super::{Received, TERMINATING};
 
     pub(in super::super) struct Signals(SelectAll<futures::stream::BoxStream<'static, i32>>);
 
@@ -135,15 +134,15 @@ mod system {
                 });
                 Ok(all.boxed())
             };
-            Ok(Self(select_all(ENDING.into_iter().map(listen).collect::<std::io::Result<Vec<_>>>()?)))
+            Ok(Self(select_all(TERMINATING.into_iter().map(listen).collect::<std::io::Result<Vec<_>>>()?)))
         }
 
-        /// The next signal. In the foreground of a terminal it is taken for one that was typed there.
+        /// Waits for the next signal. In the foreground, SIGINT and SIGQUIT are assumed to come from the terminal.
         pub(in super::super) async fn next(&mut self) -> Received {
             let Some(number) = self.0.next().await else { return std::future::pending().await };
             let is_typed = number == Signal::SIGINT as i32 || number == Signal::SIGQUIT as i32;
             let terminal = std::fs::File::open("/dev/tty").ok().and_then(|tty| tcgetpgrp(tty).ok());
-            Received { number, was_for_all: is_typed && terminal == Some(getpgrp()) }
+            Received { number, sent_to_group: is_typed && terminal == Some(getpgrp()) }
         }
     }
 }
@@ -164,7 +163,7 @@ mod system {
             if tokio::signal::ctrl_c().await.is_err() {
                 std::future::pending::<()>().await;
             }
-            Received { number: 2, was_for_all: true }
+            Received { number: 2, sent_to_group: true }
         }
     }
 }
@@ -173,7 +172,7 @@ pub(super) use system::Signals;
 #[cfg(target_os = "linux")]
 pub(super) use system::unblock;
 
-/// Receives signals from now on, which then no longer end the process.
+/// Installs the handlers. From then on, these signals no longer terminate the process.
 pub(super) fn listen() -> std::io::Result<Signals> {
     Signals::listen()
 }

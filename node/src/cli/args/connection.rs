@@ -1,4 +1,4 @@
-//! Where a command finds the cluster.
+//! Options for connecting to a cluster.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use clap::Args;
 use super::parse::{GivenTicket, sizes, ticket};
 
 #[derive(Args, Clone, Debug)]
-pub(crate) struct Reach {
+pub(crate) struct ConnectionArgs {
     /// A node: host:port, ws://…, wss://… or a multiaddr; repeatable [default: from the ticket, or local ports from
     /// 7401]
     #[arg(long, env = "PAXOSKV_AT", value_name = "ADDR", value_delimiter = ',')]
@@ -31,8 +31,8 @@ pub(crate) struct Reach {
     pub(crate) session_grace: Option<Duration>,
 }
 
-impl Reach {
-    /// The cluster's name, if it was said in any way.
+impl ConnectionArgs {
+    /// The cluster name from `--ticket` or `--cluster`.
     pub(crate) fn name(&self) -> Option<&str> {
         self.ticket.as_ref().map(|given| given.ticket.cluster.as_str()).or(self.cluster.as_deref())
     }
