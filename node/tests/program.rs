@@ -292,10 +292,13 @@ fn a_check_looks_at_the_port_and_the_secret() {
     let (taken, free) = (holder.local_addr().unwrap().to_string(), free_address());
     for (options, findings) in [
         (&["--listen", &free] as &[_], [format!("ok     port: {free} is free"), "ok     secret: ".into()]),
-        (&["--listen", &taken], ["wrong  port: another program listens".into(), "ok     secret: ".into()]),
+        (
+            &["--listen", &taken],
+            ["wrong  port: another program is listening".into(), "ok     secret: ".into()],
+        ),
         (
             &["--listen", "0.0.0.0:0"],
-            ["ok     port: ".into(), "wrong  secret: a node that listens at 0.0.0.0:0 needs one".into()],
+            ["ok     port: ".into(), "wrong  secret: required to listen on 0.0.0.0:0".into()],
         ),
         (
             &["--listen", &free, "--secret-file", &secret],

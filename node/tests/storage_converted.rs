@@ -78,11 +78,11 @@ fn a_redb_store_that_was_used_again_after_its_conversion_is_converted_again() {
 fn a_redb_store_that_an_older_program_has_made_anew_is_refused() {
     let dir = converted_and_still_there(1);
     let error = LogStorage::open(dir.path()).unwrap_err().to_string();
-    assert!(error.contains("later snapshot beside it"), "{error}");
+    assert!(error.contains("newer snapshot next to it"), "{error}");
     assert!(dir.path().join("store.redb").exists());
     // Also where the log has gone on.
     let dir = tempfile::tempdir().unwrap();
     open_and_load(dir.path()).unwrap();
     old_store(dir.path(), 1, (b"key", &sealed(b"key", b"value")));
-    assert!(LogStorage::open(dir.path()).unwrap_err().to_string().contains("there is a log beside it"));
+    assert!(LogStorage::open(dir.path()).unwrap_err().to_string().contains("there is a log next to it"));
 }

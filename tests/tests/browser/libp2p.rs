@@ -182,7 +182,7 @@ fn a_ticket_is_all_that_a_tab_needs(kind: Kind) {
     let cut = &printed.line()[..30];
     let thrown = tab.attempt("await paxos.join({ ticket: given })", json!(cut)).unwrap_err();
     assert_eq!(thrown.code.as_deref(), Some("InvalidArgument"), "{thrown}");
-    assert!(thrown.message.contains("copy all of the line"), "{thrown}");
+    assert!(thrown.message.contains("copy the whole line"), "{thrown}");
     let small = browser.tab(&site);
     let thrown = small.attempt("await paxos.join({ ticket: given })", json!(printed.line())).unwrap_err();
     assert!(thrown.message.contains("paxoskv/libp2p"), "{thrown}");

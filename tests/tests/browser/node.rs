@@ -41,7 +41,7 @@ fn a_person_puts_erases_and_locks(kind: Kind) {
     two.fill("#key", "config/theme");
     two.fill("#value", "light");
     two.click("#put");
-    two.shows("#result", "It was put before: config/theme is dark, token 0");
+    two.shows("#result", "Already set: config/theme is dark, token 0");
     two.click("#keys button");
     two.shows("#result", "config/theme is erased");
     // A text that looks like a number is told from one.
@@ -53,7 +53,7 @@ fn a_person_puts_erases_and_locks(kind: Kind) {
     one.shows("#result", "This page holds printer with token 0");
     two.fill("#lock-name", "printer");
     two.click("#lock");
-    two.shows("#result", "another holds the lock");
+    two.shows("#result", "the lock \"printer\" is already held");
     one.click("#locks button");
     one.shows("#result", "printer is released");
     two.click("#lock");
@@ -70,7 +70,7 @@ fn a_person_puts_erases_and_locks(kind: Kind) {
 
     cluster.kill(2);
     one.shows("#quorum", "2 of 3 seats are up: a quorum");
-    two.shows("#quorum", "this node does not answer");
+    two.shows("#quorum", "this node is not responding");
 }
 
 fn a_page_asks_for_the_pass_that_it_needs(kind: Kind) {

@@ -69,9 +69,9 @@ fn keys_are_put_read_erased_and_watched(kind: Kind) {
     one.shows(&cell("leader", ".lease"), "until erased");
     two.shows(&cell("leader", ".shown"), "anna");
     put(&two, "leader", r#"{"name":"bert"}"#);
-    two.shows("#result", "Too late: it is anna, generation 0");
+    two.shows("#result", "Already set: anna, generation 0");
     two.click("#get");
-    two.shows("#result", "It is anna, generation 0");
+    two.shows("#result", "Found: anna, generation 0");
     two.click("#erase");
     two.shows("#result", "leader is erased");
     one.shows(&cell("leader", ".shown"), "vacant");
@@ -100,7 +100,7 @@ fn values_are_shown_as_they_are(kind: Kind) {
     put(&tab, "long", &"so much text ".repeat(30));
     tab.shows("#result", "Won: so much");
     tab.click("#get");
-    tab.shows("#result", "It is so much");
+    tab.shows("#result", "Found: so much");
     let reached = tab.run(
         "const result = document.querySelector('#result');
          return result.scrollHeight <= result.clientHeight || result.tabIndex === 0",
@@ -146,8 +146,8 @@ fn seats_are_changed(kind: Kind) {
     one.shows("#change-outcome", "Done");
     one.fill("#resize-to", "11");
     one.click("#resize-form button");
-    one.shows("#change-outcome", "for a cluster of 11 seats, 6 of those");
-    one.shows("#problems .why", "for a cluster of 11 seats, 6 of those");
+    one.shows("#change-outcome", "cannot resize to 11 seats: 6 of the existing seats");
+    one.shows("#problems .why", "cannot resize to 11 seats: 6 of the existing seats");
     // A tab takes the seat again, with a new store. That may be over before the driver looks.
     two.run(
         "const text = document.querySelector('#quorum-text');
@@ -215,11 +215,11 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     one.shows("#lock-state", "This tab holds printer");
     one.shows("#lock-token", "1");
     two.click("#lock-acquire");
-    two.shows("#lock-state", "Waits for printer");
+    two.shows("#lock-state", "Waiting for printer");
     three.click("#lock-acquire");
-    three.shows("#lock-state", "Waits for printer");
+    three.shows("#lock-state", "Waiting for printer");
     three.click("#lock-release");
-    three.shows("#lock-state", "No longer waits");
+    three.shows("#lock-state", "Stopped waiting");
     one.click("#lock-release");
     one.shows("#lock-state", "printer is released");
     two.shows("#lock-state", "This tab holds printer");
@@ -230,16 +230,16 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
 
     three.fill("#election-value", "clara");
     three.click("#election-campaign");
-    three.shows("#election-state", "This tab is in office, token 0");
+    three.shows("#election-state", "This tab is the leader, token 0");
     one.shows("#election-leader", "clara · 0");
     one.fill("#election-value", "anna");
     one.click("#election-campaign");
-    one.shows("#election-state", "Campaigns for chair");
+    one.shows("#election-state", "Campaigning for chair");
     // The holders of the lock and of the office crash, without a goodbye.
     two.crash();
     three.crash();
     let four = browser.open(&site.page_url("by-hand"));
-    one.shows("#election-state", "This tab is in office, token 1");
+    one.shows("#election-state", "This tab is the leader, token 1");
     four.shows("#election-leader", "anna · 1");
     four.click("#lock-acquire");
     four.shows("#lock-state", "This tab holds printer");
@@ -263,11 +263,11 @@ fn errors_are_shown_with_advice(kind: Kind) {
     alone.shows("#quorum-text", "no quorum: 1 of 3");
     alone.shows("#advice", "Open this page in 1 more tab");
     put(&alone, "k", "v");
-    alone.shows("#result", "Put waits for a quorum");
+    alone.shows("#result", "Put is waiting for a quorum");
     alone.click("#give-up");
-    alone.shows("#result", "Given up");
+    alone.shows("#result", "Cancelled");
     put(&alone, "", "v");
-    alone.shows("#result", "A key is needed");
+    alone.shows("#result", "Enter a key");
     // A seat that does not exist.
     let wrong = browser.open(&format!("{}&seat=9", site.page_url("alone")));
     wrong.shows("#quorum-text", "not in the cluster");

@@ -51,7 +51,7 @@ fn log(data: &Path) -> PathBuf {
 fn a_runtime_without_websockets_is_told_so() {
     let output = member(&["node", "--no-experimental-websocket"], &["demo", "1", "ws://127.0.0.1:1"]);
     let printed = String::from_utf8_lossy(&output.stderr);
-    assert!(printed.contains("there are no WebSockets here"), "{printed}");
+    assert!(printed.contains("WebSocket is not available"), "{printed}");
 }
 
 #[test]

@@ -175,7 +175,7 @@ fn what_is_left_of_a_cluster_without_a_quorum_becomes_a_new_one() {
 
     let restored = run(&["restore", "--from-stores", &old, "--data", &data]);
     assert_eq!(restored.status, Some(0), "{restored:?}");
-    assert!(restored.err[0].contains("1 of 3 seats are no quorum"), "{restored:?}");
+    assert!(restored.err[0].contains("1 of 3 seats are not a quorum"), "{restored:?}");
     cluster.start_by(&cluster.arguments(1).with("--data", &data));
     assert_eq!(cluster.run(1, &["put", "kept", "2"]).done().line(), "1");
 }

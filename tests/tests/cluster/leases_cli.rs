@@ -86,7 +86,7 @@ fn a_key_is_bound_to_the_session_of_another() {
             r#"{"key":"plain","value":0,"generation":0}"#.to_owned(),
         ]
     );
-    assert!(cluster.run(1, &["owner", "plain"]).failed(3).contains("bound to no session"));
+    assert!(cluster.run(1, &["owner", "plain"]).failed(3).contains("not attached to a session"));
     let absent = cluster.run(1, &["owner", "nobody", "--json"]);
     assert!(absent.failed(3).contains("nobody has no value"), "{absent:?}");
     assert_eq!(absent.line(), "null");
@@ -105,7 +105,7 @@ fn what_leaves_at_once_owns_nothing() {
     let cluster = Cluster::default();
     let refused = cluster.run(1, &["put", "here", "me", "--ephemeral"]);
     let line = refused.failed(2);
-    for word in ["leaves at once", "shell", "--bound-to-session", "lock"] {
+    for word in ["ends immediately", "shell", "--bound-to-session", "lock"] {
         assert!(line.contains(word), "{word}: {line}");
     }
 }
@@ -123,7 +123,7 @@ fn buckets_are_created_and_dropped() {
     for key in ["a", "b"] {
         cluster.run(1, &["get", key, "--bucket", "tmp"]).failed(3);
     }
-    assert!(cluster.run(1, &["bucket", "drop", "tmp"]).failed(3).contains("no bucket \"tmp\""));
+    assert!(cluster.run(1, &["bucket", "drop", "tmp"]).failed(3).contains("bucket \"tmp\" does not exist"));
     assert_eq!(cluster.json(3, &["bucket", "create", "tmp"])["bucket"], "plain");
     let put = cluster.run(2, &["put", "a", "2", "--bucket", "tmp", "--json"]).done();
     assert_eq!(put.line(), r#"{"value":2,"generation":1,"won":true}"#);

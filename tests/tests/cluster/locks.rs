@@ -210,7 +210,7 @@ fn a_command_that_does_not_end_is_killed_before_the_next_holder_can_start() {
     cluster.kill(1);
     cluster.kill(2);
     let ended = lock.end();
-    assert!(ended.failed(5).contains("no quorum of seats has answered"), "{ended:?}");
+    assert!(ended.failed(5).contains("out of contact with a quorum"), "{ended:?}");
     // A session ends 150 ms after its holder was told, or later. A command that is killed at once does not say that it was asked.
     let asked = ended.out.iter().rposition(|line| line == "asked");
     let later = asked.map_or(0, |asked| ended.out.len() - asked);

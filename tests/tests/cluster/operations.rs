@@ -41,8 +41,8 @@ fn a_check_finds_what_is_there_and_what_is_not() {
         (&*first, whole),
         (&second, whole),
         (&third, whole),
-        ("seats", "reaches all 3"),
-        ("port", "a node listens at"),
+        ("seats", "all 3 are reachable"),
+        ("port", "a node is listening on"),
         ("secret", "needs none"),
     ] {
         let finding = findings.iter().find(|finding| finding["check"] == what);
@@ -53,7 +53,7 @@ fn a_check_finds_what_is_there_and_what_is_not() {
     cluster.kill(3);
     let printed = check(&["--at", &first, "--at", &third]);
     assert_eq!(printed.status, Some(1));
-    for wrong in [format!("{third}: cannot connect").as_str(), "seats: this machine does not reach seat 3"] {
+    for wrong in [format!("{third}: cannot connect").as_str(), "seats: this machine cannot reach seat 3"] {
         assert!(printed.text().contains(&format!("wrong  {wrong}")), "{printed:?}");
     }
     assert!(!Path::new(&data).exists(), "it leaves nothing behind");

@@ -98,7 +98,7 @@ fn a_node_that_hangs_keeps_its_seat_until_it_is_gone() {
     cluster.start_by(&replaces(cluster.arguments(4).without("--cluster-size").and(&["--spare"])));
     until("a copy", || cluster.run(1, &["seats"]).done().text().contains("waiting").then_some(()));
     cluster.node(3).signal(Signal::SIGSTOP);
-    cluster.node(4).logs("the node in seat 3 hangs");
+    cluster.node(4).logs("the node in seat 3 is hung");
     cluster.node(4).stays(Duration::from_secs(4));
     assert_eq!(cluster.json(1, &["status"])["epoch"], 0);
     cluster.kill(3);

@@ -18,7 +18,7 @@ fn three_seats_become_five_and_three_again() {
     cluster.run(1, &["put", "before", "1"]).done();
     let mut lock = cluster.lock(&[1, 2, 3], "held");
     lock.prints(0);
-    assert!(cluster.run(1, &["resize", "7"]).failed(1).contains("4 of those that there are now"));
+    assert!(cluster.run(1, &["resize", "7"]).failed(1).contains("4 of the existing seats"));
     assert!(cluster.run(1, &["resize", "5"]).failed(1).contains("`paxoskv node 5 --spare`"));
 
     for seat in 4..=5 {
@@ -78,7 +78,7 @@ fn a_cluster_begins_with_one_seat() {
     let mut cluster = Cluster::default();
     cluster.start_by(&cluster.arguments(1).with("--cluster-size", 1));
     assert_eq!(cluster.run(1, &["put", "before", "1"]).done().line(), "1");
-    assert!(cluster.run(1, &["resize", "3"]).failed(1).contains("have to be up, and 1 are"));
+    assert!(cluster.run(1, &["resize", "3"]).failed(1).contains("have to be up (currently up: 1)"));
     for seat in 2..=3 {
         cluster.start_spare(seat);
     }

@@ -153,7 +153,7 @@ fn an_integer_that_would_lose_digits_is_refused() {
     let mut demo = Shell::start(&["demo"]);
     assert_eq!(demo.ask("put 18446744073709551615 a"), "a");
     demo.enter("put 100000000000000000001 b");
-    demo.logs("100000000000000000001 has more than 64 bits: quote it");
+    demo.logs("100000000000000000001 does not fit in 64 bits: quote it");
     assert_eq!(demo.ask("put '\"100000000000000000001\"' c"), "c");
     assert_eq!(demo.close().status, Some(2));
 }

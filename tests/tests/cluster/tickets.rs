@@ -81,7 +81,7 @@ fn what_is_no_ticket_is_a_usage_error() {
     let ticket = printed.line();
     for wrong in ["", "hello", &ticket[..ticket.len() - 1], &ticket.replacen(':', ":A", 1)] {
         let failed = run(&["node", "--ticket", wrong]);
-        assert!(failed.failed(2).contains("copy all of the line"), "{failed:?}");
+        assert!(failed.failed(2).contains("copy the whole line"), "{failed:?}");
     }
     let both = run(&["node", "--ticket", ticket, "--cluster", "other"]);
     both.failed(2);
@@ -132,7 +132,7 @@ fn a_node_that_may_be_alone_gets_company() {
     let second = newcomer(&cluster, &ticket, "second");
     second.logs("waits for seat 2");
     let third = newcomer(&cluster, &ticket, "third");
-    first.logs("the cluster has 3 seats now");
+    first.logs("resized the cluster to 3 seats");
     [&second, &third].into_iter().for_each(|node| node.seats(true, 3));
     drop(first);
     let at = second

@@ -140,7 +140,7 @@ async fn frames_over_the_limit_are_dropped_here_and_end_the_link_there() {
     b.transport.send(at_b, vec![0; 1001]);
     assert_eq!(b.transport.outstanding().dropped(), 1);
     a.transport.send(at_a, vec![0; 1001]);
-    assert_says(&b.down(at_b).await, "a frame of 1001 bytes came, over the limit of 1000");
+    assert_says(&b.down(at_b).await, "received a frame of 1001 bytes, over the limit of 1000");
     assert_says(&a.down(at_a).await, "over the limit");
 }
 
@@ -170,7 +170,7 @@ async fn an_address_without_a_node_is_reported_and_dialed_again() {
     for _ in 0..3 {
         let (address, reason) = a.unreachable().await;
         assert_eq!(address, "/ip4/127.0.0.1/tcp/1");
-        assert_says(&reason, "no node answers");
+        assert_says(&reason, "cannot connect: ");
     }
 }
 

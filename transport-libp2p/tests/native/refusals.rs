@@ -28,7 +28,7 @@ fn with(secret: Option<Secret>) -> Libp2pConfig {
 #[tokio::test]
 async fn a_wrong_secret() {
     let (dialer, listener) = refused(with(secret("one")), with(secret("another"))).await;
-    assert_says(&dialer, "turned away by the other side: wrong secret");
+    assert_says(&dialer, "refused by the other side: wrong secret");
     assert_says(&listener, "wrong secret");
 }
 
@@ -50,7 +50,7 @@ async fn only_the_dialer_has_a_secret() {
 async fn another_cluster_with_the_same_secret() {
     let other = Libp2pConfig { cluster: Some("other".into()), ..quick() };
     let (dialer, listener) = refused(quick(), other).await;
-    assert_says(&dialer, "cluster names differ: the other side's is not \"other\"");
+    assert_says(&dialer, "cluster names differ: the other side's cluster is not \"other\"");
     assert_says(&listener, "cluster names differ");
 }
 

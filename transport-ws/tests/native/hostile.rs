@@ -209,7 +209,7 @@ async fn text_and_garbage_on_a_link_take_it_down_and_pings_are_answered() {
     socket.send(Message::binary(preface(false))).await.unwrap();
     let link = b.up().await;
     socket.get_mut().write_all(&[0xff; 100]).await.unwrap();
-    assert_says(&b.down(link).await, "no WebSocket traffic");
+    assert_says(&b.down(link).await, "invalid WebSocket traffic");
     still_serves(&mut b, quick()).await;
 }
 

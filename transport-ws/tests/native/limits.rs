@@ -160,7 +160,7 @@ async fn there_are_only_so_many_links() {
             _ => None,
         })
         .await;
-    assert_says(&reason, "as many links as it may have");
+    assert_says(&reason, "has reached its link limit");
     drop(nodes);
     third.up().await;
 }

@@ -56,7 +56,13 @@ async fn a_name_that_was_rebound_to_this_machine_is_turned_away() {
     let port = node.at.port();
     let host = format!("evil.example:{port}");
     // The page and the host agree: that is what rebinding looks like.
-    is_turned_away(&node, &host, &format!("Origin: http://{host}\r\n"), "is not known here").await;
+    is_turned_away(
+        &node,
+        &host,
+        &format!("Origin: http://{host}\r\n"),
+        "is not allowed: use the node's IP address",
+    )
+    .await;
     // Another node, which says no origin, may call this machine by any name.
     comes_in(&node, "node-2:7401", "").await;
 }

@@ -104,7 +104,7 @@ async fn an_unauthenticated_peer_is_not_carried() {
     for (name, wait) in [(theirs.to_string(), ""), (theirs.to_string(), "/wait"), ("x".into(), "/wait")] {
         let mut peer = Node::dialing(quick());
         peer.transport.dial(&[format!("{}/ws/relay/{name}{wait}", middle.address())]);
-        assert_says(&peer.refusal().await.1, "not the name of a member");
+        assert_says(&peer.refusal().await.1, "does not belong to a member");
     }
 }
 
@@ -120,7 +120,7 @@ async fn only_so_many_nodes_may_wait() {
     let name = Name::new([1; 16], None);
     let mut second = Node::dialing(quick());
     second.transport.dial(&[format!("{}/ws/relay/{name}/wait", middle.address())]);
-    assert_says(&second.unreachable().await.1, "as many wait here");
+    assert_says(&second.unreachable().await.1, "relay has no free slots");
 }
 
 /// Passes on what it reads, until it is frozen: then nothing reaches either end, not even that nothing will come.

@@ -29,9 +29,9 @@ equal((await fails(cluster.erase("brief"))).code, "InvalidArgument");
 
 // Errors.
 const error = await fails(cluster.put("f", { user: [() => 1] }));
-equal([error.name, error.code, error.message], ["PaxosError", "InvalidArgument", "value.user[0]: a function cannot be put"]);
+equal([error.name, error.code, error.message], ["PaxosError", "InvalidArgument", "value.user[0]: cannot encode a function"]);
 equal([error instanceof Error, Object.prototype.toString.call(error), typeof error.stack], [true, "[object Error]", "string"]);
-equal((await fails(cluster.get("k", { timeout: -1 }))).message, "options.timeout: expected a number of milliseconds that is not negative");
+equal((await fails(cluster.get("k", { timeout: -1 }))).message, "options.timeout: expected a non-negative number of milliseconds");
 equal((await fails(cluster.get("k", { signal: {} }))).message, "options.signal: expected an AbortSignal");
 equal((await fails(cluster.get("k", 5))).message, "options: expected an object");
 equal((await fails(cluster.put("k".repeat(5000), 1))).code, "TooLarge");

@@ -39,7 +39,7 @@ export async function aStoreThatIsOpenedTwiceFailsForTheFirstOpening() {
   const second = await open(cluster);
   await second.store.write(entries(2), false);
   for (const [batch, replace] of [[entries(3, 4), false], [[], false], [entries(5), true]]) {
-    await failsWith(store.write(batch, replace), "it is at opening 2, this process opened it as 1");
+    await failsWith(store.write(batch, replace), "its opening counter is 2, expected 1");
   }
   equal((await open(cluster)).read, entries(1, 2));
 }
@@ -56,9 +56,9 @@ export async function aStoreThatIsDeletedWhileItIsOpenFails() {
 export async function damageIsRefusedAndStays() {
   const spoilt = new TextEncoder().encode("12345678 and a value");
   for (const [damage, words] of [
-    [({ log }) => log.put(spoilt, 1), "entry 1 of its log is not what was written"],
-    [({ meta }) => meta.put(spoilt, "opening"), "the number of its opening is wrong"],
-    [({ meta }) => meta.delete("opening"), "has lost the number of its opening"],
+    [({ log }) => log.put(spoilt, 1), "log entry 1 is corrupt"],
+    [({ meta }) => meta.put(spoilt, "opening"), "its opening counter is corrupt"],
+    [({ meta }) => meta.delete("opening"), "has records but no opening counter"],
   ]) {
     const cluster = fresh("damaged");
     await (await open(cluster)).store.write(entries(1), false);

@@ -43,16 +43,16 @@ export async function whatCannotBePutIsNamedWithThePathToIt() {
   const circle = {};
   circle.self = circle;
   for (const [value, message] of [
-    [() => 1, "value: a function cannot be put"],
-    [Symbol("s"), "value: a symbol cannot be put"],
-    [{ user: { tags: [1, () => 1] } }, "value.user.tags[1]: a function cannot be put"],
-    [[new (class Dog {})()], "value[0]: an instance of Dog cannot be put: put an object of its properties"],
-    [new Map([[1, /x/]]), "value.values()[0]: an instance of RegExp cannot be put: put an object of its properties"],
-    [new Map([[Symbol(), 1]]), "value.keys()[0]: a symbol cannot be put"],
+    [() => 1, "value: cannot encode a function"],
+    [Symbol("s"), "value: cannot encode a symbol"],
+    [{ user: { tags: [1, () => 1] } }, "value.user.tags[1]: cannot encode a function"],
+    [[new (class Dog {})()], "value[0]: cannot encode an instance of Dog: use a plain object"],
+    [new Map([[1, /x/]]), "value.values()[0]: cannot encode an instance of RegExp: use a plain object"],
+    [new Map([[Symbol(), 1]]), "value.keys()[0]: cannot encode a symbol"],
     [{ get broken() { throw 1; } }, "value.broken: it cannot be read: unknown error"],
-    ["\ud800", "value: a string with half of a surrogate pair cannot be put"],
-    [{ "\udfff": 1 }, "value.\udfff: a string with half of a surrogate pair cannot be put"],
-    [new DataView(new ArrayBuffer(1)), "value: a DataView cannot be put"],
+    ["\ud800", "value: cannot encode a string with a lone surrogate"],
+    [{ "\udfff": 1 }, "value.\udfff: cannot encode a string with a lone surrogate"],
+    [new DataView(new ArrayBuffer(1)), "value: cannot encode a DataView"],
     [circle, "value.self.self.self.self.self.self.self.self…: it contains itself"],
     [nested(64), "value[0][0][0][0][0][0][0][0]…: nested deeper than 64 levels"],
   ]) {
