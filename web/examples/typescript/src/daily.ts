@@ -6,7 +6,7 @@ const cluster = await join("app");
 const DAY = 24 * 60 * 60 * 1000;
 run();
 
-/** Does the work of today, unless a tab has done it. */
+/** Runs today's job, unless a tab already has. */
 export async function today() {
   const day = `summary/${new Date().toISOString().slice(0, 10)}`;
   await cluster.lock("summary", async (held) => {
@@ -23,7 +23,7 @@ async function run() {
   }
 }
 
-/** Whether it is this tab that greets the user today. */
+/** Returns whether this tab should greet the user today. */
 export async function greets() {
   const { won } = await cluster.put(`greeting/${new Date().toDateString()}`, true, { expiresIn: 30 * DAY });
   return won;

@@ -5,14 +5,14 @@ import { PaxosError, join } from "paxoskv";
 const election = (await join("app")).election("notes");
 serve();
 
-/** Adds a note, if there is a text, and gives the texts of all notes. */
+/** Adds a note unless `text` is empty, and returns all notes. */
 export async function notes(text = "") {
   const note = text && JSON.stringify({ id: crypto.randomUUID(), text });
   for (;;) {
     try {
       return (await election.call(note)).value;
     } catch (error) {
-      // The leader has gone, and may have written the note. The next one knows it by its id.
+      // The leader died and may have written the note. The next leader detects duplicates by ID.
       if (!(error instanceof PaxosError && error.code === "Timeout")) throw error;
     }
   }
@@ -25,7 +25,7 @@ async function serve() {
     for await (const request of office.messages()) {
       worker.postMessage(request.data);
       const answer = await new Promise((done) => (worker.onmessage = ({ data }) => done(data)));
-      await request.answer(answer).catch(console.error); // it may be too long
+      await request.answer(answer).catch(console.error); // the reply may exceed the size limit
     }
     worker.terminate();
   }
@@ -33,13 +33,13 @@ async function serve() {
 
 // notes-worker.js
 const opened = open();
-onmessage = async ({ data }) => postMessage(await add(data).catch(() => null)); // null: it is not written
+onmessage = async ({ data }) => postMessage(await add(data).catch(() => null)); // null if the write failed
 
 async function add(note = "") {
   const file = await opened;
   const bytes = new Uint8Array(file.getSize());
   file.read(bytes, { at: 0 });
-  const end = bytes.lastIndexOf(10) + 1; // a last line without a line break was not written to its end
+  const end = bytes.lastIndexOf(10) + 1; // ignore a partially written last line
   const lines = new TextDecoder().decode(bytes.subarray(0, end)).split("\n").slice(0, -1);
   if (note && !lines.includes(note)) {
     file.write(new TextEncoder().encode(`${note}\n`), { at: end });
@@ -56,7 +56,7 @@ async function open() {
     try {
       return await handle.createSyncAccessHandle();
     } catch {
-      await new Promise((later) => setTimeout(later, 100)); // the last leader may still have it open
+      await new Promise((later) => setTimeout(later, 100)); // the previous leader may still have it open
     }
   }
 }

@@ -6,7 +6,7 @@ const cluster = await join("app");
 const election = cluster.election("token");
 serve();
 
-/** A token that is good for now, from whichever tab keeps it. */
+/** Returns a valid token from the leader. */
 export async function token() {
   const { value } = await election.call("token");
   return value;
@@ -18,7 +18,7 @@ async function serve() {
     let last;
     for await (const request of office.messages()) {
       if (!last || last.expires < Date.now()) last = await refresh().catch(() => null);
-      await request.answer(last?.token ?? null); // null: the server does not answer
+      await request.answer(last?.token ?? null); // null if the refresh failed
     }
   }
 }
@@ -30,5 +30,5 @@ async function refresh() {
 
 for await (const { from, data } of cluster.messages()) {
   console.log(data);
-  await cluster.send(from, "thank you");
+  await cluster.send(from, "received");
 }
