@@ -15,43 +15,27 @@ pub const PREVIOUS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
 /// The last commit that speaks only version 6. Its tabs do not use the lock queue.
 pub const BEFORE_QUEUE: &str = "2b876408e7cc1630c2fe099695dd16d5c4536872";
 
-/// The last commit without rosters. It speaks version 2.
-pub const BEFORE_ROSTERS: &str = "27bc9309f2b86cabdae3aa7af92db796be02aca2";
-
 /// Builds the binary of the previous release, with WebSocket links only, unless it exists. Returns its path.
 ///
 /// # Errors
 ///
 /// The commit is not in this clone, or does not compile.
 pub fn program() -> Result<PathBuf, String> {
-    program_of(PREVIOUS)
-}
-
-/// Like [`program`], for the last binary without rosters.
-///
-/// # Errors
-///
-/// As for [`program`].
-pub fn program_before_rosters() -> Result<PathBuf, String> {
-    program_of(BEFORE_ROSTERS)
-}
-
-/// Where the binary of a commit is once it has been built.
-pub(crate) fn program_path(commit: &str) -> PathBuf {
-    folder().join(commit).join("paxoskv")
-}
-
-fn program_of(commit: &str) -> Result<PathBuf, String> {
-    let program = program_path(commit);
+    let program = program_path(PREVIOUS);
     if !program.exists() {
         let build = ["build", "--package", "paxoskv", "--no-default-features", "--features", "cli"];
-        run(&mut cargo_in(&check_out(commit)?, &build))?;
+        run(&mut cargo_in(&check_out(PREVIOUS)?, &build))?;
         // A copy keeps Cargo's own file, and the rename never exposes half a binary.
         let copy = program.with_extension("part");
         fs::copy(shared_target().join("demo/paxoskv"), &copy).map_err(web::failed(&copy))?;
         fs::rename(&copy, &program).map_err(web::failed(&program))?;
     }
     Ok(program)
+}
+
+/// Where the binary of a commit is once it has been built.
+pub(crate) fn program_path(commit: &str) -> PathBuf {
+    folder().join(commit).join("paxoskv")
 }
 
 /// Where the npm package of a commit is once it has been built. It has only the entry for tabs.
@@ -110,21 +94,7 @@ fn check_out(commit: &str) -> Result<PathBuf, String> {
     let manifest = source.join("Cargo.toml");
     let text = fs::read_to_string(&manifest).map_err(web::failed(&manifest))?;
     fs::write(&manifest, tag_version(&text, &commit[..7])?).map_err(web::failed(&manifest))?;
-    if commit == BEFORE_ROSTERS {
-        lengthen_client_grace(&source.join("node/src/cli/oneshot.rs"))?;
-    }
     Ok(source)
-}
-
-/// The clients of [`BEFORE_ROSTERS`] give a lock up after 500 ms without an answer, and have no option for that. A busy
-/// machine stalls for longer, so they get the session grace of the tests' seats. Nothing else changes.
-fn lengthen_client_grace(file: &Path) -> Result<(), String> {
-    let text = fs::read_to_string(file).map_err(web::failed(file))?;
-    let (head, tail) =
-        text.split_once("builder.start()").ok_or("the older client has no `builder.start()`")?;
-    let times = "session_grace: Duration::from_secs(30), suspend_after: Duration::from_secs(15)";
-    let start = format!("builder.settings(paxoskv::Settings {{ {times}, ..Default::default() }}).start()");
-    fs::write(file, [head, &start, tail].concat()).map_err(web::failed(file))
 }
 
 /// A Cargo command for a copy of the project. Its lock file still pins the dependencies, but `--locked` would

@@ -48,11 +48,7 @@ enum Task {
         crates: Vec<String>,
     },
     /// Build the binary of the previous release, and print its path.
-    Before {
-        /// The program from before rosters instead.
-        #[arg(long)]
-        rosters: bool,
-    },
+    Before,
     /// Install what building for browsers and the tests need beyond Rust itself.
     Setup,
     /// Build the npm package, which the page takes, into `web/pkg`.
@@ -112,10 +108,7 @@ fn main() -> ExitCode {
         Task::Structure { crates } => {
             structure::check(&crates.iter().map(String::as_str).collect::<Vec<_>>())
         }
-        Task::Before { rosters } => {
-            let program = if rosters { before::program_before_rosters() } else { before::program() };
-            program.map(|program| println!("{}", program.display()))
-        }
+        Task::Before => before::program().map(|program| println!("{}", program.display())),
         Task::Setup => setup::all(),
         Task::Web { serve } => web::build().and_then(|()| match serve {
             Some(port) => serve::serve_here(&web::folder(), port).map(|never| match never {}),

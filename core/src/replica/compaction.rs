@@ -136,7 +136,7 @@ fn propose(cx: &mut Context, membership: &Membership, registers: &mut Registers,
 impl Replica {
     /// Looks for names that can be forgotten. A seat that has been bound for too long ends the epoch.
     pub(super) fn compact(&mut self) {
-        if self.cx.me.seat.is_none() || self.has_older_peer() {
+        if self.cx.me.seat.is_none() {
             return;
         }
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());

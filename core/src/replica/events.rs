@@ -25,7 +25,6 @@ impl Replica {
                 self.peers.check_refusal(&mut self.cx, &self.membership);
                 self.backups.tick(&mut self.cx, self.peers.electorate(), &self.requests);
                 self.compact();
-                self.propose_last_step();
                 let waiting = self.pause.tick(&self.cx, &mut self.registers);
                 self.go_on(waiting);
             }

@@ -32,7 +32,7 @@
 //! | `peers` | links, greeting, addresses, and the electorate: who counts at this moment |
 //! | `registers` | all that is known of each key: acceptor, the attempt under way, who waits |
 //! | `takeover` | how a store comes to vote under a new roster |
-//! | `upgrade`, `versions` | how a cluster from before rosters is upgraded |
+//! | `compat` | older protocol versions and store formats |
 //! | `waiting` | what a node does that waits for its seat |
 //! | `round_zero` | when this seat may propose without phase 1 |
 //! | `calls` | calls of the own handle: this node does them, or seats do |
@@ -55,6 +55,7 @@ mod calls;
 mod catch_up;
 mod client;
 mod compaction;
+mod compat;
 mod contents;
 mod context;
 mod digest;
@@ -79,8 +80,6 @@ mod stopping;
 mod store;
 mod takeover;
 mod timers;
-mod upgrade;
-mod versions;
 mod waiting;
 mod watches;
 
@@ -235,7 +234,6 @@ impl Replica {
             stopped: None,
             cx,
         };
-        replica.recall_upgrade();
         if replica.store.was_bound(replica.membership.epoch()) && rules.persist_bound() {
             replica.pause.recall_bound(&mut replica.registers);
         }

@@ -13,14 +13,13 @@ use std::hash::{Hash, Hasher};
 use std::mem;
 use std::time::Duration;
 
-use super::versions::Versions;
 use super::{Output, parts};
 use crate::codec::{Wire, Writer, encode};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::storage::Batch;
 use crate::transport::{CloseReason, LinkId};
-use crate::wire::{Message, version_2};
+use crate::wire::Message;
 
 /// Messages are put together into frames of at most so many bytes, and a longer message goes in parts.
 pub(super) const FRAME: usize = 16 << 10;
@@ -66,8 +65,6 @@ pub(super) struct Outbox {
     long_messages: u64,
     /// On each link that is up, what was sent before this moment has arrived, if the link did not drop it.
     arrived: Map<LinkId, Duration>,
-    /// On which links messages are written in an older version.
-    pub(super) versions: Versions,
 }
 
 /// Words that wait for a batch.
@@ -94,7 +91,6 @@ impl Outbox {
             scratch: Writer::new(),
             long_messages: 0,
             arrived: Map::new(),
-            versions: Versions::default(),
         }
     }
 
@@ -103,23 +99,9 @@ impl Outbox {
         if links.is_empty() {
             return;
         }
-        if links.iter().any(|link| self.versions.is_older(*link)) {
-            let (older, others): (Vec<_>, Vec<_>) =
-                links.iter().partition(|link| self.versions.is_older(**link));
-            self.scratch.clear();
-            if version_2::write(message, &mut self.scratch) {
-                self.send_written(&older, self.is_bound(message));
-            }
-            return self.send(&others, message);
-        }
         self.scratch.clear();
         message.write(&mut self.scratch);
-        self.send_written(links, self.is_bound(message));
-    }
-
-    /// Sends the message that was written last.
-    fn send_written(&mut self, links: &[LinkId], is_bound: bool) {
-        let frames = if is_bound { &mut self.bound } else { &mut self.free };
+        let frames = if self.is_bound(message) { &mut self.bound } else { &mut self.free };
         let (written, limit) = (self.scratch.written(), self.max_waiting);
         if written.len() + HEAD.len() <= self.max_frame {
             links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, limit));
@@ -142,7 +124,6 @@ impl Outbox {
     /// A link is down.
     pub(super) fn forget(&mut self, link: LinkId) {
         self.arrived.remove(&link);
-        self.versions.forget(link);
     }
 
     /// Whether what was sent on a link at that moment has arrived, or will not: a later ping was answered, or the link is

@@ -6,7 +6,7 @@ use super::context::Event;
 use super::names::{Origin, Slot};
 use super::peers::GreetedAs;
 use super::registers::Sender;
-use super::{Replica, bootstrap, catch_up, client, failure_detector, peers, status, takeover, versions};
+use super::{Replica, bootstrap, catch_up, client, compat, failure_detector, status, takeover};
 use crate::codec::decode;
 use crate::paxos::QueryId;
 use crate::transport::{CloseReason, LinkId};
@@ -21,9 +21,6 @@ impl Replica {
             Some(Ok(())) => {}
             Some(Err(why)) => return self.close(link, CloseReason::Faulty(why)),
         }
-        if self.is_upgrading() && self.handle_older_frame(link, bytes) {
-            return;
-        }
         let mut messages = Messages::new(bytes);
         loop {
             match messages.next() {
@@ -37,7 +34,7 @@ impl Replica {
                         Some(version) => {
                             let (cx, membership) = (&mut self.cx, &self.membership);
                             if !self.peers.yield_to_newer(cx, membership, link, version) {
-                                let reason = peers::versions_differ(version);
+                                let reason = compat::versions_differ(version);
                                 tracing::info!(reason, "refused a peer");
                                 self.peers.refuse(cx, membership, link, reason);
                             }
@@ -81,7 +78,7 @@ impl Replica {
                 self.peers.greet(&mut self.cx, &mut self.membership, link, hello);
             }
             (Message::Refuse { reason }, peer) => {
-                let says_removed = peer.is_none_or(|peer| peer.newest >= peers::SAYS_REMOVED);
+                let says_removed = peer.is_none_or(|peer| peer.newest >= compat::HAS_REMOVED);
                 self.handle_refusal(link, peer, reason, !says_removed);
             }
             (Message::Removed { reason }, peer) => self.handle_refusal(link, peer, reason, true),
@@ -197,10 +194,10 @@ impl Replica {
 
     /// A part of a long message, which is handled once it is whole.
     fn handle_part(&mut self, link: LinkId, place: (u64, u64, u64), bytes: &[u8]) {
-        let (is_newer, is_older) = (self.is_newer(link), self.cx.outbox.versions.is_older(link));
+        let is_newer = self.is_newer(link);
         let message = self.peers.record_part(&self.cx, link, place, bytes).and_then(|whole| {
-            let read = |bytes: Vec<u8>| if is_older { self.decode_older(&bytes) } else { decode(&bytes) };
-            let message = whole.map(read).filter(|read| read.is_ok() || !is_newer).transpose();
+            let message =
+                whole.map(|bytes| decode(&bytes)).filter(|read| read.is_ok() || !is_newer).transpose();
             message.map_err(|malformed| format!("sent {malformed}"))
         });
         match message {
@@ -253,7 +250,6 @@ impl Replica {
 
     /// A message about a register, from a seat or from this one.
     fn handle_register(&mut self, slot: Slot, from: Sender, message: Message) {
-        let has_older_peer = self.has_older_peer();
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let (epoch, id) = (self.membership.epoch(), message.register().map(|register| &register.id));
         let of = match &message {
@@ -288,7 +284,7 @@ impl Replica {
             Message::Accept { query, register, ballot, entry } => {
                 // Of a roster that was proposed once and given up, too few stores may be left.
                 if Bootstrap::ends_epoch(&register.id).is_some()
-                    && (has_older_peer || !self.peers.are_there(cx, &self.membership, &entry.value))
+                    && !self.peers.are_there(cx, &self.membership, &entry.value)
                 {
                     return;
                 }
@@ -317,20 +313,14 @@ impl Replica {
 
     /// Says to a peer that this seat does not vote yet, if that is so, and the peer knows the message.
     fn say_copying(&mut self, link: LinkId) {
-        let knows = self.peers.greeted_as(link).is_some_and(|peer| peer.newest >= peers::SAYS_COPYING);
+        let knows = self.peers.greeted_as(link).is_some_and(|peer| peer.newest >= compat::HAS_COPYING);
         if knows && self.membership.copies(&self.cx.me) {
             self.cx.outbox.send(&[link], &Message::Copying {});
         }
     }
 
     /// An acceptor's reply to a query about a key.
-    fn handle_reply(&mut self, slot: Slot, from: (Seat, QueryId), mut message: Message) {
-        if self.is_upgrading()
-            && let Message::Promise { state, .. } | Message::ReadReply { state, .. } = &mut message
-            && let Some(id) = self.registers.id(slot)
-        {
-            versions::unify_end(id, state);
-        }
+    fn handle_reply(&mut self, slot: Slot, from: (Seat, QueryId), message: Message) {
         let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
         match message {
             Message::Promise { state, ended, .. } => {
@@ -391,8 +381,6 @@ impl Replica {
                 let copied = catch_up::handle_pull(cx, registers, link, after);
                 self.peers.record_copied(link, copied);
             }
-            // This store could not keep such ends yet, and must not count them as seen.
-            Message::LearnedPage { ended, .. } if registers.keeps_rows_of_ends() && !ended.is_empty() => {}
             Message::LearnedPage { after, upto, more, items, ended } => {
                 if cx.rules.catch_up_with_ends() {
                     registers.handle_ended(cx, &ended);
@@ -424,9 +412,6 @@ impl Replica {
     /// A call of the own handle, or a request of an observer.
     pub(super) fn handle_request(&mut self, origin: Origin, op: Op, timeout: Option<Duration>) {
         let Some(op) = self.handle_mail(origin, op, timeout) else { return };
-        if let Err(error) = self.check_upgraded(&op) {
-            return client::respond(&mut self.cx, origin, Outcome::Failed { error });
-        }
         let cx = &mut self.cx;
         if matches!(op, Op::Status {}) && cx.me.seat.is_some() {
             let status = status::current(cx, &self.membership, &self.peers);

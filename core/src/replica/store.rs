@@ -18,9 +18,6 @@ use crate::types::{Bootstrap, Epoch, Error, KeyId, NodeId, Opening, Seat, StoreI
 /// ended had a row.
 const FORMAT: u32 = 4;
 
-/// The version of a store from before rosters, which it keeps until its cluster is [upgraded](super::upgrade).
-const BEFORE_ROSTERS: u32 = 2;
-
 /// The version of a store of a cluster that forgets names. Programs that know versions up to 4 would take forgotten keys for new ones.
 const FORGETFUL: u32 = 5;
 
@@ -111,10 +108,7 @@ impl Store {
         };
         meta.check_cluster(cluster)?;
         meta.boot = meta.boot.saturating_add(1);
-        let is_upgrading = meta.format == BEFORE_ROSTERS;
-        if !is_upgrading {
-            meta.format = meta.format.max(FORMAT);
-        }
+        meta.format = meta.format.max(FORMAT);
         let mut store = Self::new(meta, loaded.opening);
         store.meta_is_dirty = true;
         let mut registers = Registers::new(cluster.to_owned(), cluster_size.unwrap_or(1));
@@ -150,9 +144,6 @@ impl Store {
                 _ => {}
             }
         }
-        if is_upgrading {
-            registers.keep_rows_of_ends();
-        }
         registers.loaded();
         store.seat = store.meta.find_seat(seat, registers.seat_given_to(store.meta.store))?;
         // Later the rosters say how many seats there are.
@@ -178,12 +169,6 @@ impl Store {
     /// This store votes in a new epoch.
     pub(super) fn vote_in(&mut self, epoch: Epoch) {
         self.voted_in = epoch;
-        self.meta_is_dirty = true;
-    }
-
-    /// A store from before rosters gets today's format.
-    pub(super) fn upgrade(&mut self) {
-        self.meta.format = self.meta.format.max(FORMAT);
         self.meta_is_dirty = true;
     }
 

@@ -7,7 +7,6 @@ mod frame;
 mod hello;
 mod message;
 mod op;
-pub(crate) mod version_2;
 
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
@@ -19,7 +18,6 @@ pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub const PROTOCOL: u32 = 8;
 
 /// The oldest version that this release speaks. Nodes that have no version in common refuse each other.
-/// Beyond that, a seat with a store from before rosters speaks version 2 until its cluster is upgraded.
 pub const OLDEST_PROTOCOL: u32 = 6;
 
 /// The newest version of the previous release. Every node speaks it, so that a cluster can be upgraded node by node.

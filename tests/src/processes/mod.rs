@@ -64,21 +64,12 @@ fn build() -> PathBuf {
 /// The program as it was before the latest version of the protocol; built from the project's history, unless
 /// `PAXOSKV_TEST_PROGRAM_BEFORE` says where it is.
 pub fn program_before() -> PathBuf {
-    earlier_program("PAXOSKV_TEST_PROGRAM_BEFORE", &[])
-}
-
-/// The program as it was before rosters; likewise, by `PAXOSKV_TEST_PROGRAM_BEFORE_ROSTERS`.
-pub fn program_before_rosters() -> PathBuf {
-    earlier_program("PAXOSKV_TEST_PROGRAM_BEFORE_ROSTERS", &["--rosters"])
-}
-
-fn earlier_program(variable: &str, options: &[&str]) -> PathBuf {
-    if let Some(path) = std::env::var_os(variable) {
+    if let Some(path) = std::env::var_os("PAXOSKV_TEST_PROGRAM_BEFORE") {
         return path.into();
     }
     let mut cargo = Command::new("cargo");
     cargo.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
-    let output = cargo.args(["xtask", "before"]).args(options).output().expect("cargo runs");
+    let output = cargo.args(["xtask", "before"]).output().expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).lines().last().expect("where it is").into()
 }

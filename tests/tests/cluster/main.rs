@@ -5,7 +5,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 mod backup;
-mod before_rosters;
 mod damage;
 mod ephemeral;
 mod flood;

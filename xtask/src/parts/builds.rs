@@ -16,8 +16,6 @@ use crate::{before, fuzz, later, web};
 pub enum Build {
     /// The binary of the previous release.
     Previous,
-    /// The last binary without rosters.
-    BeforeRosters,
     /// The npm package.
     Package,
     /// The tests for wasm32.
@@ -39,7 +37,6 @@ impl Build {
     pub fn run(self) -> Result<(), String> {
         match self {
             Self::Previous => before::program().map(drop),
-            Self::BeforeRosters => before::program_before_rosters().map(drop),
             Self::Package => web::assemble(),
             Self::WasmTests => wasm::build(),
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
@@ -62,7 +59,7 @@ impl Build {
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[Build::Previous, Build::BeforeRosters, Build::WasmTests, Build::Fuzz],
+    &[Build::Previous, Build::WasmTests, Build::Fuzz],
     &[Build::Package, Build::OtherPackages, Build::BeforeQueue],
 ];
 

@@ -3,7 +3,7 @@
 use super::builds::Build;
 use super::native::{self, BROWSER, CLUSTER, INSTRUCTIONS, NETWORK};
 use super::wasm;
-use crate::before::{BEFORE_QUEUE, BEFORE_ROSTERS, PREVIOUS};
+use crate::before::{BEFORE_QUEUE, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
@@ -74,10 +74,6 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("cluster/upgrade", Binaries::One(CLUSTER), native::upgrade)
         .needs(&[Commit(PREVIOUS)])
         .after(&[Build::Previous]),
-    Part::new("cluster/before-rosters", Binaries::One(CLUSTER), native::before_rosters)
-        .needs(&[Commit(BEFORE_ROSTERS)])
-        .after(&[Build::BeforeRosters])
-        .long(),
     Part::new("network/nemesis", Binaries::One(NETWORK), native::nemesis)
         .needs(&[Root, NAMESPACES, Commit(PREVIOUS)])
         .after(&[Build::Previous]),

@@ -20,8 +20,6 @@ pub(super) const INSTRUCTIONS: &str = "instructions";
 const INTEGRATIONS: &[&str] = &["guide", "openapi", "prometheus"];
 /// Cluster subjects that need the previous release.
 const UPGRADE: &[&str] = &["upgrading"];
-/// Cluster subjects that need the last binary without rosters.
-const BEFORE_ROSTERS: &[&str] = &["before_rosters"];
 /// Cluster subjects that also run over libp2p, and over a mix of transports.
 const TRANSPORTS: &[&str] = &["goodbye", "refusals", "three_nodes", "tickets"];
 /// Those that do so in the long tier only.
@@ -85,7 +83,7 @@ pub(super) fn instructions(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn cluster(binaries: &[Binary]) -> Result<(), String> {
-    let elsewhere = [&["main"], INTEGRATIONS, UPGRADE, BEFORE_ROSTERS].concat();
+    let elsewhere = [&["main"], INTEGRATIONS, UPGRADE].concat();
     let subjects = rust_files("tests/tests/cluster")?;
     let subjects: Vec<&str> =
         subjects.iter().map(String::as_str).filter(|name| !elsewhere.contains(name)).collect();
@@ -106,10 +104,6 @@ pub(super) fn integrations(binaries: &[Binary]) -> Result<(), String> {
 
 pub(super) fn upgrade(binaries: &[Binary]) -> Result<(), String> {
     clusters(binaries, UPGRADE, &["ws"])
-}
-
-pub(super) fn before_rosters(binaries: &[Binary]) -> Result<(), String> {
-    clusters(binaries, BEFORE_ROSTERS, &["ws"])
 }
 
 pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
@@ -186,8 +180,7 @@ fn command_of(binaries: &[Binary], binary: &Binary) -> Result<Command, String> {
     if ["tests", "quick"].contains(&binary.package()) {
         command
             .env("PAXOSKV_TEST_PROGRAM", binaries::program(binaries)?)
-            .env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::PREVIOUS))
-            .env("PAXOSKV_TEST_PROGRAM_BEFORE_ROSTERS", before::program_path(before::BEFORE_ROSTERS));
+            .env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::PREVIOUS));
     }
     Ok(command)
 }
@@ -217,7 +210,7 @@ mod tests {
     /// A filter that matches nothing would pass silently.
     #[test]
     fn every_filter_names_something() {
-        for subject in [INTEGRATIONS, UPGRADE, BEFORE_ROSTERS, TRANSPORTS, MORE_TRANSPORTS].concat() {
+        for subject in [INTEGRATIONS, UPGRADE, TRANSPORTS, MORE_TRANSPORTS].concat() {
             assert!(source("cluster/main.rs").contains(&format!("\nmod {subject};")), "{subject}");
         }
         for (test, filter) in [(NETWORK, NEMESIS), (BROWSER, HANGING), (BROWSER, VERSIONS)] {
@@ -236,11 +229,6 @@ mod tests {
         for subject in rust_files("tests/tests/cluster").unwrap() {
             let text = source(&format!("cluster/{subject}.rs"));
             assert_eq!(text.contains("program_before()"), UPGRADE.contains(&&*subject), "{subject}");
-            assert_eq!(
-                text.contains("program_before_rosters()"),
-                BEFORE_ROSTERS.contains(&&*subject),
-                "{subject}"
-            );
         }
     }
 }

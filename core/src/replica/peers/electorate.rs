@@ -114,14 +114,9 @@ impl Electorate {
         self.up >= self.quorum
     }
 
-    /// Whether all seats are up.
-    pub(in crate::replica) fn are_all_up(&self) -> bool {
-        self.up == usize::from(self.seats)
-    }
-
     /// Whether all seats are up, and this is the first.
     pub(in crate::replica) fn is_first_of_all(&self) -> bool {
-        self.are_all_up() && self.own == Seat::new(1)
+        self.up == usize::from(self.seats) && self.own == Seat::new(1)
     }
 
     /// The error of a call whose time ran out.

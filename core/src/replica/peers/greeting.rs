@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tracing::{debug, info, warn};
 
+use super::super::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, versions_differ};
 use super::super::context::{Context, Event};
 use super::super::membership::Membership;
 use super::{Link, Peers};
@@ -17,19 +18,6 @@ const REFUSED_AFTER: Duration = Duration::from_secs(1);
 
 /// Until when after its start a refusal says something about this node, rather than about the one that came later.
 const REFUSED_UNTIL: Duration = Duration::from_secs(3);
-
-/// The first version in which a node says that a store was taken out and is of no use any more. Older ones refuse it by the
-/// reason alone.
-pub(in crate::replica) const SAYS_REMOVED: u32 = 7;
-
-/// The first version in which a seat says that it has yet to copy what the others know. Older ones have to wait for it in vain.
-pub(in crate::replica) const SAYS_COPYING: u32 = 7;
-
-/// The first version whose seats can read a roster that names a floor. Older ones would take a seat and never vote.
-const KNOWS_FLOORS: u32 = 7;
-
-/// The first version in which the receiver of a state transfer requests it part by part.
-const PAGES_STATE: u32 = 8;
 
 /// Why two nodes will not talk.
 pub(super) struct Refusal {
@@ -50,10 +38,6 @@ pub(super) fn is_full(cx: &Context) -> String {
         "this node has as many links as it may have: {}, with those that are kept for seats",
         cx.settings.max_links
     )
-}
-
-pub(in crate::replica) fn versions_differ(theirs: u64) -> String {
-    format!("protocol versions differ: {theirs} and {PROTOCOL}")
 }
 
 /// Why two nodes of any stores will not talk. The words are the same on both sides, since both may log them.
@@ -95,7 +79,7 @@ impl Peers {
 
     /// Whether state transfers on a link go part by part.
     pub(in crate::replica) fn pages_state(&self, cx: &Context, link: LinkId) -> bool {
-        self.speaks(link, PAGES_STATE) && cx.rules.pull_state_in_pages()
+        self.speaks(link, HAS_PAGED_STATE) && cx.rules.pull_state_in_pages()
     }
 
     /// Why this node and a peer will not talk.
@@ -121,7 +105,7 @@ impl Peers {
         let Some(claim) = &hello.claim else { return Ok(()) };
         let Claim { seat, store, .. } = *claim;
         if membership.roster().floor > Generation(0)
-            && hello.newest < KNOWS_FLOORS
+            && hello.newest < HAS_FLOORS
             && cx.rules.floor_needs_version()
         {
             let reason =
@@ -179,7 +163,7 @@ impl Peers {
         newest: u32,
         Refusal { reason, is_removed }: Refusal,
     ) {
-        let message = match is_removed && (newest >= SAYS_REMOVED || !cx.rules.speak_common_version()) {
+        let message = match is_removed && (newest >= HAS_REMOVED || !cx.rules.speak_common_version()) {
             true => Message::Removed { reason: reason.clone() },
             false => Message::Refuse { reason: reason.clone() },
         };

@@ -12,13 +12,11 @@ use std::time::Duration;
 
 use tracing::debug;
 
-use super::Output;
 use super::context::{Context, Event};
 use super::membership::Membership;
 use super::outbox::MAX_WAITING;
 use super::parts::Parts;
 use super::timers::Timer;
-use super::versions::SILENCE;
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
@@ -27,7 +25,6 @@ use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
 use addresses::Addresses;
 pub(super) use electorate::Electorate;
-pub(super) use greeting::{SAYS_COPYING, SAYS_REMOVED, versions_differ};
 use voting::Voting;
 
 /// How many times as long an attested link may be silent. Such a peer lives, for certain; but one that does nothing for long must not hold
@@ -172,9 +169,6 @@ impl Peers {
     }
 
     pub(super) fn say_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
-        if cx.outbox.versions.is_unknown(link) {
-            return cx.outbox.output(Output::Send { link, frame: SILENCE.into() });
-        }
         let hello = Hello {
             protocol: cx.settings.oldest_protocol(),
             newest: PROTOCOL,

@@ -5,15 +5,13 @@
 
 use std::time::Duration;
 
+use super::super::compat::HAS_VOTING;
 use super::super::context::Context;
 use super::super::membership::Membership;
 use super::Peers;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::wire::Message;
-
-/// The first protocol version that has [`Message::Voting`].
-const SAYS_VOTING: u32 = 8;
 
 #[derive(Clone, Default)]
 pub(super) struct Voting {
@@ -46,8 +44,7 @@ impl Peers {
     }
 
     fn say_voting(&self, cx: &mut Context, links: &[LinkId]) {
-        let links: Vec<LinkId> =
-            links.iter().copied().filter(|link| self.speaks(*link, SAYS_VOTING)).gather();
+        let links: Vec<LinkId> = links.iter().copied().filter(|link| self.speaks(*link, HAS_VOTING)).gather();
         cx.outbox.send(&links, &Message::Voting { votes: self.voting.votes });
     }
 
@@ -61,7 +58,7 @@ impl Peers {
 
     /// A seat has said that it catches up. In version 7 that is its only way to say that it cannot vote.
     pub(in crate::replica) fn record_copying(&mut self, cx: &Context, link: LinkId) {
-        if !self.speaks(link, SAYS_VOTING) {
+        if !self.speaks(link, HAS_VOTING) {
             self.record_voting(cx, link, false);
         }
     }

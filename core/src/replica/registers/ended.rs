@@ -13,9 +13,7 @@ use super::super::names::Slot;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::rules::Rules;
 use crate::sorted::Gather;
-use crate::types::{
-    Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Value, is_page, leases_on, page_of,
-};
+use crate::types::{Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Value, leases_on, page_of};
 use crate::wire::EndedLeases;
 
 impl KeyRecord {
@@ -69,35 +67,9 @@ impl Registers {
         for bound in self.leases.keys(lease) {
             self.record_change(bound);
         }
-        if !self.keeps_rows_of_ends() {
-            self.changed.push(slot);
-            // The next batch takes its row off the disk.
-            self.mark(slot, Dirty::Lazy);
-        } else if self.record(slot).is_some_and(|record| record.change == 0) {
-            self.record_change(slot);
-        }
-    }
-
-    /// The store stays readable for a program from before rosters: it has the rows of ends, and lists these for other seats. Its pages are in
-    /// memory alone.
-    pub(in crate::replica) fn keep_rows_of_ends(&mut self) {
-        self.keeps_rows_of_ends = true;
-    }
-
-    pub(in crate::replica) fn keeps_rows_of_ends(&self) -> bool {
-        self.keeps_rows_of_ends
-    }
-
-    /// The next batch puts pages in the place of all rows of ends.
-    pub(in crate::replica) fn drop_rows_of_ends(&mut self) {
-        self.keeps_rows_of_ends = false;
-        for slot in (0..self.records.len()).map(Slot::new) {
-            match self.record(slot) {
-                Some(record) if is_page(&record.id) => self.record_change(slot),
-                Some(record) if record.is_end_learned() => self.mark(slot, Dirty::Lazy),
-                _ => {}
-            }
-        }
+        self.changed.push(slot);
+        // The next batch takes its row off the disk.
+        self.mark(slot, Dirty::Lazy);
     }
 
     /// Whether an entry has ended with one of its leases.
@@ -134,9 +106,7 @@ impl Registers {
             let entry = Entry { value: ended, ..Entry::of_end() };
             record.held = Held::Learned { generation: Generation(0), entry };
         }
-        if !self.keeps_rows_of_ends() {
-            self.record_change(slot);
-        }
+        self.record_change(slot);
     }
 
     /// Another store tells which leases have ended.

@@ -166,8 +166,6 @@ pub(super) struct Registers {
     changed: Vec<Slot>,
     /// Whether nothing new is proposed for a while.
     is_paused: bool,
-    /// Whether the store has a row for each lease that has ended, and no pages.
-    keeps_rows_of_ends: bool,
     /// No key is vacant in an earlier generation, while this store votes.
     floor: Generation,
     sweep: Sweep,
@@ -201,7 +199,6 @@ impl Registers {
             unlearned: VecDeque::new(),
             changed: Vec::new(),
             is_paused: false,
-            keeps_rows_of_ends: false,
             floor: Generation(0),
             sweep: Sweep::default(),
             forgotten: Vec::new(),
@@ -263,11 +260,9 @@ impl Registers {
     /// Forgets a key of which there is nothing to remember: to ask about a key must not make one.
     pub(super) fn close(&mut self, slot: Slot) {
         let Some(floor) = self.id(slot).map(|id| self.floor_of(id)) else { return };
-        let keeps_ends = self.keeps_rows_of_ends();
         let Some(place) = self.records.get_mut(slot.place()) else { return };
         // Of an end that was learned watchers are told first.
-        let may_go =
-            |record: &KeyRecord| !record.is_end_learned() || !keeps_ends && !self.changed.contains(&slot);
+        let may_go = |record: &KeyRecord| !record.is_end_learned() || !self.changed.contains(&slot);
         if let Some(record) = place.take_if(|record| record.is_vacant(floor) && may_go(record)) {
             self.index.remove(record.id.fnv(), &record.id, slot);
             self.free.push(slot);

@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
+use super::super::compat::normalise_end;
 use super::super::names::Slot;
 use super::super::page::Page;
-use super::super::versions::unify_end;
 use super::invariants::expected;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::{Wire, Writer, encode, wire_struct};
@@ -47,7 +47,7 @@ impl Registers {
 
     /// Takes in a row that was on disk. All others are to follow, and then [`loaded`](Self::loaded).
     pub(in crate::replica) fn load(&mut self, id: KeyId, mut row: Row) {
-        unify_end(&id, &mut row.acceptor.state);
+        normalise_end(&id, &mut row.acceptor.state);
         let hash = id.fnv();
         let slot = self.find_hashed(hash, &id).unwrap_or_else(|| {
             let slot = self.add(KeyRecord::new(id, home_of(hash, self.seats)));
@@ -422,11 +422,10 @@ impl Registers {
         }
         for slot in std::mem::take(&mut self.dirty) {
             self.drop_value(slot);
-            let keeps_ends = self.keeps_rows_of_ends();
             let Some(record) = self.opened_mut(slot) else { continue };
             debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
             record.dirty = Dirty::Clean;
-            if record.is_end_learned() && !keeps_ends {
+            if record.is_end_learned() {
                 removes.push(encode(&record.id));
                 self.close(slot);
                 continue;

@@ -203,7 +203,6 @@ impl Replica {
     /// There is a later roster: this seat never again replies to anything of the epoch before.
     pub(super) fn seal(&mut self) {
         debug_assert!(self.membership.epoch() > self.takeover.epoch, "the epoch only rises");
-        self.finish_upgrade();
         let cx = &mut self.cx;
         if cx.rules.queries_end_with_epoch() {
             self.registers.begin_anew();

@@ -38,8 +38,6 @@ pub struct World {
     disks: BTreeMap<u8, BTreeMap<Vec<u8>, Vec<u8>>>,
     /// The node whose disk writes only while time passes.
     pub slow_disk: Option<u8>,
-    /// The name of a peer that speaks version 2, and reads nothing.
-    pub older: Option<u8>,
     /// Nodes that wait for such a write.
     writing: Vec<u8>,
     /// How often each disk was opened, and how many nodes were started.
@@ -238,9 +236,6 @@ impl World {
     fn send(&mut self, from: u8, link: LinkId, frame: &[u8]) -> Option<(u8, Input)> {
         let (one, other) = *self.links.get(&link)?;
         let to = if from == one { other } else { one };
-        if self.older == Some(to) {
-            return None;
-        }
         let mut messages = read_frame(frame).unwrap();
         self.sent = (self.sent.0 + messages.len(), self.sent.1 + frame.len());
         if let Some(log) = &mut self.log {
