@@ -49,39 +49,16 @@
 //! | `status` | what is published of the cluster |
 //! | `digest` | what a model check has to know |
 
-mod backup;
-mod bootstrap;
-mod calls;
-mod catch_up;
 mod client;
-mod compaction;
 mod compat;
-mod contents;
-mod context;
-mod digest;
-mod events;
-mod failure_detector;
-mod io;
-mod mailboxes;
-mod membership;
-mod names;
-mod outbox;
-mod pacing;
-mod page;
-mod parts;
-mod pause;
+mod dispatch;
+mod durability;
+mod liveness;
+mod maintenance;
 mod peers;
+mod reconfig;
 mod registers;
-mod round_zero;
-mod router;
-mod sessions;
-mod status;
-mod stopping;
-mod store;
-mod takeover;
-mod timers;
-mod waiting;
-mod watches;
+mod runtime;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -94,33 +71,20 @@ use crate::timer::Moment;
 use crate::types::{Counters, Epoch, Error, Round, Seat, StoreId};
 use crate::wire::Message;
 
-use backup::Backups;
-use bootstrap::Gathering;
-use catch_up::CatchUp;
-use client::{Remote, Requests};
-use compaction::Compaction;
+use client::status::Published;
+use client::{Remote, Requests, Watches};
+use durability::{CatchUp, RoundZero, Store};
 #[allow(deprecated)]
-pub use contents::{Contents, new_store, new_store_at};
-use context::{Context, Event};
-use failure_detector::FailureDetector;
-pub(crate) use io::Liveness;
-pub use io::{Input, Output, Setup};
-use mailboxes::Mailboxes;
-use membership::Membership;
-use names::Origin;
-use outbox::Outbox;
-use pause::Pause;
-use peers::Peers;
+pub use durability::{Contents, new_store, new_store_at};
+pub use durability::{stored_acceptor, stored_epoch, stored_key};
+use liveness::{FailureDetector, Mailboxes, Sessions};
+use maintenance::{Backups, Compaction, Pause};
+use peers::{Membership, Peers};
+use reconfig::{Gathering, Snapshots, Takeover, Waiting};
 use registers::Registers;
-use round_zero::RoundZero;
-use sessions::Sessions;
-use status::Published;
-use store::Store;
-pub use store::{stored_acceptor, stored_epoch, stored_key};
-use takeover::{Snapshots, Takeover};
-use timers::{Timer, Timers};
-use waiting::Waiting;
-use watches::Watches;
+pub(crate) use runtime::Liveness;
+use runtime::{Context, Event, Origin, Outbox, Timer, Timers};
+pub use runtime::{Input, Output, Setup};
 
 /// One node: see the [module](self).
 #[derive(Clone)]

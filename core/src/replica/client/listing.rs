@@ -1,9 +1,8 @@
 //! What one seat has learned, told without asking any other.
 
-use super::super::names::Slot;
-use super::super::page::Page;
-use super::super::registers::Registers;
-use super::super::watches::has_prefix;
+use super::watches::has_prefix;
+use crate::replica::registers::Registers;
+use crate::replica::runtime::{Page, Slot};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Value};
 use crate::wire::{Listed, Outcome};
 

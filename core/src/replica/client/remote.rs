@@ -6,11 +6,8 @@
 
 use std::time::Duration;
 
-use super::super::Output;
-use super::super::context::{Context, Event, own_session};
-use super::super::outbox::time_for;
-use super::super::peers::{Electorate, Peers};
-use super::super::timers::Timer;
+use crate::replica::peers::{Electorate, Peers};
+use crate::replica::runtime::{Context, Event, Output, Timer, own_session, time_for};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -47,7 +44,7 @@ fn patience(op: &Op, late: u32) -> Duration {
 }
 
 /// Whether a seat answers it with what it knows itself, and asks nobody.
-pub(in crate::replica) fn is_local(op: &Op) -> bool {
+pub(crate) fn is_local(op: &Op) -> bool {
     matches!(op, Op::Status {} | Op::Peek { .. } | Op::Keys { .. } | Op::Backup { .. })
 }
 
@@ -72,7 +69,7 @@ fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usi
 
 /// The calls that seats are asked to do.
 #[derive(Clone)]
-pub(in crate::replica) struct Remote {
+pub(crate) struct Remote {
     calls: Map<CallId, Call>,
     by_number: Map<u64, CallId>,
     /// The node's own calls: what each asks for, until it is done.
@@ -123,7 +120,7 @@ impl Default for Remote {
 
 impl Remote {
     /// Has a seat do something.
-    pub(in crate::replica) fn call(
+    pub(crate) fn call(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
@@ -152,7 +149,7 @@ impl Remote {
     }
 
     /// Has a seat do something for the node itself, until it is done.
-    pub(in crate::replica) fn call_for_itself(&mut self, cx: &mut Context, electorate: &Electorate, op: Op) {
+    pub(crate) fn call_for_itself(&mut self, cx: &mut Context, electorate: &Electorate, op: Op) {
         self.next_internal += 1;
         let call = CallId(self.next_internal);
         self.internal.insert(call, op.clone());
@@ -160,7 +157,7 @@ impl Remote {
     }
 
     /// A call that the node makes for itself failed a moment ago.
-    pub(in crate::replica) fn call_again(&mut self, cx: &mut Context, electorate: &Electorate, call: CallId) {
+    pub(crate) fn call_again(&mut self, cx: &mut Context, electorate: &Electorate, call: CallId) {
         if let Some(op) = self.internal.get(&call).cloned() {
             self.call(cx, electorate, call, op, None);
         }
@@ -204,7 +201,7 @@ impl Remote {
     }
 
     /// Links or the roster have changed: calls that found no seat ask one.
-    pub(in crate::replica) fn ask_seats(&mut self, cx: &mut Context, electorate: &Electorate) {
+    pub(crate) fn ask_seats(&mut self, cx: &mut Context, electorate: &Electorate) {
         let waiting: Vec<CallId> =
             self.calls.iter().filter(|(_, call)| call.link.is_none()).map(|(id, _)| *id).gather();
         for call in waiting {
@@ -213,12 +210,7 @@ impl Remote {
     }
 
     /// A link is down: what was asked there is asked elsewhere.
-    pub(in crate::replica) fn ask_elsewhere(
-        &mut self,
-        cx: &mut Context,
-        electorate: &Electorate,
-        lost: LinkId,
-    ) {
+    pub(crate) fn ask_elsewhere(&mut self, cx: &mut Context, electorate: &Electorate, lost: LinkId) {
         let mut waiting = Vec::new();
         for (id, call) in &mut self.calls {
             if call.link == Some(lost) {
@@ -233,7 +225,7 @@ impl Remote {
 
     /// A seat has yet to copy what it needs, and others are quicker. It has the calls until they are asked; all of them once at most, since
     /// they may be no better.
-    pub(in crate::replica) fn ask_quicker(&mut self, cx: &mut Context, peers: &Peers, slow: LinkId) {
+    pub(crate) fn ask_quicker(&mut self, cx: &mut Context, peers: &Peers, slow: LinkId) {
         let electorate = peers.electorate();
         let others = electorate.claimants().len().saturating_sub(1);
         let is_there =
@@ -251,7 +243,7 @@ impl Remote {
     }
 
     /// A seat has had a call for long enough.
-    pub(in crate::replica) fn ask_another(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
+    pub(crate) fn ask_another(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
         if let Some(call) = self.calls.get_mut(&id) {
             // No seat has it where all have refused it.
             call.late = call.late.saturating_add(call.link.is_some().into());
@@ -260,7 +252,7 @@ impl Remote {
     }
 
     /// A seat has answered. `counts` is whether what it says of its cluster counts here.
-    pub(in crate::replica) fn handle_response(
+    pub(crate) fn handle_response(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
@@ -330,7 +322,7 @@ impl Remote {
     }
 
     /// A call has run out of time.
-    pub(in crate::replica) fn time_out(&mut self, cx: &mut Context, electorate: &Electorate, call: CallId) {
+    pub(crate) fn time_out(&mut self, cx: &mut Context, electorate: &Electorate, call: CallId) {
         if self.cancel(cx, call) {
             let error = electorate.timed_out();
             cx.outbox.answer(Output::Reply { call, outcome: Outcome::Failed { error } });
@@ -338,7 +330,7 @@ impl Remote {
     }
 
     /// A call is not wanted any more; true if it was under way.
-    pub(in crate::replica) fn cancel(&mut self, cx: &mut Context, id: CallId) -> bool {
+    pub(crate) fn cancel(&mut self, cx: &mut Context, id: CallId) -> bool {
         let Some(call) = self.forget(cx, id) else { return false };
         if let Some(link) = call.link {
             cx.outbox.send(&[link], &Message::Cancel { number: call.number });
@@ -348,7 +340,7 @@ impl Remote {
 
     /// This node votes, and no other seat is there to do its calls: it does them itself. These are the calls, with the time that they
     /// have left.
-    pub(in crate::replica) fn take_back(&mut self, cx: &mut Context) -> Vec<(CallId, Op, Option<Duration>)> {
+    pub(crate) fn take_back(&mut self, cx: &mut Context) -> Vec<(CallId, Op, Option<Duration>)> {
         let calls: Vec<CallId> = self.calls.keys().copied().gather();
         let mut taken = Vec::new();
         for id in calls {
@@ -375,7 +367,7 @@ impl Remote {
     }
 
     /// All calls fail.
-    pub(in crate::replica) fn fail_all(&mut self, cx: &mut Context, error: &Error) {
+    pub(crate) fn fail_all(&mut self, cx: &mut Context, error: &Error) {
         let calls: Vec<CallId> = self.calls.keys().copied().gather();
         for call in calls {
             self.forget(cx, call);

@@ -4,10 +4,9 @@
 //! is known, as a whole, and is passed on. So news goes around once. A seat that is somewhere else each time it starts,
 //! as a tab is, leaves nothing behind.
 
-use super::super::Output;
-use super::super::context::Context;
-use super::super::membership::Membership;
 use super::Peers;
+use super::membership::Membership;
+use crate::replica::runtime::{Context, Output};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Opening, StoreId};
@@ -80,7 +79,7 @@ impl Peers {
     }
 
     /// Records where a seat can be reached, and passes it on if it is new.
-    pub(in crate::replica) fn record_addresses(
+    pub(crate) fn record_addresses(
         &mut self,
         cx: &mut Context,
         membership: &Membership,
@@ -116,7 +115,7 @@ impl Peers {
     }
 
     /// Where a store was said to be last.
-    pub(in crate::replica) fn addresses_of(&self, store: StoreId) -> Vec<String> {
+    pub(crate) fn addresses_of(&self, store: StoreId) -> Vec<String> {
         self.addresses.0.get(&store).map(|latest| latest.addresses.clone()).unwrap_or_default()
     }
 

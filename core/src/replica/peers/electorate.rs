@@ -10,11 +10,11 @@ use crate::transport::LinkId;
 use crate::types::{Bootstrap, Epoch, Error, KeyId, Seat, home_of};
 use crate::wire::Terms;
 
-use super::super::context::{Context, Identity};
-use super::super::membership::Membership;
+use super::membership::Membership;
+use crate::replica::runtime::{Context, Identity};
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::replica) struct Electorate {
+pub(crate) struct Electorate {
     own: Option<Seat>,
     may_vote: bool,
     is_bootstrapped: bool,
@@ -65,62 +65,62 @@ impl Electorate {
     }
 
     /// This node's seat.
-    pub(in crate::replica) fn own(&self) -> Option<Seat> {
+    pub(crate) fn own(&self) -> Option<Seat> {
         self.own
     }
 
     /// Whether this store's word counts: it has learned the bootstrap, and that it holds its seat.
-    pub(in crate::replica) fn may_vote(&self) -> bool {
+    pub(crate) fn may_vote(&self) -> bool {
         self.may_vote
     }
 
     /// Whether the cluster has been bootstrapped, as far as is known here.
-    pub(in crate::replica) fn is_bootstrapped(&self) -> bool {
+    pub(crate) fn is_bootstrapped(&self) -> bool {
         self.is_bootstrapped
     }
 
     /// Whether peers may be told in which cluster this seat is. Until then they drop what it says.
-    pub(in crate::replica) fn is_told(&self) -> bool {
+    pub(crate) fn is_told(&self) -> bool {
         self.is_told
     }
 
     /// Whether this store votes on a key: before the bootstrap on that alone.
-    pub(in crate::replica) fn votes_on(&self, id: &KeyId) -> bool {
+    pub(crate) fn votes_on(&self, id: &KeyId) -> bool {
         self.may_vote || Bootstrap::decides(id) && self.may_found
     }
 
-    pub(in crate::replica) fn epoch(&self) -> Epoch {
+    pub(crate) fn epoch(&self) -> Epoch {
         self.epoch
     }
 
     /// How this seat counts whether sessions live.
-    pub(in crate::replica) fn terms(&self, cx: &Context) -> Terms {
+    pub(crate) fn terms(&self, cx: &Context) -> Terms {
         let suspend_after = millis(cx.settings.suspend_after);
         Terms { epoch: self.epoch, quorum: self.quorum as u64, suspend_after }
     }
 
     /// All seats of the cluster.
-    pub(in crate::replica) fn seats(&self) -> impl Iterator<Item = Seat> + use<> {
+    pub(crate) fn seats(&self) -> impl Iterator<Item = Seat> + use<> {
         Seat::all(self.seats)
     }
 
     /// How many seats decide.
-    pub(in crate::replica) fn quorum(&self) -> usize {
+    pub(crate) fn quorum(&self) -> usize {
         self.quorum
     }
 
     /// Whether more than half of the cluster's seats are up: linked, and known to be held by those that are there.
-    pub(in crate::replica) fn has_quorum(&self) -> bool {
+    pub(crate) fn has_quorum(&self) -> bool {
         self.up >= self.quorum
     }
 
     /// Whether all seats are up, and this is the first.
-    pub(in crate::replica) fn is_first_of_all(&self) -> bool {
+    pub(crate) fn is_first_of_all(&self) -> bool {
         self.up == usize::from(self.seats) && self.own == Seat::new(1)
     }
 
     /// The error of a call whose time ran out.
-    pub(in crate::replica) fn timed_out(&self) -> Error {
+    pub(crate) fn timed_out(&self) -> Error {
         // Before the bootstrap no seat is held, but those that are there are up. They are no quorum, however many.
         let there = self.claimants.len() + usize::from(self.own.is_some());
         let connected = if self.is_bootstrapped { self.up } else { there.min(self.quorum.saturating_sub(1)) };
@@ -128,51 +128,51 @@ impl Electorate {
     }
 
     /// The link to a seat whose holder is at the other end.
-    pub(in crate::replica) fn voter(&self, seat: Seat) -> Option<LinkId> {
+    pub(crate) fn voter(&self, seat: Seat) -> Option<LinkId> {
         self.voters.iter().find(|(voter, _)| *voter == seat).map(|(_, link)| *link)
     }
 
     /// The link to whoever says to sit in a seat.
-    pub(in crate::replica) fn claimant(&self, seat: Seat) -> Option<LinkId> {
+    pub(crate) fn claimant(&self, seat: Seat) -> Option<LinkId> {
         self.claimants.iter().find(|(claimant, _)| *claimant == seat).map(|(_, link)| *link)
     }
 
     /// The place among the [`claimants`](Self::claimants) of the one in a key's home seat.
-    pub(in crate::replica) fn place_of_home(&self, id: &KeyId) -> Option<usize> {
+    pub(crate) fn place_of_home(&self, id: &KeyId) -> Option<usize> {
         let home = home_of(id.fnv(), self.seats);
         self.claimants.iter().position(|(seat, _)| *seat == home)
     }
 
     /// The links to all other seats' holders.
-    pub(in crate::replica) fn voter_links(&self) -> &[LinkId] {
+    pub(crate) fn voter_links(&self) -> &[LinkId] {
         &self.voter_links
     }
 
     /// The other seats whose holders are linked, and the links there.
-    pub(in crate::replica) fn voters(&self) -> &[(Seat, LinkId)] {
+    pub(crate) fn voters(&self) -> &[(Seat, LinkId)] {
         &self.voters
     }
 
     /// Seats that somebody says to sit in, in order, and the links there.
-    pub(in crate::replica) fn claimants(&self) -> &[(Seat, LinkId)] {
+    pub(crate) fn claimants(&self) -> &[(Seat, LinkId)] {
         &self.claimants
     }
 
     /// The links to whoever says to sit in a seat.
-    pub(in crate::replica) fn claimant_links(&self) -> &[LinkId] {
+    pub(crate) fn claimant_links(&self) -> &[LinkId] {
         &self.claimant_links
     }
 
     /// The links to all others who vote on a key. Before there is a roster, stores stand for the seats that they claim,
     /// and vote on the bootstrap alone.
-    pub(in crate::replica) fn others(&self, id: &KeyId) -> &[LinkId] {
+    pub(crate) fn others(&self, id: &KeyId) -> &[LinkId] {
         let unseated = Bootstrap::decides(id) && !self.is_bootstrapped;
         if unseated { &self.claimant_links } else { &self.voter_links }
     }
 
     /// An electorate for tests: seat 1 of three, linked to the others.
     #[cfg(test)]
-    pub(in crate::replica) fn of_three() -> Self {
+    pub(crate) fn of_three() -> Self {
         let others: Vec<(Seat, LinkId)> =
             Seat::all(3).skip(1).map(|seat| (seat, LinkId(u64::from(seat.get())))).gather();
         let links: Vec<LinkId> = others.iter().map(|(_, link)| *link).gather();

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use tracing::{debug, info, warn};
 
-use super::super::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, versions_differ};
-use super::super::context::{Context, Event};
-use super::super::membership::Membership;
+use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
+use crate::replica::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, versions_differ};
+use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Generation, StoreId};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
@@ -78,7 +78,7 @@ impl Peers {
     }
 
     /// Whether state transfers on a link go part by part.
-    pub(in crate::replica) fn pages_state(&self, cx: &Context, link: LinkId) -> bool {
+    pub(crate) fn pages_state(&self, cx: &Context, link: LinkId) -> bool {
         self.speaks(link, HAS_PAGED_STATE) && cx.rules.pull_state_in_pages()
     }
 
@@ -89,12 +89,7 @@ impl Peers {
     }
 
     /// Whether a peer knows that it is of this cluster, and is refused since its store cannot sit where it says.
-    pub(in crate::replica) fn refuses_store(
-        &self,
-        cx: &Context,
-        membership: &Membership,
-        hello: &Hello,
-    ) -> bool {
+    pub(crate) fn refuses_store(&self, cx: &Context, membership: &Membership, hello: &Hello) -> bool {
         hello.cluster_id.is_some()
             && check_cluster(cx, membership, hello).is_ok()
             && self.check_claim(cx, membership, hello).is_err()
@@ -144,13 +139,7 @@ impl Peers {
     }
 
     /// Says why this node will not talk to a peer, and closes the link.
-    pub(in crate::replica) fn refuse(
-        &mut self,
-        cx: &mut Context,
-        membership: &Membership,
-        link: LinkId,
-        reason: String,
-    ) {
+    pub(crate) fn refuse(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, reason: String) {
         self.refuse_in(cx, membership, link, PROTOCOL, reason.into());
     }
 
@@ -172,7 +161,7 @@ impl Peers {
     }
 
     /// A peer speaks no version that this release does, but `theirs`. Returns whether nothing more is to be done.
-    pub(in crate::replica) fn yield_to_newer(
+    pub(crate) fn yield_to_newer(
         &mut self,
         cx: &mut Context,
         membership: &Membership,
@@ -194,7 +183,7 @@ impl Peers {
     }
 
     /// A peer has said Hello.
-    pub(in crate::replica) fn greet(
+    pub(crate) fn greet(
         &mut self,
         cx: &mut Context,
         membership: &mut Membership,
@@ -316,7 +305,7 @@ impl Peers {
 
     /// Records that a peer will not have this node. That matters only while the node is new, or in no cluster yet while
     /// the peer is in one (`by_cluster`), and no other seat has it.
-    pub(in crate::replica) fn refused_by(
+    pub(crate) fn refused_by(
         &mut self,
         cx: &Context,
         membership: &Membership,
@@ -348,7 +337,7 @@ impl Peers {
 
     /// Tells that every seat that could be reached has refused this node, once others had time to come. Where the store in
     /// its seat is to be replaced, some may not have noticed yet that it is away.
-    pub(in crate::replica) fn check_refusal(&mut self, cx: &mut Context, membership: &Membership) {
+    pub(crate) fn check_refusal(&mut self, cx: &mut Context, membership: &Membership) {
         if !self.is_unwelcome(cx, membership) {
             self.refused = None;
             return;

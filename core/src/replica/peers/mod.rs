@@ -6,25 +6,23 @@
 mod addresses;
 mod electorate;
 mod greeting;
+mod membership;
 mod voting;
 
 use std::time::Duration;
 
 use tracing::debug;
 
-use super::context::{Context, Event};
-use super::membership::Membership;
-use super::outbox::MAX_WAITING;
-use super::parts::Parts;
-use super::timers::Timer;
+use crate::replica::runtime::{Context, Event, FRAME, MAX_WAITING, Parts, Timer};
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, NextRoster, Seat, Seated, StoreId, Value, quorum};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
+pub(crate) use membership::Membership;
 
 use addresses::Addresses;
-pub(super) use electorate::Electorate;
+pub(crate) use electorate::Electorate;
 use voting::Voting;
 
 /// How many times as long an attested link may be silent. Such a peer lives, for certain; but one that does nothing for long must not hold
@@ -32,7 +30,7 @@ use voting::Voting;
 const ATTESTED: u32 = 7;
 
 #[derive(Clone, Default)]
-pub(super) struct Peers {
+pub(crate) struct Peers {
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
@@ -64,21 +62,21 @@ struct Link {
 
 /// What a peer that has introduced itself said, as far as each of its messages needs it.
 #[derive(Clone, Copy)]
-pub(super) struct GreetedAs {
-    pub(super) incarnation: Incarnation,
+pub(crate) struct GreetedAs {
+    pub(crate) incarnation: Incarnation,
     /// Whether it knows its cluster's identity.
-    pub(super) is_in_cluster: bool,
+    pub(crate) is_in_cluster: bool,
     /// The newest version that it speaks.
-    pub(super) newest: u32,
+    pub(crate) newest: u32,
 }
 
 impl Peers {
-    pub(super) fn electorate(&self) -> &Electorate {
+    pub(crate) fn electorate(&self) -> &Electorate {
         &self.electorate
     }
 
     /// All links.
-    pub(super) fn links(&self) -> Vec<LinkId> {
+    pub(crate) fn links(&self) -> Vec<LinkId> {
         self.links.keys().copied().gather()
     }
 
@@ -87,66 +85,66 @@ impl Peers {
     }
 
     /// The links at whose other end a peer has said Hello.
-    pub(super) fn greeted_links(&self) -> Vec<LinkId> {
+    pub(crate) fn greeted_links(&self) -> Vec<LinkId> {
         self.greeted().map(|(link, ..)| link).gather()
     }
 
     /// Whether a link is up.
-    pub(super) fn has(&self, link: LinkId) -> bool {
+    pub(crate) fn has(&self, link: LinkId) -> bool {
         self.links.contains_key(&link)
     }
 
-    pub(super) fn hello(&self, link: LinkId) -> Option<&Hello> {
+    pub(crate) fn hello(&self, link: LinkId) -> Option<&Hello> {
         self.links.get(&link)?.hello.as_ref()
     }
 
     /// What the peer at the other end of a link said of itself, if it has introduced itself.
-    pub(super) fn greeted_as(&self, link: LinkId) -> Option<GreetedAs> {
+    pub(crate) fn greeted_as(&self, link: LinkId) -> Option<GreetedAs> {
         let hello = self.hello(link)?;
         let is_in_cluster = hello.cluster_id.is_some();
         let (incarnation, newest) = (hello.incarnation(), hello.newest);
         Some(GreetedAs { incarnation, is_in_cluster, newest })
     }
 
-    pub(super) fn observers(&self) -> u32 {
+    pub(crate) fn observers(&self) -> u32 {
         u32::try_from(self.greeted().filter(|(_, _, hello)| hello.claim.is_none()).count())
             .unwrap_or(u32::MAX)
     }
 
     /// A peer copies what this node knows, and has got so far, in percent.
-    pub(super) fn record_copied(&mut self, link: LinkId, percent: u32) {
+    pub(crate) fn record_copied(&mut self, link: LinkId, percent: u32) {
         if let Some(link) = self.links.get_mut(&link) {
             link.copied = Some(percent);
         }
     }
 
     /// How far a store has got with that.
-    pub(super) fn copied(&self, store: StoreId) -> Option<u32> {
+    pub(crate) fn copied(&self, store: StoreId) -> Option<u32> {
         let of = |hello: &Hello| hello.claim.is_some_and(|claim| claim.store == store);
         self.greeted().filter(|(_, _, hello)| of(hello)).find_map(|(_, link, _)| link.copied)
     }
 
     /// The cluster's name, from the first peer that knows it.
-    pub(super) fn cluster_name(&self) -> Option<String> {
+    pub(crate) fn cluster_name(&self) -> Option<String> {
         self.greeted().find_map(|(_, _, hello)| hello.cluster.clone())
     }
 
     /// The link to one start of a node.
-    pub(super) fn link_of(&self, incarnation: Incarnation) -> Option<LinkId> {
+    pub(crate) fn link_of(&self, incarnation: Incarnation) -> Option<LinkId> {
         self.greeted().find(|(_, _, hello)| hello.incarnation() == incarnation).map(|(link, ..)| link)
     }
 
     /// Has the status computed again.
-    pub(super) fn mark_changed(&mut self) {
+    pub(crate) fn mark_changed(&mut self) {
         self.changed = true;
     }
 
     /// Whether links or the roster have changed since this was asked last.
-    pub(super) fn take_changed(&mut self) -> bool {
+    pub(crate) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }
 
-    pub(super) fn link_up(
+    pub(crate) fn link_up(
         &mut self,
         cx: &mut Context,
         membership: &Membership,
@@ -168,7 +166,7 @@ impl Peers {
         self.say_hello(cx, membership, link);
     }
 
-    pub(super) fn say_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
+    pub(crate) fn say_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
         let hello = Hello {
             protocol: cx.settings.oldest_protocol(),
             newest: PROTOCOL,
@@ -187,7 +185,7 @@ impl Peers {
     }
 
     /// A link is down. `left` is whether the node at the other end has ended for certain.
-    pub(super) fn link_down(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, left: bool) {
+    pub(crate) fn link_down(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, left: bool) {
         let Some(old) = self.links.remove(&link) else { return };
         self.lost(cx, membership, link, old.hello.clone());
         if let Some(hello) = old.hello.filter(|_| left) {
@@ -201,7 +199,7 @@ impl Peers {
         self.review(cx, membership);
     }
 
-    pub(super) fn close(
+    pub(crate) fn close(
         &mut self,
         cx: &mut Context,
         membership: &Membership,
@@ -215,7 +213,7 @@ impl Peers {
     }
 
     /// Closes all links without a word to other machines: this node has stopped.
-    pub(super) fn close_all(&mut self, cx: &mut Context, reason: &CloseReason) {
+    pub(crate) fn close_all(&mut self, cx: &mut Context, reason: &CloseReason) {
         for link in std::mem::take(&mut self.links).into_keys() {
             cx.outbox.close(link, reason.clone());
         }
@@ -226,7 +224,7 @@ impl Peers {
     ///
     /// # Errors
     /// Why the link has to be closed.
-    pub(super) fn record_frame(
+    pub(crate) fn record_frame(
         &mut self,
         cx: &Context,
         link: LinkId,
@@ -238,7 +236,7 @@ impl Peers {
         }
         let limit = match from.hello {
             Some(_) => cx.settings.max_frame,
-            None => cx.settings.max_frame.min(super::outbox::FRAME),
+            None => cx.settings.max_frame.min(FRAME),
         };
         Some(if len > limit {
             Err(format!("sent a frame of {len} bytes, over the limit of {limit}"))
@@ -251,7 +249,7 @@ impl Peers {
     ///
     /// # Errors
     /// Why the link has to be closed.
-    pub(super) fn record_part(
+    pub(crate) fn record_part(
         &mut self,
         cx: &Context,
         link: LinkId,
@@ -274,7 +272,7 @@ impl Peers {
 
     /// Checks all links against the roster as it is now: which peer speaks for which seat, and which has lost the right
     /// to.
-    pub(super) fn review(&mut self, cx: &mut Context, membership: &Membership) {
+    pub(crate) fn review(&mut self, cx: &mut Context, membership: &Membership) {
         self.changed = true;
         let (mut refused, mut seats) = (Vec::new(), Vec::new());
         for (name, _, hello) in self.greeted() {
@@ -309,7 +307,7 @@ impl Peers {
     }
 
     /// Which seat's vote a peer's word on a key is, if any.
-    pub(super) fn speaks_for(
+    pub(crate) fn speaks_for(
         &self,
         cx: &Context,
         membership: &Membership,
@@ -326,13 +324,13 @@ impl Peers {
 
     /// The seat that a peer of this cluster says it sits in. What it has learned of who sits where is believed, whether it is
     /// known here to hold its seat or not: there may be nobody else who could tell.
-    pub(super) fn knows_roster(&self, membership: &Membership, link: LinkId) -> Option<Seat> {
+    pub(crate) fn knows_roster(&self, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link).filter(|hello| hello.cluster_id.is_some())?;
         hello.claim.filter(|_| hello.cluster_id == membership.cluster_id()).map(|claim| claim.seat)
     }
 
     /// The seat that a peer holds: it says that it is of this cluster, and the roster says that the seat is its.
-    pub(super) fn seated(&self, cx: &Context, membership: &Membership, link: LinkId) -> Option<Seat> {
+    pub(crate) fn seated(&self, cx: &Context, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link)?;
         let claim = hello.claim?;
         let same = hello.cluster_id == membership.cluster_id() || !cx.rules.one_bootstrap();
@@ -342,7 +340,7 @@ impl Peers {
     }
 
     /// Whether a peer is in the same epoch, as far as it has said.
-    pub(super) fn is_in_epoch(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
+    pub(crate) fn is_in_epoch(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         self.hello(link).is_some_and(|hello| hello.epoch == membership.epoch()) || !cx.rules.epochs_match()
     }
 
@@ -350,7 +348,7 @@ impl Peers {
     /// this one included. Those that wait for their seats count once they have copied what is known here, since they could not vote before.
     /// A larger cluster is proposed only where the old seats can do without them: see `check_size`. But one of these may have accepted the
     /// roster, and another one been lost since. Then the change can only be finished with the new ones.
-    pub(super) fn are_there(&self, cx: &Context, membership: &Membership, next: &Value) -> bool {
+    pub(crate) fn are_there(&self, cx: &Context, membership: &Membership, next: &Value) -> bool {
         let Ok(next) = NextRoster::read(next) else { return false };
         let roster = membership.roster();
         let is_free =
@@ -379,7 +377,7 @@ impl Peers {
 
     /// The seats that nodes wait for, in order, and the nodes' stores. Of several for one seat the first that came counts. Where that is a new
     /// seat, the others are listed at the next numbers that nobody waits for, so that the cluster can grow by all of them.
-    pub(super) fn waiting(&self, cx: &Context, membership: &Membership) -> Map<Seat, StoreId> {
+    pub(crate) fn waiting(&self, cx: &Context, membership: &Membership) -> Map<Seat, StoreId> {
         let (mut waiting, mut later) = (Map::new(), Vec::new());
         for claim in cx.me.claim().into_iter().chain(self.claims(membership)) {
             if membership.waits_for(cx.rules, &claim) {
@@ -400,20 +398,20 @@ impl Peers {
 
     /// Whether another node is there for the same seat, before the cluster is founded. Either may get it; until then the one with the lower
     /// store counts as the one that has it.
-    pub(super) fn is_contested(&self, cx: &Context, membership: &Membership) -> bool {
+    pub(crate) fn is_contested(&self, cx: &Context, membership: &Membership) -> bool {
         let Some(own) = cx.me.claim() else { return false };
         let is_rival = |claim: Claim| claim.seat == own.seat && claim.store < own.store;
         membership.cluster_id().is_none() && self.claims(membership).any(is_rival)
     }
 
     /// The links to all that say that they sit in a seat.
-    pub(super) fn seat_links(&self) -> Vec<LinkId> {
+    pub(crate) fn seat_links(&self) -> Vec<LinkId> {
         self.greeted().filter(|(_, _, hello)| hello.claim.is_some()).map(|(link, ..)| link).gather()
     }
 
     /// Whether what a peer says as a seat counts here. A node without a seat knows no roster: it takes the word of all
     /// that say they are of the cluster that it was told of first.
-    pub(super) fn counts(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
+    pub(crate) fn counts(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         if cx.me.seat.is_some() {
             return self.seated(cx, membership, link).is_some();
         }
@@ -423,7 +421,7 @@ impl Peers {
     }
 
     /// Pings all links that need it, and closes those that were silent for too long.
-    pub(super) fn ping(&mut self, cx: &mut Context, membership: &Membership, durably_learned: u64) {
+    pub(crate) fn ping(&mut self, cx: &mut Context, membership: &Membership, durably_learned: u64) {
         let Settings { heartbeat, peer_timeout, .. } = cx.settings;
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
         let mut pinged = Vec::new();
@@ -470,19 +468,19 @@ impl Peers {
     }
 
     /// This node has stood still: peers that live had no chance to be heard.
-    pub(super) fn restart_silence(&mut self, cx: &Context) {
+    pub(crate) fn restart_silence(&mut self, cx: &Context) {
         self.links.values_mut().filter(|link| link.attested).for_each(|link| link.heard = cx.now);
     }
 
     /// A ping that was sent at that moment is answered.
-    pub(super) fn record_answer(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
+    pub(crate) fn record_answer(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
         cx.outbox.record_arrival(link, sent);
         if let Some(link) = self.links.get_mut(&link) {
             link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * 7 / 8);
         }
     }
 
-    pub(super) fn say_goodbye(&self, cx: &mut Context) {
+    pub(crate) fn say_goodbye(&self, cx: &mut Context) {
         cx.outbox.send(&self.greeted_links(), &Message::Goodbye {});
     }
 }

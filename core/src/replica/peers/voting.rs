@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use super::super::compat::HAS_VOTING;
-use super::super::context::Context;
-use super::super::membership::Membership;
 use super::Peers;
+use super::membership::Membership;
+use crate::replica::compat::HAS_VOTING;
+use crate::replica::runtime::Context;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::wire::Message;
@@ -25,7 +25,7 @@ pub(super) struct Voting {
 
 impl Peers {
     /// Records whether this seat can vote now, and notifies the peers of a lasting change.
-    pub(in crate::replica) fn set_can_vote(&mut self, cx: &mut Context, can_vote: bool) {
+    pub(crate) fn set_can_vote(&mut self, cx: &mut Context, can_vote: bool) {
         let voting = &mut self.voting;
         voting.unable_since = (voting.votes && !can_vote).then(|| voting.unable_since.unwrap_or(cx.now));
         let is_brief = |since: Duration| cx.now < since.saturating_add(cx.settings.heartbeat);
@@ -37,7 +37,7 @@ impl Peers {
     }
 
     /// Tells these peers that this seat cannot vote, if that is so. Peers assume that a seat can.
-    pub(in crate::replica) fn say_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
+    pub(crate) fn say_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
         if cx.me.seat.is_some() && !self.voting.votes {
             self.say_voting(cx, links);
         }
@@ -48,7 +48,7 @@ impl Peers {
         cx.outbox.send(&links, &Message::Voting { votes: self.voting.votes });
     }
 
-    pub(in crate::replica) fn record_voting(&mut self, cx: &Context, link: LinkId, votes: bool) {
+    pub(crate) fn record_voting(&mut self, cx: &Context, link: LinkId, votes: bool) {
         let abstained = match votes {
             true => self.voting.abstaining.remove(&link),
             false => self.voting.abstaining.insert(link, cx.after(cx.settings.peer_timeout)),
@@ -57,7 +57,7 @@ impl Peers {
     }
 
     /// A seat has said that it catches up. In version 7 that is its only way to say that it cannot vote.
-    pub(in crate::replica) fn record_copying(&mut self, cx: &Context, link: LinkId) {
+    pub(crate) fn record_copying(&mut self, cx: &Context, link: LinkId) {
         if !self.speaks(link, HAS_VOTING) {
             self.record_voting(cx, link, false);
         }
@@ -73,7 +73,7 @@ impl Peers {
     }
 
     /// Whether the linked seats that can vote, this one included, are a quorum.
-    pub(in crate::replica) fn has_voting_quorum(&self, cx: &Context, membership: &Membership) -> bool {
+    pub(crate) fn has_voting_quorum(&self, cx: &Context, membership: &Membership) -> bool {
         let electorate = &self.electorate;
         let others =
             if cx.me.seat.is_some() { electorate.voter_links() } else { electorate.claimant_links() };

@@ -6,8 +6,8 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::super::names::{Origin, Slot};
 use crate::paxos::{Proposer, Reader};
+use crate::replica::runtime::{Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
@@ -16,7 +16,7 @@ use crate::wire::Turn;
 
 /// What a request wants of a key.
 #[derive(Clone, Debug, Hash)]
-pub(in crate::replica) enum Goal {
+pub(crate) enum Goal {
     /// To put an entry.
     Put {
         entry: Entry,
@@ -49,16 +49,16 @@ impl Goal {
 
 /// A request that waits for a key.
 #[derive(Clone, Debug, Hash)]
-pub(in crate::replica) struct Pending {
-    pub(in crate::replica) origin: Origin,
-    pub(in crate::replica) goal: Goal,
+pub(crate) struct Pending {
+    pub(crate) origin: Origin,
+    pub(crate) goal: Goal,
     /// The number of the last query that was sent before the request came: replies to it are too old for it.
     pub(super) joined: u64,
 }
 
 impl Pending {
     /// What it wants to put.
-    pub(in crate::replica) fn entry(&self) -> Option<&Entry> {
+    pub(crate) fn entry(&self) -> Option<&Entry> {
         match &self.goal {
             Goal::Put { entry, .. } | Goal::End(entry) => Some(entry),
             Goal::Get | Goal::Finish(_) => None,
@@ -66,7 +66,7 @@ impl Pending {
     }
 
     /// Whether it wants nothing else than to have this put.
-    pub(in crate::replica) fn wants(&self, value: &Value) -> bool {
+    pub(crate) fn wants(&self, value: &Value) -> bool {
         self.entry().is_none_or(|entry| entry.value == *value)
     }
 
@@ -105,7 +105,7 @@ impl Pending {
 
 /// See the [module](self).
 #[derive(Clone)]
-pub(in crate::replica) struct Attempt {
+pub(crate) struct Attempt {
     pub(super) generation: Generation,
     pub(super) stage: Stage,
     /// The number of the query whose replies it waits for: a read, or a ballot.
@@ -113,10 +113,10 @@ pub(in crate::replica) struct Attempt {
     /// When it began with that, or asked the last time.
     pub(super) since: Duration,
     /// When it is tried again.
-    pub(in crate::replica) due: Option<Duration>,
+    pub(crate) due: Option<Duration>,
     /// Its place among the attempts.
     pub(super) place: usize,
-    pub(in crate::replica) pending: Vec<Pending>,
+    pub(crate) pending: Vec<Pending>,
     /// Puts that wait in turn behind one that is pending. Nobody is asked about them, so that however many wait for a lock,
     /// one more costs no more.
     pub(super) queued: Vec<Pending>,
@@ -258,13 +258,13 @@ impl Attempt {
     }
 
     /// Whether it has told the acceptors what it proposes.
-    pub(in crate::replica) fn has_proposed(&self) -> bool {
+    pub(crate) fn has_proposed(&self) -> bool {
         matches!(&self.stage, Stage::Proposing { proposer, .. } if proposer.proposed().is_some())
     }
 
     /// Has another entry proposed from the next ballot on. A ballot in phase 1 is given up for that. One in phase 2 has
     /// told the acceptors what it proposes, and a ballot proposes one thing only.
-    pub(in crate::replica) fn propose_instead(&mut self, other: &Entry) {
+    pub(crate) fn propose_instead(&mut self, other: &Entry) {
         for pending in &mut self.pending {
             if let Goal::Put { entry, .. } = &mut pending.goal {
                 *entry = other.clone();
@@ -306,7 +306,7 @@ impl Attempt {
 }
 
 /// Keeps those requests for which `keep` says so. The code is there once for all who ask.
-pub(in crate::replica) fn retain(pending: &mut Vec<Pending>, keep: &mut dyn FnMut(&Pending) -> bool) {
+pub(crate) fn retain(pending: &mut Vec<Pending>, keep: &mut dyn FnMut(&Pending) -> bool) {
     pending.retain(keep);
 }
 

@@ -4,7 +4,7 @@
 //! Of each key only the last change counts, and the key's record has its number. Places of earlier ones are left here until
 //! they are half of all.
 
-use super::super::names::Slot;
+use crate::replica::runtime::Slot;
 use crate::sorted::sort_by;
 
 #[derive(Clone, Default)]

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use super::super::names::Slot;
 use super::Registers;
+use crate::replica::runtime::Slot;
 use crate::sorted::{Set, sort_by};
 
 /// See the [module](self).
@@ -34,12 +34,12 @@ impl Registers {
     }
 
     /// When the next attempt is tried again.
-    pub(in crate::replica) fn next_due(&self) -> Option<Duration> {
+    pub(crate) fn next_due(&self) -> Option<Duration> {
         self.due.0.first().map(|(at, _)| *at)
     }
 
     /// Takes out the attempts whose time has come: by their times, and where these are the same in the order of listings.
-    pub(in crate::replica) fn take_due(&mut self, now: Duration) -> Vec<Slot> {
+    pub(crate) fn take_due(&mut self, now: Duration) -> Vec<Slot> {
         let mut due = Vec::new();
         while let Some((at, slot)) = self.due.0.first().copied()
             && at <= now

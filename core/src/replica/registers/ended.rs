@@ -8,9 +8,8 @@
 
 use std::ops::RangeInclusive;
 
-use super::super::context::Context;
-use super::super::names::Slot;
 use super::{Dirty, Held, KeyRecord, Registers};
+use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::types::{Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Value, leases_on, page_of};
@@ -25,7 +24,7 @@ impl KeyRecord {
 
 impl Registers {
     /// Whether a lease is known to have ended.
-    pub(in crate::replica) fn has_ended(&self, lease: &Lease) -> bool {
+    pub(crate) fn has_ended(&self, lease: &Lease) -> bool {
         let (page, place) = page_of(lease);
         self.learned_in(&page, Generation(0)).is_some_and(|entry| Ended::has(&entry.value, place))
     }
@@ -110,7 +109,7 @@ impl Registers {
     }
 
     /// Another store tells which leases have ended.
-    pub(in crate::replica) fn handle_ended(&mut self, cx: &mut Context, pages: &[EndedLeases]) {
+    pub(crate) fn handle_ended(&mut self, cx: &mut Context, pages: &[EndedLeases]) {
         for EndedLeases { page, places } in pages {
             let (Some(leases), Some(others)) = (leases_on(page), Ended::read(places)) else { continue };
             let mut ended = self.ended_on(page);

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use super::super::context::{Context, Event, own_session};
-use super::super::names::{Origin, Slot};
 use super::Registers;
 use super::attempt::{Goal, Pending, Stage};
+use crate::replica::runtime::{Context, Event, Origin, Slot, own_session};
 use crate::sorted::Map;
 use crate::types::{Entry, KeyId, Lease};
 
@@ -14,7 +13,7 @@ const CHECK_AGAIN: Duration = Duration::from_secs(10);
 
 impl Registers {
     /// Has the end of a lease decided, unless that is known.
-    pub(in crate::replica) fn propose_end(&mut self, cx: &mut Context, lease: &Lease) {
+    pub(crate) fn propose_end(&mut self, cx: &mut Context, lease: &Lease) {
         if !self.has_ended(lease) {
             self.want_end(cx, &lease.end());
         }

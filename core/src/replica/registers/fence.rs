@@ -10,11 +10,10 @@
 
 use std::hash::{Hash, Hasher};
 
-use super::super::context::Context;
-use super::super::names::Slot;
 use super::{Registers, Sender};
 use crate::codec::wire_struct;
 use crate::paxos::QueryId;
+use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::types::{Ballot, Opening, Register, Round, Seat};
@@ -22,9 +21,9 @@ use crate::wire::Message;
 
 /// Of this seat no ballot of round 0 is accepted that it made before that opening of its store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::replica) struct Fence {
-    pub(in crate::replica) seat: Seat,
-    pub(in crate::replica) from: Opening,
+pub(crate) struct Fence {
+    pub(crate) seat: Seat,
+    pub(crate) from: Opening,
 }
 
 wire_struct!(Fence { seat, from });
@@ -62,12 +61,12 @@ impl Fences {
 
 impl Registers {
     /// Takes in the fences that were on disk.
-    pub(in crate::replica) fn load_fences(&mut self, fences: Vec<Fence>) {
+    pub(crate) fn load_fences(&mut self, fences: Vec<Fence>) {
         self.fences.from = fences.into_iter().map(|fence| (fence.seat, fence.from)).collect();
     }
 
     /// All fences, if they have changed since they were last in a batch.
-    pub(in crate::replica) fn take_fences(&mut self) -> Option<Vec<Fence>> {
+    pub(crate) fn take_fences(&mut self) -> Option<Vec<Fence>> {
         let fences = self.fences.from.iter().map(|(seat, from)| Fence { seat: *seat, from: *from });
         std::mem::take(&mut self.fences.is_dirty).then(|| fences.gather())
     }
@@ -79,7 +78,7 @@ impl Registers {
     }
 
     /// A seat has started anew. It asks again until it has a reply.
-    pub(in crate::replica) fn handle_fence(&mut self, cx: &mut Context, from: Sender, query: QueryId) {
+    pub(crate) fn handle_fence(&mut self, cx: &mut Context, from: Sender, query: QueryId) {
         let before = self.fences.from.get(&from.seat).copied().unwrap_or_default();
         if query.opening < before {
             return;

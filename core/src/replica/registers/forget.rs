@@ -5,11 +5,10 @@
 
 use std::time::Duration;
 
-use super::super::context::Context;
-use super::super::names::Slot;
 use super::rows::leases_of;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::encode;
+use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::types::{Generation, KeyId};
 
@@ -34,12 +33,12 @@ pub(super) struct Sweep {
 
 /// Vacant keys whose names could be forgotten.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::replica) struct Vacant {
-    pub(in crate::replica) keys: usize,
+pub(crate) struct Vacant {
+    pub(crate) keys: usize,
     /// How many others there are.
-    pub(in crate::replica) others: usize,
+    pub(crate) others: usize,
     /// The floor that this takes.
-    pub(in crate::replica) floor: Generation,
+    pub(crate) floor: Generation,
 }
 
 impl KeyRecord {
@@ -58,12 +57,12 @@ impl KeyRecord {
 
 impl Registers {
     /// The generation of a key of which nothing is known here.
-    pub(in crate::replica) fn floor_of(&self, id: &KeyId) -> Generation {
+    pub(crate) fn floor_of(&self, id: &KeyId) -> Generation {
         if self.floor > Generation(0) && id.is_forgettable() { self.floor } else { Generation(0) }
     }
 
     /// The generation that a key is in, where those before this one are over.
-    pub(in crate::replica) fn lifted(&self, slot: Slot, generation: Generation) -> Generation {
+    pub(crate) fn lifted(&self, slot: Slot, generation: Generation) -> Generation {
         match self.record(slot) {
             Some(record) if generation > record.held.generation() => {
                 generation.max(self.floor_of(&record.id))
@@ -79,7 +78,7 @@ impl Registers {
 
     /// This store votes under a roster with this floor. It has learned all that was ever chosen below. So whatever else it has of a
     /// key there counts for nothing.
-    pub(in crate::replica) fn raise(&mut self, rules: Rules, floor: Generation) {
+    pub(crate) fn raise(&mut self, rules: Rules, floor: Generation) {
         if floor <= self.floor {
             return;
         }
@@ -108,12 +107,7 @@ impl Registers {
     }
 
     /// Goes through some more keys. Returns what a round has counted, where it ends.
-    pub(in crate::replica) fn sweep(
-        &mut self,
-        cx: &Context,
-        latest: Generation,
-        votes: bool,
-    ) -> Option<Vacant> {
+    pub(crate) fn sweep(&mut self, cx: &Context, latest: Generation, votes: bool) -> Option<Vacant> {
         let least = if votes { self.floor } else { latest };
         let least = if cx.rules.forget_at_floor() { least } else { Generation(u64::MAX) };
         self.sweep.floor = least;
@@ -148,7 +142,7 @@ impl Registers {
     }
 
     /// How many vacant keys the last round has counted whose names could be forgotten.
-    pub(in crate::replica) fn vacant(&self) -> usize {
+    pub(crate) fn vacant(&self) -> usize {
         self.sweep.counted
     }
 
@@ -182,12 +176,12 @@ impl Registers {
     }
 
     /// Up to which number changes may have been forgotten.
-    pub(in crate::replica) fn forgotten_upto(&self) -> u64 {
+    pub(crate) fn forgotten_upto(&self) -> u64 {
         self.forgotten_upto
     }
 
     /// How often that number has grown.
-    pub(in crate::replica) fn times_forgotten(&self) -> u64 {
+    pub(crate) fn times_forgotten(&self) -> u64 {
         self.times_forgotten
     }
 }

@@ -2,7 +2,7 @@
 
 use hashbrown::HashTable;
 
-use super::super::names::Slot;
+use crate::replica::runtime::Slot;
 use crate::sorted::Map;
 use crate::types::KeyId;
 

@@ -3,9 +3,9 @@
 //! Everything here holds whatever peers send. A slot from a queue may be stale, and is looked up with `record` or `attempt`.
 //! A slot that the caller is working on is looked up with `opened` or `running`, which assert that it is there.
 
-use super::super::names::Slot;
 use super::attempt::{Attempt, Stage};
 use super::{KeyRecord, Registers};
+use crate::replica::runtime::Slot;
 use crate::types::{Ballot, Generation};
 
 /// Something that cannot be missing. A release build skips the step if it is, which is as safe as a lost message.

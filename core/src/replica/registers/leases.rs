@@ -3,7 +3,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::super::names::Slot;
+use crate::replica::runtime::Slot;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Incarnation, Lease};
 

@@ -1,7 +1,7 @@
 //! All that is known of each key, in one place: what the acceptor holds, the attempt under way with its pending requests,
 //! and who watches.
 //!
-//! A key is looked up once for each message. From there on it goes by its [`Slot`](super::names::Slot).
+//! A key is looked up once for each message. From there on it goes by its [`Slot`].
 //!
 //! | file | subject |
 //! |---|---|
@@ -44,23 +44,23 @@ use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::names::{Origin, Slot};
 use crate::paxos::Acceptor;
+use crate::replica::runtime::{Origin, Slot};
 use crate::sorted::{Table, sort_by};
 use crate::types::{Generation, KeyId, Register, Seat, home_of};
 use crate::wire::Version;
 
-pub(super) use attempt::{Attempt, Goal, retain};
+pub(crate) use attempt::{Attempt, Goal, retain};
 use changes::Changes;
 use due::Due;
 use fence::Fences;
 use forget::Sweep;
-pub(super) use forget::Vacant;
+pub(crate) use forget::Vacant;
 use held::Held;
 use index::Index;
 use leases::Leases;
-pub(super) use rows::{Row, last_change_key};
-pub(super) use vote::Sender;
+pub(crate) use rows::{Row, last_change_key};
+pub(crate) use vote::Sender;
 
 /// All that is known of one key.
 #[derive(Clone)]
@@ -133,7 +133,7 @@ impl KeyRecord {
 
 /// See the [module](self).
 #[derive(Clone)]
-pub(super) struct Registers {
+pub(crate) struct Registers {
     /// The name of the cluster whose seats this store's own registers may decide on.
     cluster: String,
     /// How many seats there are, by which each key has its home.
@@ -177,7 +177,7 @@ pub(super) struct Registers {
 }
 
 impl Registers {
-    pub(super) fn new(cluster: String, seats: u8) -> Self {
+    pub(crate) fn new(cluster: String, seats: u8) -> Self {
         Self {
             cluster,
             seats,
@@ -208,7 +208,7 @@ impl Registers {
     }
 
     /// The cluster has so many seats from now on: each key gets its home anew.
-    pub(super) fn resize(&mut self, seats: u8) {
+    pub(crate) fn resize(&mut self, seats: u8) {
         if std::mem::replace(&mut self.seats, seats) != seats {
             for record in self.records.iter_mut().flatten() {
                 record.home = home_of(record.id.fnv(), seats);
@@ -217,12 +217,12 @@ impl Registers {
     }
 
     /// From now on this seat uses round 0 for the keys whose home it is.
-    pub(super) fn skip_phase_1(&mut self) {
+    pub(crate) fn skip_phase_1(&mut self) {
         self.may_skip_phase_1 = true;
     }
 
     /// The slot of a key of which something is known.
-    pub(super) fn find(&self, id: &KeyId) -> Option<Slot> {
+    pub(crate) fn find(&self, id: &KeyId) -> Option<Slot> {
         self.find_hashed(id.fnv(), id)
     }
 
@@ -231,7 +231,7 @@ impl Registers {
     }
 
     /// The slot of a key, with a record of it where there was none. Must be [closed](Self::close) again.
-    pub(super) fn open(&mut self, id: &KeyId) -> Slot {
+    pub(crate) fn open(&mut self, id: &KeyId) -> Slot {
         let hash = id.fnv();
         if let Some(slot) = self.find_hashed(hash, id) {
             return slot;
@@ -258,7 +258,7 @@ impl Registers {
     }
 
     /// Forgets a key of which there is nothing to remember: to ask about a key must not make one.
-    pub(super) fn close(&mut self, slot: Slot) {
+    pub(crate) fn close(&mut self, slot: Slot) {
         let Some(floor) = self.id(slot).map(|id| self.floor_of(id)) else { return };
         let Some(place) = self.records.get_mut(slot.place()) else { return };
         // Of an end that was learned watchers are told first.
@@ -294,32 +294,32 @@ impl Registers {
     }
 
     /// The key in a slot.
-    pub(super) fn id(&self, slot: Slot) -> Option<&KeyId> {
+    pub(crate) fn id(&self, slot: Slot) -> Option<&KeyId> {
         self.record(slot).map(|record| &record.id)
     }
 
     /// The key that a query under way is about.
-    pub(super) fn queried(&self, query: u64) -> Option<Slot> {
+    pub(crate) fn queried(&self, query: u64) -> Option<Slot> {
         self.queries.get(&query).copied()
     }
 
     /// Keys from one on, in the order of listings.
-    pub(super) fn keys_from(&self, from: &KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
+    pub(crate) fn keys_from(&self, from: &KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
         self.index.from(from)
     }
 
     /// How many keys there are of which something is known.
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.records.len() - self.free.len()
     }
 
     /// How many leases there are that keys are bound to.
-    pub(super) fn leases(&self) -> usize {
+    pub(crate) fn leases(&self) -> usize {
         self.leases.len()
     }
 
     /// How many keys have an attempt under way.
-    pub(super) fn attempts(&self) -> usize {
+    pub(crate) fn attempts(&self) -> usize {
         self.attempting.len()
     }
 
@@ -332,23 +332,23 @@ impl Registers {
     }
 
     /// A key's attempt has news to look at.
-    pub(super) fn make_ready(&mut self, slot: Slot) {
+    pub(crate) fn make_ready(&mut self, slot: Slot) {
         self.ready.push_back(slot);
     }
 
     /// The next key whose attempt has news to look at.
-    pub(super) fn take_ready(&mut self) -> Option<Slot> {
+    pub(crate) fn take_ready(&mut self) -> Option<Slot> {
         self.ready.pop_front()
     }
 
     /// All attempts are looked at again.
-    pub(super) fn make_all_ready(&mut self) {
+    pub(crate) fn make_all_ready(&mut self) {
         let all = self.all_attempting();
         self.ready.extend(all);
     }
 
     /// Gives up all attempts.
-    pub(super) fn give_up_all(&mut self) {
+    pub(crate) fn give_up_all(&mut self) {
         (self.queries, self.due) = (Table::default(), Due::default());
         for slot in std::mem::take(&mut self.attempting) {
             if let Some(record) = self.record_mut(slot) {
@@ -358,22 +358,22 @@ impl Registers {
     }
 
     /// Whether anything is accepted or learned of a key.
-    pub(super) fn has_accepted(&self, id: &KeyId) -> bool {
+    pub(crate) fn has_accepted(&self, id: &KeyId) -> bool {
         self.by_id(id).is_some_and(|record| record.held.entry().is_some())
     }
 
     /// The attempt at a key, for those that change what is proposed.
-    pub(super) fn attempt_at(&mut self, id: &KeyId) -> Option<(Slot, &mut Attempt)> {
+    pub(crate) fn attempt_at(&mut self, id: &KeyId) -> Option<(Slot, &mut Attempt)> {
         let slot = self.find(id)?;
         self.attempt_mut(slot).map(|attempt| (slot, attempt))
     }
 
-    pub(super) fn has_attempt(&self, id: &KeyId) -> bool {
+    pub(crate) fn has_attempt(&self, id: &KeyId) -> bool {
         self.by_id(id).is_some_and(|record| record.attempt.is_some())
     }
 
     /// A request does not wait any more.
-    pub(super) fn drop_pending(&mut self, id: &KeyId, origin: Origin) {
+    pub(crate) fn drop_pending(&mut self, id: &KeyId, origin: Origin) {
         let Some(slot) = self.find(id) else { return };
         let mut leases = Vec::new();
         if let Some(attempt) = self.attempt_mut(slot) {
@@ -395,14 +395,14 @@ impl Registers {
     }
 
     /// Has a request told once a key's state is later than this.
-    pub(super) fn watch(&mut self, slot: Slot, origin: Origin, after: Version) {
+    pub(crate) fn watch(&mut self, slot: Slot, origin: Origin, after: Version) {
         if let Some(record) = self.opened_mut(slot) {
             record.interest.get_or_insert_default().watchers.push((origin, after));
         }
     }
 
     /// Takes the watchers of a key out that have waited for an earlier state than it is in.
-    pub(super) fn take_watchers(&mut self, slot: Slot) -> Vec<Origin> {
+    pub(crate) fn take_watchers(&mut self, slot: Slot) -> Vec<Origin> {
         if self.record(slot).is_none_or(|record| record.watchers().is_empty()) {
             return Vec::new();
         }
@@ -419,35 +419,35 @@ impl Registers {
     }
 
     /// Whether anybody watches a key.
-    pub(super) fn is_watched(&self, id: &KeyId) -> bool {
+    pub(crate) fn is_watched(&self, id: &KeyId) -> bool {
         self.by_id(id).is_some_and(|record| !record.watchers().is_empty())
     }
 
     /// Keys whose state may have changed since this was asked last.
-    pub(super) fn take_changed(&mut self) -> Vec<Slot> {
+    pub(crate) fn take_changed(&mut self) -> Vec<Slot> {
         std::mem::take(&mut self.changed)
     }
 }
 
 /// What a model check has to know of a key: see `digest`.
-pub(super) struct KeyDigest<'a> {
-    pub(super) id: &'a KeyId,
-    pub(super) acceptor: Acceptor,
-    pub(super) is_urgent: bool,
-    pub(super) attempt: Option<&'a Attempt>,
+pub(crate) struct KeyDigest<'a> {
+    pub(crate) id: &'a KeyId,
+    pub(crate) acceptor: Acceptor,
+    pub(crate) is_urgent: bool,
+    pub(crate) attempt: Option<&'a Attempt>,
     /// In order.
-    pub(super) dependents: Vec<&'a KeyId>,
+    pub(crate) dependents: Vec<&'a KeyId>,
 }
 
 impl Registers {
     /// Takes in what a restart leaves for later.
-    pub(super) fn digest_fences(&self, hasher: &mut impl Hasher) {
+    pub(crate) fn digest_fences(&self, hasher: &mut impl Hasher) {
         self.fences.digest(hasher);
         self.may_skip_phase_1.hash(hasher);
     }
 
     /// All keys, in the order of listings.
-    pub(super) fn digests(&self) -> impl Iterator<Item = KeyDigest<'_>> {
+    pub(crate) fn digests(&self) -> impl Iterator<Item = KeyDigest<'_>> {
         self.index.iter().filter_map(|(id, slot)| {
             let record = self.record(slot)?;
             let mut dependents: Vec<_> =
@@ -464,12 +464,12 @@ impl Registers {
     }
 
     /// In which generation of a key something is attempted.
-    pub(super) fn attempted(&self, id: &KeyId) -> Option<Generation> {
+    pub(crate) fn attempted(&self, id: &KeyId) -> Option<Generation> {
         self.by_id(id)?.attempt.as_ref().map(|attempt| attempt.generation)
     }
 
     /// What this seat's acceptor holds of a key, if anything.
-    pub(super) fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
+    pub(crate) fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
         self.by_id(id)
             .filter(|record| !record.held.is_vacant_at(Generation(0)))
             .map(|record| record.held.to_acceptor())

@@ -5,15 +5,12 @@
 
 use std::time::Duration;
 
-use super::super::context::{Context, Event};
-use super::super::names::{Origin, Slot};
-use super::super::outbox::time_for;
-use super::super::page::leases_per_query;
-use super::super::peers::Electorate;
 use super::Registers;
 use super::attempt::{Attempt, Goal, Pending, Stage, patience};
 use super::invariants::expected;
 use crate::paxos::{Proposer, QueryId, Reader};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query, time_for};
 use crate::sorted::Gather;
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Entry, Generation, KeyId, Lease, Register, Round, Seat, Value};
@@ -21,7 +18,7 @@ use crate::wire::Message;
 
 impl Registers {
     /// A request joins a key's attempt, in the newest generation that is known.
-    pub(in crate::replica) fn want(&mut self, cx: &Context, id: &KeyId, origin: Origin, goal: Goal) {
+    pub(crate) fn want(&mut self, cx: &Context, id: &KeyId, origin: Origin, goal: Goal) {
         let slot = self.open(id);
         self.want_in(cx, slot, self.generation(slot), origin, goal);
     }
@@ -61,7 +58,7 @@ impl Registers {
     }
 
     /// Puts something for the cluster's own sake.
-    pub(in crate::replica) fn propose(&mut self, cx: &mut Context, id: &KeyId, value: Value) {
+    pub(crate) fn propose(&mut self, cx: &mut Context, id: &KeyId, value: Value) {
         let entry = cx.entry(value);
         self.want(cx, id, Origin::Cluster, Goal::Put { entry, within: None, turn: None });
     }
@@ -200,7 +197,7 @@ impl Registers {
 
     /// An attempt has waited long enough. Seats that are only slow, or have lost a message, are asked the same again: their
     /// replies to what they were asked first count all the same.
-    pub(in crate::replica) fn try_again(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
+    pub(crate) fn try_again(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
         let again = self.question(cx, slot);
         // Other acceptors probably hold the same entry, and send it in each reply.
         let held = self.opened(slot).and_then(|record| record.held.entry());
@@ -246,7 +243,7 @@ impl Registers {
     }
 
     /// The home seat that was asked is down, or has dropped that: nobody waits for it.
-    pub(in crate::replica) fn home_lost(&mut self, seat: Seat) {
+    pub(crate) fn home_lost(&mut self, seat: Seat) {
         for slot in self.all_attempting() {
             let Some(record) = self.opened_mut(slot).filter(|record| record.home == seat) else { continue };
             if let Some(attempt) = &mut record.attempt
@@ -259,7 +256,7 @@ impl Registers {
     }
 
     /// A seat has come: it is asked what the others are being asked.
-    pub(in crate::replica) fn ask_again(&self, cx: &mut Context, link: LinkId) {
+    pub(crate) fn ask_again(&self, cx: &mut Context, link: LinkId) {
         for slot in self.all_attempting() {
             if let Some(message) = self.question(cx, slot) {
                 cx.outbox.send(&[link], &message);

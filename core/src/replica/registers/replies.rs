@@ -1,13 +1,12 @@
 //! What the acceptors reply, and what an attempt makes of it.
 
-use super::super::context::{Context, Event};
-use super::super::names::Slot;
-use super::super::peers::Electorate;
 use super::Registers;
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
 use super::invariants::expected;
 use super::propose::ask_all;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, Slot};
 use crate::types::{Ballot, Entry, Generation, Lease, Register, Seat};
 use crate::wire::{Message, Outcome};
 
@@ -17,7 +16,7 @@ impl Registers {
         self.attempt_mut(slot).filter(|attempt| attempt.query == query || any)
     }
 
-    pub(in crate::replica) fn handle_promise(
+    pub(crate) fn handle_promise(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
@@ -64,7 +63,7 @@ impl Registers {
     }
 
     /// Counts a vote. Once there is a quorum of them, the others are told.
-    pub(in crate::replica) fn handle_accepted(
+    pub(crate) fn handle_accepted(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
@@ -96,7 +95,7 @@ impl Registers {
 
     /// An acceptor has promised a higher ballot. The others may still be a quorum: the rival's Prepare can have come to each
     /// of them after this ballot's Accept.
-    pub(in crate::replica) fn handle_rejected(
+    pub(crate) fn handle_rejected(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
@@ -132,13 +131,7 @@ impl Registers {
     }
 
     /// A seat says that a generation is over.
-    pub(in crate::replica) fn handle_stale(
-        &mut self,
-        cx: &Context,
-        slot: Slot,
-        named: Generation,
-        newest: Generation,
-    ) {
+    pub(crate) fn handle_stale(&mut self, cx: &Context, slot: Slot, named: Generation, newest: Generation) {
         self.enter(cx.rules, slot, newest);
         let newest = self.lifted(slot, newest);
         let any = !cx.rules.match_queries();
@@ -152,7 +145,7 @@ impl Registers {
         self.ready.push_back(slot);
     }
 
-    pub(in crate::replica) fn handle_read_reply(
+    pub(crate) fn handle_read_reply(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,

@@ -6,13 +6,12 @@
 
 use std::time::Duration;
 
-use super::super::compat::normalise_end;
-use super::super::names::Slot;
-use super::super::page::Page;
 use super::invariants::expected;
 use super::{Dirty, Held, KeyRecord, Registers};
 use crate::codec::{Wire, Writer, encode, wire_struct};
 use crate::paxos::Acceptor;
+use crate::replica::compat::normalise_end;
+use crate::replica::runtime::{Page, Slot};
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::storage::Record;
@@ -24,8 +23,8 @@ use crate::wire::{Decision, EndedLeases, Message, Version};
 
 /// What is stored of one key.
 #[derive(Clone, Debug, Default)]
-pub(in crate::replica) struct Row {
-    pub(in crate::replica) acceptor: Acceptor,
+pub(crate) struct Row {
+    pub(crate) acceptor: Acceptor,
     /// The number of the key's last change; 0 where there was none.
     change: u64,
 }
@@ -33,20 +32,20 @@ pub(in crate::replica) struct Row {
 wire_struct!(Row { acceptor, change });
 
 impl Row {
-    pub(in crate::replica) fn new(acceptor: Acceptor, change: u64) -> Self {
+    pub(crate) fn new(acceptor: Acceptor, change: u64) -> Self {
         Self { acceptor, change }
     }
 }
 
 impl Registers {
     /// So many rows are about to be loaded.
-    pub(in crate::replica) fn make_room(&mut self, rows: usize) {
+    pub(crate) fn make_room(&mut self, rows: usize) {
         self.records.reserve_exact(rows);
         self.index.reserve(rows);
     }
 
     /// Takes in a row that was on disk. All others are to follow, and then [`loaded`](Self::loaded).
-    pub(in crate::replica) fn load(&mut self, id: KeyId, mut row: Row) {
+    pub(crate) fn load(&mut self, id: KeyId, mut row: Row) {
         normalise_end(&id, &mut row.acceptor.state);
         let hash = id.fnv();
         let slot = self.find_hashed(hash, &id).unwrap_or_else(|| {
@@ -60,12 +59,12 @@ impl Registers {
     }
 
     /// So many changes were numbered before this start.
-    pub(in crate::replica) fn load_last_change(&mut self, last: u64) {
+    pub(crate) fn load_last_change(&mut self, last: u64) {
         self.changes.begin_after(last);
     }
 
     /// All rows have been taken in.
-    pub(in crate::replica) fn loaded(&mut self) {
+    pub(crate) fn loaded(&mut self) {
         let all = || self.records.iter().enumerate().map(|(place, record)| (Slot::new(place), record));
         let all = || all().filter_map(|(slot, record)| Some((slot, record.as_deref()?)));
         self.index.order(all().map(|(slot, record)| (&record.id, slot)));
@@ -198,7 +197,7 @@ impl Registers {
     }
 
     /// Has the next batch come at once: what was learned here must not be forgotten.
-    pub(in crate::replica) fn mark_urgent(&mut self, id: &KeyId) {
+    pub(crate) fn mark_urgent(&mut self, id: &KeyId) {
         if let Some(slot) = self.find(id) {
             self.mark(slot, Dirty::Urgent);
         }
@@ -220,32 +219,32 @@ impl Registers {
     }
 
     /// Nodes to whose sessions a key is bound here.
-    pub(in crate::replica) fn owners(&self) -> impl Iterator<Item = &Incarnation> {
+    pub(crate) fn owners(&self) -> impl Iterator<Item = &Incarnation> {
         self.leases.owners()
     }
 
     /// Whether a key is bound here to a session of that node.
-    pub(in crate::replica) fn is_owner(&self, incarnation: &Incarnation) -> bool {
+    pub(crate) fn is_owner(&self, incarnation: &Incarnation) -> bool {
         self.leases.is_owner(incarnation)
     }
 
     /// The sessions of a node that keys are bound to here, and that are not known to have ended.
-    pub(in crate::replica) fn sessions_of(&self, incarnation: &Incarnation) -> Vec<Lease> {
+    pub(crate) fn sessions_of(&self, incarnation: &Incarnation) -> Vec<Lease> {
         self.leases.sessions_of(incarnation)
     }
 
     /// Deadlines up to a moment, in milliseconds since 1970, that are not known to have ended.
-    pub(in crate::replica) fn deadlines_until(&self, unix_ms: u64) -> Vec<Lease> {
+    pub(crate) fn deadlines_until(&self, unix_ms: u64) -> Vec<Lease> {
         self.leases.deadlines_until(unix_ms)
     }
 
     /// The next deadline, in milliseconds since 1970.
-    pub(in crate::replica) fn next_deadline(&self) -> Option<u64> {
+    pub(crate) fn next_deadline(&self) -> Option<u64> {
         self.leases.next_deadline()
     }
 
     /// A key's state, as far as this store has learned.
-    pub(in crate::replica) fn state(&self, slot: Slot) -> (Version, Option<&Entry>) {
+    pub(crate) fn state(&self, slot: Slot) -> (Version, Option<&Entry>) {
         self.record(slot).map_or_else(Default::default, |record| self.state_of(record))
     }
 
@@ -260,34 +259,34 @@ impl Registers {
     }
 
     /// The generation that a key is in, as far as this store knows.
-    pub(in crate::replica) fn generation(&self, slot: Slot) -> Generation {
+    pub(crate) fn generation(&self, slot: Slot) -> Generation {
         self.record(slot).map_or(Generation(0), |record| record.held.generation())
     }
 
     /// The entry that is known to be chosen in a register.
-    pub(in crate::replica) fn learned(&self, slot: Slot, generation: Generation) -> Option<&Entry> {
+    pub(crate) fn learned(&self, slot: Slot, generation: Generation) -> Option<&Entry> {
         self.record(slot)?.held.learned(generation)
     }
 
     /// The entry that is known to be chosen in a register, by the register's name.
-    pub(in crate::replica) fn learned_in(&self, id: &KeyId, generation: Generation) -> Option<&Entry> {
+    pub(crate) fn learned_in(&self, id: &KeyId, generation: Generation) -> Option<&Entry> {
         self.by_id(id)?.held.learned(generation)
     }
 
     /// Whether what was chosen in a register is known here, or that its generation is over.
-    pub(in crate::replica) fn knows(&self, register: &Register) -> bool {
+    pub(crate) fn knows(&self, register: &Register) -> bool {
         self.by_id(&register.id).map(|record| &record.held).is_some_and(|held| {
             held.generation() > register.generation || held.learned(register.generation).is_some()
         })
     }
 
     /// All decisions about seats from an epoch on, as far as this store has learned them, in the order in which they apply.
-    pub(in crate::replica) fn decisions_about_seats(&self, epoch: Epoch) -> Vec<(Register, Entry)> {
+    pub(crate) fn decisions_about_seats(&self, epoch: Epoch) -> Vec<(Register, Entry)> {
         self.first_decisions_about_seats(epoch, usize::MAX)
     }
 
     /// So many of them at most. The rest costs nothing: a busy cluster gets 50,000 rosters a year by its compactions.
-    pub(in crate::replica) fn first_decisions_about_seats(
+    pub(crate) fn first_decisions_about_seats(
         &self,
         mut epoch: Epoch,
         most: usize,
@@ -318,7 +317,7 @@ impl Registers {
     }
 
     /// The seat that a store was given last, as far as this store has learned.
-    pub(in crate::replica) fn seat_given_to(&self, store: StoreId) -> Option<Seat> {
+    pub(crate) fn seat_given_to(&self, store: StoreId) -> Option<Seat> {
         let given = |(register, entry): &(Register, Entry)| {
             if Bootstrap::ends_epoch(&register.id).is_some() {
                 return NextRoster::from_value(&entry.value)?.seat_of(store);
@@ -330,12 +329,12 @@ impl Registers {
     }
 
     /// Has all changes so far in the next batch, and that at once.
-    pub(in crate::replica) fn write_changes(&mut self) {
+    pub(crate) fn write_changes(&mut self) {
         self.is_urgent |= self.changes.last() > self.batched_changes;
     }
 
     /// The number of the last change that will not be forgotten.
-    pub(in crate::replica) fn durably_learned(&self) -> u64 {
+    pub(crate) fn durably_learned(&self) -> u64 {
         self.batched_changes
     }
 
@@ -343,7 +342,7 @@ impl Registers {
     ///
     /// A change moves its key behind all others. So all that was decided here at some moment is in the pages that come after
     /// it, up to one that has no more after it.
-    pub(in crate::replica) fn learned_after(&self, after: u64, mut page: Page) -> Message {
+    pub(crate) fn learned_after(&self, after: u64, mut page: Page) -> Message {
         let (mut items, mut ended) = (Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
         for (number, record) in self.changes_after(after) {
@@ -383,12 +382,12 @@ impl Registers {
     }
 
     /// The number of the last change.
-    pub(in crate::replica) fn last_change(&self) -> u64 {
+    pub(crate) fn last_change(&self) -> u64 {
         self.changes.last()
     }
 
     /// The states of keys that have changed after a number, and the numbers of these changes.
-    pub(in crate::replica) fn states_after(
+    pub(crate) fn states_after(
         &self,
         number: u64,
     ) -> impl Iterator<Item = (u64, &KeyId, Version, Option<&Entry>)> {
@@ -399,22 +398,22 @@ impl Registers {
     }
 
     /// Since when something waits for a batch to go with.
-    pub(in crate::replica) fn lazy_since(&self) -> Option<Duration> {
+    pub(crate) fn lazy_since(&self) -> Option<Duration> {
         self.lazy_since
     }
 
     /// Whether something has to be in a batch at once.
-    pub(in crate::replica) fn is_urgent(&self) -> bool {
+    pub(crate) fn is_urgent(&self) -> bool {
         self.is_urgent
     }
 
     /// Whether all is in a batch.
-    pub(in crate::replica) fn is_clean(&self) -> bool {
+    pub(crate) fn is_clean(&self) -> bool {
         self.dirty.is_empty()
     }
 
     /// All that is not in a batch yet, for one that begins: rows to put, and the keys of those to remove.
-    pub(in crate::replica) fn take_dirty(&mut self, rules: Rules) -> (Vec<Record>, Vec<Vec<u8>>) {
+    pub(crate) fn take_dirty(&mut self, rules: Rules) -> (Vec<Record>, Vec<Vec<u8>>) {
         let (mut removes, forgot_changes) = self.forget();
         let mut records = Vec::with_capacity(self.dirty.len() + 1);
         if forgot_changes && rules.numbers_go_on() {
@@ -449,7 +448,7 @@ impl Registers {
 }
 
 /// The key of the record that has the number of the last change, since the row that has it may be forgotten.
-pub(in crate::replica) fn last_change_key() -> Vec<u8> {
+pub(crate) fn last_change_key() -> Vec<u8> {
     encode(&String::from("changes"))
 }
 

@@ -4,12 +4,11 @@
 //! An entry with leases answers those that came before the query by which a quorum said that it is in force. "Absent"
 //! answers those that came before the query by which a quorum said that.
 
-use super::super::context::{Context, Event};
-use super::super::names::Slot;
-use super::super::peers::Electorate;
 use super::Registers;
 use super::attempt::{Goal, Pending, Stage, retain};
 use crate::paxos::{LeaseCheck, Reader};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, Slot};
 use crate::types::{Bootstrap, Entry, Error, Generation, Lease, RequestId};
 use crate::wire::Outcome;
 
@@ -18,7 +17,7 @@ const FORWARDED: usize = 32 << 10;
 
 impl Registers {
     /// Moves a key on, after something about it has changed.
-    pub(in crate::replica) fn advance(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
+    pub(crate) fn advance(&mut self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
         self.settle(cx, slot);
         let Some(attempt) = self.attempt_mut(slot) else { return self.close(slot) };
         if !attempt.has_proposed() {

@@ -1,9 +1,8 @@
 //! Hands a store's knowledge on: to others when the roster changes (`takeover`), and to backups.
 
-use super::super::context::{Context, Event};
-use super::super::names::Slot;
 use super::attempt::Stage;
 use super::{KeyRecord, Registers};
+use crate::replica::runtime::{Context, Event, Slot};
 use crate::sorted::{Gather, Set};
 use crate::types::{Bootstrap, SavedKey};
 use crate::wire::Undecided;
@@ -20,7 +19,7 @@ impl Registers {
     }
 
     /// Every undecided vote, once, for a state transfer.
-    pub(in crate::replica) fn undecided(&self) -> Vec<Undecided> {
+    pub(crate) fn undecided(&self) -> Vec<Undecided> {
         let mut seen = Set::new();
         let votes = self.undecided_votes().filter(|(slot, _)| seen.insert(*slot));
         let undecided = votes.filter_map(|(_, record)| {
@@ -31,19 +30,19 @@ impl Registers {
     }
 
     /// Proposes nothing new from now on, or goes on.
-    pub(in crate::replica) fn pause(&mut self, pause: bool) {
+    pub(crate) fn pause(&mut self, pause: bool) {
         if std::mem::replace(&mut self.is_paused, pause) && !pause {
             self.make_all_ready();
         }
     }
 
     /// Whether anything but a roster is accepted here that may come to be chosen, or may have been.
-    pub(in crate::replica) fn has_undecided(&self) -> bool {
+    pub(crate) fn has_undecided(&self) -> bool {
         self.undecided_votes().any(|(slot, _)| !self.is_roster(slot))
     }
 
     /// Whether a ballot of this seat is under way, for anything but a roster.
-    pub(in crate::replica) fn is_proposing(&self) -> bool {
+    pub(crate) fn is_proposing(&self) -> bool {
         let attempts = self
             .attempting
             .iter()
@@ -58,7 +57,7 @@ impl Registers {
     }
 
     /// All keys, in the order of listings, as far as this store knows.
-    pub(in crate::replica) fn saved_keys(&self) -> impl Iterator<Item = SavedKey> {
+    pub(crate) fn saved_keys(&self) -> impl Iterator<Item = SavedKey> {
         self.index.iter().filter_map(|(id, slot)| {
             if *id == SavedKey::floor_id() {
                 return SavedKey::floor(self.floor);
@@ -69,13 +68,13 @@ impl Registers {
     }
 
     /// The number of the last change, for a message that waits until all changes up to there are durable.
-    pub(in crate::replica) fn tell_changes(&mut self) -> u64 {
+    pub(crate) fn tell_changes(&mut self) -> u64 {
         self.write_changes();
         self.changes.last()
     }
 
     /// Another store has accepted this under the roster before.
-    pub(in crate::replica) fn take_over(&mut self, cx: &mut Context, undecided: Undecided) {
+    pub(crate) fn take_over(&mut self, cx: &mut Context, undecided: Undecided) {
         let Undecided { register, ballot, entry } = undecided;
         let (slot, leases) = (self.open(&register.id), entry.leases.clone());
         if self.lifted(slot, register.generation) > register.generation {
@@ -95,7 +94,7 @@ impl Registers {
     }
 
     /// The roster has changed: what was asked under the one before is asked anew.
-    pub(in crate::replica) fn begin_anew(&mut self) {
+    pub(crate) fn begin_anew(&mut self) {
         for slot in self.all_attempting() {
             let Some(attempt) = self.running_mut(slot) else { continue };
             if !matches!(attempt.stage, Stage::Waiting | Stage::Ending) {

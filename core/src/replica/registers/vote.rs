@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use super::super::context::{Context, Event};
-use super::super::names::{Origin, Slot};
-use super::super::outbox::LONG;
-use super::super::peers::Electorate;
 use super::rows::permits;
 use super::{Goal, Registers};
 use crate::paxos::{AcceptorState, Answer, QueryId};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, LONG, Origin, Slot};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Seat};
 use crate::wire::Message;
@@ -21,14 +19,14 @@ const MOST_PATIENCE: usize = 30;
 
 /// The seat that a message came from, and how to reply: by a link, or to this seat itself.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::replica) struct Sender {
-    pub(in crate::replica) seat: Seat,
+pub(crate) struct Sender {
+    pub(crate) seat: Seat,
     /// `None` is this seat.
-    pub(in crate::replica) link: Option<LinkId>,
+    pub(crate) link: Option<LinkId>,
 }
 
 impl Sender {
-    pub(in crate::replica) fn reply(self, cx: &mut Context, message: Message) {
+    pub(crate) fn reply(self, cx: &mut Context, message: Message) {
         match self.link {
             Some(link) => cx.outbox.send(&[link], &message),
             None => cx.tell_self(message),
@@ -57,7 +55,7 @@ impl Registers {
     }
 
     /// Phase 1b.
-    pub(in crate::replica) fn handle_prepare(
+    pub(crate) fn handle_prepare(
         &mut self,
         cx: &mut Context,
         slot: Slot,
@@ -78,7 +76,7 @@ impl Registers {
     }
 
     /// Phase 2b.
-    pub(in crate::replica) fn handle_accept(
+    pub(crate) fn handle_accept(
         &mut self,
         cx: &mut Context,
         slot: Slot,
@@ -111,7 +109,7 @@ impl Registers {
         }
     }
 
-    pub(in crate::replica) fn handle_read(
+    pub(crate) fn handle_read(
         &mut self,
         cx: &mut Context,
         slot: Slot,
@@ -131,7 +129,7 @@ impl Registers {
     }
 
     /// A seat asks this one, the key's home, to propose an entry.
-    pub(in crate::replica) fn handle_forward(
+    pub(crate) fn handle_forward(
         &mut self,
         cx: &mut Context,
         slot: Slot,
@@ -158,7 +156,7 @@ impl Registers {
     }
 
     /// The entry that a quorum has accepted at a ballot is chosen, as its proposer tells.
-    pub(in crate::replica) fn handle_decided(
+    pub(crate) fn handle_decided(
         &mut self,
         cx: &mut Context,
         slot: Slot,
@@ -186,13 +184,7 @@ impl Registers {
     }
 
     /// Takes in that an entry was chosen.
-    pub(in crate::replica) fn learn(
-        &mut self,
-        cx: &mut Context,
-        slot: Slot,
-        generation: Generation,
-        entry: Entry,
-    ) {
+    pub(crate) fn learn(&mut self, cx: &mut Context, slot: Slot, generation: Generation, entry: Entry) {
         let (request, is_permanent) = (entry.request, entry.is_permanent());
         if !self.record_chosen(cx.rules, cx.now, slot, generation, entry) {
             return;
@@ -209,7 +201,7 @@ impl Registers {
     }
 
     /// Finishes, in the background, what was accepted here a while ago and is still not learned.
-    pub(in crate::replica) fn finish_unlearned(&mut self, cx: &Context, electorate: &Electorate) {
+    pub(crate) fn finish_unlearned(&mut self, cx: &Context, electorate: &Electorate) {
         let mut finishing = None;
         for _ in 0..self.unlearned.len() {
             let due = |(at, ..): &mut (Duration, Slot, usize)| *at <= cx.now;
@@ -234,7 +226,7 @@ impl Registers {
     }
 
     /// When something that is unlearned is to be finished.
-    pub(in crate::replica) fn finish_at(&self) -> Option<Duration> {
+    pub(crate) fn finish_at(&self) -> Option<Duration> {
         self.unlearned.front().map(|(at, ..)| *at)
     }
 }

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use super::super::context::{Context, Event};
-use super::super::names::Origin;
-use super::super::peers::Electorate;
 use super::{Goal, Registers, Sender};
 use crate::paxos::{AcceptorState, QueryId};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, Origin};
 #[cfg(feature = "broken-rules")]
 use crate::rules::Rule;
 use crate::rules::Rules;

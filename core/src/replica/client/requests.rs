@@ -1,0 +1,313 @@
+//! Requests of the own handle and of observers: checked, answered, timed out, cancelled.
+
+use std::time::Duration;
+
+use super::listing;
+use super::watches::Watches;
+use crate::codec::Quoted;
+use crate::replica::peers::Electorate;
+use crate::replica::registers::{Goal, Registers};
+use crate::replica::runtime::{Context, Event, Origin, Output, Page, Timer};
+use crate::sorted::{Gather, Map};
+use crate::transport::LinkId;
+use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Key, KeyId, Lease};
+use crate::wire::{Cursor, Message, Op, Outcome, Version};
+
+/// How many leases one entry may have.
+const LEASES: usize = 16;
+
+/// What has to be done for an operation.
+enum Action {
+    /// Something has to be decided.
+    Decide(KeyId, Goal),
+    /// A key has to change.
+    Watch(KeyId, Version),
+    /// A bucket has to change.
+    WatchMany(Bucket, String, Option<Cursor>),
+    /// All keys have to be copied.
+    Backup,
+}
+
+/// Requests that have no answer yet.
+#[derive(Clone, Default)]
+pub(crate) struct Requests {
+    waiting: Map<Origin, Waiting>,
+    /// The own calls among them that are from before this node knew of a cluster, with their deadlines.
+    early: Map<CallId, (Op, Option<Duration>)>,
+}
+
+/// What a request waits for.
+#[derive(Clone)]
+enum Waiting {
+    Key(KeyId),
+    Bucket(Bucket),
+    Backup,
+}
+
+impl Requests {
+    /// A seat is asked for something.
+    pub(crate) fn request(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        (registers, watches): (&mut Registers, &mut Watches),
+        origin: Origin,
+        op: Op,
+        timeout: Option<Duration>,
+    ) {
+        if self.waiting.contains_key(&origin) {
+            return; // a repetition of what is being done
+        }
+        cx.counters.requests += 1;
+        cx.counters.gets += u64::from(matches!(op, Op::Get { .. }));
+        cx.counters.local_gets += u64::from(matches!(op, Op::Peek { .. }));
+        let action = match self.examine(cx, electorate, registers, op) {
+            Ok(action) => action,
+            Err(outcome) => return respond(cx, origin, *outcome),
+        };
+        if let (Some(timeout), Some(timer)) = (timeout, timer_of(origin)) {
+            cx.timers.set(cx.after(timeout), timer);
+        }
+        match action {
+            Action::Decide(id, goal) => {
+                self.waiting.insert(origin, Waiting::Key(id.clone()));
+                registers.want(cx, &id, origin, goal);
+            }
+            Action::Watch(id, after) => {
+                self.waiting.insert(origin, Waiting::Key(id.clone()));
+                watches.watch(cx, registers, origin, &id, after);
+            }
+            Action::WatchMany(bucket, prefix, after) => {
+                self.waiting.insert(origin, Waiting::Bucket(bucket.clone()));
+                watches.watch_many(cx, registers, origin, (&bucket, prefix), after);
+            }
+            Action::Backup => {
+                self.waiting.insert(origin, Waiting::Backup);
+                cx.emit(Event::BackupWanted(origin));
+            }
+        }
+    }
+
+    /// What has to be done for an operation, or its outcome if that is known.
+    fn examine(
+        &self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        registers: &Registers,
+        op: Op,
+    ) -> Result<Action, Box<Outcome>> {
+        let failed = |error| Box::new(Outcome::Failed { error });
+        if electorate.own().is_none() {
+            let why = "this node has no seat, so it cannot answer requests: ask a seat".into();
+            return Err(failed(Error::Refused { why }));
+        }
+        if self.waiting.len() >= cx.settings.max_requests {
+            return Err(failed(Error::Overloaded { limit: cx.settings.max_requests as u64 }));
+        }
+        match op {
+            Op::Put { id, entry, within, turn } => {
+                check_id(cx, &id).map_err(failed)?;
+                let (size, limit) = (entry.value.cbor().len(), cx.settings.max_value);
+                if size > limit {
+                    let (size, limit) = (size as u64, limit as u64);
+                    return Err(failed(Error::TooLarge { what: "value".into(), size, limit }));
+                }
+                if !Bootstrap::permits("", &id, &entry.value) {
+                    return Err(failed(Error::invalid("that is no roster")));
+                }
+                if entry.leases.len() > LEASES {
+                    return Err(failed(Error::invalid(format!("an entry has at most {LEASES} leases"))));
+                }
+                Ok(Action::Decide(id, Goal::Put { entry, within, turn }))
+            }
+            Op::Get { id } => {
+                check_id(cx, &id).map_err(failed)?;
+                Ok(Action::Decide(id, Goal::Get))
+            }
+            Op::End { lease } => {
+                check_end(&lease).map_err(failed)?;
+                Ok(Action::Decide(lease.end(), Goal::End(Entry::of_end())))
+            }
+            Op::Watch { id, after } => {
+                check_size(cx, &id).map_err(failed)?;
+                Ok(Action::Watch(id, after))
+            }
+            Op::Changes { bucket, prefix, after } => {
+                let key = Key::new(&prefix).map_err(failed)?;
+                check_size(cx, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
+                Ok(Action::WatchMany(bucket, prefix, after))
+            }
+            Op::Peek { id } => Err(Box::new(listing::peek(registers, &id))),
+            Op::Keys { bucket, prefix, after } => {
+                Err(Box::new(listing::list(Page::new(&cx.settings), registers, &bucket, &prefix, after)))
+            }
+            Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
+            Op::Backup { number: None, .. } => Ok(Action::Backup),
+            // The router answers some of them, and others are for the own node alone.
+            Op::Status {} | Op::Backup { .. } | Op::Send { .. } | Op::Receive { .. } | Op::Answer { .. } => {
+                Err(failed(Error::invalid("a seat does not do this for others")))
+            }
+        }
+    }
+
+    /// How many wait for their outcomes.
+    pub(crate) fn waiting(&self) -> usize {
+        self.waiting.len()
+    }
+
+    /// Whether a request waits for its outcome.
+    pub(crate) fn has(&self, origin: Origin) -> bool {
+        self.waiting.contains_key(&origin)
+    }
+
+    fn remove(&mut self, origin: Origin) -> Option<Waiting> {
+        if let Origin::Own(call) = origin {
+            self.early.remove(&call);
+        }
+        self.waiting.remove(&origin)
+    }
+
+    /// It is not known yet whether this node is to do a call that waits, or others.
+    pub(crate) fn note_early(&mut self, cx: &Context, call: CallId, op: Op, timeout: Option<Duration>) {
+        if self.has(Origin::Own(call)) {
+            self.early.insert(call, (op, timeout.map(|timeout| cx.after(timeout))));
+        }
+    }
+
+    /// It is known now: the calls, and until when they are wanted.
+    pub(crate) fn take_early(&mut self) -> Map<CallId, (Op, Option<Duration>)> {
+        std::mem::take(&mut self.early)
+    }
+
+    /// A request has its outcome.
+    pub(crate) fn answer(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
+        if self.remove(origin).is_some() {
+            if let Some(timer) = timer_of(origin) {
+                cx.timers.cancel(timer);
+            }
+            respond(cx, origin, outcome);
+        }
+    }
+
+    /// Takes a request off the list of those that wait; true if it was there.
+    fn give_up(
+        &mut self,
+        cx: &mut Context,
+        registers: &mut Registers,
+        watches: &mut Watches,
+        origin: Origin,
+    ) -> bool {
+        let Some(waiting) = self.remove(origin) else { return false };
+        if let Some(timer) = timer_of(origin) {
+            cx.timers.cancel(timer);
+        }
+        match waiting {
+            Waiting::Backup => {}
+            Waiting::Bucket(bucket) => watches.forget_many(&bucket, origin),
+            Waiting::Key(id) => {
+                registers.drop_pending(&id, origin);
+                watches.forget(registers, &id);
+            }
+        }
+        true
+    }
+
+    /// A request is not wanted any more.
+    pub(crate) fn cancel(
+        &mut self,
+        cx: &mut Context,
+        registers: &mut Registers,
+        watches: &mut Watches,
+        origin: Origin,
+    ) {
+        self.give_up(cx, registers, watches, origin);
+    }
+
+    /// A request has run out of time.
+    pub(crate) fn time_out(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        registers: &mut Registers,
+        watches: &mut Watches,
+        origin: Origin,
+    ) {
+        if self.give_up(cx, registers, watches, origin) {
+            respond(cx, origin, Outcome::Failed { error: electorate.timed_out() });
+        }
+    }
+
+    /// An observer's link is down: nobody waits for the answers.
+    pub(crate) fn drop_observer(
+        &mut self,
+        cx: &mut Context,
+        registers: &mut Registers,
+        watches: &mut Watches,
+        link: LinkId,
+    ) {
+        let all = Origin::Observer(link, 0)..=Origin::Observer(link, u64::MAX);
+        let dropped: Vec<Origin> = self.waiting.range(all).map(|(origin, _)| *origin).gather();
+        for origin in dropped {
+            self.give_up(cx, registers, watches, origin);
+        }
+    }
+
+    /// All calls of the own handle fail.
+    pub(crate) fn fail_all(
+        &mut self,
+        cx: &mut Context,
+        registers: &mut Registers,
+        watches: &mut Watches,
+        error: &Error,
+    ) {
+        let own = |origin: &&Origin| matches!(origin, Origin::Own(_));
+        let calls: Vec<Origin> = self.waiting.keys().filter(own).copied().gather();
+        for origin in calls {
+            self.give_up(cx, registers, watches, origin);
+            respond(cx, origin, Outcome::Failed { error: error.clone() });
+        }
+    }
+}
+
+/// The timer of whoever made a request.
+pub(crate) fn timer_of(origin: Origin) -> Option<Timer> {
+    match origin {
+        Origin::Own(call) => Some(Timer::Call(call)),
+        Origin::Observer(link, number) => Some(Timer::Observed(link, number)),
+        Origin::Cluster => None,
+    }
+}
+
+/// Tells whoever made a request what came of it.
+pub(crate) fn respond(cx: &mut Context, origin: Origin, outcome: Outcome) {
+    match origin {
+        Origin::Own(call) => cx.outbox.answer(Output::Reply { call, outcome }),
+        Origin::Observer(link, number) => {
+            cx.outbox.send(&[link], &Message::Response { number, outcome });
+        }
+        Origin::Cluster => {}
+    }
+}
+
+/// Whether a lease can be ended: a latch or a session by anyone, and a deadline by nobody.
+fn check_end(lease: &Lease) -> Result<(), Error> {
+    match lease {
+        Lease::Deadline { .. } => Err(Error::invalid("a deadline ends when its time has come")),
+        _ => Ok(()),
+    }
+}
+
+fn check_id(cx: &Context, id: &KeyId) -> Result<(), Error> {
+    if id.is_system() && !id.is_library() && Bootstrap::ends_epoch(id).is_none() {
+        return Err(Error::invalid(format!("bucket {} is the cluster's own", Quoted(id.bucket()))));
+    }
+    check_size(cx, id)
+}
+
+fn check_size(cx: &Context, id: &KeyId) -> Result<(), Error> {
+    let (size, limit) = (id.key().len(), cx.settings.max_key);
+    if size > limit {
+        return Err(Error::TooLarge { what: "key".into(), size: size as u64, limit: limit as u64 });
+    }
+    Ok(())
+}

@@ -1,0 +1,102 @@
+//! How the cluster is, as this node sees it: which seats are up, and whether they are a quorum.
+
+use crate::replica::Replica;
+use crate::replica::peers::{Membership, Peers};
+use crate::replica::runtime::{Context, Output};
+use crate::sorted::Gather;
+use crate::types::{Counters, Seat, SeatState, SeatStatus, Status};
+
+impl Replica {
+    /// Passes on whether this seat can vote, for the status here and at its peers.
+    pub(crate) fn review_vote(&mut self) {
+        let can_vote = self.peers.electorate().may_vote() && !self.pause.is_bound();
+        self.peers.set_can_vote(&mut self.cx, can_vote);
+    }
+
+    /// Counts of the work of this node, but for its batches.
+    pub fn counters(&self) -> Counters {
+        Counters {
+            waiting: self.requests.waiting() as u64,
+            keys: self.registers.len() as u64,
+            vacant: self.registers.vacant() as u64,
+            leases: self.registers.leases() as u64,
+            missed: self.catch_up.missed() as u64,
+            ..self.cx.counters
+        }
+    }
+}
+
+/// The status that was published last.
+#[derive(Clone, Default)]
+pub(crate) struct Published {
+    status: Option<Status>,
+    /// Whether a quorum of seats was linked then. The status also requires that they can vote.
+    had_quorum: bool,
+}
+
+impl Published {
+    /// Publishes the status if it has changed. Returns true if a quorum of seats is linked, and was not before.
+    pub(crate) fn publish(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) -> bool {
+        let status = current(cx, membership, peers);
+        if self.status.as_ref() != Some(&status) {
+            cx.outbox.output(Output::Status(status.clone()));
+            self.status = Some(status);
+        }
+        let has_quorum = peers.electorate().has_quorum() && !membership.waits(cx.rules, &cx.me);
+        !std::mem::replace(&mut self.had_quorum, has_quorum) && has_quorum
+    }
+
+    /// Whether a quorum of seats was linked when the status was published.
+    pub(crate) fn has_quorum(&self) -> bool {
+        self.had_quorum
+    }
+}
+
+/// The status at this moment.
+pub(crate) fn current(cx: &Context, membership: &Membership, peers: &Peers) -> Status {
+    let electorate = peers.electorate();
+    let waits = membership.waits(cx.rules, &cx.me);
+    // Before the bootstrap nobody holds a seat, and a node without a seat does not know who does.
+    let is_known = cx.me.seat.is_some() && membership.cluster_id().is_some();
+    // A new store has to copy what there is before it votes, and does not count until then.
+    let votes = |own| !is_known || electorate.may_vote() || membership.did_hold(own, cx.me.store);
+    let is_contested = peers.is_contested(cx, membership);
+    let state = |seat| match (cx.me.seat, membership.roster().holder(seat)) {
+        (Some(own), _) if own == seat && is_contested => SeatState::Connected,
+        (Some(own), _) if own == seat && !waits => {
+            if votes(own) {
+                SeatState::Own
+            } else {
+                SeatState::Empty
+            }
+        }
+        (_, holder) if electorate.claimant(seat).is_some() && (holder.is_some() || !is_known) => {
+            SeatState::Connected
+        }
+        (_, Some(_)) => SeatState::Lost,
+        _ => SeatState::Empty,
+    };
+    let roster = membership.roster();
+    let seats = Seat::all(membership.seats()).map(|seat| SeatStatus {
+        seat,
+        state: state(seat),
+        store: roster.holder(seat),
+        since: roster.since(seat),
+        copied: roster.holder(seat).and_then(|store| peers.copied(store)),
+    });
+    let waiting = peers.waiting(cx, membership).into_iter().map(|(seat, store)| SeatStatus {
+        seat,
+        state: SeatState::Waiting,
+        store: Some(store),
+        since: None,
+        copied: peers.copied(store),
+    });
+    Status {
+        cluster: membership.name().cloned().or_else(|| peers.cluster_name()).unwrap_or_default(),
+        cluster_size: u32::from(membership.seats()),
+        quorum: peers.has_voting_quorum(cx, membership) && !waits,
+        epoch: membership.epoch(),
+        seats: seats.chain(waiting).gather(),
+        observers: peers.observers(),
+    }
+}

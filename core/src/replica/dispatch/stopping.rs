@@ -1,0 +1,54 @@
+//! How a node stops, and what it still answers afterwards.
+
+use crate::replica::Replica;
+use crate::replica::runtime::{Input, Output};
+use crate::transport::CloseReason;
+use crate::types::Error;
+use crate::wire::Outcome;
+
+impl Replica {
+    /// All calls of the own handle fail.
+    pub(crate) fn fail_all(&mut self, error: &Error) {
+        let (cx, registers, watches) = (&mut self.cx, &mut self.registers, &mut self.watches);
+        self.requests.fail_all(cx, registers, watches, error);
+        self.remote.fail_all(cx, error);
+        self.mailboxes.fail_all(cx, error);
+    }
+
+    /// Stops for good: calls fail, links close.
+    pub(crate) fn stop(&mut self, error: Error) {
+        let leaving = error == Error::Closed;
+        // Before any other node is told: whoever holds something must stop before another can start.
+        self.sessions.end_all(&mut self.cx);
+        self.fail_all(&error);
+        let reason = match leaving {
+            true => CloseReason::Leaving,
+            false => CloseReason::Refused(format!("this seat has stopped: {error}")),
+        };
+        self.peers.close_all(&mut self.cx, &reason);
+        self.registers.give_up_all();
+        self.cx.events.clear();
+        if !leaving {
+            self.cx.outbox.discard();
+        }
+        self.stopped = Some(error);
+    }
+
+    pub(crate) fn handle_stopped(&mut self, input: Input) {
+        let outbox = &mut self.cx.outbox;
+        let error = self.stopped.clone().unwrap_or(Error::Closed);
+        match input {
+            Input::Persisted => drop(outbox.persisted()),
+            Input::PersistFailed { why } => {
+                outbox.discard();
+                self.stopped = Some(Error::Storage { why });
+            }
+            Input::Call { call, .. } => {
+                outbox.output(Output::Reply { call, outcome: Outcome::Failed { error } });
+            }
+            Input::OpenSession { call, .. } => outbox.output(Output::Opened { call, result: Err(error) }),
+            Input::LinkUp { link, .. } => outbox.close(link, CloseReason::Leaving),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,408 @@
+//! Learning what was missed.
+//!
+//! Each seat numbers what it learns, and its pings say how far it is. A seat that has not seen as much pulls a list of
+//! what came since, in pages, and fetches what it does not have. All of it happens in the background. Safety depends on it
+//! in one case: a home seat that has started anew has to have caught up before it uses round 0 (`round_zero`). Otherwise
+//! what a seat has not learned it asks a quorum for.
+
+use std::time::Duration;
+
+use super::store::Store;
+use crate::replica::registers::Registers;
+use crate::replica::runtime::{Context, Page};
+use crate::sorted::{Gather, Map, Set};
+use crate::transport::LinkId;
+use crate::types::{Register, StoreId};
+use crate::wire::{Claim, Decision, Message};
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct CatchUp {
+    /// The pull that is under way on each link.
+    pulls: Map<LinkId, Pull>,
+    /// Up to which number this seat has caught up with other stores since it started. Only the end of a list counts: before
+    /// that, a key may have moved on to a later page.
+    caught_up: Map<StoreId, u64>,
+}
+
+#[derive(Clone)]
+struct Pull {
+    /// When something came of it last.
+    since: Duration,
+    store: StoreId,
+    upto: u64,
+    more: bool,
+    /// Registers of the page that are not known here, and the lengths of their values.
+    wanted: Map<Register, u32>,
+    /// Those that are being fetched.
+    fetched: Set<Register>,
+}
+
+impl Pull {
+    /// Fetches some of what is wanted, so that what comes does not hold up other messages for long.
+    fn fetch(&mut self, cx: &mut Context, link: LinkId) {
+        let mut page = Page::new(&cx.settings);
+        while let Some((register, more)) =
+            self.wanted.first_key_value().map(|(name, more)| (name.clone(), *more))
+        {
+            if !page.add_bytes(register.id.bytes().len().saturating_add(more as usize)) {
+                break;
+            }
+            self.wanted.remove(&register);
+            self.fetched.insert(register);
+        }
+        if !self.fetched.is_empty() {
+            let registers = self.fetched.iter().cloned().gather();
+            cx.outbox.send(&[link], &Message::Fetch { registers });
+        }
+    }
+}
+
+impl CatchUp {
+    /// A seat has said how much it has learned.
+    pub(crate) fn consider(
+        &mut self,
+        cx: &mut Context,
+        store: &Store,
+        link: LinkId,
+        claim: Claim,
+        learned: u64,
+    ) {
+        let seen = store.seen(claim.store);
+        let patience = cx.settings.retry_after.saturating_mul(4);
+        // On a slow link an answer may take longer than that, and to ask again would make it slower.
+        let busy = |pull: &Pull| {
+            let waits = cx.now < pull.since.saturating_add(patience);
+            waits || !cx.outbox.has_arrived(link, pull.since)
+        };
+        if !self.has_caught_up(claim.store, learned) && !self.pulls.get(&link).is_some_and(busy) {
+            let (since, wanted, fetched) = (cx.now, Map::new(), Set::new());
+            let pull = Pull { since, store: claim.store, upto: seen, more: false, wanted, fetched };
+            self.pulls.insert(link, pull);
+            cx.outbox.send(&[link], &Message::Pull { after: seen });
+        }
+    }
+
+    /// Whether this seat knows all that another store had learned up to a number.
+    pub(crate) fn has_caught_up(&self, store: StoreId, learned: u64) -> bool {
+        learned == 0 || self.caught_up.get(&store).is_some_and(|upto| *upto >= learned)
+    }
+
+    /// Whether anything is being pulled.
+    pub(crate) fn is_busy(&self) -> bool {
+        !self.pulls.is_empty()
+    }
+
+    /// How many registers are wanted from others.
+    pub(crate) fn missed(&self) -> usize {
+        self.pulls.values().map(|pull| pull.wanted.len() + pull.fetched.len()).sum()
+    }
+
+    /// A link is down. On the next one to that store this seat asks again, though it may be sent nothing new: by that the other
+    /// side knows who has copied all.
+    pub(crate) fn link_lost(&mut self, link: LinkId, store: Option<StoreId>) {
+        self.pulls.remove(&link);
+        if let Some(store) = store {
+            self.caught_up.remove(&store);
+        }
+    }
+
+    /// A seat lists what it has learned: what is not known here is fetched.
+    pub(crate) fn handle_page(
+        &mut self,
+        cx: &mut Context,
+        (store, registers): (&mut Store, &Registers),
+        link: LinkId,
+        (after, upto, more): (u64, u64, bool),
+        items: Vec<Decision>,
+    ) {
+        let Some(pull) = self.pulls.get_mut(&link) else { return };
+        // A late or repeated page is the reply to an earlier pull.
+        if pull.upto != after || !pull.fetched.is_empty() {
+            return;
+        }
+        pull.since = cx.now;
+        pull.upto = upto.max(after);
+        pull.more = more;
+        let unknown = items.into_iter().filter(|item| !registers.knows(&item.register));
+        pull.wanted = unknown.map(|item| (item.register, item.bytes)).collect();
+        pull.fetch(cx, link);
+        self.go_on(cx, store, link);
+    }
+
+    /// A register that may have been wanted is known now, or its generation is over.
+    pub(crate) fn record_known(&mut self, cx: &mut Context, store: &mut Store, register: &Register) {
+        let mut done = Vec::new();
+        for (link, pull) in &mut self.pulls {
+            if pull.fetched.remove(register) {
+                pull.since = cx.now;
+                if pull.fetched.is_empty() {
+                    pull.fetch(cx, *link);
+                }
+                done.push(*link);
+            }
+        }
+        for link in done {
+            self.go_on(cx, store, link);
+        }
+    }
+
+    /// Goes on to the next page, once all of this one is here.
+    fn go_on(&mut self, cx: &mut Context, store: &mut Store, link: LinkId) {
+        let Some(pull) = self.pulls.get(&link).filter(|pull| pull.fetched.is_empty()) else { return };
+        debug_assert!(pull.wanted.is_empty(), "a page counts as seen only once all of it is known");
+        store.see(cx.now, pull.store, pull.upto);
+        if pull.more {
+            cx.outbox.send(&[link], &Message::Pull { after: pull.upto });
+        } else {
+            self.caught_up.insert(pull.store, pull.upto);
+            self.pulls.remove(&link);
+        }
+    }
+}
+
+/// A seat asks what was learned here after a number. Returns how much of it that seat has got then, in percent.
+pub(crate) fn handle_pull(cx: &mut Context, registers: &mut Registers, link: LinkId, after: u64) -> u32 {
+    registers.write_changes();
+    let page = registers.learned_after(after, Page::new(&cx.settings));
+    let more = matches!(page, Message::LearnedPage { more: true, .. });
+    cx.outbox.send(&[link], &page);
+    let part = after.saturating_mul(100) / registers.last_change().max(1);
+    if more { u32::try_from(part).unwrap_or(99).min(99) } else { 100 }
+}
+
+/// A seat asks for what was chosen in some registers.
+pub(crate) fn handle_fetch(cx: &mut Context, registers: &Registers, link: LinkId, wanted: Vec<Register>) {
+    for register in wanted {
+        let slot = registers.find(&register.id);
+        let generation =
+            slot.map_or_else(|| registers.floor_of(&register.id), |slot| registers.generation(slot));
+        if generation > register.generation {
+            cx.outbox.send(&[link], &Message::Stale { register, generation });
+        } else if let Some(entry) =
+            slot.and_then(|slot| registers.learned(slot, register.generation)).cloned()
+        {
+            cx.outbox.send(&[link], &Message::Chosen { register, entry });
+        }
+    }
+}
+
+#[cfg(test)]
+#[cfg(not(target_family = "wasm"))]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::codec::{decode, encode};
+    use crate::random::Random;
+    use crate::replica::runtime::PAGE_BYTES;
+    use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, Opening, RequestId, Seat, Value};
+
+    #[test]
+    fn a_page_is_left_once_all_of_it_is_known() {
+        let mut cx = Context::for_tests();
+        let mut store = Store::observer(&mut Random::new([1; 32], 0));
+        let mut registers = Registers::new("test".into(), 3);
+        let mut catch_up = CatchUp::default();
+        let (link, seat) = (LinkId(2), Seat::new(2).unwrap());
+        let claim = Claim { seat, store: StoreId([2; 16]), opening: Opening(1) };
+        catch_up.consider(&mut cx, &store, link, claim, 7);
+        assert_eq!(cx.take_sent(), [(link, Message::Pull { after: 0 })]);
+
+        let id = KeyId::new(Bucket::default(), Key::new("key").unwrap());
+        let register = Register { id: id.clone(), generation: Generation(0) };
+        let items = vec![Decision { register: register.clone(), bytes: 1 }];
+        catch_up.handle_page(&mut cx, (&mut store, &registers), link, (0, 7, false), items);
+        let fetch = Message::Fetch { registers: vec![register.clone()] };
+        assert_eq!(cx.take_sent(), [(link, fetch)]);
+        assert_eq!(store.seen(claim.store), 0, "a crash now must fetch it again");
+
+        let entry = Entry { value: Value::new(&1).unwrap(), leases: vec![], request: RequestId([1; 16]) };
+        let slot = registers.open(&id);
+        registers.learn(&mut cx, slot, Generation(0), entry);
+        catch_up.record_known(&mut cx, &mut store, &register);
+        assert_eq!(store.seen(claim.store), 7);
+        assert!(catch_up.pulls.is_empty());
+    }
+
+    /// A seat that learns, forgets in crashes what it has not written, and is caught up with by another.
+    struct World {
+        cx: Context,
+        seat: Registers,
+        disk: Map<Vec<u8>, Vec<u8>>,
+        /// The generation and the lease that each key was learned with last.
+        last: Map<u8, (Generation, Lease)>,
+        other: (CatchUp, Store, Registers),
+        /// Numbers of last changes, with what was decided by then.
+        fences: Vec<(u64, Vec<Register>)>,
+        names: u128,
+    }
+
+    const STORE: StoreId = StoreId([2; 16]);
+    const LINK: LinkId = LinkId(2);
+
+    fn key(n: u8) -> KeyId {
+        KeyId::new(Bucket::default(), Key::new(&n).unwrap())
+    }
+
+    impl World {
+        fn new() -> Self {
+            let registers = || Registers::new("test".into(), 3);
+            let other = (CatchUp::default(), Store::observer(&mut Random::new([1; 32], 0)), registers());
+            let (seat, disk, last) = (registers(), Map::new(), Map::new());
+            let mut cx = Context::for_tests();
+            // A page has two registers then, or three.
+            cx.settings.max_frame = 400;
+            Self { cx, seat, disk, last, other, fences: vec![], names: 0 }
+        }
+
+        fn learn(&mut self, id: &KeyId, generation: Generation, leases: Vec<Lease>) {
+            self.names += 1;
+            let entry = Entry {
+                value: Value::new(&self.names).unwrap(),
+                leases,
+                request: RequestId(self.names.to_be_bytes()),
+            };
+            let slot = self.seat.open(id);
+            self.seat.learn(&mut self.cx, slot, generation, entry);
+        }
+
+        /// A key is put if it is vacant, and otherwise erased.
+        fn change(&mut self, n: u8) {
+            match self.last.get(&n).cloned() {
+                Some((_, lease)) if !self.seat.has_ended(&lease) => {
+                    let end = self.seat.open(&lease.end());
+                    self.seat.learn(&mut self.cx, end, Generation(0), Entry::of_end());
+                }
+                last => {
+                    self.names += 1;
+                    let lease = Lease::own_latch(RequestId(self.names.to_be_bytes()));
+                    let generation = last.map_or(Generation(0), |(generation, _)| generation.next());
+                    self.learn(&key(n), generation, vec![lease.clone()]);
+                    self.last.insert(n, (generation, lease));
+                }
+            }
+        }
+
+        fn write(&mut self) {
+            let (puts, removes) = self.seat.take_dirty(self.cx.rules);
+            self.disk.extend(puts.into_iter().map(|record| (record.key, record.value)));
+            removes.iter().for_each(|key| drop(self.disk.remove(key)));
+        }
+
+        fn restart(&mut self) {
+            self.seat = Registers::new("test".into(), 3);
+            for (id, row) in &self.disk {
+                self.seat.load(decode(id).unwrap(), decode(row).unwrap());
+            }
+            self.seat.loaded();
+            // What nobody remembers was not decided by a quorum: it is as if it had never been.
+            let (seat, other) = (&self.seat, &self.other.2);
+            self.last.retain(|n, (generation, _)| {
+                let register = Register { id: key(*n), generation: *generation };
+                seat.knows(&register) || other.knows(&register)
+            });
+        }
+
+        fn fence(&mut self) {
+            let slots = (0..4).filter_map(|n| Some((key(n), self.seat.find(&key(n))?)));
+            let decided = slots.filter_map(|(id, slot)| {
+                let generation = self.seat.generation(slot);
+                self.seat.learned(slot, generation).map(|_| Register { id, generation })
+            });
+            self.fences.push((self.seat.last_change(), decided.collect()));
+            self.write();
+        }
+
+        /// The other seat hears of the number of the last change, and gets one reply more.
+        fn exchange(&mut self) {
+            let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
+            let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
+            cx.now += Duration::from_secs(60);
+            catch_up.consider(cx, store, LINK, claim, self.seat.last_change());
+            let pull = cx.take_sent().pop();
+            let Some((_, Message::Pull { after })) = pull else { return assert_eq!(pull, None) };
+            handle_pull(cx, &mut self.seat, LINK, after);
+            let page = cx.take_sent().pop();
+            let Some((_, Message::LearnedPage { after, upto, more, items, ended })) = page else { panic!() };
+            // The page waits for this.
+            if self.seat.is_urgent() {
+                let (puts, removes) = self.seat.take_dirty(cx.rules);
+                self.disk.extend(puts.into_iter().map(|record| (record.key, record.value)));
+                removes.iter().for_each(|key| drop(self.disk.remove(key)));
+            }
+            registers.handle_ended(cx, &ended);
+            catch_up.handle_page(cx, (store, registers), LINK, (after, upto, more), items);
+            self.fetch();
+        }
+
+        fn fetch(&mut self) {
+            let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
+            for (_, message) in cx.take_sent() {
+                let Message::Fetch { registers: wanted } = message else { continue };
+                handle_fetch(cx, &self.seat, LINK, wanted);
+                for (_, message) in cx.take_sent() {
+                    let register = message.register().unwrap().clone();
+                    let slot = registers.open(&register.id);
+                    match message {
+                        Message::Chosen { entry, .. } => {
+                            registers.learn(cx, slot, register.generation, entry);
+                        }
+                        Message::Stale { generation, .. } => {
+                            registers.handle_stale(cx, slot, register.generation, generation);
+                        }
+                        other => panic!("not expected: {other:?}"),
+                    }
+                    catch_up.record_known(cx, store, &register);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn pages_and_what_is_fetched_at_a_time_are_short() {
+        let mut cx = Context::for_tests();
+        let mut registers = Registers::new("test".into(), 3);
+        for n in 0..256_u32 {
+            let id = KeyId::new(Bucket::default(), Key::new(&(n, "x".repeat(4000))).unwrap());
+            let slot = registers.open(&id);
+            registers.handle_stale(&cx, slot, Generation(0), Generation(1));
+        }
+        handle_pull(&mut cx, &mut registers, LINK, 0);
+        let page = encode(&cx.take_sent().pop().unwrap().1);
+        assert!((PAGE_BYTES / 2..PAGE_BYTES).contains(&page.len()), "{} bytes", page.len());
+
+        let many = (0..1000_u32).map(|n| {
+            let id = KeyId::new(Bucket::default(), Key::new(&n).unwrap());
+            (Register { id, generation: Generation(0) }, 100_000)
+        });
+        let (store, wanted, fetched) = (STORE, many.collect(), Set::new());
+        let mut pull = Pull { since: cx.now, store, upto: 1, more: false, wanted, fetched };
+        pull.fetch(&mut cx, LINK);
+        assert_eq!((pull.fetched.len(), pull.wanted.len()), (2, 998));
+    }
+
+    proptest! {
+        #[test]
+        fn who_has_caught_up_with_a_number_knows_all_that_was_decided_by_then(
+            steps in prop::collection::vec((0..12_u8, 0..4_u8), 0..60),
+        ) {
+            let mut world = World::new();
+            for (step, n) in steps {
+                match step {
+                    0..=4 => world.change(n),
+                    5 => world.write(),
+                    6 => world.restart(),
+                    7 => world.fence(),
+                    _ => world.exchange(),
+                }
+                for (number, decided) in &world.fences {
+                    if world.other.0.has_caught_up(STORE, *number) {
+                        let unknown = decided.iter().find(|register| !world.other.2.knows(register));
+                        prop_assert_eq!(unknown, None, "decided by change {}", number);
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! Stores, looked at from outside while no node has them open: for tools, for backups, and for a cluster that has lost its quorum.
+//! And a store that is made of saved keys.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use tracing::warn;
+
+use super::store::{Meta, Store, epoch_record, stored_acceptor};
+use crate::codec::encode;
+use crate::paxos::{Acceptor, AcceptorState};
+use crate::random::Random;
+use crate::replica::peers::Membership;
+use crate::replica::registers::Row;
+use crate::rules::Rules;
+use crate::sorted::{Gather, Map};
+use crate::storage::{Loaded, Record};
+use crate::types::{
+    Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, Lease, NextRoster, NodeId,
+    RequestId, Roster, SavedKey, Seat, Seated, StoreId, Value, is_page, page_of,
+};
+
+/// The contents of one store, or of several of one cluster together.
+///
+/// ```
+/// use std::time::UNIX_EPOCH;
+///
+/// use paxoskv_core::replica::{Contents, new_store_at};
+/// use paxoskv_core::{Bucket, Entry, Generation, Key, KeyId, RequestId, SavedKey, Value};
+///
+/// let id = KeyId::new(Bucket::default(), Key::new("leader")?);
+/// let entry = Entry { value: Value::new("me")?, leases: vec![], request: RequestId([1; 16]) };
+/// let key = SavedKey { id, generation: Generation(3), entry: Some(entry) };
+/// let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+/// let records: Vec<_> = new_store_at("demo", [7; 32], now, [key.clone()]).collect();
+///
+/// let contents = Contents::read(records)?;
+/// assert_eq!(contents.cluster, "demo");
+/// assert_eq!(contents.roster.cluster_size, 1);
+/// assert!(contents.keys().any(|saved| saved == key));
+/// # Ok::<(), paxoskv_core::Error>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Contents {
+    /// The cluster's name.
+    pub cluster: String,
+    /// The cluster's identity; `None` where the store was in no cluster yet.
+    pub cluster_id: Option<ClusterId>,
+    /// The latest roster that is known.
+    pub roster: Roster,
+    /// The stores whose contents these are.
+    pub stores: Vec<StoreId>,
+    rows: Map<KeyId, Acceptor>,
+    /// The floor by which any of these stores has voted.
+    floor: Generation,
+}
+
+impl Contents {
+    /// Reads the records of one store.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] where they are damaged, or of a program that is newer than this one.
+    pub fn read(records: Vec<Record>) -> Result<Self, Error> {
+        let meta = Meta::find(Rules::default(), &records)?;
+        let Some(meta) = meta else { return Err(Error::Storage { why: "the store is empty".into() }) };
+        let Some(seat) = meta.seat else {
+            return Err(Error::Storage { why: "the store is of no seat".into() });
+        };
+        let rows = records.iter().filter_map(stored_acceptor).collect();
+        let loaded = Loaded { records, ..Loaded::default() };
+        let (store, registers) =
+            Store::load(Rules::default(), (&meta.cluster, None, seat), loaded, &mut Random::new([0; 32], 0))?;
+        let mut membership = Membership::new(Some(meta.cluster.clone()), None);
+        let floor = membership.recall(
+            Rules::default(),
+            registers.decisions_about_seats(Epoch(0)),
+            store.voted_in(),
+        )?;
+        Ok(Self {
+            floor,
+            cluster_id: membership.cluster_id(),
+            roster: membership.roster().clone(),
+            cluster: meta.cluster,
+            stores: vec![meta.store],
+            rows,
+        })
+    }
+
+    /// Adds what another store of the same cluster holds.
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] where it is of another cluster.
+    pub fn add(&mut self, other: Self) -> Result<(), Error> {
+        if other.cluster_id != self.cluster_id {
+            return Err(Error::invalid("the stores are of different clusters"));
+        }
+        if other.roster.epoch > self.roster.epoch {
+            self.roster = other.roster;
+        }
+        self.floor = self.floor.max(other.floor);
+        self.stores.extend(other.stores);
+        for (id, acceptor) in other.rows {
+            let is_page = is_page(&id);
+            let known = self.rows.entry(id).or_default();
+            if is_page {
+                *known = joined(known, &acceptor);
+            } else if age(&acceptor) > age(known) {
+                *known = acceptor;
+            }
+        }
+        Ok(())
+    }
+
+    /// How many of the seats have their stores among these, and how many there are.
+    pub fn seats(&self) -> (usize, usize) {
+        let is_here =
+            |seat: &Seat| self.roster.holder(*seat).is_some_and(|store| self.stores.contains(&store));
+        (Seat::all(self.roster.cluster_size).filter(is_here).count(), self.roster.cluster_size.into())
+    }
+
+    /// Whether the end of a lease was accepted or learned.
+    fn has_ended(&self, lease: &Lease) -> bool {
+        let (page, place) = page_of(lease);
+        let entry = |id| self.rows.get(id).and_then(|acceptor| acceptor.state.entry());
+        entry(&page).is_some_and(|entry| Ended::has(&entry.value, place)) || entry(&lease.end()).is_some()
+    }
+
+    /// How many leases are known to have ended.
+    pub fn ended_leases(&self) -> usize {
+        self.rows.iter().filter(|(id, _)| is_page(id)).map(|(_, acceptor)| ended_on(acceptor).count()).sum()
+    }
+
+    /// How many keys have an entry that was accepted and is not known to be chosen. It may never have been.
+    pub fn undecided(&self) -> usize {
+        let is_undecided = |acceptor: &&Acceptor| matches!(acceptor.state, AcceptorState::Accepted { .. });
+        self.rows.values().filter(is_undecided).count()
+    }
+
+    /// All keys in the order of listings, with what was accepted or learned last, if that has not ended.
+    pub fn keys(&self) -> impl Iterator<Item = SavedKey> {
+        self.rows.iter().filter_map(|(id, acceptor)| {
+            if *id == SavedKey::floor_id() {
+                // This store may have learned of a floor, and not have voted since.
+                return SavedKey::floor(self.floor.max(self.roster.floor));
+            }
+            let generation = acceptor.generation;
+            // All stores that have voted by the floor know every entry that was chosen below it.
+            let is_learned = matches!(acceptor.state, AcceptorState::Learned { .. });
+            if !is_learned && generation < self.floor && id.is_forgettable() {
+                return None;
+            }
+            match acceptor.state.entry() {
+                Some(entry) if entry.leases.iter().any(|lease| self.has_ended(lease)) => {
+                    SavedKey::new(id, generation.next(), None)
+                }
+                entry => SavedKey::new(id, generation, entry),
+            }
+        })
+    }
+}
+
+/// The ended leases that a page names.
+fn ended_on(page: &Acceptor) -> Ended {
+    page.state.entry().and_then(|entry| Ended::read(&entry.value)).unwrap_or_default()
+}
+
+/// The pages of two stores together.
+fn joined(one: &Acceptor, other: &Acceptor) -> Acceptor {
+    let mut ended = ended_on(one);
+    ended.add(&ended_on(other));
+    let entry = Entry { value: ended.to_value(), ..Entry::of_end() };
+    Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() }
+}
+
+/// Orders what stores hold of one key: the greater came later.
+fn age(acceptor: &Acceptor) -> impl Ord + use<> {
+    let state = match &acceptor.state {
+        AcceptorState::Empty {} => (0, None),
+        AcceptorState::Accepted { ballot, .. } => (1, Some(*ballot)),
+        AcceptorState::Learned { .. } => (2, None),
+    };
+    (acceptor.generation, state)
+}
+
+/// The bucket of locks.
+const LOCKS: &str = "$lock";
+
+/// How far tokens jump in a restore that has no usable clock: 1,000 tokens a second for 34 years.
+const SKIPPED: u64 = 1 << 40;
+
+/// Plausible wall clock readings, in microseconds since 1970: from 2005 to 2219. Tokens that start there stay below
+/// 2^53, so JavaScript numbers hold them exactly.
+const PLAUSIBLE: Range<u64> = 1 << 50..7 << 50;
+
+const WRONG_CLOCK: &str = "the clock is wrong or behind the saved fencing tokens, so restoring these keys twice can \
+    repeat tokens: set the clock and restore again";
+
+/// The first token of a cluster that is restored at wall clock time `unix`; `highest` is the backup's highest token.
+///
+/// Tokens grow by less than one a microsecond, so the clock is ahead of every token that any cluster has handed out,
+/// including clusters restored earlier. Adding to the clock would break that for the next restore.
+fn first_token(unix: Duration, highest: u64) -> Generation {
+    Generation(clock_above(unix, highest).unwrap_or(highest.saturating_add(SKIPPED)))
+}
+
+/// The wall clock in microseconds, if it is plausible and above this token.
+fn clock_above(unix: Duration, token: u64) -> Option<u64> {
+    u64::try_from(unix.as_micros()).ok().filter(|clock| PLAUSIBLE.contains(clock) && *clock > token)
+}
+
+/// Like [`new_store_at`] without a clock: tokens continue 2^40 above the saved ones.
+#[deprecated(note = "restoring the same keys twice repeats fencing tokens: use `new_store_at`")]
+pub fn new_store(
+    cluster: &str,
+    entropy: [u8; 32],
+    keys: impl IntoIterator<Item = SavedKey>,
+) -> impl Iterator<Item = Record> {
+    new_store_at(cluster, entropy, Duration::ZERO, keys)
+}
+
+/// The records of the store in seat 1 of a new one-seat cluster that has these keys. The last record identifies the
+/// store, which cannot be opened without it. `entropy` must come from a real random source.
+///
+/// `unix` is the wall clock time since 1970. Fencing tokens continue from that time in microseconds, so they are above
+/// those of the original cluster and of every earlier restore. If `unix` is implausible or behind the saved tokens,
+/// they continue 2^40 above the saved ones, and a warning is logged.
+pub fn new_store_at(
+    cluster: &str,
+    entropy: [u8; 32],
+    unix: Duration,
+    keys: impl IntoIterator<Item = SavedKey>,
+) -> impl Iterator<Item = Record> {
+    let mut random = Random::new(entropy, 0);
+    let (store, node, request) = (StoreId(random.name()), NodeId(random.name()), RequestId(random.name()));
+    let seats: Vec<Seated> = Seat::new(1).into_iter().map(|seat| Seated { seat, store }).gather();
+    let bootstrap = Bootstrap { cluster: cluster.to_owned(), cluster_size: 1, seats };
+    let learned = move |id: KeyId, generation, value, change| {
+        let entry = Entry { value, leases: Vec::new(), request };
+        row(SavedKey { id, generation, entry: Some(entry) }, change)
+    };
+    let first = learned(Bootstrap::register(), Generation(0), Value::from_wire(&bootstrap), 1);
+    let (mut change, mut keys) = (1, keys.into_iter());
+    // The token of a shared lock is the generation of its key, plus one, plus the generation of its gate.
+    let (mut newest, mut newest_gate) = (0_u64, 0_u64);
+    let mut seats = Some(bootstrap.seats);
+    let rows = std::iter::from_fn(move || {
+        change += 1;
+        for mut key in keys.by_ref() {
+            if key.id.is_in(LOCKS) {
+                // Nobody holds a lock after a restore. Without its rows each lock starts again at the floor, whether or
+                // not it was ever shared.
+                let newest = if key.id.is_forgettable() { &mut newest } else { &mut newest_gate };
+                *newest = key.generation.0.max(*newest);
+                continue;
+            }
+            newest = newest.max(key.generation.0);
+            // Vacant keys are at the floor.
+            if key.entry.is_some() || !key.id.is_forgettable() && !Bootstrap::decides_seats(&key.id) {
+                if key.entry.is_none() {
+                    key.generation = first_token(unix, key.generation.0);
+                }
+                return Some(row(key, change));
+            }
+        }
+        let seats = seats.take()?;
+        let highest = newest.saturating_add(newest_gate).saturating_add(1);
+        if clock_above(unix, highest).is_none() {
+            warn!("{WRONG_CLOCK}");
+        }
+        let floor = first_token(unix, highest);
+        let next = NextRoster { cluster_size: 1, seats, removed: Vec::new(), floor };
+        Some(learned(NextRoster::register(Epoch(0)), Generation(0), next.to_value(), change))
+    });
+    let about = [epoch_record(Epoch(1)), Meta::of_new(cluster, store, node).to_record()];
+    [first].into_iter().chain(rows).chain(about)
+}
+
+/// The row of a key that was saved.
+fn row(key: SavedKey, change: u64) -> Record {
+    let state = key.entry.map_or(AcceptorState::Empty {}, |entry| AcceptorState::Learned { entry });
+    let row = Row::new(Acceptor { generation: key.generation, promised: None, state }, change);
+    Record { key: encode(&key.id), value: encode(&row) }
+}

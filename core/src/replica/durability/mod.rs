@@ -1,0 +1,20 @@
+//! What a seat writes to disk, and how it recovers what it missed or forgot.
+//!
+//! | Module | Responsibility |
+//! |---|---|
+//! | `store` | The store's identity, loading it, and building batches |
+//! | `contents` | Reading and creating stores while no node has them open |
+//! | `catch_up` | Learning the decisions that other seats know |
+//! | `round_zero` | When a restarted seat may skip phase 1 again |
+
+pub(crate) mod catch_up;
+mod contents;
+mod round_zero;
+mod store;
+
+pub(crate) use catch_up::CatchUp;
+#[allow(deprecated)]
+pub use contents::{Contents, new_store, new_store_at};
+pub(crate) use round_zero::RoundZero;
+pub(crate) use store::Store;
+pub use store::{stored_acceptor, stored_epoch, stored_key};

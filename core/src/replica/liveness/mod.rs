@@ -1,0 +1,17 @@
+//! Sessions: keeping this node's alive, expiring those of failed nodes, and messages between them.
+//!
+//! | Module | Responsibility |
+//! |---|---|
+//! | `sessions` | This node's sessions and their heartbeats |
+//! | `failure_detector` | Ending the sessions of nodes that a quorum suspects, and expired deadlines |
+//! | `mailboxes` | Messages to sessions |
+//! | `pacing` | Flow control for those messages |
+
+pub(crate) mod failure_detector;
+mod mailboxes;
+mod pacing;
+mod sessions;
+
+pub(crate) use failure_detector::FailureDetector;
+pub(crate) use mailboxes::Mailboxes;
+pub(crate) use sessions::Sessions;

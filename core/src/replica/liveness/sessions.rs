@@ -1,0 +1,486 @@
+//! A node's own sessions: opened, kept alive, suspended, closed (`docs/internals/protocol.md#leases`).
+//!
+//! While any session is open the node sends a heartbeat to all seats, several times in the time that a session may go
+//! unanswered, and counts which seats have acknowledged it. A session is *suspended* while no heartbeat that was sent
+//! within that time has been acknowledged by a quorum: from then on the seats may come to agree that it is over, and not
+//! before. So a holder that stops at that moment has stopped before any other node can start, as long as clocks run at
+//! about one rate.
+//!
+//! A steady clock may stop while the machine sleeps, so the age of a heartbeat is measured on the wall clock too, and
+//! the greater age counts.
+
+use std::time::Duration;
+
+use crate::replica::Replica;
+use crate::replica::peers::Electorate;
+use crate::replica::registers::Registers;
+use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
+use crate::sorted::{Gather, Map, Set};
+use crate::timer::Moment;
+use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
+use crate::wire::{Message, Terms};
+
+/// How many heartbeats there are in the time after which a session is suspended.
+const HEARTBEATS: u32 = 3;
+
+/// There is one at least so often. Where that time is long, as among tabs, an owner may so be busy for almost all of it.
+const OFTEN: Duration = Duration::from_secs(5);
+
+/// Only where a rule is taken out: how long heartbeats are kept whose acknowledgements come too late to count.
+const REMEMBERED: Duration = Duration::from_secs(5);
+
+/// See the [module](self).
+#[derive(Clone)]
+pub(crate) struct Sessions {
+    open: Map<u64, Open>,
+    /// The sessions that calls have opened.
+    by_call: Map<CallId, u64>,
+    /// Those whose calls wait for a quorum to have heard of this node.
+    opening: Set<u64>,
+    /// Those whose owners are to be told of a change.
+    changed: Set<u64>,
+    next: u64,
+    /// The number of the last heartbeat.
+    number: u64,
+    heartbeats: Vec<(u64, Heartbeat)>,
+    /// When the last heartbeat was sent that a quorum has acknowledged.
+    acknowledged: Option<Moment>,
+    suspend_after: Duration,
+    suspended: bool,
+    suspensions: u64,
+}
+
+#[derive(Clone)]
+struct Open {
+    call: CallId,
+    published: Option<SessionState>,
+    ended: bool,
+}
+
+#[derive(Clone)]
+struct Heartbeat {
+    sent: Moment,
+    /// Those that have acknowledged it, in the latest epoch that any of them votes in: a quorum is one of seats under one
+    /// roster.
+    seats: Seats,
+    epoch: Epoch,
+}
+
+impl Sessions {
+    pub(crate) fn new(suspend_after: Duration) -> Self {
+        Self {
+            open: Map::new(),
+            by_call: Map::new(),
+            opening: Set::new(),
+            changed: Set::new(),
+            next: 0,
+            number: 0,
+            heartbeats: Vec::new(),
+            acknowledged: None,
+            suspend_after,
+            suspended: true,
+            suspensions: 0,
+        }
+    }
+
+    /// Opens a session; the call is answered once a quorum of seats has heard of this node.
+    pub(crate) fn open(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        registers: &Registers,
+        call: CallId,
+        timeout: Option<Duration>,
+    ) {
+        if self.open.len() >= cx.settings.max_requests {
+            let error = Error::Overloaded { limit: cx.settings.max_requests as u64 };
+            return cx.outbox.output(Output::Opened { call, result: Err(error) });
+        }
+        let incarnation = cx.me.incarnation();
+        while registers.has_ended(&SessionId { incarnation, n: self.next }.lease()) {
+            self.next += 1;
+        }
+        let n = self.next;
+        self.next += 1;
+        if let Some(timeout) = timeout {
+            cx.timers.set(cx.after(timeout), Timer::OpenSession(n));
+        }
+        let first = self.open.is_empty();
+        self.open.insert(n, Open { call, published: None, ended: false });
+        self.by_call.insert(call, n);
+        self.opening.insert(n);
+        if first {
+            self.begin(cx, electorate);
+        }
+        self.answer_openers(cx);
+    }
+
+    /// There are sessions again. What a quorum has heard lately counts for them, too, unless the next heartbeat is overdue: the
+    /// sessions could be suspended before that is answered.
+    fn begin(&mut self, cx: &mut Context, electorate: &Electorate) {
+        let due = self.acknowledged.map(|sent| sent.after(self.every()));
+        if let Some(due) = due.filter(|due| moment(cx).is_before(*due)) {
+            cx.timers.set(due.steady, Timer::Heartbeat);
+            return self.plan_suspension(cx);
+        }
+        (self.acknowledged, self.suspended) = (None, true);
+        self.heartbeats.clear();
+        self.send_heartbeat(cx, electorate);
+    }
+
+    /// The time from one heartbeat to the next.
+    fn every(&self) -> Duration {
+        (self.suspend_after / HEARTBEATS).min(OFTEN)
+    }
+
+    fn plan_suspension(&self, cx: &mut Context) {
+        if let Some(until) = self.answered_until().filter(|_| !self.open.is_empty()) {
+            cx.timers.set(until, Timer::Suspend);
+        }
+    }
+
+    /// Openings that waited for a quorum to hear of this node are answered, unless the sessions are suspended.
+    fn answer_openers(&mut self, cx: &mut Context) {
+        if self.suspended {
+            return;
+        }
+        let opening = std::mem::take(&mut self.opening);
+        let calls: Vec<(u64, CallId)> =
+            opening.iter().filter_map(|n| Some((*n, self.open.get(n)?.call))).gather();
+        self.changed.extend(opening);
+        // The state comes first, so that nobody takes it for what it is not.
+        self.publish(cx);
+        let incarnation = cx.me.incarnation();
+        for (n, call) in calls {
+            cx.timers.cancel(Timer::OpenSession(n));
+            let session = SessionId { incarnation, n };
+            cx.outbox.output(Output::Opened { call, result: Ok(session) });
+            cx.emit(Event::SessionOpened(session));
+        }
+    }
+
+    /// Whatever is held by virtue of a session of this node is lost: the node has stopped.
+    pub(crate) fn end_all(&mut self, cx: &mut Context) {
+        for (n, open) in &mut self.open {
+            open.ended = true;
+            self.changed.insert(*n);
+        }
+        self.publish(cx);
+        for open in std::mem::take(&mut self.open).into_values() {
+            cx.outbox.output(Output::Opened { call: open.call, result: Err(Error::Closed) });
+        }
+    }
+
+    /// Whether a session of this node is open, and has not ended.
+    pub(crate) fn is_open(&self, n: u64) -> bool {
+        self.open.get(&n).is_some_and(|open| !open.ended)
+    }
+
+    /// A session is of no use any more: its end is decided, whatever becomes of its node.
+    pub(crate) fn close(&mut self, cx: &mut Context, n: u64) {
+        if let Some(open) = self.open.remove(&n) {
+            self.by_call.remove(&open.call);
+            if self.opening.remove(&n) {
+                cx.timers.cancel(Timer::OpenSession(n));
+                cx.outbox.output(Output::Opened { call: open.call, result: Err(Error::Closed) });
+            }
+            cx.emit(Event::SessionClosed(SessionId { incarnation: cx.me.incarnation(), n }));
+        }
+        if self.open.is_empty() {
+            cx.timers.cancel(Timer::Heartbeat);
+            cx.timers.cancel(Timer::Suspend);
+        }
+    }
+
+    /// The opening of a session has run out of time.
+    pub(crate) fn time_out(&mut self, cx: &mut Context, electorate: &Electorate, n: u64) {
+        if !self.opening.remove(&n) {
+            return;
+        }
+        if let Some(open) = self.open.get(&n) {
+            let error = electorate.timed_out();
+            cx.outbox.output(Output::Opened { call: open.call, result: Err(error) });
+        }
+        self.close(cx, n);
+    }
+
+    /// The opening of a session is not wanted any more.
+    pub(crate) fn cancel(&mut self, cx: &mut Context, call: CallId) {
+        if let Some(n) = self.by_call.get(&call) {
+            self.close(cx, *n);
+        }
+    }
+
+    /// Tells all seats that this node's sessions live.
+    fn send_heartbeat(&mut self, cx: &mut Context, electorate: &Electorate) {
+        self.number += 1;
+        let number = self.number;
+        let oldest = cx.now.saturating_sub(self.suspend_after);
+        let kept = match cx.rules.heartbeats_from_sending() {
+            true => oldest,
+            false => oldest.saturating_sub(REMEMBERED),
+        };
+        self.heartbeats.retain(|(_, heartbeat)| heartbeat.sent.steady >= kept);
+        self.heartbeats
+            .push((number, Heartbeat { sent: moment(cx), seats: Seats::default(), epoch: Epoch(0) }));
+        // Seats without a link, or with one that is dead and does not say so, are told by the others.
+        let before =
+            self.heartbeats.iter().find(|(of, _)| *of == number - 1).map(|(_, heartbeat)| heartbeat.seats);
+        let silent = |seat: &Seat| {
+            electorate.claimant(*seat).is_none() || before.is_some_and(|heard| !heard.contains(*seat))
+        };
+        let relay =
+            electorate.seats().filter(|seat| electorate.own() != Some(*seat) && silent(seat)).gather();
+        cx.outbox.send(electorate.claimant_links(), &Message::Heartbeat { number, relay });
+        if let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) {
+            cx.tell_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
+        }
+        // A node that waits to be heard of does not leave it at that: there may have been no seat that could reply.
+        let every = if self.suspended { self.every().min(cx.settings.heartbeat) } else { self.every() };
+        cx.timers.set(cx.after(every), Timer::Heartbeat);
+    }
+
+    /// The next heartbeat is due.
+    pub(crate) fn heartbeat_due(&mut self, cx: &mut Context, electorate: &Electorate) {
+        if !self.open.is_empty() {
+            self.send_heartbeat(cx, electorate);
+        }
+    }
+
+    /// A seat has come: it hears at once of a node that waits to be heard of.
+    pub(crate) fn seat_linked(&mut self, cx: &mut Context, electorate: &Electorate) {
+        if !self.open.is_empty() && self.suspended {
+            self.send_heartbeat(cx, electorate);
+        }
+    }
+
+    /// A seat acknowledges a heartbeat.
+    pub(crate) fn handle_ack(&mut self, cx: &mut Context, number: u64, seat: Seat, terms: Terms) {
+        let Terms { epoch, quorum, suspend_after } = terms;
+        // A seat that ends sessions sooner than this node thinks has to be heeded.
+        let theirs = Duration::from_millis(suspend_after.max(10));
+        self.suspend_after = self.suspend_after.min(theirs);
+        let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else { return };
+        if epoch != heartbeat.epoch && cx.rules.heartbeats_of_one_roster() {
+            if epoch < heartbeat.epoch {
+                return;
+            }
+            (heartbeat.epoch, heartbeat.seats) = (epoch, Seats::default());
+        }
+        heartbeat.seats.insert(seat);
+        if (heartbeat.seats.count() as u64) < quorum {
+            return;
+        }
+        let since = if cx.rules.heartbeats_from_sending() { heartbeat.sent } else { moment(cx) };
+        if self.acknowledged.is_none_or(|last| (last.steady, last.unix) < (since.steady, since.unix)) {
+            self.acknowledged = Some(since);
+        }
+        if self.is_answered(cx) {
+            self.set_suspended(false);
+            self.answer_openers(cx);
+        }
+        self.plan_suspension(cx);
+    }
+
+    /// Until when the sessions are not suspended, if nothing more is heard: a quorum has acknowledged a heartbeat lately.
+    pub(crate) fn answered_until(&self) -> Option<Duration> {
+        self.deadline().map(|deadline| deadline.steady)
+    }
+
+    fn deadline(&self) -> Option<Moment> {
+        self.acknowledged.map(|sent| sent.after(self.suspend_after))
+    }
+
+    fn is_answered(&self, cx: &Context) -> bool {
+        self.deadline().is_some_and(|deadline| moment(cx).is_before(deadline))
+    }
+
+    /// Suspends the sessions, if it is time to. Comes before all else that a node does at a moment.
+    pub(crate) fn check_suspension(&mut self, cx: &mut Context) {
+        if !self.suspended && !self.is_answered(cx) {
+            self.set_suspended(true);
+            if cx.rules.suspended_is_final() {
+                self.suspensions += 1;
+            }
+            self.publish(cx);
+        }
+    }
+
+    /// All sessions are suspended, or none is any more.
+    fn set_suspended(&mut self, suspended: bool) {
+        if self.suspended != suspended {
+            self.suspended = suspended;
+            self.changed.extend(self.open.keys().copied());
+        }
+    }
+
+    /// Leases have ended: they may be sessions of this node.
+    pub(crate) fn check_ends(&mut self, cx: &Context, registers: &Registers) {
+        let incarnation = cx.me.incarnation();
+        let has_ended = |n: &u64| registers.has_ended(&SessionId { incarnation, n: *n }.lease());
+        let ended: Vec<u64> = self.open.keys().copied().filter(has_ended).gather();
+        ended.into_iter().for_each(|n| self.record_end(n));
+    }
+
+    /// A session of this node has ended.
+    pub(crate) fn record_end(&mut self, n: u64) {
+        if let Some(open) = self.open.get_mut(&n) {
+            open.ended = true;
+            self.changed.insert(n);
+        }
+    }
+
+    /// Tells the owners of sessions of changes of their states.
+    pub(crate) fn publish(&mut self, cx: &mut Context) {
+        let (suspended, suspensions) = (self.suspended, self.suspensions);
+        for n in std::mem::take(&mut self.changed) {
+            // A session that is not open yet has no owner who could be told.
+            let Some(open) = self.open.get_mut(&n).filter(|_| !self.opening.contains(&n)) else { continue };
+            let state = SessionState { suspended, suspensions, ended: open.ended };
+            if open.published != Some(state) {
+                open.published = Some(state);
+                cx.outbox.output(Output::Session { n, state });
+            }
+            if open.ended {
+                self.by_call.remove(&open.call);
+                self.open.remove(&n);
+            }
+        }
+    }
+}
+
+fn moment(cx: &Context) -> Moment {
+    Moment { steady: cx.now, unix: cx.unix }
+}
+
+impl Replica {
+    /// What handles need to tell by the clock whether this node's sessions are suspended.
+    pub(crate) fn liveness(&self) -> Liveness {
+        let Sessions { suspended, suspensions, .. } = self.sessions;
+        Liveness { deadline: self.sessions.deadline().filter(|_| !suspended), suspensions }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rules::Rules;
+
+    fn seat(n: u8) -> Seat {
+        Seat::new(n).unwrap()
+    }
+
+    fn of_three(epoch: u64) -> Terms {
+        Terms { epoch: Epoch(epoch), quorum: 2, suspend_after: 500 }
+    }
+
+    fn states(cx: &mut Context) -> Vec<SessionState> {
+        let outputs = std::iter::from_fn(|| cx.outbox.next());
+        outputs
+            .filter_map(|output| match output {
+                Output::Session { state, .. } => Some(state),
+                _ => None,
+            })
+            .collect()
+    }
+
+    #[test]
+    fn a_session_is_open_once_a_quorum_has_heard_and_suspended_from_the_time_of_sending() {
+        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+        let registers = Registers::new("test".into(), 3);
+        let mut sessions = Sessions::new(cx.settings.suspend_after);
+        sessions.open(&mut cx, &electorate, &registers, CallId(1), None);
+        let sent = cx.now;
+        sessions.handle_ack(&mut cx, 1, seat(2), of_three(0));
+        assert_eq!(states(&mut cx), [], "one seat is no quorum");
+        cx.now += Duration::from_millis(100);
+        sessions.handle_ack(&mut cx, 1, seat(3), of_three(0));
+        assert!(matches!(states(&mut cx)[..], [SessionState { suspended: false, .. }]));
+
+        cx.now = sent + Duration::from_millis(499);
+        sessions.check_suspension(&mut cx);
+        assert_eq!(states(&mut cx), []);
+        cx.now = sent + Duration::from_millis(500);
+        sessions.check_suspension(&mut cx);
+        assert!(matches!(states(&mut cx)[..], [SessionState { suspended: true, suspensions: 1, .. }]));
+    }
+
+    /// Whether a session is open once the seats 2 and 3 have answered on these terms.
+    fn opens(rules: Rules, terms: [Terms; 2]) -> bool {
+        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+        cx.rules = rules;
+        let registers = Registers::new("test".into(), 3);
+        let mut sessions = Sessions::new(cx.settings.suspend_after);
+        sessions.open(&mut cx, &electorate, &registers, CallId(1), None);
+        for (n, terms) in [2, 3].into_iter().zip(terms) {
+            sessions.handle_ack(&mut cx, 1, seat(n), terms);
+        }
+        !sessions.suspended
+    }
+
+    #[test]
+    fn a_quorum_is_one_of_seats_under_one_roster() {
+        let two_epochs = [of_three(0), of_three(1)];
+        assert!(!opens(Rules::default(), two_epochs));
+        #[cfg(feature = "broken-rules")]
+        assert!(opens(Rules::without(crate::rules::Rule::HeartbeatsOfOneRoster), two_epochs));
+    }
+
+    #[test]
+    fn a_quorum_is_what_the_seats_take_for_one() {
+        assert!(opens(Rules::default(), [of_three(1); 2]));
+        // They vote in a cluster of five, of which this node has not heard.
+        assert!(!opens(Rules::default(), [Terms { quorum: 3, ..of_three(1) }; 2]));
+    }
+
+    #[test]
+    fn the_next_session_need_not_wait_where_a_quorum_has_heard_lately() {
+        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+        let registers = Registers::new("test".into(), 3);
+        let mut sessions = Sessions::new(cx.settings.suspend_after);
+        let open = |sessions: &mut Sessions, cx: &mut Context, call| {
+            sessions.check_suspension(cx);
+            states(cx);
+            sessions.open(cx, &electorate, &registers, CallId(call), None);
+            let is_open = states(cx).len() == 1;
+            [2, 3].into_iter().for_each(|n| sessions.handle_ack(cx, sessions.number, seat(n), of_three(0)));
+            sessions.close(cx, sessions.next - 1);
+            (is_open, sessions.number)
+        };
+        assert_eq!(open(&mut sessions, &mut cx, 1), (false, 1));
+        cx.now += Duration::from_millis(166);
+        assert_eq!(open(&mut sessions, &mut cx, 2), (true, 1));
+        cx.now += Duration::from_millis(1);
+        assert_eq!(open(&mut sessions, &mut cx, 3), (false, 2), "that was too long ago");
+    }
+
+    /// As among tabs, where a page that computes, or shows a dialog, does nothing else for a while.
+    #[test]
+    fn an_owner_may_be_busy_for_a_minute_at_any_time() {
+        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+        let suspend_after = Duration::from_secs(75);
+        let terms = Terms { suspend_after: 75_000, ..of_three(0) };
+        let mut sessions = Sessions::new(suspend_after);
+        sessions.open(&mut cx, &electorate, &Registers::new("test".into(), 3), CallId(1), None);
+        for _ in 0..100 {
+            [2, 3].into_iter().for_each(|n| sessions.handle_ack(&mut cx, sessions.number, seat(n), terms));
+            let next = cx.timers.next().unwrap();
+            let answered_until = sessions.answered_until().unwrap();
+            assert!(answered_until >= next + Duration::from_secs(60), "it is busy just before {next:?}");
+            cx.now = next;
+            sessions.heartbeat_due(&mut cx, &electorate);
+        }
+    }
+
+    #[test]
+    fn a_closed_session_leaves_no_timer_behind() {
+        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+        let registers = Registers::new("test".into(), 3);
+        let mut sessions = Sessions::new(cx.settings.suspend_after);
+        sessions.open(&mut cx, &electorate, &registers, CallId(1), Some(Duration::MAX));
+        assert!(cx.timers.next().is_some());
+        sessions.cancel(&mut cx, CallId(1));
+        assert_eq!(cx.timers.next(), None);
+        assert!(cx.events.iter().any(|event| matches!(event, Event::SessionClosed(_))));
+    }
+}

@@ -1,0 +1,359 @@
+//! Which cluster this node is in, who sits in which seat, and whether this store's word counts.
+//!
+//! How these things come to be decided is the subject of `bootstrap`, and how a store comes to vote under a new roster that of
+//! `takeover`.
+
+use crate::rules::Rules;
+use crate::types::{
+    Bootstrap, ClusterId, Entry, Epoch, Error, Generation, NextRoster, Register, Roster, Seat, StoreId,
+};
+use crate::wire::{Claim, Hello};
+
+use crate::replica::runtime::Identity;
+
+/// How far a bootstrap that was learned has come to disk. It is told to no peer before it is durable.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Durability {
+    /// Not in a batch yet.
+    InMemory,
+    /// In the batch that is under way.
+    InFlight,
+    /// On disk; or there is nothing to be there.
+    Durable,
+}
+
+#[derive(Clone)]
+pub(crate) struct Membership {
+    /// The cluster's name. An observer may not know it yet.
+    name: Option<String>,
+    /// The size with which this node takes part in founding a cluster. Without one it joins a cluster that is there.
+    configured: Option<u8>,
+    /// Whether a seat was met that is in a cluster of this name: this node must not found another one.
+    has_met_cluster: bool,
+    /// The latest roster that is known.
+    roster: Roster,
+    /// The one before, until a quorum is known to vote under the latest.
+    previous: Option<Roster>,
+    /// The last epoch in which this store has had a vote.
+    voted_in: Epoch,
+    durability: Durability,
+}
+
+impl Membership {
+    pub(crate) fn new(name: Option<String>, size: Option<u8>) -> Self {
+        Self {
+            name,
+            configured: size,
+            has_met_cluster: false,
+            roster: Roster::empty(size.unwrap_or(1)),
+            previous: None,
+            voted_in: Epoch(0),
+            durability: Durability::Durable,
+        }
+    }
+
+    pub(crate) fn name(&self) -> Option<&String> {
+        self.name.as_ref()
+    }
+
+    /// The cluster's size: that of the latest roster, or the configured one of a node that is in no cluster yet.
+    pub(crate) fn size(&self) -> Option<u8> {
+        if self.cluster_id().is_some() { Some(self.seats()) } else { self.configured }
+    }
+
+    /// How many seats there are, as far as is known.
+    pub(crate) fn seats(&self) -> u8 {
+        self.roster.cluster_size
+    }
+
+    pub(crate) fn epoch(&self) -> Epoch {
+        self.roster.epoch
+    }
+
+    pub(crate) fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
+    /// The roster before the latest, until a quorum is known to vote under the latest.
+    pub(crate) fn previous(&self) -> Option<&Roster> {
+        self.previous.as_ref()
+    }
+
+    /// Whether there is a later roster than the one under which this store has voted last.
+    pub(crate) fn is_sealed(&self) -> bool {
+        self.voted_in != self.roster.epoch
+    }
+
+    /// This store votes under the latest roster.
+    pub(crate) fn take_over(&mut self) {
+        debug_assert!(self.is_sealed(), "a store takes over once in each epoch");
+        self.voted_in = self.roster.epoch;
+    }
+
+    /// A quorum votes under the latest roster: nobody has to take over from the one before any more.
+    pub(crate) fn forget_previous(&mut self) {
+        self.previous = None;
+    }
+
+    /// Whether a store held a seat before the latest roster, and others may have to take over from it.
+    pub(crate) fn did_hold(&self, seat: Seat, store: StoreId) -> bool {
+        self.previous.as_ref().is_some_and(|previous| previous.holder(seat) == Some(store))
+    }
+
+    /// The cluster's identity, once it is bootstrapped.
+    pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
+        self.roster.cluster_id
+    }
+
+    /// The cluster's identity, once that is durable here and peers may be told.
+    pub(crate) fn cluster_id_to_tell(&self) -> Option<ClusterId> {
+        self.roster.cluster_id.filter(|_| self.durability == Durability::Durable)
+    }
+
+    /// Whether a store holds a seat.
+    pub(crate) fn holds(&self, rules: Rules, seat: Seat, store: StoreId) -> bool {
+        match self.roster.holder(seat) {
+            Some(holder) => holder == store || !rules.one_store_a_seat(),
+            None => false,
+        }
+    }
+
+    /// Whether this store's word counts: it has learned that it holds its seat, and has taken over from the roster before.
+    pub(crate) fn may_vote(&self, rules: Rules, me: &Identity) -> bool {
+        (!self.is_sealed() || !rules.sealed_seats_are_silent())
+            && me.seat.is_some_and(|seat| self.holds(rules, seat, me.store))
+    }
+
+    /// Whether this node takes part in founding a cluster.
+    pub(crate) fn may_found(&self) -> bool {
+        self.cluster_id().is_none() && self.configured.is_some() && !self.has_met_cluster
+    }
+
+    /// A peer has introduced itself, though it may be refused.
+    pub(crate) fn meet(&mut self, hello: &Hello) {
+        let is_namesake = self.name.is_some() && self.name == hello.cluster;
+        // A seat that is alone founds its cluster in a moment.
+        let is_alone = hello.cluster_size == Some(1) && self.configured != Some(1);
+        let has_cluster = hello.cluster_id.is_some() || is_alone;
+        self.has_met_cluster |= is_namesake && hello.claim.is_some() && has_cluster;
+    }
+
+    /// Whether there is a cluster of this name, and this node is not in it.
+    pub(crate) fn is_left_out(&self) -> bool {
+        self.has_met_cluster && self.cluster_id().is_none()
+    }
+
+    /// Whether this node waits for its seat.
+    pub(crate) fn waits(&self, rules: Rules, me: &Identity) -> bool {
+        me.claim().is_some_and(|claim| self.waits_for(rules, &claim))
+    }
+
+    /// Whether a store waits for a seat: the cluster does not have it yet, another store holds it, or this one was given another
+    /// seat, and its node has yet to start there.
+    pub(crate) fn waits_for(&self, rules: Rules, claim: &Claim) -> bool {
+        self.cluster_id().is_some()
+            && !self.roster.has_removed(claim.store)
+            && (claim.seat.get() > self.seats()
+                || self.is_held_by_another(rules, claim)
+                || self.roster.has_elsewhere(claim.seat, claim.store))
+    }
+
+    /// Whether this store has got a seat that it did not hold before, and has yet to copy what it needs to vote there.
+    pub(crate) fn copies(&self, me: &Identity) -> bool {
+        let did_hold = me.seat.is_some_and(|seat| self.did_hold(seat, me.store));
+        self.is_sealed() && self.is_member(me) && !did_hold
+    }
+
+    /// Whether another store holds that seat.
+    pub(crate) fn is_held_by_another(&self, rules: Rules, claim: &Claim) -> bool {
+        self.roster.holder(claim.seat).is_some() && !self.holds(rules, claim.seat, claim.store)
+    }
+
+    /// Whether there is such a seat, and the store holds it or may get it.
+    pub(crate) fn may_hold(&self, rules: Rules, claim: &Claim) -> bool {
+        claim.seat.get() <= self.seats()
+            && !self.roster.has_removed(claim.store)
+            && !self.is_held_by_another(rules, claim)
+            && !self.roster.has_elsewhere(claim.seat, claim.store)
+    }
+
+    /// Whether the roster says that this store holds its seat.
+    pub(crate) fn is_member(&self, me: &Identity) -> bool {
+        me.seat.is_some_and(|seat| self.roster.holder(seat) == Some(me.store))
+    }
+
+    /// An observer that left its cluster open takes it from the first seat that it meets.
+    pub(crate) fn adopt(&mut self, hello: &Hello) {
+        if hello.claim.is_none() {
+            return;
+        }
+        if self.name.is_none() {
+            self.name = hello.cluster.clone();
+        }
+        let knows_more = match (self.roster.cluster_id, hello.cluster_id) {
+            (None, Some(_)) => true,
+            (None, None) => self.configured.is_none(),
+            (ours, theirs) => ours == theirs && hello.epoch > self.roster.epoch,
+        };
+        let size = hello.cluster_size.and_then(|size| u8::try_from(size).ok());
+        if let Some(size) = size.filter(|size| knows_more && Seat::new(*size).is_some()) {
+            self.roster = Roster::empty(size);
+            (self.roster.cluster_id, self.roster.epoch) = (hello.cluster_id, hello.epoch);
+        }
+    }
+
+    /// The roster, as the store remembers it. Returns the floor by which it has voted.
+    ///
+    /// # Errors
+    /// [`Error::Storage`] where what it remembers makes no sense.
+    pub(crate) fn recall(
+        &mut self,
+        rules: Rules,
+        decided: Vec<(Register, Entry)>,
+        voted_in: Epoch,
+    ) -> Result<Generation, Error> {
+        let mut floor = Generation(0);
+        for (register, entry) in decided {
+            self.apply(rules, &register, &entry).map_err(|why| Error::Storage { why })?;
+            if self.roster.epoch <= voted_in {
+                floor = self.roster.floor;
+            }
+        }
+        self.voted_in = voted_in;
+        Ok(floor)
+    }
+
+    /// Takes in what was decided about the roster.
+    ///
+    /// # Errors
+    /// What is wrong with it: a decision of another cluster, or none at all.
+    pub(crate) fn apply(&mut self, rules: Rules, register: &Register, entry: &Entry) -> Result<(), String> {
+        let name = self.name.clone().unwrap_or_default();
+        if Bootstrap::decides(&register.id) {
+            let bootstrap = Bootstrap::read(&name, &entry.value)?;
+            if self.roster.epoch == Epoch(0) {
+                self.roster.bootstrap(&bootstrap);
+            }
+        } else if self.cluster_id().is_none() {
+            // It comes again with the bootstrap, without which it says nothing.
+        } else if let Some(epoch) = Bootstrap::ends_epoch(&register.id) {
+            let next = NextRoster::read(&entry.value)?;
+            if epoch == self.roster.epoch {
+                // They held the seats of before then, too, though that may not have been learned here. The removed stores come
+                // first: an heir did not hold the seat before.
+                let held = next.removed.iter().chain(&next.seats);
+                held.for_each(|held| self.roster.fill(held.seat, held.store));
+                if !rules.floor_never_falls() {
+                    self.roster.floor = Generation(0);
+                }
+                let next = self.roster.then(&next);
+                self.previous = Some(std::mem::replace(&mut self.roster, next));
+            }
+        } else {
+            let (epoch, seat, store) = Bootstrap::read_seat(&register.id, &entry.value)?;
+            let rosters = [Some(&mut self.roster), self.previous.as_mut()].into_iter().flatten();
+            rosters
+                .filter(|roster| roster.epoch == epoch || !rules.fill_seats_by_epoch())
+                .for_each(|roster| roster.fill(seat, store));
+        }
+        Ok(())
+    }
+
+    /// A bootstrap was learned, and waits for a batch.
+    pub(crate) fn bootstrap_learned(&mut self) {
+        self.durability = Durability::InMemory;
+    }
+
+    /// A batch has begun.
+    pub(crate) fn persisting(&mut self) {
+        if self.durability == Durability::InMemory {
+            self.durability = Durability::InFlight;
+        }
+    }
+
+    /// A batch is durable; true if a bootstrap was in it.
+    pub(crate) fn persisted(&mut self) -> bool {
+        let durable = self.durability == Durability::InFlight;
+        if durable {
+            self.durability = Durability::Durable;
+        }
+        durable
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{Generation, NodeId, Opening, RequestId, Seated, Value};
+
+    fn decided(seats: &[(u8, u8)]) -> (Register, Entry) {
+        let seats = seats
+            .iter()
+            .map(|(seat, store)| Seated { seat: Seat::new(*seat).unwrap(), store: StoreId([*store; 16]) });
+        let bootstrap = Bootstrap { cluster: "test".into(), cluster_size: 3, seats: seats.collect() };
+        let register = Register { id: Bootstrap::register(), generation: Generation(0) };
+        let value = Value::from_wire(&bootstrap);
+        (register, Entry { value, leases: vec![], request: RequestId([1; 16]) })
+    }
+
+    #[test]
+    fn a_store_votes_once_it_has_learned_that_it_holds_its_seat() {
+        let me = Identity {
+            seat: Seat::new(1),
+            node: NodeId([1; 16]),
+            boot: 1,
+            store: StoreId([1; 16]),
+            opening: Opening(1),
+        };
+        let mut membership = Membership::new(Some("test".into()), Some(3));
+        assert!(!membership.may_vote(Rules::default(), &me));
+        let (register, entry) = decided(&[(1, 1), (2, 2)]);
+        membership.apply(Rules::default(), &register, &entry).unwrap();
+        assert!(membership.may_vote(Rules::default(), &me));
+        let other = Identity { store: StoreId([7; 16]), ..me };
+        assert!(!membership.may_vote(Rules::default(), &other), "another store in the same seat");
+    }
+
+    #[test]
+    fn the_heir_of_a_seat_did_not_hold_it_before() {
+        let mut membership = Membership::new(Some("test".into()), Some(3));
+        // Nobody has told this store yet that seat 3 was filled.
+        let (register, entry) = decided(&[(1, 1), (2, 2)]);
+        membership.apply(Rules::default(), &register, &entry).unwrap();
+        let at = |seat, store| Seated { seat: Seat::new(seat).unwrap(), store: StoreId([store; 16]) };
+        let next = NextRoster {
+            cluster_size: 3,
+            seats: vec![at(1, 1), at(2, 2), at(3, 4)],
+            removed: vec![at(3, 3)],
+            floor: Generation(0),
+        };
+        let register = Register { id: NextRoster::register(Epoch(0)), generation: Generation(0) };
+        membership.apply(Rules::default(), &register, &Entry { value: next.to_value(), ..entry }).unwrap();
+        let [left, heir] = [at(3, 3), at(3, 4)];
+        assert_eq!(membership.roster().holder(heir.seat), Some(heir.store));
+        assert!(membership.did_hold(left.seat, left.store) && !membership.did_hold(heir.seat, heir.store));
+    }
+
+    #[test]
+    fn a_bootstrap_is_told_once_it_is_durable() {
+        let mut membership = Membership::new(Some("test".into()), Some(3));
+        let (register, entry) = decided(&[(1, 1), (2, 2)]);
+        membership.apply(Rules::default(), &register, &entry).unwrap();
+        membership.bootstrap_learned();
+        assert!(membership.cluster_id().is_some() && membership.cluster_id_to_tell().is_none());
+        assert!(!membership.persisted(), "no batch has it yet");
+        membership.persisting();
+        assert!(membership.persisted());
+        assert_eq!(membership.cluster_id_to_tell(), membership.cluster_id());
+    }
+
+    #[test]
+    fn a_bootstrap_of_a_minority_or_another_cluster_is_none() {
+        let mut membership = Membership::new(Some("test".into()), Some(3));
+        let (register, entry) = decided(&[(1, 1)]);
+        assert!(membership.apply(Rules::default(), &register, &entry).is_err());
+        let mut another = Membership::new(Some("another".into()), Some(3));
+        let (register, entry) = decided(&[(1, 1), (2, 2)]);
+        assert!(another.apply(Rules::default(), &register, &entry).is_err());
+    }
+}

@@ -1,0 +1,348 @@
+//! How a store comes to vote under a new roster (`docs/internals/protocol.md#reconfiguration`).
+//!
+//! A seat that has learned of the next roster is *sealed*: it never again replies to anything of the epoch before. It tells the
+//! others what its store knows. So does a seat that votes under the new roster already. A store votes there once it knows as
+//! much as a quorum of the epoch before, all of it sealed, or as one that votes there already: whatever was chosen is among
+//! that. This is phase 1 of Paxos, for all registers at once.
+//!
+//! A store that has lost its seat is needed until a quorum votes under the new roster. If the cluster has fewer seats now, those
+//! that are left may be too few to take over from.
+
+use std::time::Duration;
+
+use tracing::info;
+
+use crate::replica::Replica;
+use crate::replica::durability::{CatchUp, Store};
+use crate::replica::peers::{Membership, Peers};
+use crate::replica::runtime::{Context, Identity};
+use crate::sorted::{Gather, Map};
+use crate::transport::LinkId;
+use crate::types::{Epoch, Generation, Roster, Seats};
+use crate::wire::{Claim, Message, Undecided};
+
+use super::snapshots::Part;
+
+/// The receiving side of the state transfer into one epoch. Each new epoch gets a new one.
+#[derive(Clone)]
+pub(crate) struct Takeover {
+    epoch: Epoch,
+    /// What other stores have sent, by link.
+    transfers: Map<LinkId, Transfer>,
+    /// Whether this store's seal is durable. Until then another process may have opened the store, and vote with it in the
+    /// previous epoch.
+    is_sealed: bool,
+    /// Seats whose vote in this epoch is durable.
+    voters: Seats,
+    /// When the seat on each link was last asked by the timer.
+    asked: Map<LinkId, Duration>,
+}
+
+/// What one store has sent of its state.
+#[derive(Clone)]
+struct Transfer {
+    claim: Claim,
+    /// The last part of a snapshot that has arrived whole. It counts until a later snapshot is whole too.
+    complete: Option<Head>,
+    /// The latest part of a snapshot that has more. All earlier parts have arrived.
+    partial: Option<Head>,
+}
+
+impl Transfer {
+    /// Whether a part is the next one of the snapshot under way, or starts a newer one that adds something.
+    fn wants(&self, head: Head) -> bool {
+        if self.complete.is_some_and(|known| known.epoch == head.epoch && (known.votes || !head.votes)) {
+            return false;
+        }
+        match self.partial {
+            Some(last) if last.number == head.number => last.part.checked_add(1) == Some(head.part),
+            Some(last) => head.part == 0 && head.number > last.number,
+            None => head.part == 0,
+        }
+    }
+}
+
+/// The head of a [`Message::State`].
+#[derive(Clone, Copy)]
+pub(crate) struct Head {
+    pub(crate) number: u64,
+    pub(crate) part: u32,
+    pub(crate) more: bool,
+    pub(crate) epoch: Epoch,
+    pub(crate) votes: bool,
+    pub(crate) learned: u64,
+}
+
+impl Takeover {
+    fn new(epoch: Epoch) -> Self {
+        Self { epoch, transfers: Map::new(), is_sealed: false, voters: Seats::default(), asked: Map::new() }
+    }
+
+    /// Of a store that has been opened: what it remembers is durable.
+    pub(crate) fn recalled(membership: &Membership, me: &Identity) -> Self {
+        let voters = me.seat.into_iter().filter(|_| !membership.is_sealed()).collect();
+        Self { is_sealed: true, voters, ..Self::new(membership.epoch()) }
+    }
+
+    /// It is durable that this store has learned of an epoch, and whether it votes there. A slow write can be confirmed after
+    /// the next epoch has begun, and says nothing about that one.
+    pub(crate) fn persisted(&mut self, cx: &Context, epoch: Epoch, votes: bool) {
+        self.is_sealed |= epoch == self.epoch;
+        let is_current = epoch == self.epoch || !cx.rules.own_state_by_epoch();
+        if let Some(seat) = cx.me.seat.filter(|_| votes && is_current) {
+            self.voters.insert(seat);
+        }
+    }
+
+    /// A link is down. The transfer starts again on the next one.
+    pub(crate) fn link_lost(&mut self, link: LinkId) {
+        self.transfers.remove(&link);
+        self.asked.remove(&link);
+    }
+
+    /// Records a part of another store's state. Returns whether its undecided votes are to be taken over.
+    fn record(
+        &mut self,
+        cx: &Context,
+        membership: &Membership,
+        (link, claim): (LinkId, Claim),
+        head: Head,
+    ) -> bool {
+        debug_assert_eq!(self.epoch, membership.epoch());
+        let is_current = head.epoch == self.epoch;
+        if head.votes && is_current && membership.roster().holder(claim.seat) == Some(claim.store) {
+            self.voters.insert(claim.seat);
+        }
+        if !membership.is_sealed() || !is_current && cx.rules.take_over_from_sealed() {
+            return false;
+        }
+        let transfer =
+            self.transfers.entry(link).or_insert(Transfer { claim, complete: None, partial: None });
+        if !transfer.wants(head) {
+            return false;
+        }
+        transfer.partial = head.more.then_some(head);
+        if !head.more {
+            transfer.complete = Some(head);
+        }
+        true
+    }
+
+    /// The request for the part that is missing on a link, if the peer sends its state part by part.
+    fn next_part(&self, cx: &Context, peers: &Peers, link: LinkId) -> Option<Message> {
+        let last = self.transfers.get(&link)?.partial.filter(|_| peers.pages_state(cx, link))?;
+        Some(Message::AskStatePart { number: last.number, part: last.part.saturating_add(1) })
+    }
+
+    /// Asks the other seats what they know, while a quorum is not known to vote under the latest roster. On a slow link the answer
+    /// takes its time, and to ask again would make it slower.
+    pub(crate) fn ask(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
+        if membership.previous().is_none() || !membership.is_member(&cx.me) {
+            return;
+        }
+        let interval = cx.settings.retry_after.saturating_mul(4);
+        for link in peers.seat_links() {
+            let is_pending = |asked: &Duration| {
+                cx.now < asked.saturating_add(interval) || !cx.outbox.has_arrived(link, *asked)
+            };
+            if self.asked.get(&link).is_some_and(is_pending) {
+                continue;
+            }
+            self.asked.insert(link, cx.now);
+            let request = self.next_part(cx, peers, link).unwrap_or(Message::AskState {});
+            cx.outbox.send(&[link], &request);
+        }
+    }
+
+    /// Learns what the others have said they know.
+    fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
+        for (link, transfer) in &self.transfers {
+            if let Some(head) = transfer.complete.or(transfer.partial) {
+                catch_up.consider(cx, store, *link, transfer.claim, head.learned);
+            }
+        }
+    }
+
+    /// Whether nobody has to take over from the roster before any more.
+    fn is_over(&self, membership: &Membership) -> bool {
+        membership.previous().is_some() && self.voters.count() >= membership.roster().quorum()
+    }
+
+    /// Whether this store knows enough to vote under the latest roster.
+    pub(crate) fn is_complete(&self, cx: &Context, membership: &Membership, catch_up: &CatchUp) -> bool {
+        let (Some(previous), Some(own)) = (membership.previous(), cx.me.claim()) else { return false };
+        if !cx.rules.take_over_from_quorum() {
+            return true;
+        }
+        let latest = membership.roster();
+        if !self.is_sealed && cx.rules.seal_before_take_over() {
+            return false;
+        }
+        let holds = |roster: &Roster, claim: &Claim| roster.holder(claim.seat) == Some(claim.store);
+        let is_learned = |(claim, head): &(&Claim, Head)| {
+            catch_up.has_caught_up(claim.store, head.learned) || !cx.rules.take_over_learned()
+        };
+        let complete = self.transfers.values().filter_map(|from| Some((&from.claim, from.complete?)));
+        let known: Vec<(&Claim, Head)> = complete.filter(is_learned).gather();
+        if known.iter().any(|(claim, head)| head.votes && holds(latest, claim))
+            && cx.rules.take_over_from_voter()
+        {
+            return true;
+        }
+        let stores = known.into_iter().map(|(claim, _)| claim).chain([&own]);
+        let sealed: Seats = stores.filter(|claim| holds(previous, claim)).map(|claim| claim.seat).collect();
+        sealed.count() >= previous.quorum()
+    }
+}
+
+impl Replica {
+    /// There is a later roster: this seat never again replies to anything of the epoch before.
+    pub(crate) fn seal(&mut self) {
+        debug_assert!(self.membership.epoch() > self.takeover.epoch, "the epoch only rises");
+        let cx = &mut self.cx;
+        if cx.rules.queries_end_with_epoch() {
+            self.registers.begin_anew();
+            self.detector.begin_anew();
+            self.round_zero.begin_anew(cx);
+        }
+        self.backups.begin_anew();
+        self.compaction.begin_anew();
+        // What was proposed in the epoch before is of no use.
+        self.pause.end(&mut self.registers);
+        self.takeover = Takeover::new(self.membership.epoch());
+        for link in self.peers.greeted_links() {
+            self.peers.say_hello(cx, &self.membership, link);
+        }
+        tell_self(cx, self.membership.epoch(), false);
+        let links = self.peers.seat_links();
+        self.snapshots.offer(cx, (&self.membership, &self.peers), &mut self.registers, &links);
+        self.takeover.ask(cx, &self.membership, &self.peers);
+    }
+
+    /// A seat requests this store's state, or one part of it.
+    pub(crate) fn send_state(&mut self, link: LinkId, wanted: Option<Part>) {
+        if !self.snapshots.resume(&mut self.cx, link, wanted) {
+            self.snapshots.offer(&mut self.cx, (&self.membership, &self.peers), &mut self.registers, &[link]);
+        }
+    }
+
+    /// Takes in a part of another store's state. Its votes are known here from now on, and are no votes of this store's.
+    pub(crate) fn handle_state(&mut self, link: LinkId, head: Head, undecided: Vec<Undecided>) {
+        let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return };
+        let (cx, registers) = (&mut self.cx, &mut self.registers);
+        if self.takeover.record(cx, &self.membership, (link, claim), head) {
+            undecided.into_iter().for_each(|vote| registers.take_over(cx, vote));
+            let next = self.takeover.next_part(cx, &self.peers, link);
+            if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
+                cx.outbox.send(&[link], &request);
+            }
+        }
+        if head.votes && head.epoch == self.membership.epoch() && head.part == 0 {
+            self.snapshots.forget(link);
+            // It has dropped what it was asked before it voted under this roster.
+            registers.ask_again(cx, link);
+            registers.home_lost(claim.seat);
+        }
+    }
+
+    /// Votes under the latest roster, once this store knows enough for that.
+    pub(crate) fn take_over(&mut self) {
+        let (cx, membership, catch_up) = (&mut self.cx, &mut self.membership, &mut self.catch_up);
+        if self.takeover.is_over(membership) && !membership.is_sealed() {
+            membership.forget_previous();
+            self.peers.review(cx, membership);
+            self.settle();
+            return;
+        }
+        if !membership.is_sealed() || !membership.is_member(&cx.me) {
+            return;
+        }
+        self.takeover.catch_up(cx, catch_up, &self.store);
+        if !self.takeover.is_complete(cx, membership, catch_up) {
+            return;
+        }
+        membership.take_over();
+        info!(epoch = membership.epoch().0, "this seat votes under the latest roster");
+        self.takeover.transfers.clear();
+        self.store.vote_in(membership.epoch());
+        let floor = membership.roster().floor;
+        self.registers.raise(cx.rules, floor);
+        if floor > Generation(0) && cx.rules.format_follows_floor() {
+            self.store.is_forgetful();
+        }
+        if cx.rules.grace_from_take_over() {
+            self.detector.restart_grace(cx);
+        }
+        self.peers.review(cx, membership);
+        self.registers.make_all_ready();
+        tell_self(cx, membership.epoch(), true);
+        // Those that have come too late for the seats before can take over from this one.
+        let links = self.peers.seat_links();
+        self.snapshots.offer(cx, (membership, &self.peers), &mut self.registers, &links);
+        self.settle();
+    }
+}
+
+/// Tells this node, once that is durable, that its store has learned of an epoch, and whether it votes there.
+fn tell_self(cx: &mut Context, epoch: Epoch, votes: bool) {
+    let (number, part, more, learned) = (0, 0, false, 0);
+    cx.tell_self(Message::State { number, part, more, epoch, votes, learned, undecided: Vec::new() });
+}
+
+#[cfg(test)]
+#[cfg(feature = "broken-rules")]
+mod tests {
+    use super::*;
+    use crate::rules::{Rule, Rules};
+    use crate::types::{
+        Bootstrap, Entry, NextRoster, Opening, Register, RequestId, Seat, Seated, StoreId, Value,
+    };
+
+    fn seat(n: u8) -> Seat {
+        Seat::new(n).unwrap()
+    }
+
+    /// What a store knows that sits in seat 1, once seat 3 has been taken from its holder.
+    fn sealed() -> Membership {
+        let mut membership = Membership::new(Some("test".into()), Some(3));
+        let learn = |membership: &mut Membership, id, value| {
+            let register = Register { id, generation: Generation(0) };
+            let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
+            membership.apply(Rules::default(), &register, &entry).unwrap();
+        };
+        let seats = |n| (1..=n).map(|n| Seated { seat: seat(n), store: StoreId([n; 16]) }).collect();
+        let bootstrap = Bootstrap { cluster: "test".into(), cluster_size: 3, seats: seats(3) };
+        learn(&mut membership, Bootstrap::register(), Value::from_wire(&bootstrap));
+        let next = NextRoster {
+            cluster_size: 3,
+            seats: seats(2),
+            removed: vec![Seated { seat: seat(3), store: StoreId([3; 16]) }],
+            floor: Generation(0),
+        };
+        learn(&mut membership, NextRoster::register(Epoch(0)), next.to_value());
+        membership
+    }
+
+    /// Whether the store may vote, before and after its seal is durable, where seat 2 has told what it knows.
+    fn may_vote(rules: Rules, heard: bool) -> [bool; 2] {
+        let (mut cx, membership, catch_up) = (Context::for_tests(), sealed(), CatchUp::default());
+        cx.rules = rules;
+        let mut takeover = Takeover::new(Epoch(1));
+        if heard {
+            let claim = Claim { seat: seat(2), store: StoreId([2; 16]), opening: Opening(1) };
+            let head = Head { number: 1, part: 0, more: false, epoch: Epoch(1), votes: false, learned: 0 };
+            takeover.record(&cx, &membership, (LinkId(2), claim), head);
+        }
+        let before = takeover.is_complete(&cx, &membership, &catch_up);
+        takeover.persisted(&cx, Epoch(1), false);
+        [before, takeover.is_complete(&cx, &membership, &catch_up)]
+    }
+
+    #[test]
+    fn a_store_votes_once_it_knows_what_a_sealed_quorum_knows() {
+        assert_eq!(may_vote(Rules::default(), true), [false, true]);
+        assert_eq!(may_vote(Rules::default(), false), [false, false]);
+        assert_eq!(may_vote(Rules::without(Rule::SealBeforeTakeOver), true), [true, true]);
+        assert_eq!(may_vote(Rules::without(Rule::TakeOverFromQuorum), false), [true, true]);
+    }
+}

@@ -1,0 +1,20 @@
+//! What all components share: the [`Context`], and the types that they use to refer to one another's state.
+
+mod context;
+mod ids;
+mod io;
+mod outbox;
+mod page;
+mod parts;
+mod timers;
+
+pub(crate) use context::{Context, Event, Identity, own_session};
+pub(crate) use ids::{Origin, Slot};
+pub(crate) use io::Liveness;
+pub use io::{Input, Output, Setup};
+pub(crate) use outbox::{FRAME, LONG, MAX_WAITING, Outbox, time_for};
+#[cfg(all(test, not(target_family = "wasm")))]
+pub(crate) use page::PAGE_BYTES;
+pub(crate) use page::{Page, leases_per_query};
+pub(crate) use parts::Parts;
+pub(crate) use timers::{Timer, Timers};
