@@ -81,7 +81,7 @@ use liveness::{FailureDetector, Mailboxes, Sessions};
 use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
 use reconfig::{Gathering, Snapshots, Takeover, Waiting};
-use registers::Registers;
+use registers::{Registers, rosters};
 pub(crate) use runtime::Liveness;
 use runtime::{Context, Event, Origin, Outbox, Timer, Timers};
 pub use runtime::{Input, Output, Setup};
@@ -149,9 +149,10 @@ impl Replica {
             (Some(_), None) => return Err(Error::invalid("a node with a seat needs the cluster's name")),
         };
         let mut membership = Membership::new(cluster, cluster_size);
-        let floor = membership.recall(rules, registers.decisions_about_seats(Epoch(0)), store.voted_in())?;
-        registers.resize(membership.seats());
-        registers.raise(rules, floor);
+        let floor =
+            membership.recall(rules, rosters::decisions(registers.records(), Epoch(0)), store.voted_in())?;
+        registers.table.records.resize(membership.seats());
+        registers.table.raise_floor(rules, floor);
         let round = match membership.cluster_id() {
             Some(_) => Round(0),
             // Before there is a roster several stores may claim one seat, each in its first opening: their ballots for the
@@ -256,7 +257,7 @@ impl Replica {
                 self.mailboxes.cancel(cx, Origin::Own(call));
             }
             Input::OpenSession { call, timeout } => {
-                self.sessions.open(cx, self.peers.electorate(), &self.registers, call, timeout);
+                self.sessions.open(cx, self.peers.electorate(), self.registers.records(), call, timeout);
             }
             Input::CloseSession { n } => self.sessions.close(cx, n),
             Input::Tick => {}
@@ -308,15 +309,18 @@ impl Replica {
             return None;
         }
         // While a batch is under way, its end is what to wait for.
-        let lazy = self.store.lazy_since(&self.registers).filter(|_| !self.cx.outbox.is_persisting());
+        let lazy =
+            self.store.lazy_since(&self.registers.table.journal).filter(|_| !self.cx.outbox.is_persisting());
         let lazy = lazy.map(|since| since.saturating_add(self.cx.settings.lazy_write));
-        let registers = [self.registers.next_due(), self.registers.finish_at()];
+        let registers = [self.registers.attempts.next_timer(), self.registers.undecided.next_deadline()];
         registers.into_iter().chain([self.cx.timers.next(), lazy]).flatten().min()
     }
 
     /// Whether the node has left, and all that it held is durable.
     pub fn has_left(&self) -> bool {
-        self.stopped.is_some() && !self.cx.outbox.is_persisting() && self.store.is_clean(&self.registers)
+        self.stopped.is_some()
+            && !self.cx.outbox.is_persisting()
+            && self.store.is_clean(&self.registers.table.journal)
     }
 
     /// Until when this node's sessions are not suspended, if nothing more is heard: a quorum has acknowledged a heartbeat
@@ -346,10 +350,8 @@ impl Replica {
         while let Some(timer) = self.cx.timers.take_due(self.cx.now) {
             self.handle_timer(timer);
         }
-        for slot in self.registers.take_due(self.cx.now) {
-            self.registers.try_again(&mut self.cx, self.peers.electorate(), slot);
-        }
-        self.registers.finish_unlearned(&self.cx, self.peers.electorate());
+        self.registers.proposer(&mut self.cx, self.peers.electorate()).retry_due();
+        self.registers.finish_undecided(&self.cx, self.peers.electorate());
     }
 
     /// Carries out what machines want of one another, and moves every key on that has news, until nothing is left to do.
@@ -357,8 +359,8 @@ impl Replica {
         loop {
             if let Some(event) = self.cx.events.pop_front() {
                 self.handle_event(event);
-            } else if let Some(slot) = self.registers.take_ready() {
-                self.registers.advance(&mut self.cx, self.peers.electorate(), slot);
+            } else if let Some(slot) = self.registers.attempts.take_woken() {
+                self.registers.proposer(&mut self.cx, self.peers.electorate()).advance(slot);
             } else {
                 return;
             }
@@ -373,7 +375,7 @@ impl Replica {
             self.detector.set_quorum(self.status.has_quorum());
             if quorum_came {
                 self.detector.restart_grace(&self.cx);
-                self.registers.make_all_ready();
+                self.registers.wake_all();
                 self.settle();
             }
         }
@@ -384,11 +386,9 @@ impl Replica {
         let known = (&self.membership, self.peers.electorate());
         self.compaction.check(&mut self.cx, known, &mut self.registers, &self.catch_up);
         if self.round_zero.check(&self.cx, self.peers.electorate(), &self.catch_up) {
-            self.registers.skip_phase_1();
+            self.registers.attempts.allow_round_zero();
         }
-        let changed = self.registers.take_changed();
-        self.watches.notify_all(&mut self.cx, &mut self.registers, &changed);
-        changed.into_iter().for_each(|slot| self.registers.close(slot));
+        self.watches.notify_all(&mut self.cx, &mut self.registers);
         self.sessions.publish(&mut self.cx);
         self.mailboxes.close_ended(&mut self.cx, &self.sessions);
         self.settle();
@@ -405,7 +405,7 @@ impl Replica {
             }
             self.cx.outbox.flush_free();
             self.peers.review(&mut self.cx, &self.membership);
-            self.registers.make_all_ready();
+            self.registers.wake_all();
         }
         if !self.cx.outbox.is_open() {
             self.peers.mark_changed(); // Peers count towards the quorum from now on.

@@ -1,7 +1,7 @@
 //! What one seat has learned, told without asking any other.
 
 use super::watches::has_prefix;
-use crate::replica::registers::Registers;
+use crate::replica::registers::Records;
 use crate::replica::runtime::{Page, Slot};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Value};
 use crate::wire::{Listed, Outcome};
@@ -10,33 +10,32 @@ use crate::wire::{Listed, Outcome};
 const PAGE: usize = 1_000;
 
 /// The entry that this seat has learned for a key and does not know to have ended.
-fn known_entry(registers: &Registers, slot: Slot) -> Option<(&Entry, Generation)> {
-    let generation = registers.generation(slot);
-    let entry = registers.learned(slot, generation)?;
-    let ended = entry.leases.iter().any(|lease| registers.has_ended(lease));
-    (!ended).then_some((entry, generation))
+fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
+    let generation = records.generation(slot);
+    let entry = records.learned(slot, generation)?;
+    (!records.is_expired(entry)).then_some((entry, generation))
 }
 
-/// A key's value, as far as this seat has learned.
-pub(super) fn peek(registers: &Registers, id: &KeyId) -> Outcome {
+/// A key's value, as far as this seat has learned. One reserved key reports `vacant`, the number of vacant keys.
+pub(super) fn peek(records: &Records, id: &KeyId, vacant: usize) -> Outcome {
     if *id == KeyId::of_vacancies() {
-        let value = Value::from_wire(&(registers.vacant() as u64));
+        let value = Value::from_wire(&(vacant as u64));
         let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
         return Outcome::Value { entry, generation: Generation(0), won: false };
     }
-    let Some(slot) = registers.find(id) else {
-        return Outcome::Absent { generation: registers.floor_of(id) };
+    let Some(slot) = records.find(id) else {
+        return Outcome::Absent { generation: records.floor_of(id) };
     };
-    match known_entry(registers, slot) {
+    match known_entry(records, slot) {
         Some((entry, generation)) => Outcome::Value { entry: entry.clone(), generation, won: false },
-        None => Outcome::Absent { generation: registers.state(slot).0.generation },
+        None => Outcome::Absent { generation: records.state(slot).0.generation },
     }
 }
 
 /// A page of a bucket's keys that begin with a prefix, after a key.
 pub(super) fn list(
     mut page: Page,
-    registers: &Registers,
+    records: &Records,
     bucket: &Bucket,
     prefix: &str,
     after: Option<Key>,
@@ -44,14 +43,14 @@ pub(super) fn list(
     let first = after.clone().unwrap_or_else(|| Key::from_canonical(Vec::new()));
     let from = KeyId::new(bucket.clone(), first);
     let mut items = Vec::new();
-    for (id, slot) in registers.keys_from(&from) {
+    for (id, slot) in records.keys_from(&from) {
         if !id.is_in(bucket.name()) {
             break;
         }
         if after.as_ref().is_some_and(|after| after.cbor() == id.key()) || !has_prefix(id.key(), prefix) {
             continue;
         }
-        let Some((entry, generation)) = known_entry(registers, slot) else { continue };
+        let Some((entry, generation)) = known_entry(records, slot) else { continue };
         if items.len() == PAGE || !page.add(id.key(), Some(entry)) {
             return Outcome::Keys { items, more: true };
         }

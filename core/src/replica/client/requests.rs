@@ -71,11 +71,11 @@ impl Requests {
         match action {
             Action::Decide(id, goal) => {
                 self.waiting.insert(origin, Waiting::Key(id.clone()));
-                registers.want(cx, &id, origin, goal);
+                registers.submit(cx, &id, origin, goal);
             }
             Action::Watch(id, after) => {
                 self.waiting.insert(origin, Waiting::Key(id.clone()));
-                watches.watch(cx, registers, origin, &id, after);
+                watches.watch(cx, &mut registers.table.records, origin, &id, after);
             }
             Action::WatchMany(bucket, prefix, after) => {
                 self.waiting.insert(origin, Waiting::Bucket(bucket.clone()));
@@ -137,10 +137,16 @@ impl Requests {
                 check_size(cx, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
                 Ok(Action::WatchMany(bucket, prefix, after))
             }
-            Op::Peek { id } => Err(Box::new(listing::peek(registers, &id))),
-            Op::Keys { bucket, prefix, after } => {
-                Err(Box::new(listing::list(Page::new(&cx.settings), registers, &bucket, &prefix, after)))
+            Op::Peek { id } => {
+                Err(Box::new(listing::peek(registers.records(), &id, registers.sweep.vacant())))
             }
+            Op::Keys { bucket, prefix, after } => Err(Box::new(listing::list(
+                Page::new(&cx.settings),
+                registers.records(),
+                &bucket,
+                &prefix,
+                after,
+            ))),
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
             // The router answers some of them, and others are for the own node alone.
@@ -205,8 +211,8 @@ impl Requests {
             Waiting::Backup => {}
             Waiting::Bucket(bucket) => watches.forget_many(&bucket, origin),
             Waiting::Key(id) => {
-                registers.drop_pending(&id, origin);
-                watches.forget(registers, &id);
+                registers.cancel(&id, origin);
+                watches.forget(&mut registers.table.records, &id, origin);
             }
         }
         true

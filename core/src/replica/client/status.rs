@@ -17,9 +17,9 @@ impl Replica {
     pub fn counters(&self) -> Counters {
         Counters {
             waiting: self.requests.waiting() as u64,
-            keys: self.registers.len() as u64,
-            vacant: self.registers.vacant() as u64,
-            leases: self.registers.leases() as u64,
+            keys: self.registers.records().len() as u64,
+            vacant: self.registers.sweep.vacant() as u64,
+            leases: self.registers.table.leases.len() as u64,
             missed: self.catch_up.missed() as u64,
             ..self.cx.counters
         }

@@ -4,7 +4,7 @@
 //! with that. So a slow watcher skips states by itself, nothing queues up for it, and it can go on at any other seat.
 
 use crate::codec::Reader;
-use crate::replica::registers::Registers;
+use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Bucket, Incarnation, KeyId, Lease};
@@ -13,9 +13,11 @@ use crate::wire::{Change, Cursor, Outcome, Version};
 /// The most keys on a page of changes.
 const PAGE: usize = 1_000;
 
-/// See the [module](self). Watchers of one key are with that key, in [`Registers`].
+/// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Watches {
+    /// The watchers of single keys, with the version that each has seen. A watched key is pinned.
+    keys: Map<Slot, Vec<(Origin, Version)>>,
     buckets: Map<Bucket, Map<Origin, Many>>,
     /// Sessions whose ends are waited for.
     monitored: Map<Incarnation, Set<Lease>>,
@@ -33,7 +35,7 @@ struct Many {
 /// Who counts changes now: this start of this node, until names are forgotten. Cursors from before say nothing from then on.
 fn counts(cx: &Context, registers: &Registers) -> Incarnation {
     let own = cx.me.incarnation();
-    Incarnation { boot: own.boot.wrapping_add(registers.times_forgotten() << 48), ..own }
+    Incarnation { boot: own.boot.wrapping_add(registers.sweep.deletions() << 48), ..own }
 }
 
 /// The session whose end register this is.
@@ -60,7 +62,7 @@ impl Watches {
     pub(crate) fn watch(
         &mut self,
         cx: &mut Context,
-        registers: &mut Registers,
+        records: &mut Records,
         origin: Origin,
         id: &KeyId,
         after: Version,
@@ -68,9 +70,13 @@ impl Watches {
         if let Some((incarnation, lease)) = monitored(id) {
             self.monitored.entry(incarnation).or_default().insert(lease);
         }
-        let slot = registers.open(id);
-        registers.watch(slot, origin, after);
-        self.notify(cx, registers, slot);
+        let slot = records.open(id);
+        let watchers = self.keys.entry(slot).or_default();
+        if watchers.is_empty() {
+            records.pin(slot);
+        }
+        watchers.push((origin, after));
+        self.notify(cx, records, slot);
     }
 
     /// A request waits for changes of a bucket's keys.
@@ -87,13 +93,13 @@ impl Watches {
         let is_own = |of: Incarnation| (of.node, of.boot << 16) == (own.node, own.boot << 16);
         let after = after.filter(|Cursor { incarnation, number }| {
             let has_all =
-                *incarnation == now || is_own(*incarnation) && *number >= registers.forgotten_upto();
-            has_all && *number <= registers.last_change()
+                *incarnation == now || is_own(*incarnation) && *number >= registers.sweep.deleted_upto();
+            has_all && *number <= registers.table.journal.last_change()
         });
         let counted = after.map_or(now, |cursor| cursor.incarnation);
         let after = after.map(|cursor| cursor.number);
         // What was to come in a list may have been forgotten since its last page.
-        let first = after.is_none_or(|number| number < registers.forgotten_upto());
+        let first = after.is_none_or(|number| number < registers.sweep.deleted_upto());
         let after = after.unwrap_or(0);
         let many = Many { prefix, after, counted };
         self.buckets.entry(bucket.clone()).or_default().insert(origin, many);
@@ -101,9 +107,20 @@ impl Watches {
     }
 
     /// A request for a key does not wait any more.
-    pub(crate) fn forget(&mut self, registers: &Registers, id: &KeyId) {
-        if let Some((incarnation, lease)) = monitored(id)
-            && !registers.is_watched(id)
+    pub(crate) fn forget(&mut self, records: &mut Records, id: &KeyId, origin: Origin) {
+        if let Some(slot) = records.find(id)
+            && let Some(watchers) = self.keys.get_mut(&slot)
+        {
+            watchers.retain(|(watcher, _)| *watcher != origin);
+            self.release_if_unwatched(records, slot);
+        }
+    }
+
+    fn release_if_unwatched(&mut self, records: &mut Records, slot: Slot) {
+        if !self.keys.get(&slot).is_some_and(Vec::is_empty) {
+            return;
+        }
+        if let Some((incarnation, lease)) = records.id(slot).and_then(monitored)
             && let Some(leases) = self.monitored.get_mut(&incarnation)
         {
             leases.remove(&lease);
@@ -111,6 +128,9 @@ impl Watches {
                 self.monitored.remove(&incarnation);
             }
         }
+        self.keys.remove(&slot);
+        records.unpin(slot);
+        records.close(slot);
     }
 
     /// A request for a bucket's changes does not wait any more.
@@ -123,12 +143,14 @@ impl Watches {
         }
     }
 
-    /// Notifies those that wait for changes of these keys.
-    pub(crate) fn notify_all(&mut self, cx: &mut Context, registers: &mut Registers, changed: &[Slot]) {
-        let mut buckets = Vec::new();
-        for slot in changed {
-            self.notify(cx, registers, *slot);
-            let Some(id) = registers.id(*slot).filter(|_| !self.buckets.is_empty()) else { continue };
+    /// Notifies the watchers of all keys that have changed since the last call.
+    pub(crate) fn notify_all(&mut self, cx: &mut Context, registers: &mut Registers) {
+        let (changed, mut buckets) = (registers.table.records.take_changed(), Vec::new());
+        for slot in &changed {
+            self.notify(cx, &mut registers.table.records, *slot);
+            let Some(id) = registers.records().id(*slot).filter(|_| !self.buckets.is_empty()) else {
+                continue;
+            };
             let watched = self.buckets.keys().find(|bucket| id.is_in(bucket.name()));
             if let Some(bucket) = watched.filter(|bucket| !buckets.contains(*bucket)) {
                 buckets.push(bucket.clone());
@@ -140,26 +162,22 @@ impl Watches {
                 self.notify_of_many(cx, registers, &bucket, origin, false);
             }
         }
+        changed.into_iter().for_each(|slot| registers.table.records.close(slot));
     }
 
     /// Notifies those that wait for a later state of a key.
-    fn notify(&mut self, cx: &mut Context, registers: &mut Registers, slot: Slot) {
-        let due = registers.take_watchers(slot);
-        if due.is_empty() {
-            return;
+    fn notify(&mut self, cx: &mut Context, records: &mut Records, slot: Slot) {
+        let Some(watchers) = self.keys.get_mut(&slot) else { return };
+        let (version, entry) = records.state(slot);
+        let generation = version.generation;
+        for (origin, _) in watchers.extract_if(.., |(_, seen)| version > *seen) {
+            let outcome = match entry.cloned() {
+                Some(entry) => Outcome::Value { entry, generation, won: false },
+                None => Outcome::Absent { generation },
+            };
+            cx.emit(Event::Answer(origin, outcome));
         }
-        let (Version { generation, .. }, entry) = registers.state(slot);
-        let outcome = match entry.cloned() {
-            Some(entry) => Outcome::Value { entry, generation, won: false },
-            None => Outcome::Absent { generation },
-        };
-        for origin in due {
-            cx.emit(Event::Answer(origin, outcome.clone()));
-        }
-        if let Some(id) = registers.id(slot).cloned() {
-            self.forget(registers, &id);
-        }
-        registers.close(slot);
+        self.release_if_unwatched(records, slot);
     }
 
     /// Answers a watcher of many keys with a page, if there is anything on it, or if it must be told where it is.
@@ -189,17 +207,19 @@ impl Watches {
 /// Changes that a watcher of many keys has not seen, up to which number they go, and whether there are more.
 fn page(cx: &Context, registers: &Registers, bucket: &Bucket, many: &Many) -> (Vec<Change>, u64, bool) {
     let (mut items, mut page, mut upto) = (Vec::new(), Page::new(&cx.settings), many.after);
-    for (number, id, version, entry) in registers.states_after(many.after) {
+    for record in registers.table.journal.changed_after(registers.records(), many.after) {
+        let id = record.id();
         if !id.is_in(bucket.name()) || !has_prefix(id.key(), &many.prefix) {
             continue;
         }
+        let (version, entry) = registers.records().state_of(record);
         if items.len() == PAGE || !page.add(id.key(), entry) {
             return (items, upto, true);
         }
-        upto = number;
+        upto = record.last_change();
         items.push(Change { key: id.to_key(), generation: version.generation, entry: entry.cloned() });
     }
-    (items, registers.last_change(), false)
+    (items, registers.table.journal.last_change(), false)
 }
 
 /// Whether a key is a text that begins so.

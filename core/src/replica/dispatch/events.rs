@@ -2,7 +2,8 @@
 
 use crate::replica::Replica;
 use crate::replica::reconfig::bootstrap;
-use crate::replica::registers::{Goal, Sender};
+use crate::replica::registers::Goal;
+use crate::replica::runtime::Sender;
 use crate::replica::runtime::{Event, Origin, Output, Slot, Timer};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register};
@@ -13,7 +14,7 @@ impl Replica {
     pub(crate) fn handle_timer(&mut self, timer: Timer) {
         match timer {
             Timer::Ping => {
-                let learned = self.registers.durably_learned();
+                let learned = self.registers.table.journal.last_batched();
                 self.peers.ping(&mut self.cx, &self.membership, learned);
                 self.consider_seats();
                 self.waiting.consider(&mut self.cx, &self.membership, &self.peers);
@@ -78,7 +79,7 @@ impl Replica {
             Event::LinkLost(link, hello) => self.handle_link_lost(link, hello.as_ref()),
             Event::TeachRoster(link) => {
                 if let Some(hello) = self.peers.hello(link) {
-                    bootstrap::teach(&mut self.cx, &self.membership, &self.registers, (link, hello));
+                    bootstrap::teach(&mut self.cx, &self.membership, self.registers.records(), (link, hello));
                 }
                 // A seat that was in no cluster yet has ignored the heartbeats of sessions that wait to be opened.
                 self.sessions.seat_linked(&mut self.cx, self.peers.electorate());
@@ -112,24 +113,27 @@ impl Replica {
 
     /// A key's entry of a generation was learned.
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
-        let Some(id) =
-            self.registers.id(slot).filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
+        let Some(id) = self
+            .registers
+            .records()
+            .id(slot)
+            .filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
         else {
             return;
         };
         let register = Register { id: id.clone(), generation };
         let cx = &mut self.cx;
         self.catch_up.record_known(cx, &mut self.store, &register);
-        let Some(entry) = self.registers.learned(slot, generation).cloned() else { return };
+        let Some(entry) = self.registers.records().learned(slot, generation).cloned() else { return };
         if !Bootstrap::decides_seats(&register.id) {
             return;
         }
         let (membership, peers, registers) = (&mut self.membership, &mut self.peers, &mut self.registers);
         let before = membership.epoch();
         if bootstrap::learned(cx, membership, peers, registers, (&register, &entry)) {
-            registers.resize(membership.seats());
+            registers.table.records.resize(membership.seats());
             peers.review(cx, membership);
-            registers.make_all_ready();
+            registers.wake_all();
             if membership.epoch() != before {
                 self.seal();
             }
@@ -141,9 +145,9 @@ impl Replica {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         self.detector.linked(cx, hello.incarnation());
         let Some(claim) = hello.claim else { return };
-        bootstrap::teach(cx, &self.membership, &self.registers, (link, hello));
+        bootstrap::teach(cx, &self.membership, self.registers.records(), (link, hello));
         if electorate.own() != Some(claim.seat) {
-            self.registers.ask_again(cx, link);
+            self.registers.attempts.resend_to(cx, self.registers.records(), link);
         }
         self.round_zero.ask(cx, electorate);
         self.sessions.seat_linked(cx, electorate);
@@ -166,7 +170,7 @@ impl Replica {
         // The same start of that node may have another link. A later start knows nothing of what was asked of this one.
         let now = electorate.voter(claim.seat).and_then(|link| self.peers.hello(link));
         if now.is_none_or(|now| now.incarnation() != hello.incarnation()) {
-            self.registers.home_lost(claim.seat);
+            self.registers.attempts.home_lost(&self.registers.table.records, claim.seat);
         }
     }
 
@@ -197,6 +201,6 @@ impl Replica {
         if asks_seats {
             return self.remote.call_for_itself(cx, self.peers.electorate(), Op::End { lease });
         }
-        self.registers.want(cx, &lease.end(), Origin::Cluster, Goal::End(Entry::of_end()));
+        self.registers.submit(cx, &lease.end(), Origin::Cluster, Goal::End(Entry::of_end()));
     }
 }

@@ -7,7 +7,7 @@
 
 use std::hash::{Hash, Hasher};
 
-use crate::paxos::{Acceptor, AcceptorState};
+use crate::paxos::Acceptor;
 use crate::random::Random;
 use crate::replica::Replica;
 use crate::replica::runtime::Context;
@@ -71,28 +71,10 @@ impl Replica {
             // Nothing depends on them.
             counters: _,
         } = cx;
-        for key in registers.digests() {
-            let acceptor = key.acceptor;
-            let promised = match acceptor.state {
-                // Where something is learned nobody asks for promises.
-                AcceptorState::Learned { .. } => None,
-                _ => Some(acceptor.promised),
-            };
-            if acceptor != Acceptor::default() {
-                (key.id, acceptor.generation, &acceptor.state, promised, key.is_urgent).hash(hasher);
-            }
-            if let Some(attempt) = key.attempt {
-                let due = attempt.due.map(|due| due.saturating_sub(*now));
-                (key.id, attempt, due).hash(hasher);
-            }
-            if !key.dependents.is_empty() {
-                (key.id, key.dependents).hash(hasher);
-            }
-        }
+        registers.digest(*now, hasher);
         outbox.digest(hasher);
         peers.links().hash(hasher);
         detector.digest(hasher);
-        registers.digest_fences(hasher);
         round_zero.digest(hasher);
         (round, query, stopped.is_some(), status.has_quorum()).hash(hasher);
     }
@@ -124,12 +106,12 @@ impl Replica {
 
     /// What this seat's acceptor holds of a key, if anything.
     pub fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
-        self.registers.acceptor(id)
+        self.registers.records().acceptor(id)
     }
 
     /// In which generation of a key something is attempted.
     pub fn attempts(&self, id: &KeyId) -> Option<Generation> {
-        self.registers.attempted(id)
+        Some(self.registers.attempts.get(self.registers.records().find(id)?)?.generation)
     }
 
     /// The replies of this seat's acceptor to its own proposer that wait for the batch under way. No link carries them.
@@ -140,6 +122,6 @@ impl Replica {
 
     /// Whether an attempt waits for replies to this query.
     pub fn awaits_reply(&self, query: u64) -> bool {
-        self.registers.queried(query).is_some()
+        self.registers.attempts.queried(query).is_some()
     }
 }

@@ -9,7 +9,8 @@ use crate::replica::durability::catch_up;
 use crate::replica::liveness::failure_detector;
 use crate::replica::peers::GreetedAs;
 use crate::replica::reconfig::{Part, bootstrap, transfer};
-use crate::replica::registers::Sender;
+use crate::replica::registers::{Query, Reply};
+use crate::replica::runtime::Sender;
 use crate::replica::runtime::{Event, Origin, Slot};
 use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
@@ -76,7 +77,12 @@ impl Replica {
                     && self.cx.rules.rosters_before_refusals()
                 {
                     // It has to hear who sits there, or it would try again for ever.
-                    bootstrap::teach(&mut self.cx, &self.membership, &self.registers, (link, &hello));
+                    bootstrap::teach(
+                        &mut self.cx,
+                        &self.membership,
+                        self.registers.records(),
+                        (link, &hello),
+                    );
                 }
                 self.peers.greet(&mut self.cx, &mut self.membership, link, hello);
             }
@@ -166,8 +172,8 @@ impl Replica {
     /// The seat for which a peer may send this message, if any.
     fn seat_behind(&self, link: LinkId, message: &Message) -> Option<Seat> {
         // Before there is a roster stores speak for the seats that they claim, and of the bootstrap alone.
-        let asked = message.replies_to().and_then(|query| self.registers.queried(query.number));
-        let asked = asked.and_then(|slot| self.registers.id(slot));
+        let asked = message.replies_to().and_then(|query| self.registers.attempts.queried(query.number));
+        let asked = asked.and_then(|slot| self.registers.records().id(slot));
         let id = message.register().map(|register| &register.id).or(asked);
         let seat = match id {
             Some(id) => self.peers.speaks_for(&self.cx, &self.membership, link, id),
@@ -228,7 +234,7 @@ impl Replica {
             if is_page(id) {
                 return; // Each store has its own.
             }
-            let slot = self.registers.open(id);
+            let slot = self.registers.table.records.open(id);
             // Facts need no vote of this store.
             let is_fact =
                 matches!(message, Message::Chosen { .. } | Message::Stale { .. } | Message::Decided { .. });
@@ -237,12 +243,12 @@ impl Replica {
             } else if let (Message::Forward { .. }, Some(link)) = (&message, from.link) {
                 self.say_copying(link);
             }
-            self.registers.close(slot);
+            self.registers.table.records.close(slot);
         } else if let Some(query) = message.replies_to() {
-            if let Some(slot) = self.registers.queried(query.number)
+            if let Some(slot) = self.registers.attempts.queried(query.number)
                 && query.opening == self.cx.me.opening
             {
-                self.handle_reply(slot, (from.seat, query), message);
+                self.handle_reply(Reply { from: from.seat, query, slot }, message);
             }
         } else if let Some(message) = self.handle_pause(from, message)
             && let Some(link) = from.link
@@ -275,14 +281,18 @@ impl Replica {
         | Message::Read { register, .. }
         | Message::Forward { register, .. } = &message
         {
-            let generation = registers.lifted(slot, register.generation);
+            let generation = registers.records().lifted(slot, register.generation);
             if generation > register.generation {
                 return from.reply(cx, Message::Stale { register: register.clone(), generation });
             }
         }
         match message {
             Message::Prepare { query, register, ballot, asked } => {
-                registers.handle_prepare(cx, slot, (from, query), (register, ballot), &asked);
+                registers.acceptor(cx).handle_prepare(
+                    Query { from, id: query, register, slot },
+                    ballot,
+                    &asked,
+                );
             }
             Message::Accept { query, register, ballot, entry } => {
                 // Of a roster that was proposed once and given up, too few stores may be left.
@@ -291,23 +301,27 @@ impl Replica {
                 {
                     return;
                 }
-                registers.handle_accept(cx, slot, (from, query), (register, ballot), entry);
+                registers.acceptor(cx).handle_accept(
+                    Query { from, id: query, register, slot },
+                    ballot,
+                    entry,
+                );
             }
             Message::Read { query, register, asked, .. } => {
-                registers.handle_read(cx, slot, (from, query), register, &asked);
+                registers.acceptor(cx).handle_read(Query { from, id: query, register, slot }, &asked);
             }
             Message::Forward { register, entry } => {
-                registers.handle_forward(cx, slot, from, register, entry);
+                registers.acceptor(cx).handle_forward(from, slot, register, entry);
             }
             Message::Decided { register, ballot, in_force } => {
-                registers.handle_decided(cx, slot, from, (register, ballot), in_force);
+                registers.learner(cx).handle_decided(from, slot, register, ballot, in_force);
             }
             Message::Stale { register, generation } => {
-                registers.handle_stale(cx, slot, register.generation, generation);
+                registers.learner(cx).handle_stale(slot, register.generation, generation);
                 self.catch_up.record_known(cx, &mut self.store, &register);
             }
             Message::Chosen { register, entry } => {
-                registers.learn(cx, slot, register.generation, entry);
+                registers.learner(cx).learn(slot, register.generation, entry);
                 self.catch_up.record_known(cx, &mut self.store, &register);
             }
             _ => {}
@@ -323,20 +337,20 @@ impl Replica {
     }
 
     /// An acceptor's reply to a query about a key.
-    fn handle_reply(&mut self, slot: Slot, from: (Seat, QueryId), message: Message) {
+    fn handle_reply(&mut self, reply: Reply, message: Message) {
         let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
         match message {
             Message::Promise { state, ended, .. } => {
-                registers.handle_promise(cx, electorate, slot, from, (state, ended));
+                registers.replies(cx, electorate).handle_promise(reply, state, ended);
             }
             Message::Accepted { flagged, .. } => {
-                registers.handle_accepted(cx, electorate, slot, from, flagged);
+                registers.replies(cx, electorate).handle_accepted(reply, flagged);
             }
             Message::Rejected { promised, .. } => {
-                registers.handle_rejected(cx, electorate, slot, from, promised);
+                registers.replies(cx, electorate).handle_rejected(reply, promised);
             }
             Message::ReadReply { state, ended, .. } => {
-                registers.handle_read_reply(cx, electorate, slot, from, (state, ended));
+                registers.replies(cx, electorate).handle_read_reply(reply, state, ended);
             }
             _ => {}
         }
@@ -381,22 +395,30 @@ impl Replica {
                 );
             }
             Message::Pull { after } if electorate.is_bootstrapped() => {
-                let copied = catch_up::handle_pull(cx, registers, link, after);
+                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
                 self.peers.record_copied(link, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {
                 if cx.rules.catch_up_with_ends() {
-                    registers.handle_ended(cx, &ended);
+                    registers.learner(cx).merge_ended(&ended);
                 }
-                self.sessions.check_ends(cx, registers);
-                self.catch_up.handle_page(cx, (&mut self.store, registers), link, (after, upto, more), items);
+                self.sessions.check_ends(cx, registers.records());
+                self.catch_up.handle_page(
+                    cx,
+                    (&mut self.store, registers.records()),
+                    link,
+                    (after, upto, more),
+                    items,
+                );
             }
             Message::Fetch { registers: wanted } if electorate.is_bootstrapped() => {
-                catch_up::handle_fetch(cx, registers, link, wanted);
+                catch_up::handle_fetch(cx, registers.records(), link, wanted);
             }
             // This seat proposes by itself what it has forwarded there.
-            Message::Copying {} => registers.home_lost(seat),
-            Message::Fence { query } if electorate.may_vote() => registers.handle_fence(cx, from, query),
+            Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
+            Message::Fence { query } if electorate.may_vote() => {
+                registers.acceptor(cx).handle_fence(from, query)
+            }
             Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
             _ => {}
         }

@@ -26,7 +26,7 @@ impl Replica {
             false => CloseReason::Refused(format!("this seat has stopped: {error}")),
         };
         self.peers.close_all(&mut self.cx, &reason);
-        self.registers.give_up_all();
+        self.registers.attempts.clear(&mut self.registers.table.records);
         self.cx.events.clear();
         if !leaving {
             self.cx.outbox.discard();

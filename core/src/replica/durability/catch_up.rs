@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::store::Store;
-use crate::replica::registers::Registers;
+use crate::replica::registers::{Records, Table};
 use crate::replica::runtime::{Context, Page};
 use crate::sorted::{Gather, Map, Set};
 use crate::transport::LinkId;
@@ -111,7 +111,7 @@ impl CatchUp {
     pub(crate) fn handle_page(
         &mut self,
         cx: &mut Context,
-        (store, registers): (&mut Store, &Registers),
+        (store, records): (&mut Store, &Records),
         link: LinkId,
         (after, upto, more): (u64, u64, bool),
         items: Vec<Decision>,
@@ -124,7 +124,7 @@ impl CatchUp {
         pull.since = cx.now;
         pull.upto = upto.max(after);
         pull.more = more;
-        let unknown = items.into_iter().filter(|item| !registers.knows(&item.register));
+        let unknown = items.into_iter().filter(|item| !records.knows(&item.register));
         pull.wanted = unknown.map(|item| (item.register, item.bytes)).collect();
         pull.fetch(cx, link);
         self.go_on(cx, store, link);
@@ -162,25 +162,23 @@ impl CatchUp {
 }
 
 /// A seat asks what was learned here after a number. Returns how much of it that seat has got then, in percent.
-pub(crate) fn handle_pull(cx: &mut Context, registers: &mut Registers, link: LinkId, after: u64) -> u32 {
-    registers.write_changes();
-    let page = registers.learned_after(after, Page::new(&cx.settings));
+pub(crate) fn handle_pull(cx: &mut Context, table: &mut Table, link: LinkId, after: u64) -> u32 {
+    let last = table.journal.flush_changes();
+    let page = table.journal.learned_page(&table.records, after, Page::new(&cx.settings));
     let more = matches!(page, Message::LearnedPage { more: true, .. });
     cx.outbox.send(&[link], &page);
-    let part = after.saturating_mul(100) / registers.last_change().max(1);
+    let part = after.saturating_mul(100) / last.max(1);
     if more { u32::try_from(part).unwrap_or(99).min(99) } else { 100 }
 }
 
 /// A seat asks for what was chosen in some registers.
-pub(crate) fn handle_fetch(cx: &mut Context, registers: &Registers, link: LinkId, wanted: Vec<Register>) {
+pub(crate) fn handle_fetch(cx: &mut Context, records: &Records, link: LinkId, wanted: Vec<Register>) {
     for register in wanted {
-        let slot = registers.find(&register.id);
-        let generation =
-            slot.map_or_else(|| registers.floor_of(&register.id), |slot| registers.generation(slot));
+        let slot = records.find(&register.id);
+        let generation = slot.map_or_else(|| records.floor_of(&register.id), |slot| records.generation(slot));
         if generation > register.generation {
             cx.outbox.send(&[link], &Message::Stale { register, generation });
-        } else if let Some(entry) =
-            slot.and_then(|slot| registers.learned(slot, register.generation)).cloned()
+        } else if let Some(entry) = slot.and_then(|slot| records.learned(slot, register.generation)).cloned()
         {
             cx.outbox.send(&[link], &Message::Chosen { register, entry });
         }
@@ -195,6 +193,7 @@ mod tests {
     use super::*;
     use crate::codec::{decode, encode};
     use crate::random::Random;
+    use crate::replica::registers::{Registers, Writes};
     use crate::replica::runtime::PAGE_BYTES;
     use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, Opening, RequestId, Seat, Value};
 
@@ -212,14 +211,14 @@ mod tests {
         let id = KeyId::new(Bucket::default(), Key::new("key").unwrap());
         let register = Register { id: id.clone(), generation: Generation(0) };
         let items = vec![Decision { register: register.clone(), bytes: 1 }];
-        catch_up.handle_page(&mut cx, (&mut store, &registers), link, (0, 7, false), items);
+        catch_up.handle_page(&mut cx, (&mut store, registers.records()), link, (0, 7, false), items);
         let fetch = Message::Fetch { registers: vec![register.clone()] };
         assert_eq!(cx.take_sent(), [(link, fetch)]);
         assert_eq!(store.seen(claim.store), 0, "a crash now must fetch it again");
 
         let entry = Entry { value: Value::new(&1).unwrap(), leases: vec![], request: RequestId([1; 16]) };
-        let slot = registers.open(&id);
-        registers.learn(&mut cx, slot, Generation(0), entry);
+        let slot = registers.table.records.open(&id);
+        registers.learner(&mut cx).learn(slot, Generation(0), entry);
         catch_up.record_known(&mut cx, &mut store, &register);
         assert_eq!(store.seen(claim.store), 7);
         assert!(catch_up.pulls.is_empty());
@@ -263,16 +262,16 @@ mod tests {
                 leases,
                 request: RequestId(self.names.to_be_bytes()),
             };
-            let slot = self.seat.open(id);
-            self.seat.learn(&mut self.cx, slot, generation, entry);
+            let slot = self.seat.table.records.open(id);
+            self.seat.learner(&mut self.cx).learn(slot, generation, entry);
         }
 
         /// A key is put if it is vacant, and otherwise erased.
         fn change(&mut self, n: u8) {
             match self.last.get(&n).cloned() {
-                Some((_, lease)) if !self.seat.has_ended(&lease) => {
-                    let end = self.seat.open(&lease.end());
-                    self.seat.learn(&mut self.cx, end, Generation(0), Entry::of_end());
+                Some((_, lease)) if !self.seat.records().has_ended(&lease) => {
+                    let end = self.seat.table.records.open(&lease.end());
+                    self.seat.learner(&mut self.cx).learn(end, Generation(0), Entry::of_end());
                 }
                 last => {
                     self.names += 1;
@@ -285,7 +284,7 @@ mod tests {
         }
 
         fn write(&mut self) {
-            let (puts, removes) = self.seat.take_dirty(self.cx.rules);
+            let Writes { puts, removes } = self.seat.take_writes(self.cx.rules);
             self.disk.extend(puts.into_iter().map(|record| (record.key, record.value)));
             removes.iter().for_each(|key| drop(self.disk.remove(key)));
         }
@@ -293,24 +292,24 @@ mod tests {
         fn restart(&mut self) {
             self.seat = Registers::new("test".into(), 3);
             for (id, row) in &self.disk {
-                self.seat.load(decode(id).unwrap(), decode(row).unwrap());
+                self.seat.table.load(decode(id).unwrap(), decode(row).unwrap());
             }
-            self.seat.loaded();
+            self.seat.finish_loading();
             // What nobody remembers was not decided by a quorum: it is as if it had never been.
             let (seat, other) = (&self.seat, &self.other.2);
             self.last.retain(|n, (generation, _)| {
                 let register = Register { id: key(*n), generation: *generation };
-                seat.knows(&register) || other.knows(&register)
+                seat.records().knows(&register) || other.records().knows(&register)
             });
         }
 
         fn fence(&mut self) {
-            let slots = (0..4).filter_map(|n| Some((key(n), self.seat.find(&key(n))?)));
+            let slots = (0..4).filter_map(|n| Some((key(n), self.seat.records().find(&key(n))?)));
             let decided = slots.filter_map(|(id, slot)| {
-                let generation = self.seat.generation(slot);
-                self.seat.learned(slot, generation).map(|_| Register { id, generation })
+                let generation = self.seat.records().generation(slot);
+                self.seat.records().learned(slot, generation).map(|_| Register { id, generation })
             });
-            self.fences.push((self.seat.last_change(), decided.collect()));
+            self.fences.push((self.seat.table.journal.last_change(), decided.collect()));
             self.write();
         }
 
@@ -319,20 +318,20 @@ mod tests {
             let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
             let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
             cx.now += Duration::from_secs(60);
-            catch_up.consider(cx, store, LINK, claim, self.seat.last_change());
+            catch_up.consider(cx, store, LINK, claim, self.seat.table.journal.last_change());
             let pull = cx.take_sent().pop();
             let Some((_, Message::Pull { after })) = pull else { return assert_eq!(pull, None) };
-            handle_pull(cx, &mut self.seat, LINK, after);
+            handle_pull(cx, &mut self.seat.table, LINK, after);
             let page = cx.take_sent().pop();
             let Some((_, Message::LearnedPage { after, upto, more, items, ended })) = page else { panic!() };
             // The page waits for this.
-            if self.seat.is_urgent() {
-                let (puts, removes) = self.seat.take_dirty(cx.rules);
+            if self.seat.table.journal.is_urgent() {
+                let Writes { puts, removes } = self.seat.take_writes(cx.rules);
                 self.disk.extend(puts.into_iter().map(|record| (record.key, record.value)));
                 removes.iter().for_each(|key| drop(self.disk.remove(key)));
             }
-            registers.handle_ended(cx, &ended);
-            catch_up.handle_page(cx, (store, registers), LINK, (after, upto, more), items);
+            registers.learner(cx).merge_ended(&ended);
+            catch_up.handle_page(cx, (store, registers.records()), LINK, (after, upto, more), items);
             self.fetch();
         }
 
@@ -340,16 +339,16 @@ mod tests {
             let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
             for (_, message) in cx.take_sent() {
                 let Message::Fetch { registers: wanted } = message else { continue };
-                handle_fetch(cx, &self.seat, LINK, wanted);
+                handle_fetch(cx, self.seat.records(), LINK, wanted);
                 for (_, message) in cx.take_sent() {
                     let register = message.register().unwrap().clone();
-                    let slot = registers.open(&register.id);
+                    let slot = registers.table.records.open(&register.id);
                     match message {
                         Message::Chosen { entry, .. } => {
-                            registers.learn(cx, slot, register.generation, entry);
+                            registers.learner(cx).learn(slot, register.generation, entry);
                         }
                         Message::Stale { generation, .. } => {
-                            registers.handle_stale(cx, slot, register.generation, generation);
+                            registers.learner(cx).handle_stale(slot, register.generation, generation);
                         }
                         other => panic!("not expected: {other:?}"),
                     }
@@ -365,10 +364,10 @@ mod tests {
         let mut registers = Registers::new("test".into(), 3);
         for n in 0..256_u32 {
             let id = KeyId::new(Bucket::default(), Key::new(&(n, "x".repeat(4000))).unwrap());
-            let slot = registers.open(&id);
-            registers.handle_stale(&cx, slot, Generation(0), Generation(1));
+            let slot = registers.table.records.open(&id);
+            registers.learner(&mut cx).handle_stale(slot, Generation(0), Generation(1));
         }
-        handle_pull(&mut cx, &mut registers, LINK, 0);
+        handle_pull(&mut cx, &mut registers.table, LINK, 0);
         let page = encode(&cx.take_sent().pop().unwrap().1);
         assert!((PAGE_BYTES / 2..PAGE_BYTES).contains(&page.len()), "{} bytes", page.len());
 
@@ -398,7 +397,7 @@ mod tests {
                 }
                 for (number, decided) in &world.fences {
                     if world.other.0.has_caught_up(STORE, *number) {
-                        let unknown = decided.iter().find(|register| !world.other.2.knows(register));
+                        let unknown = decided.iter().find(|register| !world.other.2.records().knows(register));
                         prop_assert_eq!(unknown, None, "decided by change {}", number);
                     }
                 }

@@ -11,7 +11,7 @@ use crate::codec::encode;
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::random::Random;
 use crate::replica::peers::Membership;
-use crate::replica::registers::Row;
+use crate::replica::registers::{Row, rosters};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::storage::{Loaded, Record};
@@ -73,7 +73,7 @@ impl Contents {
         let mut membership = Membership::new(Some(meta.cluster.clone()), None);
         let floor = membership.recall(
             Rules::default(),
-            registers.decisions_about_seats(Epoch(0)),
+            rosters::decisions(registers.records(), Epoch(0)),
             store.voted_in(),
         )?;
         Ok(Self {
@@ -278,6 +278,6 @@ pub fn new_store_at(
 /// The row of a key that was saved.
 fn row(key: SavedKey, change: u64) -> Record {
     let state = key.entry.map_or(AcceptorState::Empty {}, |entry| AcceptorState::Learned { entry });
-    let row = Row::new(Acceptor { generation: key.generation, promised: None, state }, change);
+    let row = Row { acceptor: Acceptor { generation: key.generation, promised: None, state }, change };
     Record { key: encode(&key.id), value: encode(&row) }
 }

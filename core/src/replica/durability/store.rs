@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
-use crate::replica::registers::{Registers, Row, last_change_key};
+use crate::replica::registers::{Journal, Registers, Row, Writes, last_change_key, rosters};
 use crate::replica::runtime::{Context, Identity};
 use crate::rules::Rules;
 use crate::sorted::Map;
@@ -112,7 +112,7 @@ impl Store {
         let mut store = Self::new(meta, loaded.opening);
         store.meta_is_dirty = true;
         let mut registers = Registers::new(cluster.to_owned(), cluster_size.unwrap_or(1));
-        registers.make_room(loaded.records.len());
+        registers.table.records.reserve(loaded.records.len());
         for record in loaded.records {
             match record.key.first() {
                 Some(&KEY_ID) => {
@@ -123,7 +123,7 @@ impl Store {
                         let checked = Bootstrap::check(cluster, &id, &entry.value);
                         checked.map_err(damaged)?;
                     }
-                    registers.load(id, row);
+                    registers.table.load(id, row);
                 }
                 Some(&STORE_ID) => {
                     let id = decode(&record.key).map_err(damaged)?;
@@ -136,19 +136,20 @@ impl Store {
                     store.bound_in = Some(decode(&record.value).map_err(damaged)?);
                 }
                 _ if record.key == fences_key() => {
-                    registers.load_fences(decode(&record.value).map_err(damaged)?);
+                    registers.fences.load(decode(&record.value).map_err(damaged)?);
                 }
                 _ if record.key == last_change_key() => {
-                    registers.load_last_change(decode(&record.value).map_err(damaged)?);
+                    registers.table.journal.load_last_change(decode(&record.value).map_err(damaged)?);
                 }
                 _ => {}
             }
         }
-        registers.loaded();
-        store.seat = store.meta.find_seat(seat, registers.seat_given_to(store.meta.store))?;
+        registers.finish_loading();
+        store.seat =
+            store.meta.find_seat(seat, rosters::seat_given_to(registers.records(), store.meta.store))?;
         // Later the rosters say how many seats there are.
         if let Some(size) =
-            cluster_size.filter(|_| registers.first_decisions_about_seats(Epoch(0), 1).is_empty())
+            cluster_size.filter(|_| rosters::first_decisions(registers.records(), Epoch(0), 1).is_empty())
         {
             store.meta.check_size(size, seat)?;
         }
@@ -204,13 +205,13 @@ impl Store {
     }
 
     /// Since when something waits for a batch to go with.
-    pub(crate) fn lazy_since(&self, registers: &Registers) -> Option<Duration> {
-        [self.lazy_since, registers.lazy_since()].into_iter().flatten().min()
+    pub(crate) fn lazy_since(&self, journal: &Journal) -> Option<Duration> {
+        [self.lazy_since, journal.lazy_since()].into_iter().flatten().min()
     }
 
     /// Whether all is in a batch.
-    pub(crate) fn is_clean(&self, registers: &Registers) -> bool {
-        registers.is_clean() && self.dirty_seen.is_empty() && !self.meta_is_dirty
+    pub(crate) fn is_clean(&self, journal: &Journal) -> bool {
+        journal.is_clean() && self.dirty_seen.is_empty() && !self.meta_is_dirty
     }
 
     /// What has to become durable now, if anything; all of it where the node stops. With `assert`, a batch is made also
@@ -224,8 +225,8 @@ impl Store {
         assert: bool,
     ) -> Option<Batch> {
         let overdue = |since: Duration| cx.now >= since.saturating_add(cx.settings.lazy_write) || all;
-        let waited = self.lazy_since(registers).is_some_and(overdue);
-        let write = waited || registers.is_urgent() || self.meta_is_dirty;
+        let waited = self.lazy_since(&registers.table.journal).is_some_and(overdue);
+        let write = waited || registers.table.journal.is_urgent() || self.meta_is_dirty;
         if !write && !assert {
             return None;
         }
@@ -239,9 +240,9 @@ impl Store {
                 let bound = self.bound_in.as_ref();
                 puts.extend(bound.map(|epoch| Record { key: bound_key(), value: encode(epoch) }));
             }
-            let fences = registers.take_fences();
+            let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
-            let (rows, ended) = registers.take_dirty(cx.rules);
+            let Writes { puts: rows, removes: ended } = registers.take_writes(cx.rules);
             puts.extend(rows);
             removes = ended;
             for store in std::mem::take(&mut self.dirty_seen) {
@@ -402,7 +403,7 @@ mod tests {
         let load = |value| {
             let entry = Entry { value, leases: vec![], request: RequestId([1; 16]) };
             let acceptor = Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() };
-            let record = Record { key: encode(&id), value: encode(&Row::new(acceptor, 1)) };
+            let record = Record { key: encode(&id), value: encode(&Row { acceptor, change: 1 }) };
             let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record(), record] };
             Store::load(Rules::default(), ("demo", None, seat), loaded, &mut Random::new([0; 32], 0))
                 .map(drop)

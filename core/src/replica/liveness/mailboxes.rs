@@ -347,7 +347,7 @@ impl Replica {
         let (cx, sessions) = (&mut self.cx, &self.sessions);
         match (op, origin) {
             (Op::Send { mail }, _) => {
-                let has_ended = self.registers.has_ended(&mail.to.lease());
+                let has_ended = self.registers.records().has_ended(&mail.to.lease());
                 let others = (&self.peers, sessions);
                 self.mailboxes.send(cx, others, (origin, has_ended), mail, timeout);
             }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use crate::replica::Replica;
 use crate::replica::peers::Electorate;
-use crate::replica::registers::Registers;
+use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
@@ -88,7 +88,7 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
-        registers: &Registers,
+        records: &Records,
         call: CallId,
         timeout: Option<Duration>,
     ) {
@@ -97,7 +97,7 @@ impl Sessions {
             return cx.outbox.output(Output::Opened { call, result: Err(error) });
         }
         let incarnation = cx.me.incarnation();
-        while registers.has_ended(&SessionId { incarnation, n: self.next }.lease()) {
+        while records.has_ended(&SessionId { incarnation, n: self.next }.lease()) {
             self.next += 1;
         }
         let n = self.next;
@@ -315,9 +315,9 @@ impl Sessions {
     }
 
     /// Leases have ended: they may be sessions of this node.
-    pub(crate) fn check_ends(&mut self, cx: &Context, registers: &Registers) {
+    pub(crate) fn check_ends(&mut self, cx: &Context, records: &Records) {
         let incarnation = cx.me.incarnation();
-        let has_ended = |n: &u64| registers.has_ended(&SessionId { incarnation, n: *n }.lease());
+        let has_ended = |n: &u64| records.has_ended(&SessionId { incarnation, n: *n }.lease());
         let ended: Vec<u64> = self.open.keys().copied().filter(has_ended).gather();
         ended.into_iter().for_each(|n| self.record_end(n));
     }
@@ -364,6 +364,7 @@ impl Replica {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::replica::registers::Registers;
     use crate::rules::Rules;
 
     fn seat(n: u8) -> Seat {
@@ -389,7 +390,7 @@ mod tests {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
         let registers = Registers::new("test".into(), 3);
         let mut sessions = Sessions::new(cx.settings.suspend_after);
-        sessions.open(&mut cx, &electorate, &registers, CallId(1), None);
+        sessions.open(&mut cx, &electorate, registers.records(), CallId(1), None);
         let sent = cx.now;
         sessions.handle_ack(&mut cx, 1, seat(2), of_three(0));
         assert_eq!(states(&mut cx), [], "one seat is no quorum");
@@ -411,7 +412,7 @@ mod tests {
         cx.rules = rules;
         let registers = Registers::new("test".into(), 3);
         let mut sessions = Sessions::new(cx.settings.suspend_after);
-        sessions.open(&mut cx, &electorate, &registers, CallId(1), None);
+        sessions.open(&mut cx, &electorate, registers.records(), CallId(1), None);
         for (n, terms) in [2, 3].into_iter().zip(terms) {
             sessions.handle_ack(&mut cx, 1, seat(n), terms);
         }
@@ -441,7 +442,7 @@ mod tests {
         let open = |sessions: &mut Sessions, cx: &mut Context, call| {
             sessions.check_suspension(cx);
             states(cx);
-            sessions.open(cx, &electorate, &registers, CallId(call), None);
+            sessions.open(cx, &electorate, registers.records(), CallId(call), None);
             let is_open = states(cx).len() == 1;
             [2, 3].into_iter().for_each(|n| sessions.handle_ack(cx, sessions.number, seat(n), of_three(0)));
             sessions.close(cx, sessions.next - 1);
@@ -461,7 +462,7 @@ mod tests {
         let suspend_after = Duration::from_secs(75);
         let terms = Terms { suspend_after: 75_000, ..of_three(0) };
         let mut sessions = Sessions::new(suspend_after);
-        sessions.open(&mut cx, &electorate, &Registers::new("test".into(), 3), CallId(1), None);
+        sessions.open(&mut cx, &electorate, Registers::new("test".into(), 3).records(), CallId(1), None);
         for _ in 0..100 {
             [2, 3].into_iter().for_each(|n| sessions.handle_ack(&mut cx, sessions.number, seat(n), terms));
             let next = cx.timers.next().unwrap();
@@ -477,7 +478,7 @@ mod tests {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
         let registers = Registers::new("test".into(), 3);
         let mut sessions = Sessions::new(cx.settings.suspend_after);
-        sessions.open(&mut cx, &electorate, &registers, CallId(1), Some(Duration::MAX));
+        sessions.open(&mut cx, &electorate, registers.records(), CallId(1), Some(Duration::MAX));
         assert!(cx.timers.next().is_some());
         sessions.cancel(&mut cx, CallId(1));
         assert_eq!(cx.timers.next(), None);

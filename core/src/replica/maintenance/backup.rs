@@ -12,7 +12,8 @@ use crate::replica::Replica;
 use crate::replica::client::Requests;
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::Electorate;
-use crate::replica::registers::{Registers, Sender};
+use crate::replica::registers::Registers;
+use crate::replica::runtime::Sender;
 use crate::replica::runtime::{Context, Event, Origin, Page, Timer};
 use crate::sorted::{Gather, Map};
 use crate::types::{Error, KeyId, SavedKey, Seat, Seats, StoreId};
@@ -128,7 +129,7 @@ impl Backups {
                 }
                 let copy = Copied {
                     number: cx.random.number(),
-                    keys: registers.saved_keys().collect(),
+                    keys: registers.records().saved_keys().collect(),
                     read: cx.now,
                 };
                 pausing.copy = Some((copy, held, self.wanted.len()));

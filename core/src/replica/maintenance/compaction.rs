@@ -115,7 +115,7 @@ impl Compaction {
             }
             HOLD => {
                 under_way.step = BIND;
-                let learned = registers.tell_changes();
+                let learned = registers.table.journal.flush_changes();
                 tell_all(cx, electorate, Message::Bind { query, learned });
             }
             _ => {
@@ -140,8 +140,12 @@ impl Replica {
         }
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         // A store without a vote will have the latest floor at least when it gets one.
-        if let Some(vacant) = self.registers.sweep(cx, self.membership.roster().floor, electorate.may_vote())
-        {
+        let floor = if electorate.may_vote() {
+            self.registers.records().floor()
+        } else {
+            self.membership.roster().floor
+        };
+        if let Some(vacant) = self.registers.sweep.step(cx, &mut self.registers.table, floor) {
             self.compaction.consider(cx, electorate, vacant);
         }
         if self.pause.is_bound_for_long(cx) && electorate.may_vote() {

@@ -14,7 +14,8 @@ use std::time::Duration;
 use crate::paxos::QueryId;
 use crate::replica::durability::{CatchUp, Store};
 use crate::replica::peers::Electorate;
-use crate::replica::registers::{Registers, Sender};
+use crate::replica::registers::Registers;
+use crate::replica::runtime::Sender;
 use crate::replica::runtime::{Context, Event, LONG};
 use crate::types::{Bootstrap, Epoch, NextRoster, StoreId};
 use crate::wire::Message;
@@ -84,7 +85,7 @@ impl Pause {
                     binds: step == DRAIN_TO_BIND,
                     learns: None,
                 });
-                registers.pause(true);
+                registers.set_paused(true);
             }
             (Some(known), HOLD) if [DRAIN, DRAIN_TO_BIND].contains(&self.asked[known].step) => {
                 (self.asked[known].step, self.asked[known].has_reply) = (step, false);
@@ -117,7 +118,7 @@ impl Pause {
     /// This seat was bound before it started.
     pub(crate) fn recall_bound(&mut self, registers: &mut Registers) {
         self.bound = Some(Duration::ZERO);
-        registers.pause(true);
+        registers.set_paused(true);
     }
 
     pub(crate) fn is_bound(&self) -> bool {
@@ -140,7 +141,7 @@ impl Pause {
             return;
         }
         // While others accept things, what this seat has proposed can still be decided.
-        let proposes = registers.is_proposing();
+        let proposes = registers.attempts.is_proposing(registers.records());
         let own = cx.me.store;
         let is_done = |asked: &&mut Asked| match asked.learns {
             Some((of, learned)) => of == own || catch_up.has_caught_up(of, learned),
@@ -148,7 +149,7 @@ impl Pause {
         };
         for asked in self.asked.iter_mut().filter(|asked| !asked.has_reply).filter(is_done) {
             // A bound seat can do nothing without a next roster, and one that was given up may be impossible by now.
-            let is_begun = |next| registers.has_accepted(&next) || registers.has_attempt(&next);
+            let is_begun = |next| registers.records().has_entry(&next) || registers.has_attempt(&next);
             if asked.binds && is_begun(NextRoster::register(epoch)) {
                 continue;
             }
@@ -157,7 +158,7 @@ impl Pause {
                 self.bound.get_or_insert(cx.now);
                 store.bind(epoch);
             }
-            let learned = registers.tell_changes();
+            let learned = registers.table.journal.flush_changes();
             asked.has_reply = true;
             asked.from.reply(cx, Message::Paused { query: asked.query, step: asked.step, learned });
         }
@@ -195,7 +196,7 @@ impl Pause {
     pub(crate) fn end(&mut self, registers: &mut Registers) -> Vec<(Sender, Message)> {
         self.asked.clear();
         self.bound = None;
-        registers.pause(false);
+        registers.set_paused(false);
         std::mem::take(&mut self.waiting)
     }
 }

@@ -16,7 +16,7 @@ use std::time::Duration;
 use tracing::{info, warn};
 
 use crate::replica::peers::{Membership, Peers};
-use crate::replica::registers::{Attempt, Registers, retain};
+use crate::replica::registers::{Attempt, Records, Registers, retain, rosters};
 use crate::replica::runtime::Context;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -53,7 +53,7 @@ impl Gathering {
                 && !attempt.has_proposed()
             {
                 attempt.pending.clear();
-                registers.make_ready(slot);
+                registers.attempts.wake(slot);
             }
             return;
         };
@@ -100,7 +100,7 @@ fn propose_instead(cx: &mut Context, registers: &mut Registers, bootstrap: &Boot
     }
     let entry = cx.entry(value);
     attempt.propose_instead(&entry);
-    registers.make_ready(slot);
+    registers.attempts.wake(slot);
 }
 
 /// Has the empty seats filled that a store claims.
@@ -138,7 +138,7 @@ fn drop_absent(membership: &Membership, peers: &Peers, registers: &mut Registers
             Some(store) => pending.wants(store),
             None => pending.entry().is_none(),
         });
-        registers.make_ready(slot);
+        registers.attempts.wake(slot);
     }
 }
 
@@ -155,11 +155,11 @@ pub(crate) fn learned(
         return false;
     }
     // What comes after it may have been learned before it.
-    for (register, entry) in registers.decisions_about_seats(membership.epoch().before()) {
+    for (register, entry) in rosters::decisions(registers.records(), membership.epoch().before()) {
         membership.apply(cx.rules, &register, &entry).ok();
     }
     // The roster must not be forgotten: what the store votes from here on stands on it.
-    registers.mark_urgent(&register.id);
+    registers.table.mark_urgent(&register.id);
     let chosen = Message::Chosen { register: register.clone(), entry: entry.clone() };
     cx.outbox.send(&peers.seat_links(), &chosen);
     if Bootstrap::decides(&register.id) {
@@ -188,14 +188,14 @@ pub(crate) fn is_far_behind(membership: &Membership, peer: &Hello) -> bool {
 pub(crate) fn teach(
     cx: &mut Context,
     membership: &Membership,
-    registers: &Registers,
+    records: &Records,
     (link, hello): (LinkId, &Hello),
 ) {
     // It knows the roster of the epoch that it names, though perhaps not all who got empty seats since the one before.
     let is_member = hello.cluster_id.is_some() && hello.cluster_id == membership.cluster_id();
     let since = if is_member { hello.epoch.before() } else { Epoch(0) };
     // So they get through on a slow link. With the roster that they make the peer says Hello anew, and gets the rest.
-    let mut decisions = registers.first_decisions_about_seats(since, AT_ONCE);
+    let mut decisions = rosters::first_decisions(records, since, AT_ONCE);
     // After the bootstrap the last one comes first: a peer that has missed many rosters goes on to the latest in one step, once it has
     // the one that follows its own.
     let is_first = decisions.first().is_some_and(|(register, _)| Bootstrap::decides(&register.id));

@@ -33,7 +33,11 @@ struct Snapshot {
 
 impl Snapshot {
     fn take(cx: &mut Context, membership: &Membership, registers: &mut Registers) -> Self {
-        let undecided = if cx.rules.take_over_undecided() { registers.undecided() } else { Vec::new() };
+        let undecided = if cx.rules.take_over_undecided() {
+            registers.undecided.list(registers.records(), &registers.attempts)
+        } else {
+            Vec::new()
+        };
         let mut rest = undecided.into_iter().peekable();
         let mut parts = Vec::new();
         while parts.is_empty() || rest.peek().is_some() {
@@ -45,7 +49,7 @@ impl Snapshot {
             number: cx.next_query().number,
             epoch: membership.epoch(),
             votes: !membership.is_sealed(),
-            learned: registers.tell_changes(),
+            learned: registers.table.journal.flush_changes(),
             parts,
         }
     }

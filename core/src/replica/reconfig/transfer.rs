@@ -201,7 +201,7 @@ impl Replica {
         debug_assert!(self.membership.epoch() > self.takeover.epoch, "the epoch only rises");
         let cx = &mut self.cx;
         if cx.rules.queries_end_with_epoch() {
-            self.registers.begin_anew();
+            self.registers.start_epoch();
             self.detector.begin_anew();
             self.round_zero.begin_anew(cx);
         }
@@ -231,7 +231,7 @@ impl Replica {
         let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return };
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         if self.takeover.record(cx, &self.membership, (link, claim), head) {
-            undecided.into_iter().for_each(|vote| registers.take_over(cx, vote));
+            undecided.into_iter().for_each(|vote| registers.acceptor(cx).adopt(vote));
             let next = self.takeover.next_part(cx, &self.peers, link);
             if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
                 cx.outbox.send(&[link], &request);
@@ -240,8 +240,8 @@ impl Replica {
         if head.votes && head.epoch == self.membership.epoch() && head.part == 0 {
             self.snapshots.forget(link);
             // It has dropped what it was asked before it voted under this roster.
-            registers.ask_again(cx, link);
-            registers.home_lost(claim.seat);
+            registers.attempts.resend_to(cx, registers.records(), link);
+            registers.attempts.home_lost(&registers.table.records, claim.seat);
         }
     }
 
@@ -266,7 +266,7 @@ impl Replica {
         self.takeover.transfers.clear();
         self.store.vote_in(membership.epoch());
         let floor = membership.roster().floor;
-        self.registers.raise(cx.rules, floor);
+        self.registers.table.raise_floor(cx.rules, floor);
         if floor > Generation(0) && cx.rules.format_follows_floor() {
             self.store.is_forgetful();
         }
@@ -274,7 +274,7 @@ impl Replica {
             self.detector.restart_grace(cx);
         }
         self.peers.review(cx, membership);
-        self.registers.make_all_ready();
+        self.registers.wake_all();
         tell_self(cx, membership.epoch(), true);
         // Those that have come too late for the seats before can take over from this one.
         let links = self.peers.seat_links();

@@ -6,13 +6,13 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use crate::paxos::{Proposer, Reader};
-use crate::replica::runtime::{Origin, Slot};
+use crate::paxos::{Proposer, QueryId, Reader};
+use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, Lease, RequestId, Round, Value};
-use crate::wire::Turn;
+use crate::types::{Entry, Generation, KeyId, Lease, Register, RequestId, Round, Value};
+use crate::wire::{Message, Turn};
 
 /// What a request wants of a key.
 #[derive(Clone, Debug, Hash)]
@@ -106,7 +106,7 @@ impl Pending {
 /// See the [module](self).
 #[derive(Clone)]
 pub(crate) struct Attempt {
-    pub(super) generation: Generation,
+    pub(crate) generation: Generation,
     pub(super) stage: Stage,
     /// The number of the query whose replies it waits for: a read, or a ballot.
     pub(super) query: u64,
@@ -114,8 +114,8 @@ pub(crate) struct Attempt {
     pub(super) since: Duration,
     /// When it is tried again.
     pub(crate) due: Option<Duration>,
-    /// Its place among the attempts.
-    pub(super) place: usize,
+    /// Its index in the list of keys that have an attempt.
+    pub(super) position: usize,
     pub(crate) pending: Vec<Pending>,
     /// Puts that wait in turn behind one that is pending. Nobody is asked about them, so that however many wait for a lock,
     /// one more costs no more.
@@ -174,7 +174,7 @@ impl Hash for Attempt {
             due: _,
             // Only long messages make a difference by that, and a model has none.
             since: _,
-            place: _,
+            position: _,
             ends: _,
         } = self;
         (generation, stage, query, pending, queued, tries, seen).hash(hasher);
@@ -183,15 +183,14 @@ impl Hash for Attempt {
 }
 
 impl Attempt {
-    /// `place` is its place among the attempts.
-    pub(super) fn new(generation: Generation, place: usize) -> Self {
+    pub(super) fn new(generation: Generation, position: usize) -> Self {
         Self {
             generation,
             stage: Stage::Idle,
             query: 0,
             since: Duration::ZERO,
             due: None,
-            place,
+            position,
             pending: Vec::new(),
             queued: Vec::new(),
             tries: 0,
@@ -275,15 +274,47 @@ impl Attempt {
         }
     }
 
+    /// The votes for `request` show that its entry was in force. It has won, whatever happens to the entry later.
+    pub(super) fn record_win(&mut self, generation: Generation, request: RequestId) {
+        if self.generation == generation {
+            self.won_in_force = Some(request);
+        }
+    }
+
+    /// How long to wait for a quorum before retrying. It doubles with each of the first three retries.
+    pub(super) fn timeout(&self, cx: &mut Context) -> Duration {
+        let base = cx.settings.retry_after.saturating_mul(2u32.pow(self.tries.min(3)));
+        base + cx.jitter(base / 4)
+    }
+
+    /// The query that is in progress, to be sent again.
+    pub(super) fn current_query(&self, cx: &Context, id: &KeyId) -> Option<Message> {
+        let register = Register { id: id.clone(), generation: self.generation };
+        let query = QueryId { opening: cx.me.opening, number: self.query };
+        Some(match &self.stage {
+            Stage::Reading { reader, asked } => {
+                Message::Read { query, epoch: reader.epoch(), register, asked: asked.clone() }
+            }
+            Stage::Proposing { proposer, asked } => {
+                let ballot = proposer.ballot();
+                match proposer.proposed().cloned() {
+                    Some(entry) => Message::Accept { query, register, ballot, entry },
+                    None => Message::Prepare { query, register, ballot, asked: asked.clone() },
+                }
+            }
+            _ => return None,
+        })
+    }
+
     /// The leases of the pending puts and of `entry`.
     pub(super) fn leases_with(&self, entry: &Entry) -> Set<Lease> {
         let entries = self.pending.iter().filter_map(Pending::entry).chain([entry]);
         entries.flat_map(|entry| entry.leases.iter().cloned()).collect()
     }
 
-    /// The leases that the current query names: those of `entry`, and those of pending puts until there are `most`. The
+    /// The leases that the current query names: those of `entry`, and those of pending puts until there are `limit`. The
     /// replies say nothing about a put that is left out, so it waits for the next query.
-    pub(super) fn name_leases(&mut self, entry: Option<&Entry>, most: usize) -> Vec<Lease> {
+    pub(super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
         let mut leases: Set<Lease> =
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
         // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve others.
@@ -294,7 +325,7 @@ impl Attempt {
                 if is_told != (pending.waits() && pending.joined < in_force) {
                     continue;
                 }
-                if leases.len() < most {
+                if leases.len() < limit {
                     leases.extend(own.leases.iter().cloned());
                 } else if !is_told {
                     pending.joined = self.query;
@@ -308,9 +339,4 @@ impl Attempt {
 /// Keeps those requests for which `keep` says so. The code is there once for all who ask.
 pub(crate) fn retain(pending: &mut Vec<Pending>, keep: &mut dyn FnMut(&Pending) -> bool) {
     pending.retain(keep);
-}
-
-/// How long an attempt waits for the acceptors before it tries again, before jitter.
-pub(super) fn patience(retry_after: Duration, tries: u32) -> Duration {
-    retry_after.saturating_mul(2u32.pow(tries.min(3)))
 }

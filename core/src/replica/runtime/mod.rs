@@ -6,6 +6,7 @@ mod io;
 mod outbox;
 mod page;
 mod parts;
+mod sender;
 mod timers;
 
 pub(crate) use context::{Context, Event, Identity, own_session};
@@ -17,4 +18,5 @@ pub(crate) use outbox::{FRAME, LONG, MAX_WAITING, Outbox, time_for};
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};
 pub(crate) use parts::Parts;
+pub(crate) use sender::Sender;
 pub(crate) use timers::{Timer, Timers};

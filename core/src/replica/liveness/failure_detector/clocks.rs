@@ -25,7 +25,7 @@ impl Clocks {
     /// Asks all seats for the time, if by this seat's own clock a deadline has passed.
     pub(super) fn check(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
         let unix_ms = cx.unix_ms();
-        if registers.next_deadline().is_none_or(|next| next > unix_ms) {
+        if registers.table.leases.next_deadline().is_none_or(|next| next > unix_ms) {
             return;
         }
         let recent = |query: &Query| cx.now < query.at.saturating_add(cx.settings.retry_after);
@@ -64,7 +64,7 @@ impl Clocks {
         let times = asked.unix_ms.iter();
         let is_past = |time: &&u64| times.clone().filter(|other| other >= time).count() >= needed;
         let Some(agreed) = times.clone().filter(is_past).max().copied() else { return };
-        for lease in registers.deadlines_until(agreed) {
+        for lease in registers.table.leases.deadlines_until(agreed) {
             registers.propose_end(cx, &lease);
         }
     }

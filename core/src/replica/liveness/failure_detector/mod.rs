@@ -106,8 +106,8 @@ impl FailureDetector {
         if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
-        self.incarnations.forget(cx, |incarnation| registers.is_owner(incarnation));
-        let mut owners: Set<Incarnation> = registers.owners().copied().collect();
+        self.incarnations.forget(cx, |incarnation| registers.table.leases.is_owner(incarnation));
+        let mut owners: Set<Incarnation> = registers.table.leases.owners().copied().collect();
         owners.extend(watches.monitored_incarnations());
         // A node that is back is suspected anew next time. And if no key is bound to it any more, another seat's query was
         // answered first, and this one may never be.
@@ -131,7 +131,7 @@ impl FailureDetector {
         watches: &Watches,
         incarnation: Incarnation,
     ) {
-        let matters = registers.is_owner(&incarnation) || watches.is_monitored(&incarnation);
+        let matters = registers.table.leases.is_owner(&incarnation) || watches.is_monitored(&incarnation);
         if !matters || !self.incarnations.suspects(cx, &incarnation) || !electorate.may_vote() {
             return;
         }
@@ -143,7 +143,7 @@ impl FailureDetector {
         let old = self.drop_query(cx, &incarnation).filter(|_| !cx.rules.suspicion_is_fresh());
         let replies = old.map_or_else(Vec::new, |old| old.replies);
         let query = cx.next_query();
-        let mut leases = registers.sessions_of(&incarnation);
+        let mut leases = registers.table.leases.sessions_of(&incarnation);
         leases.extend(watches.monitored_sessions(&incarnation));
         let asked = SuspicionQuery { number: query.number, at: cx.now, leases, replies };
         self.queries.insert(incarnation, asked);
@@ -335,8 +335,8 @@ mod tests {
         let lease = Lease::Session { node: owner.node, boot: owner.boot, n: 0 };
         let entry =
             Entry { value: Value::new(&1).unwrap(), leases: vec![lease], request: RequestId([1; 16]) };
-        let slot = registers.open(&KeyId::new(Bucket::default(), Key::new("key").unwrap()));
-        registers.learn(&mut cx, slot, Generation(0), entry);
+        let slot = registers.table.records.open(&KeyId::new(Bucket::default(), Key::new("key").unwrap()));
+        registers.learner(&mut cx).learn(slot, Generation(0), entry);
         let mut detector = FailureDetector::default();
         detector.set_quorum(true);
         detector.restart_grace(&cx);

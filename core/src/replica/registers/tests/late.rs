@@ -4,7 +4,7 @@ use super::*;
 
 /// Starts a ballot with nothing of its own in generation 0, which this seat promises. Returns the empty promise of another.
 fn prepare_nothing(bench: &mut Bench, id: &KeyId) -> Message {
-    bench.registers.want(&bench.cx, id, Origin::Cluster, Goal::Finish(Generation(0)));
+    bench.registers.submit(&bench.cx, id, Origin::Cluster, Goal::Finish(Generation(0)));
     let (state, ended) = (AcceptorState::Empty {}, Vec::new());
     let Some(Message::Read { query, .. }) = last_sent(bench) else { panic!("no read") };
     bench.say(3, Message::ReadReply { query, state: state.clone(), ended: ended.clone() });
@@ -26,10 +26,10 @@ fn an_empty_promise_for_one_generation_keeps_the_fence_of_the_next() {
         let mut bench = Bench::new();
         bench.cx.rules = rules;
         let promise = prepare_nothing(&mut bench, &key_of(2));
-        let slot = bench.registers.find(&key_of(2)).unwrap();
+        let slot = bench.registers.records().find(&key_of(2)).unwrap();
         let next = Register { id: key_of(2), generation: Generation(1) };
         bench.handle(Sender { seat: seat(2), link: Some(LinkId(2)) }, proposed_by_2(&next, 1));
-        assert_eq!(bench.registers.generation(slot), Generation(1));
+        assert_eq!(bench.registers.records().generation(slot), Generation(1));
         assert_eq!(fenced(&mut bench, 2, 2), None);
         bench.say(3, promise);
         fenced(&mut bench, 2, 2)
@@ -48,21 +48,26 @@ fn an_empty_promise_does_not_drop_a_vote_for_a_higher_ballot() {
     let query = QueryId { opening: Opening(1), number: 5 };
     bench.say(2, Message::Accept { query, register, ballot, entry: entry(1) });
     bench.cx.now += bench.cx.settings.finish_after;
-    bench.registers.finish_unlearned(&bench.cx, &bench.electorate);
+    bench.registers.finish_undecided(&bench.cx, &bench.electorate);
     bench.say(3, promise);
-    assert_eq!(bench.registers.undecided().len(), 1, "seat 2 may have chosen it");
+    assert_eq!(
+        bench.registers.undecided.list(bench.registers.records(), &bench.registers.attempts).len(),
+        1,
+        "seat 2 may have chosen it"
+    );
 }
 
 #[test]
 fn a_lone_vote_is_finished_while_gets_keep_its_key_busy() {
     let mut bench = Bench::new();
     bench.say(2, proposed_by_2(&Register { id: key_of(2), generation: Generation(0) }, 1));
-    let get =
-        |bench: &mut Bench, n| bench.registers.want(&bench.cx, &key_of(2), Origin::Own(CallId(n)), Goal::Get);
+    let get = |bench: &mut Bench, n| {
+        bench.registers.submit(&bench.cx, &key_of(2), Origin::Own(CallId(n)), Goal::Get)
+    };
     get(&mut bench, 0);
     let prepares = (1..10).any(|n| {
         bench.cx.now += Duration::from_millis(400);
-        bench.registers.finish_unlearned(&bench.cx, &bench.electorate);
+        bench.registers.finish_undecided(&bench.cx, &bench.electorate);
         bench.settle();
         let Some((_, Message::Read { query, .. })) = bench.cx.free_outputs().pop() else { return true };
         get(&mut bench, n);
@@ -77,10 +82,10 @@ fn a_lone_vote_is_finished_while_gets_keep_its_key_busy() {
 #[test]
 fn a_forwarded_put_is_no_repeat_of_the_same_put_in_an_earlier_generation() {
     let mut bench = Bench::new();
-    let slot = bench.registers.open(&key_of(1));
+    let slot = bench.registers.table.records.open(&key_of(1));
     for generation in [0, 1].map(Generation) {
         let (from, register) = (Sender { seat: seat(2), link: None }, Register { id: key_of(1), generation });
-        bench.registers.handle_forward(&mut bench.cx, slot, from, register, entry(1));
+        bench.registers.acceptor(&mut bench.cx).handle_forward(from, slot, register, entry(1));
     }
     let sent = last_sent(&mut bench);
     assert!(matches!(sent, Some(Message::Accept { register, .. }) if register.generation == Generation(1)));

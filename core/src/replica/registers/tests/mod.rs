@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::{Goal, Registers, Sender};
+use super::{Goal, Query, Registers, Reply};
 use crate::paxos::{AcceptorState, QueryId};
 use crate::replica::peers::Electorate;
+use crate::replica::runtime::Sender;
 use crate::replica::runtime::{Context, Event, Origin};
 #[cfg(feature = "broken-rules")]
 use crate::rules::Rule;
@@ -48,7 +49,7 @@ struct Bench {
 impl Bench {
     fn new() -> Self {
         let mut registers = Registers::new("test".into(), 3);
-        registers.skip_phase_1();
+        registers.attempts.allow_round_zero();
         Self { registers, cx: Context::for_tests(), electorate: Electorate::of_three() }
     }
 
@@ -58,8 +59,8 @@ impl Bench {
             let own = self.cx.events.iter().position(|event| matches!(event, Event::ToSelf(_)));
             if let Some(Event::ToSelf(message)) = own.and_then(|at| self.cx.events.remove(at)) {
                 self.handle(Sender { seat: seat(1), link: None }, message);
-            } else if let Some(slot) = self.registers.take_ready() {
-                self.registers.advance(&mut self.cx, &self.electorate, slot);
+            } else if let Some(slot) = self.registers.attempts.take_woken() {
+                self.registers.proposer(&mut self.cx, &self.electorate).advance(slot);
             } else {
                 return;
             }
@@ -70,35 +71,55 @@ impl Bench {
         let Self { registers, cx, electorate } = self;
         match message {
             Message::Accept { query, register, ballot, entry } => {
-                let slot = registers.open(&register.id);
-                registers.handle_accept(cx, slot, (from, query), (register, ballot), entry);
-                registers.close(slot);
+                let slot = registers.table.records.open(&register.id);
+                registers.acceptor(cx).handle_accept(
+                    Query { from, id: query, register, slot },
+                    ballot,
+                    entry,
+                );
+                registers.table.records.close(slot);
             }
             Message::Read { query, register, asked, .. } => {
-                let slot = registers.open(&register.id);
-                registers.handle_read(cx, slot, (from, query), register, &asked);
-                registers.close(slot);
+                let slot = registers.table.records.open(&register.id);
+                registers.acceptor(cx).handle_read(Query { from, id: query, register, slot }, &asked);
+                registers.table.records.close(slot);
             }
             Message::Prepare { query, register, ballot, asked } => {
-                let slot = registers.open(&register.id);
-                registers.handle_prepare(cx, slot, (from, query), (register, ballot), &asked);
-                registers.close(slot);
+                let slot = registers.table.records.open(&register.id);
+                registers.acceptor(cx).handle_prepare(
+                    Query { from, id: query, register, slot },
+                    ballot,
+                    &asked,
+                );
+                registers.table.records.close(slot);
             }
             Message::Promise { query, state, ended } => {
-                let Some(slot) = registers.queried(query.number) else { return };
-                registers.handle_promise(cx, electorate, slot, (from.seat, query), (state, ended));
+                let Some(slot) = registers.attempts.queried(query.number) else { return };
+                registers.replies(cx, electorate).handle_promise(
+                    Reply { from: from.seat, query, slot },
+                    state,
+                    ended,
+                );
             }
             Message::Accepted { query, flagged } => {
-                let Some(slot) = registers.queried(query.number) else { return };
-                registers.handle_accepted(cx, electorate, slot, (from.seat, query), flagged);
+                let Some(slot) = registers.attempts.queried(query.number) else { return };
+                registers
+                    .replies(cx, electorate)
+                    .handle_accepted(Reply { from: from.seat, query, slot }, flagged);
             }
             Message::ReadReply { query, state, ended } => {
-                let Some(slot) = registers.queried(query.number) else { return };
-                registers.handle_read_reply(cx, electorate, slot, (from.seat, query), (state, ended));
+                let Some(slot) = registers.attempts.queried(query.number) else { return };
+                registers.replies(cx, electorate).handle_read_reply(
+                    Reply { from: from.seat, query, slot },
+                    state,
+                    ended,
+                );
             }
             Message::Rejected { query, promised } => {
-                let Some(slot) = registers.queried(query.number) else { return };
-                registers.handle_rejected(cx, electorate, slot, (from.seat, query), promised);
+                let Some(slot) = registers.attempts.queried(query.number) else { return };
+                registers
+                    .replies(cx, electorate)
+                    .handle_rejected(Reply { from: from.seat, query, slot }, promised);
             }
             other => panic!("not expected: {other:?}"),
         }
@@ -113,7 +134,7 @@ impl Bench {
 
 /// Has this seat put an entry into a key whose home it is. Returns the query of its proposal.
 fn propose(bench: &mut Bench, id: &KeyId, origin: Origin) -> QueryId {
-    bench.registers.want(&bench.cx, id, origin, put(entry(1)));
+    bench.registers.submit(&bench.cx, id, origin, put(entry(1)));
     bench.settle();
     let mut accepts = Vec::new();
     // Its own vote is on its way to the disk all the while.
@@ -145,9 +166,9 @@ fn a_put_at_home_is_decided_by_its_own_durable_vote_and_one_of_another_seat() {
         &decided[..],
         [(_, Message::Decided { in_force: true, .. }), (_, Message::Decided { .. })]
     ));
-    assert_eq!(bench.registers.attempts(), 0);
-    assert!(bench.registers.queries.is_empty());
-    assert_eq!(bench.registers.next_due(), None, "nothing is left to wait for");
+    assert_eq!(bench.registers.attempts.slots().len(), 0);
+    assert!(!bench.registers.attempts.has_queries());
+    assert_eq!(bench.registers.attempts.next_timer(), None, "nothing is left to wait for");
 }
 
 #[test]
@@ -165,22 +186,22 @@ fn a_ballot_of_which_acceptors_have_heard_is_waited_for_though_nobody_asks_any_m
     let mut bench = Bench::new();
     let (id, origin) = (key_of(1), Origin::Own(CallId(1)));
     let query = propose(&mut bench, &id, origin);
-    bench.registers.drop_pending(&id, origin);
+    bench.registers.cancel(&id, origin);
     bench.settle();
     bench.say(2, Message::Accepted { query, flagged: false });
     bench.say(3, Message::Accepted { query, flagged: false });
-    let slot = bench.registers.find(&id).unwrap();
-    assert_eq!(bench.registers.learned(slot, Generation(0)), Some(&entry(1)));
-    assert_eq!(bench.registers.attempts(), 0);
+    let slot = bench.registers.records().find(&id).unwrap();
+    assert_eq!(bench.registers.records().learned(slot, Generation(0)), Some(&entry(1)));
+    assert_eq!(bench.registers.attempts.slots().len(), 0);
 }
 
 #[test]
 fn after_a_restart_home_uses_both_phases_until_it_may_skip_one() {
     let mut bench = Bench::new();
     bench.registers = Registers::new("test".into(), 3);
-    bench.registers.want(&bench.cx, &key_of(1), Origin::Own(CallId(1)), put(entry(1)));
-    let slot = bench.registers.take_ready().unwrap();
-    bench.registers.advance(&mut bench.cx, &bench.electorate, slot);
+    bench.registers.submit(&bench.cx, &key_of(1), Origin::Own(CallId(1)), put(entry(1)));
+    let slot = bench.registers.attempts.take_woken().unwrap();
+    bench.registers.proposer(&mut bench.cx, &bench.electorate).advance(slot);
     let sent = bench.cx.free_outputs();
     assert!(sent.iter().all(|(_, message)| matches!(message, Message::Prepare { .. })), "{sent:?}");
 }
@@ -189,7 +210,7 @@ fn after_a_restart_home_uses_both_phases_until_it_may_skip_one() {
 fn fenced(bench: &mut Bench, home: u8, opening: u64) -> Option<u64> {
     let from = Sender { seat: seat(home), link: Some(LinkId(u64::from(home))) };
     let query = QueryId { opening: Opening(opening), number: 1 };
-    bench.registers.handle_fence(&mut bench.cx, from, query);
+    bench.registers.acceptor(&mut bench.cx).handle_fence(from, query);
     bench.cx.take_sent().into_iter().find_map(|(_, message)| match message {
         Message::Fenced { learned, .. } => Some(learned),
         _ => None,
@@ -215,8 +236,8 @@ fn a_seat_is_fenced_off_once_all_that_was_accepted_for_its_keys_is_decided() {
         bench.say(2, proposed_by_2(&register, 1));
         let others = fenced(&mut bench, 3, 2);
         let undecided = fenced(&mut bench, 2, 2);
-        let slot = bench.registers.find(&register.id).unwrap();
-        bench.registers.learn(&mut bench.cx, slot, Generation(0), entry(1));
+        let slot = bench.registers.records().find(&register.id).unwrap();
+        bench.registers.learner(&mut bench.cx).learn(slot, Generation(0), entry(1));
         [others, undecided, fenced(&mut bench, 2, 2), fenced(&mut bench, 2, 1)]
     };
     // Another seat's keys are another matter, and an earlier opening asks in vain.
@@ -234,7 +255,7 @@ fn a_seat_is_fenced_off_though_there_was_nothing_to_finish() {
     assert_eq!(fenced(&mut bench, 2, 2), None);
     for _ in 0..10 {
         bench.cx.now += Duration::from_secs(10);
-        bench.registers.finish_unlearned(&bench.cx, &bench.electorate);
+        bench.registers.finish_undecided(&bench.cx, &bench.electorate);
         bench.settle();
         for (link, message) in bench.cx.free_outputs() {
             let (state, ended) = (AcceptorState::Empty {}, vec![]);
@@ -260,7 +281,7 @@ fn a_seat_that_is_fenced_off_proposes_in_vain_with_what_it_has_left_on_the_way()
         assert_eq!(fenced(&mut bench, 2, 2), Some(0));
         [1, 2].map(|opening| {
             bench.say(2, proposed_by_2(&register, opening));
-            bench.registers.find(&register.id).is_some()
+            bench.registers.records().find(&register.id).is_some()
         })
     };
     assert_eq!(accepts(Rules::default()), [false, true]);
@@ -271,7 +292,7 @@ fn a_seat_that_is_fenced_off_proposes_in_vain_with_what_it_has_left_on_the_way()
 #[test]
 fn a_put_away_from_home_is_forwarded() {
     let mut bench = Bench::new();
-    bench.registers.want(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(entry(1)));
+    bench.registers.submit(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(entry(1)));
     bench.settle();
     let sent = bench.cx.take_sent();
     assert!(matches!(&sent[..], [(link, Message::Forward { .. })] if link.0 == 2), "{sent:?}");
@@ -283,18 +304,18 @@ fn a_key_that_is_only_asked_about_leaves_nothing_behind() {
     for n in 0..100_u64 {
         let id = KeyId::new(Bucket::default(), Key::new(&n).unwrap());
         let origin = Origin::Own(CallId(n));
-        bench.registers.want(&bench.cx, &id, origin, Goal::Get);
+        bench.registers.submit(&bench.cx, &id, origin, Goal::Get);
         bench.settle();
         let reads = bench.cx.take_sent();
         let Some((_, Message::Read { query, .. })) = reads.into_iter().next() else { panic!() };
         let empty = AcceptorState::Empty {};
         bench.say(3, Message::ReadReply { query, state: empty, ended: vec![] });
         assert_eq!(bench.cx.take_answers(), [(origin, Outcome::Absent { generation: Generation(0) })]);
-        assert!(bench.registers.find(&id).is_none());
+        assert!(bench.registers.records().find(&id).is_none());
     }
-    assert!(bench.registers.records.len() < 3, "slots are used again");
-    assert!(bench.registers.index.is_empty());
-    assert!(bench.registers.queries.is_empty());
+    assert!(bench.registers.records().capacity() < 3, "slots are used again");
+    assert_eq!(bench.registers.records().iter().count(), 0);
+    assert!(!bench.registers.attempts.has_queries());
 }
 
 #[test]
@@ -303,10 +324,10 @@ fn a_cancelled_request_does_not_wait_at_the_ends_that_it_waited_for() {
     let latch = Lease::own_latch(RequestId([1; 16]));
     let leased = Entry { leases: vec![latch.clone()], ..entry(1) };
     let (id, origin) = (key_of(1), Origin::Own(CallId(1)));
-    let slot = bench.registers.open(&id);
-    bench.registers.learn(&mut bench.cx, slot, Generation(0), leased.clone());
+    let slot = bench.registers.table.records.open(&id);
+    bench.registers.learner(&mut bench.cx).learn(slot, Generation(0), leased.clone());
     let own = Entry { leases: vec![Lease::own_latch(RequestId([2; 16]))], ..entry(2) };
-    bench.registers.want(
+    bench.registers.submit(
         &bench.cx,
         &id,
         origin,
@@ -317,11 +338,14 @@ fn a_cancelled_request_does_not_wait_at_the_ends_that_it_waited_for() {
     let Some((_, Message::Read { query, .. })) = reads.into_iter().next() else { panic!() };
     let state = AcceptorState::Learned { entry: leased };
     bench.say(2, Message::ReadReply { query, state, ended: vec![] });
-    assert!(bench.registers.find(&latch.end()).is_some(), "it waits for the end of what is in force");
+    assert!(
+        bench.registers.records().find(&latch.end()).is_some(),
+        "it waits for the end of what is in force"
+    );
 
-    bench.registers.drop_pending(&id, origin);
+    bench.registers.cancel(&id, origin);
     bench.settle();
-    assert!(bench.registers.find(&latch.end()).is_none());
+    assert!(bench.registers.records().find(&latch.end()).is_none());
 }
 
 #[test]
@@ -340,9 +364,7 @@ fn one_refusal_does_not_end_a_ballot_that_the_others_may_accept() {
     bench.say(3, Message::Rejected { query, promised });
     bench.say(2, Message::Rejected { query, promised });
     bench.cx.now += Duration::from_millis(100);
-    for slot in bench.registers.take_due(bench.cx.now) {
-        bench.registers.try_again(&mut bench.cx, &bench.electorate, slot);
-    }
+    bench.registers.proposer(&mut bench.cx, &bench.electorate).retry_due();
     bench.settle();
     let higher = |(_, message): &(_, Message)| matches!(message, Message::Prepare { ballot, .. } if *ballot > promised);
     assert!(bench.cx.free_outputs().iter().any(higher), "a lost ballot is followed by a higher one");
@@ -352,25 +374,29 @@ fn one_refusal_does_not_end_a_ballot_that_the_others_may_accept() {
 fn a_decision_about_seats_that_makes_no_sense_is_neither_accepted_nor_learned() {
     let mut bench = Bench::new();
     for id in [Bootstrap::register(), Bootstrap::seat_register(Epoch(0), seat(2))] {
-        let slot = bench.registers.open(&id);
-        bench.registers.learn(&mut bench.cx, slot, Generation(0), entry(1));
-        assert!(bench.registers.learned(slot, Generation(0)).is_none(), "{id:?}");
+        let slot = bench.registers.table.records.open(&id);
+        bench.registers.learner(&mut bench.cx).learn(slot, Generation(0), entry(1));
+        assert!(bench.registers.records().learned(slot, Generation(0)).is_none(), "{id:?}");
         let register = Register { id: id.clone(), generation: Generation(0) };
         let ballot = Ballot { epoch: Epoch(0), round: Round(3), seat: seat(2), opening: Opening(1) };
         let from = Sender { seat: seat(2), link: None };
         let query = QueryId { opening: Opening(1), number: 1 };
-        bench.registers.handle_accept(&mut bench.cx, slot, (from, query), (register, ballot), entry(1));
-        bench.registers.close(slot);
-        assert!(bench.registers.find(&id).is_none(), "{id:?}");
+        bench.registers.acceptor(&mut bench.cx).handle_accept(
+            Query { from, id: query, register, slot },
+            ballot,
+            entry(1),
+        );
+        bench.registers.table.records.close(slot);
+        assert!(bench.registers.records().find(&id).is_none(), "{id:?}");
     }
-    assert!(bench.registers.is_clean());
+    assert!(bench.registers.table.journal.is_clean());
 }
 
 /// The first message about the first register that belongs to seat 1.
 fn first_message(registers: impl Iterator<Item = KeyId>) -> Message {
     let mut bench = Bench::new();
     let id = registers.into_iter().find(|id| home_of(id.fnv(), 3) == seat(1)).unwrap();
-    bench.registers.want(&bench.cx, &id, Origin::Own(CallId(1)), put(entry(1)));
+    bench.registers.submit(&bench.cx, &id, Origin::Own(CallId(1)), put(entry(1)));
     bench.settle();
     bench.cx.take_sent().remove(0).1
 }
@@ -390,14 +416,18 @@ fn what_is_not_learned_below_the_floor_counts_for_nothing() {
         let mut bench = Bench::new();
         bench.cx.rules = rules;
         let (id, floor) = (key_of(2), Generation(5));
-        let slot = bench.registers.open(&id);
+        let slot = bench.registers.table.records.open(&id);
         let (register, sender) =
             (Register { id: id.clone(), generation: Generation(0) }, Sender { seat: seat(2), link: None });
         let ballot = Ballot { epoch: Epoch(0), round: Round(1), seat: seat(2), opening: Opening(1) };
         let query = QueryId { opening: Opening(1), number: 1 };
-        bench.registers.handle_accept(&mut bench.cx, slot, (sender, query), (register, ballot), entry(1));
-        bench.registers.raise(rules, floor);
-        let acceptor = bench.registers.acceptor(&id).unwrap();
+        bench.registers.acceptor(&mut bench.cx).handle_accept(
+            Query { from: sender, id: query, register, slot },
+            ballot,
+            entry(1),
+        );
+        bench.registers.table.raise_floor(rules, floor);
+        let acceptor = bench.registers.records().acceptor(&id).unwrap();
         (acceptor.generation, acceptor.state.entry().is_some())
     };
     assert_eq!(accepted(Rules::default()), (Generation(5), false));
@@ -410,20 +440,19 @@ fn a_key_moves_on_to_the_floor_at_least() {
     let mut bench = Bench::new();
     let (kept, rules) = (key_of(2), Rules::default());
     let latch = Lease::Latch { nonce: [1; 16] };
-    let slot = bench.registers.open(&kept);
-    bench.registers.learn(
-        &mut bench.cx,
+    let slot = bench.registers.table.records.open(&kept);
+    bench.registers.learner(&mut bench.cx).learn(
         slot,
         Generation(1),
         Entry { leases: vec![latch.clone()], ..entry(1) },
     );
-    bench.registers.raise(rules, Generation(5));
-    assert_eq!(bench.registers.state(slot).0.generation, Generation(1));
+    bench.registers.table.raise_floor(rules, Generation(5));
+    assert_eq!(bench.registers.records().state(slot).0.generation, Generation(1));
     // Whoever says that it is in generation 2 has not heard of the floor.
-    assert_eq!(bench.registers.lifted(slot, Generation(2)), Generation(5));
-    let end = bench.registers.open(&latch.end());
-    bench.registers.learn(&mut bench.cx, end, Generation(0), Entry::of_end());
-    assert_eq!(bench.registers.state(slot).0.generation, Generation(5));
-    let unknown = bench.registers.open(&key_of(3));
-    assert_eq!(bench.registers.generation(unknown), Generation(5));
+    assert_eq!(bench.registers.records().lifted(slot, Generation(2)), Generation(5));
+    let end = bench.registers.table.records.open(&latch.end());
+    bench.registers.learner(&mut bench.cx).learn(end, Generation(0), Entry::of_end());
+    assert_eq!(bench.registers.records().state(slot).0.generation, Generation(5));
+    let unknown = bench.registers.table.records.open(&key_of(3));
+    assert_eq!(bench.registers.records().generation(unknown), Generation(5));
 }

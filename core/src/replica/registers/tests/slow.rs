@@ -8,9 +8,7 @@ fn pass(bench: &mut Bench, time: Duration, answered: &[(u64, Duration)]) {
     for (link, ago) in answered {
         bench.cx.outbox.record_arrival(LinkId(*link), bench.cx.now.saturating_sub(*ago));
     }
-    for slot in bench.registers.take_due(bench.cx.now) {
-        bench.registers.try_again(&mut bench.cx, &bench.electorate, slot);
-    }
+    bench.registers.proposer(&mut bench.cx, &bench.electorate).retry_due();
     bench.settle();
 }
 
@@ -24,7 +22,7 @@ fn of_length(length: usize) -> Entry {
 fn a_long_value_is_sent_once_and_not_forwarded_first() {
     for (length, is_forwarded) in [(30_000, true), (40_000, false)] {
         let mut bench = Bench::new();
-        bench.registers.want(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(of_length(length)));
+        bench.registers.submit(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(of_length(length)));
         bench.settle();
         let sent = bench.cx.free_outputs();
         let forwarded = sent.iter().any(|(_, message)| matches!(message, Message::Forward { .. }));
@@ -38,7 +36,7 @@ fn a_long_message_is_sent_again_only_where_it_must_have_arrived() {
     let mut bench = Bench::new();
     pass(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::ZERO)]);
     bench.cx.now += STEP;
-    bench.registers.want(&bench.cx, &key_of(1), Origin::Own(CallId(1)), put(of_length(50_000)));
+    bench.registers.submit(&bench.cx, &key_of(1), Origin::Own(CallId(1)), put(of_length(50_000)));
     bench.settle();
     bench.cx.free_outputs();
     // Seat 2 answers pings at once, and seat 3 after a while.
@@ -58,7 +56,7 @@ fn a_home_seat_that_stands_still_is_not_waited_for_however_long_the_value() {
     let mut bench = Bench::new();
     pass(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::ZERO)]);
     bench.cx.now += STEP;
-    bench.registers.want(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(of_length(30_000)));
+    bench.registers.submit(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(of_length(30_000)));
     bench.settle();
     let both_phases = (1..100).find(|_| {
         pass(&mut bench, STEP, &[(3, Duration::ZERO)]);

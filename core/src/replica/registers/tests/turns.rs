@@ -26,11 +26,11 @@ fn in_force(bench: &mut Bench, entry: &Entry) -> Vec<usize> {
 
 /// Several puts wait at a key that is held: all that come later queue behind the first.
 fn queue_of(bench: &mut Bench, id: &KeyId, held: &Entry, pending: std::ops::Range<u8>) {
-    let slot = bench.registers.open(id);
-    bench.registers.learn(&mut bench.cx, slot, Generation(0), held.clone());
+    let slot = bench.registers.table.records.open(id);
+    bench.registers.learner(&mut bench.cx).learn(slot, Generation(0), held.clone());
     for n in pending {
         let (origin, _, goal) = waiting(n);
-        bench.registers.want(&bench.cx, id, origin, goal);
+        bench.registers.submit(&bench.cx, id, origin, goal);
         bench.settle();
         for named in in_force(bench, held) {
             assert!(named <= 3, "{n} has had {named} leases asked about");
@@ -41,8 +41,8 @@ fn queue_of(bench: &mut Bench, id: &KeyId, held: &Entry, pending: std::ops::Rang
 /// The holder's lease ends: it is the turn of another, which is granted the key in this generation.
 #[track_caller]
 fn passes_on(bench: &mut Bench, generation: u64, holder: &Entry, n: u8) {
-    let end = bench.registers.open(&holder.leases[0].end());
-    bench.registers.learn(&mut bench.cx, end, Generation(0), Entry::of_end());
+    let end = bench.registers.table.records.open(&holder.leases[0].end());
+    bench.registers.learner(&mut bench.cx).learn(end, Generation(0), Entry::of_end());
     bench.settle();
     let (origin, entry, _) = waiting(n);
     let sent = bench.cx.free_outputs();
@@ -65,10 +65,10 @@ fn those_who_wait_for_a_lock_get_it_in_turn_and_one_more_asks_no_more() {
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..100);
     // One of them does not wait any more, and the lease of another has ended.
-    bench.registers.drop_pending(&id, waiting(3).0);
+    bench.registers.cancel(&id, waiting(3).0);
     for lease in waiting(4).1.leases {
-        let end = bench.registers.open(&lease.end());
-        bench.registers.learn(&mut bench.cx, end, Generation(0), Entry::of_end());
+        let end = bench.registers.table.records.open(&lease.end());
+        bench.registers.learner(&mut bench.cx).learn(end, Generation(0), Entry::of_end());
     }
     bench.settle();
     let ended = Outcome::Failed { error: crate::types::Error::LeaseEnded };
@@ -85,7 +85,7 @@ fn who_goes_first_is_the_next_and_nobody_loses_a_turn() {
     queue_of(&mut bench, &id, &held, 2..5);
     let (origin, entry, _) = waiting(9);
     let goal = Goal::Put { entry, within: None, turn: Some(Turn::First) };
-    bench.registers.want(&bench.cx, &id, origin, goal);
+    bench.registers.submit(&bench.cx, &id, origin, goal);
     bench.settle();
     in_force(&mut bench, &held);
     passes_on(&mut bench, 1, &held, 9);
@@ -99,8 +99,8 @@ fn those_who_queue_are_told_what_concerns_them() {
     let mut bench = Bench::new();
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..9);
-    let slot = bench.registers.open(&id);
-    bench.registers.learn(&mut bench.cx, slot, Generation(1), entry(50));
+    let slot = bench.registers.table.records.open(&id);
+    bench.registers.learner(&mut bench.cx).learn(slot, Generation(1), entry(50));
     bench.settle();
     in_force(&mut bench, &entry(50));
     assert_eq!(bench.cx.take_answers().len(), 7);
@@ -108,9 +108,9 @@ fn those_who_queue_are_told_what_concerns_them() {
     // Another seat was asked for the same, and has put it: it is held, and its holder would wait for itself.
     let mut bench = Bench::new();
     queue_of(&mut bench, &id, &held, 2..9);
-    let slot = bench.registers.open(&id);
+    let slot = bench.registers.table.records.open(&id);
     let (origin, entry, _) = waiting(5);
-    bench.registers.learn(&mut bench.cx, slot, Generation(1), entry.clone());
+    bench.registers.learner(&mut bench.cx).learn(slot, Generation(1), entry.clone());
     bench.settle();
     in_force(&mut bench, &entry);
     let won = Outcome::Value { entry, generation: Generation(1), won: true };
@@ -124,20 +124,20 @@ fn nothing_is_left_of_those_who_have_waited_in_vain() {
     let mut bench = Bench::new();
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..4);
-    let before = bench.registers.records.len();
+    let before = bench.registers.records().capacity();
     for n in 10..100 {
         let (origin, _, goal) = waiting(n);
-        bench.registers.want(&bench.cx, &id, origin, goal);
+        bench.registers.submit(&bench.cx, &id, origin, goal);
         bench.settle();
         in_force(&mut bench, &held);
-        bench.registers.drop_pending(&id, origin);
+        bench.registers.cancel(&id, origin);
         bench.settle();
     }
-    let slot = bench.registers.find(&id).unwrap();
+    let slot = bench.registers.records().find(&id).unwrap();
     assert_eq!(
-        bench.registers.attempt(slot).unwrap().ends.len(),
+        bench.registers.attempts.get(slot).unwrap().ends.len(),
         3,
         "those of the holder and of two that wait"
     );
-    assert!(bench.registers.records.len() <= before + 1);
+    assert!(bench.registers.records().capacity() <= before + 1);
 }

@@ -8,9 +8,9 @@ use crate::sorted::{Gather, Map, Set};
 use crate::types::{Incarnation, Lease};
 
 #[derive(Clone, Default)]
-pub(super) struct Leases {
+pub(crate) struct Leases {
     /// Keys whose entry, accepted or learned, names a lease.
-    bound: Map<Lease, Set<Slot>>,
+    attached: Map<Lease, Set<Slot>>,
     /// The sessions among these that are not known to have ended, by their owners.
     sessions: Map<Incarnation, Set<Lease>>,
     /// The deadlines among these that are not known to have ended, by their moments.
@@ -19,12 +19,12 @@ pub(super) struct Leases {
 
 impl Leases {
     /// How many leases there are that keys are bound to.
-    pub(super) fn len(&self) -> usize {
-        self.bound.len()
+    pub(crate) fn len(&self) -> usize {
+        self.attached.len()
     }
 
     /// A key is bound to a lease.
-    pub(super) fn bind(&mut self, lease: &Lease, key: Slot, has_ended: bool) {
+    pub(super) fn attach(&mut self, lease: &Lease, key: Slot, has_ended: bool) {
         if !has_ended {
             match *lease {
                 Lease::Session { node, boot, .. } => {
@@ -36,21 +36,21 @@ impl Leases {
                 Lease::Latch { .. } => {}
             }
         }
-        self.bound.entry(lease.clone()).or_default().insert(key);
+        self.attached.entry(lease.clone()).or_default().insert(key);
     }
 
     /// A key is not bound to a lease any more.
-    pub(super) fn unbind(&mut self, lease: &Lease, key: Slot) {
-        let Some(keys) = self.bound.get_mut(lease) else { return };
+    pub(super) fn detach(&mut self, lease: &Lease, key: Slot) {
+        let Some(keys) = self.attached.get_mut(lease) else { return };
         keys.remove(&key);
         if keys.is_empty() {
-            self.bound.remove(lease);
-            self.settled(lease);
+            self.attached.remove(lease);
+            self.stop_monitoring(lease);
         }
     }
 
     /// A lease has ended, or nothing is bound to it any more: nobody need check whether it is over.
-    pub(super) fn settled(&mut self, lease: &Lease) {
+    pub(super) fn stop_monitoring(&mut self, lease: &Lease) {
         match *lease {
             Lease::Session { node, boot, .. } => {
                 let incarnation = Incarnation { node, boot };
@@ -69,33 +69,33 @@ impl Leases {
     }
 
     /// The keys that are bound to a lease.
-    pub(super) fn keys(&self, lease: &Lease) -> Vec<Slot> {
-        self.bound.get(lease).into_iter().flatten().copied().gather()
+    pub(crate) fn keys(&self, lease: &Lease) -> Vec<Slot> {
+        self.attached.get(lease).into_iter().flatten().copied().gather()
     }
 
     /// The leases in a range that keys are bound to.
-    pub(super) fn among(&self, leases: &RangeInclusive<Lease>) -> impl Iterator<Item = &Lease> {
-        self.bound.range(leases.clone()).map(|(lease, _)| lease)
+    pub(crate) fn among(&self, leases: &RangeInclusive<Lease>) -> impl Iterator<Item = &Lease> {
+        self.attached.range(leases.clone()).map(|(lease, _)| lease)
     }
 
-    pub(super) fn owners(&self) -> impl Iterator<Item = &Incarnation> {
+    pub(crate) fn owners(&self) -> impl Iterator<Item = &Incarnation> {
         self.sessions.keys()
     }
 
-    pub(super) fn is_owner(&self, incarnation: &Incarnation) -> bool {
+    pub(crate) fn is_owner(&self, incarnation: &Incarnation) -> bool {
         self.sessions.contains_key(incarnation)
     }
 
-    pub(super) fn sessions_of(&self, incarnation: &Incarnation) -> Vec<Lease> {
+    pub(crate) fn sessions_of(&self, incarnation: &Incarnation) -> Vec<Lease> {
         self.sessions.get(incarnation).into_iter().flatten().cloned().gather()
     }
 
-    pub(super) fn deadlines_until(&self, unix_ms: u64) -> Vec<Lease> {
+    pub(crate) fn deadlines_until(&self, unix_ms: u64) -> Vec<Lease> {
         let until = self.deadlines.iter().take_while(|(at, _)| *at <= unix_ms);
         until.map(|(_, lease)| lease.clone()).gather()
     }
 
-    pub(super) fn next_deadline(&self) -> Option<u64> {
+    pub(crate) fn next_deadline(&self) -> Option<u64> {
         self.deadlines.first().map(|(at, _)| *at)
     }
 }
@@ -110,14 +110,14 @@ mod tests {
         let owner = Incarnation { node: NodeId([1; 16]), boot: 2 };
         let lease = Lease::Session { node: owner.node, boot: owner.boot, n: 3 };
         let mut leases = Leases::default();
-        leases.bind(&lease, Slot::new(1), false);
-        leases.bind(&lease, Slot::new(2), false);
-        leases.unbind(&lease, Slot::new(1));
+        leases.attach(&lease, Slot::new(1), false);
+        leases.attach(&lease, Slot::new(2), false);
+        leases.detach(&lease, Slot::new(1));
         assert_eq!(leases.sessions_of(&owner), std::slice::from_ref(&lease));
-        leases.settled(&lease);
+        leases.stop_monitoring(&lease);
         assert!(!leases.is_owner(&owner));
         assert_eq!(leases.keys(&lease), [Slot::new(2)]);
-        leases.unbind(&lease, Slot::new(2));
-        assert!(leases.bound.is_empty() && leases.sessions.is_empty());
+        leases.detach(&lease, Slot::new(2));
+        assert!(leases.attached.is_empty() && leases.sessions.is_empty());
     }
 }

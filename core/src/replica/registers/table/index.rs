@@ -54,11 +54,6 @@ impl Index {
         self.by_key.remove(&Ordered::new(id));
     }
 
-    #[cfg(test)]
-    pub(super) fn is_empty(&self) -> bool {
-        self.by_key.is_empty()
-    }
-
     /// All keys, in the order of listings.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&KeyId, Slot)> {
         self.by_key.iter().map(|(ordered, slot)| (&ordered.1, *slot))

@@ -7,7 +7,7 @@ use crate::types::{Ballot, Entry, Generation};
 
 /// An [`Acceptor`].
 #[derive(Clone, Debug, Default)]
-pub(super) enum Held {
+pub(crate) enum Held {
     /// It has heard of nothing.
     #[default]
     Nothing,
@@ -37,7 +37,7 @@ impl From<Acceptor> for Held {
 }
 
 impl Held {
-    pub(super) fn to_acceptor(&self) -> Acceptor {
+    pub(crate) fn to_acceptor(&self) -> Acceptor {
         match self {
             Self::Nothing => Acceptor::default(),
             Self::Vacant(generation) => Acceptor { generation: *generation, ..Acceptor::default() },
@@ -51,7 +51,7 @@ impl Held {
     }
 
     /// Lets the acceptor do something.
-    pub(super) fn change<R>(&mut self, act: impl FnOnce(&mut Acceptor) -> R) -> R {
+    pub(crate) fn change<R>(&mut self, act: impl FnOnce(&mut Acceptor) -> R) -> R {
         if let Self::Other(acceptor) = self {
             let result = act(acceptor);
             if !acceptor.is_unlearned() && acceptor.promised.is_none() {
@@ -66,7 +66,7 @@ impl Held {
     }
 
     /// Whether this says no more than that the key is vacant, in that generation at most.
-    pub(super) fn is_vacant_at(&self, floor: Generation) -> bool {
+    pub(crate) fn is_vacant_at(&self, floor: Generation) -> bool {
         match self {
             Self::Nothing => true,
             Self::Vacant(generation) => *generation <= floor,
@@ -74,7 +74,7 @@ impl Held {
         }
     }
 
-    pub(super) fn generation(&self) -> Generation {
+    pub(crate) fn generation(&self) -> Generation {
         match self {
             Self::Nothing => Generation(0),
             Self::Vacant(generation) | Self::Learned { generation, .. } => *generation,
@@ -83,7 +83,7 @@ impl Held {
     }
 
     /// The entry that was accepted or learned in the newest generation.
-    pub(super) fn entry(&self) -> Option<&Entry> {
+    pub(crate) fn entry(&self) -> Option<&Entry> {
         match self {
             Self::Nothing | Self::Vacant(_) => None,
             Self::Learned { entry, .. } => Some(entry),
@@ -92,7 +92,7 @@ impl Held {
     }
 
     /// The entry that is accepted and not known to be chosen, and at which ballot.
-    pub(super) fn accepted(&self) -> Option<(Ballot, &Entry)> {
+    pub(crate) fn accepted(&self) -> Option<(Ballot, &Entry)> {
         match self {
             Self::Other(acceptor) => match &acceptor.state {
                 AcceptorState::Accepted { ballot, entry } => Some((*ballot, entry)),
@@ -103,7 +103,7 @@ impl Held {
     }
 
     /// The ballot below which nothing is accepted.
-    pub(super) fn promised(&self) -> Option<Ballot> {
+    pub(crate) fn promised(&self) -> Option<Ballot> {
         match self {
             Self::Other(acceptor) => acceptor.promised,
             _ => None,
@@ -111,7 +111,7 @@ impl Held {
     }
 
     /// The entry that is known to be chosen in the newest generation.
-    pub(super) fn newest_learned(&self) -> Option<&Entry> {
+    pub(crate) fn newest_learned(&self) -> Option<&Entry> {
         match self {
             Self::Learned { entry, .. } => Some(entry),
             _ => None,
@@ -119,17 +119,17 @@ impl Held {
     }
 
     /// The entry that is known to be chosen in a generation.
-    pub(super) fn learned(&self, generation: Generation) -> Option<&Entry> {
+    pub(crate) fn learned(&self, generation: Generation) -> Option<&Entry> {
         self.newest_learned().filter(|_| self.generation() == generation)
     }
 
     /// Whether an entry is accepted and not known to be chosen.
-    pub(super) fn is_unlearned(&self) -> bool {
+    pub(crate) fn is_unlearned(&self) -> bool {
         self.accepted().is_some()
     }
 
     /// See [`Acceptor::is_untouched`].
-    pub(super) fn is_untouched(&self, rules: Rules, generation: Generation) -> bool {
+    pub(crate) fn is_untouched(&self, rules: Rules, generation: Generation) -> bool {
         match self {
             Self::Nothing => true,
             Self::Vacant(newest) => generation >= *newest,

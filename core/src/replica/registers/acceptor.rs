@@ -1,0 +1,173 @@
+//! The acceptor's replies to queries about one register, and to fences.
+
+use super::attempt::Goal;
+use super::attempts::Attempts;
+use super::fences::Fences;
+use super::table::Table;
+use super::undecided::UndecidedVotes;
+use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
+use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register};
+use crate::wire::{Message, Undecided};
+
+/// What Prepare, Accept and Read have in common.
+pub(crate) struct Query {
+    pub(crate) from: Sender,
+    pub(crate) id: QueryId,
+    pub(crate) register: Register,
+    /// The open slot of the register's key.
+    pub(crate) slot: Slot,
+}
+
+impl Query {
+    /// Sends an answer other than a promise or a vote.
+    fn decline(self, cx: &mut Context, answer: Answer) {
+        let Self { from, id: query, register, .. } = self;
+        match answer {
+            Answer::Rejected(promised) => from.reply(cx, Message::Rejected { query, promised }),
+            Answer::Known(entry) => from.reply(cx, Message::Chosen { register, entry }),
+            Answer::Stale(generation) => from.reply(cx, Message::Stale { register, generation }),
+            Answer::Invalid | Answer::Promise(_) | Answer::Accepted => {}
+        }
+    }
+}
+
+/// See the [module](self). The outbox holds each reply until the state behind it is durable.
+pub(crate) struct AcceptorHandler<'a> {
+    pub(super) cx: &'a mut Context,
+    pub(super) table: &'a mut Table,
+    pub(super) attempts: &'a mut Attempts,
+    pub(super) undecided: &'a mut UndecidedVotes,
+    pub(super) fences: &'a mut Fences,
+}
+
+impl AcceptorHandler<'_> {
+    /// Phase 1b. `asked` are the leases whose state the proposer wants to know.
+    pub(crate) fn handle_prepare(&mut self, query: Query, ballot: Ballot, asked: &[Lease]) {
+        let (rules, generation) = (self.cx.rules, query.register.generation);
+        match self.table.vote(rules, query.slot, |acceptor| acceptor.prepare(rules, generation, ballot)) {
+            Some(Answer::Promise(state)) => {
+                let ended = self.flagged(asked, &state);
+                query.from.reply(self.cx, Message::Promise { query: query.id, state, ended });
+            }
+            Some(answer) => query.decline(self.cx, answer),
+            None => {}
+        }
+    }
+
+    /// Phase 2b.
+    pub(crate) fn handle_accept(&mut self, query: Query, ballot: Ballot, entry: Entry) {
+        let (rules, slot, generation) = (self.cx.rules, query.slot, query.register.generation);
+        let Some(record) = self.table.records.opened(slot) else { return };
+        if !self.table.permits(record.id(), &entry) || self.fences.refuses(ballot) && rules.keep_fences() {
+            return;
+        }
+        let from_home = !Bootstrap::decides(record.id()) && record.home() == ballot.seat;
+        let (leases, length) = (entry.leases.clone(), entry.value.cbor().len());
+        let answer = self
+            .table
+            .vote(rules, slot, |acceptor| acceptor.accept(rules, generation, ballot, entry, from_home));
+        match answer {
+            Some(Answer::Accepted) => {
+                debug_assert!(self.has_voted(slot, generation, ballot) || !rules.stale_generations());
+                self.undecided.add_new(self.cx, slot, length);
+                let flagged = !self.table.records.flagged(rules, &leases).is_empty();
+                query.from.reply(self.cx, Message::Accepted { query: query.id, flagged });
+                if !leases.is_empty() {
+                    self.cx.emit(Event::Accepted(leases));
+                }
+            }
+            Some(answer) => query.decline(self.cx, answer),
+            None => {}
+        }
+    }
+
+    pub(crate) fn handle_read(&mut self, query: Query, asked: &[Lease]) {
+        let (rules, generation) = (self.cx.rules, query.register.generation);
+        match self.table.vote(rules, query.slot, |acceptor| acceptor.read(rules, generation)) {
+            Some(Ok(state)) => {
+                let ended = self.flagged(asked, &state);
+                query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });
+            }
+            Some(Err(answer)) => query.decline(self.cx, answer),
+            None => {}
+        }
+    }
+
+    /// A seat asks this one, the key's home, to propose an entry.
+    pub(crate) fn handle_forward(&mut self, from: Sender, slot: Slot, register: Register, entry: Entry) {
+        if !self.table.permits(&register.id, &entry) {
+            return; // No acceptor would take it, so it would be proposed for ever.
+        }
+        let records = &mut self.table.records;
+        let generation = records.generation(slot);
+        if generation > register.generation {
+            return from.reply(self.cx, Message::Stale { register, generation });
+        }
+        if let Some(entry) = records.learned(slot, register.generation).cloned() {
+            return from.reply(self.cx, Message::Chosen { register, entry });
+        }
+        if self.attempts.slots().len() < self.cx.settings.max_requests {
+            // In this generation only: by the next one, the sender may already have told its client that it lost.
+            let within = self.cx.rules.bind_to_generation().then_some(register.generation);
+            let goal = Goal::Put { entry, within, turn: None };
+            self.attempts.join(self.cx, records, slot, register.generation, Origin::Cluster, goal);
+        }
+    }
+
+    /// A restarted seat fences off its earlier openings. It repeats the request until it gets a reply.
+    pub(crate) fn handle_fence(&mut self, from: Sender, query: QueryId) {
+        if query.opening < self.fences.of(from.seat) {
+            return;
+        }
+        self.fences.raise(from.seat, query.opening);
+        let records = &self.table.records;
+        let blocking = self.fences.blocking(from.seat, || match self.cx.rules.fence_what_is_decided() {
+            true => self.undecided.expedite(self.cx.now, records, self.attempts, from.seat),
+            false => Vec::new(),
+        });
+        blocking.retain(|register| {
+            let held = records.by_id(&register.id).map(|record| record.held());
+            held.is_some_and(|held| held.generation() == register.generation && held.is_unlearned())
+        });
+        if blocking.is_empty() {
+            debug_assert_eq!(self.fences.of(from.seat), query.opening);
+            // The reply waits for a batch, which must hold the fence and everything learned so far.
+            self.table.journal.write_now();
+            from.reply(self.cx, Message::Fenced { query, learned: self.table.journal.last_change() });
+        }
+    }
+
+    /// Adopts another store's vote from the previous epoch. It does not count as a vote of this store.
+    pub(crate) fn adopt(&mut self, Undecided { register, ballot, entry }: Undecided) {
+        let (rules, generation) = (self.cx.rules, register.generation);
+        let (slot, leases) = (self.table.records.open(&register.id), entry.leases.clone());
+        // A vote below the floor cannot have been chosen, or this store would have learned it.
+        let is_below_floor = self.table.records.lifted(slot, generation) > generation;
+        let adopt = |acceptor: &mut Acceptor| acceptor.take_over(rules, generation, ballot, entry);
+        if !is_below_floor && self.table.vote(rules, slot, adopt) == Some(true) {
+            self.undecided.add(slot, self.cx.after(self.cx.settings.finish_after));
+            if !leases.is_empty() {
+                self.cx.emit(Event::Accepted(leases));
+            }
+        }
+        self.table.records.close(slot);
+    }
+
+    /// The flagged leases among those that were asked for and those of the accepted entry.
+    fn flagged(&self, asked: &[Lease], state: &AcceptorState) -> Vec<Lease> {
+        let own = state.entry().map_or(&[][..], |entry| &entry.leases);
+        let unasked = own.iter().filter(|lease| !asked.contains(lease));
+        let mut flagged = self.table.records.flagged(self.cx.rules, asked.iter().chain(unasked));
+        flagged.dedup();
+        flagged
+    }
+
+    /// Whether the acceptor holds a vote for this ballot, and has promised no other.
+    fn has_voted(&self, slot: Slot, generation: Generation, ballot: Ballot) -> bool {
+        self.table.records.opened(slot).map(|record| record.held()).is_some_and(|held| {
+            let voted = held.accepted().map(|(voted, _)| voted);
+            (held.generation(), voted, held.promised()) == (generation, Some(ballot), Some(ballot))
+        })
+    }
+}

@@ -1,0 +1,158 @@
+//! When a pending request can be answered (`docs/internals/protocol.md#generations`).
+//!
+//! 1. A learned entry without leases never changes, so it answers every request.
+//! 2. An entry with leases answers the requests that arrived before the query in which a quorum found it in force.
+//! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing.
+
+use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::table::{KeyRecord, Records};
+use crate::paxos::{LeaseCheck, Reader};
+use crate::replica::runtime::{Context, Event};
+use crate::rules::Rules;
+use crate::types::{Entry, Error, Generation, Lease, RequestId};
+use crate::wire::Outcome;
+
+/// Answers what can be answered from this store alone, and moves the attempt past generations that are over.
+pub(super) fn answer_from_store(
+    cx: &mut Context,
+    records: &Records,
+    record: &KeyRecord,
+    attempt: &mut Attempt,
+) {
+    if record.held().generation() > attempt.generation {
+        attempt.move_to(record.held().generation());
+    }
+    loop {
+        let generation = attempt.generation;
+        let known =
+            Known { generation, learned: record.held().learned(generation), won: attempt.won_in_force };
+        retain(&mut attempt.pending, &mut |pending| {
+            let Some(outcome) = known.outcome(cx.rules, records, pending) else { return true };
+            cx.emit(Event::Answer(pending.origin, outcome));
+            false
+        });
+        let Some(learned) = known.learned else { return };
+        if matches!(attempt.stage, Stage::BackingOff | Stage::Forwarded { .. } | Stage::Proposing { .. }) {
+            attempt.stage = Stage::Idle;
+        }
+        let next = records.next_generation(record.id(), generation);
+        // Only a faulty peer can name the last generation, which has no successor.
+        if !records.is_expired(learned) || next == generation {
+            return;
+        }
+        attempt.move_to(next);
+    }
+}
+
+/// What this store knows about the register of an attempt.
+struct Known<'a> {
+    generation: Generation,
+    learned: Option<&'a Entry>,
+    /// The request whose entry was in force when a quorum accepted it.
+    won: Option<RequestId>,
+}
+
+impl Known<'_> {
+    fn outcome(&self, rules: Rules, records: &Records, pending: &Pending) -> Option<Outcome> {
+        let Self { generation, learned, won } = *self;
+        if let Goal::Finish(finished) = pending.goal {
+            let is_open = learned.is_none() && generation == finished;
+            return (!is_open).then_some(Outcome::Ended {});
+        }
+        let own = pending.entry();
+        if let (Some(own), Some(entry)) = (own, learned)
+            && own.request == entry.request
+            && (entry.is_permanent() || won == Some(own.request) || !rules.win_must_be_in_force())
+        {
+            return Some(value(pending, generation, entry, true));
+        }
+        if own.is_some_and(|own| records.is_expired(own)) && rules.own_leases_first() {
+            return Some(Outcome::Failed { error: Error::LeaseEnded });
+        }
+        if let Goal::Put { within: Some(within), .. } = pending.goal
+            && within < generation
+            && rules.bind_to_generation()
+        {
+            return Some(Outcome::Moved { generation });
+        }
+        // Only a quorum can tell such a put that it has lost: see `answer_from_quorum`.
+        let may_have_won_earlier = generation.0 > 0 && own.is_some_and(|own| !own.is_permanent());
+        if may_have_won_earlier && rules.own_leases_first() {
+            return None;
+        }
+        learned.filter(|entry| entry.is_permanent()).map(|entry| value(pending, generation, entry, false))
+    }
+}
+
+/// Answers the requests that arrived before the query in which `reader` found `entry` chosen, if it is in force.
+///
+/// Returns the flagged leases, whose ends have to be decided first. `next` is the generation after the attempt's.
+pub(super) fn answer_from_quorum(
+    cx: &mut Context,
+    attempt: &mut Attempt,
+    reader: &Reader,
+    entry: &Entry,
+    next: Generation,
+) -> Vec<Lease> {
+    let (rules, generation, query) = (cx.rules, attempt.generation, attempt.query);
+    attempt.stage = Stage::Idle;
+    let check = if entry.is_permanent() { LeaseCheck::InForce } else { reader.check_leases(rules, entry) };
+    let mut to_end: Vec<Lease> = Vec::new();
+    retain(&mut attempt.pending, &mut |pending| {
+        if pending.joined >= query {
+            return true;
+        }
+        let won = pending.entry().is_some_and(|own| own.request == entry.request);
+        // A put's own entry may have been chosen in an earlier generation, and have ended. It must not report another
+        // entry then, so above generation 0 it checks its own leases.
+        let own_flagged = match pending.entry() {
+            Some(own) if !won && generation.0 > 0 && rules.own_leases_first() => reader.flagged(&own.leases),
+            _ => Vec::new(),
+        };
+        let is_in_force = check == LeaseCheck::InForce;
+        let is_answered = match pending.goal {
+            Goal::Put { .. } if pending.waits() && !won && !entry.is_permanent() => false,
+            Goal::Put { .. } => is_in_force || !rules.put_checks_flags(),
+            Goal::Get => is_in_force || !rules.get_checks_flags(),
+            Goal::End(_) | Goal::Finish(_) => false,
+        };
+        if is_answered && own_flagged.is_empty() {
+            cx.emit(Event::Answer(pending.origin, value(pending, generation, entry, won)));
+            return false;
+        }
+        to_end.extend(own_flagged);
+        true
+    });
+    match check {
+        LeaseCheck::InForce => attempt.in_force = query,
+        LeaseCheck::Flagged(leases) if rules.finish_ends() => to_end.extend(leases),
+        LeaseCheck::Flagged(_) => attempt.move_to(next),
+        LeaseCheck::Unknown => {}
+    }
+    to_end
+}
+
+/// Answers the requests that arrived before the query, numbered `query`, in which a quorum found nothing.
+pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64) {
+    let generation = attempt.generation;
+    retain(&mut attempt.pending, &mut |pending| {
+        let is_earlier = pending.joined < query;
+        let outcome = match &pending.goal {
+            Goal::Get if is_earlier || !cx.rules.match_queries() => Outcome::Absent { generation },
+            // No node can have been told of a generation that has not begun.
+            Goal::Put { within: Some(within), .. } if *within > generation && is_earlier => {
+                Outcome::Failed { error: Error::invalid("this put names a generation that has not begun") }
+            }
+            _ => return true,
+        };
+        cx.emit(Event::Answer(pending.origin, outcome));
+        false
+    });
+}
+
+fn value(pending: &Pending, generation: Generation, entry: &Entry, won: bool) -> Outcome {
+    match pending.goal {
+        Goal::End(_) => Outcome::Ended {},
+        _ => Outcome::Value { entry: entry.clone(), generation, won },
+    }
+}

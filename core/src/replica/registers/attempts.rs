@@ -1,0 +1,390 @@
+//! The attempts of all keys, and the indexes by which replies, timers and ended leases find them.
+//!
+//! Every reply, timer and learned entry *wakes* its attempt. The proposer then advances it once, after the input that woke
+//! it has been handled.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::end_waiters::EndWaiters;
+use super::expected;
+use super::table::Records;
+use crate::paxos::QueryId;
+use crate::replica::runtime::{Context, Origin, Slot};
+use crate::sorted::{Gather, Map, Set, Table, sort_by};
+use crate::transport::LinkId;
+use crate::types::{Entry, Generation, KeyId, Lease, Seat};
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Attempts {
+    /// Indexed by slot. A key with an attempt is pinned.
+    by_slot: Vec<Option<Box<Attempt>>>,
+    /// The keys that have an attempt. `Attempt::position` is the index into this.
+    slots: Vec<Slot>,
+    /// Keys whose attempts have to advance. A slot in here may be stale.
+    woken: VecDeque<Slot>,
+    /// The key of each query in progress, by the query's number.
+    queries: Table<u64, Slot>,
+    /// One item for each attempt whose `due` is set.
+    timers: Set<(Duration, Slot)>,
+    end_waiters: EndWaiters,
+    may_skip_phase_1: bool,
+    /// Whether new proposals are suspended, for a backup or a compaction.
+    is_paused: bool,
+}
+
+impl Attempts {
+    pub(crate) fn get(&self, slot: Slot) -> Option<&Attempt> {
+        self.by_slot.get(slot.place())?.as_deref()
+    }
+
+    pub(super) fn get_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
+        self.by_slot.get_mut(slot.place())?.as_deref_mut()
+    }
+
+    #[track_caller]
+    pub(super) fn running(&self, slot: Slot) -> Option<&Attempt> {
+        expected(self.get(slot))
+    }
+
+    #[track_caller]
+    pub(super) fn running_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
+        expected(self.get_mut(slot))
+    }
+
+    /// The keys that have an attempt, in no particular order.
+    pub(super) fn slots(&self) -> &[Slot] {
+        &self.slots
+    }
+
+    /// The same in listing order, so that behaviour does not depend on which slots the keys happen to have.
+    fn sorted_slots(&self, records: &Records) -> Vec<Slot> {
+        let mut all = self.slots.clone();
+        sort_by(&mut all, |one, other| records.id(*one).cmp(&records.id(*other)));
+        all
+    }
+
+    /// The key of a query in progress.
+    pub(crate) fn queried(&self, query: u64) -> Option<Slot> {
+        self.queries.get(&query).copied()
+    }
+
+    /// The keys that are being finished in the background.
+    pub(super) fn finishing(&self) -> impl Iterator<Item = Slot> {
+        let finishes = |attempt: &Attempt| attempt.pending.iter().any(Pending::finishes);
+        self.slots.iter().copied().filter(move |slot| self.get(*slot).is_some_and(finishes))
+    }
+
+    /// Whether a ballot of this seat is in progress, other than for a roster.
+    pub(crate) fn is_proposing(&self, records: &Records) -> bool {
+        self.slots.iter().any(|slot| {
+            self.get(*slot).is_some_and(|attempt| matches!(attempt.stage, Stage::Proposing { .. }))
+                && !records.get(*slot).is_some_and(|record| record.is_roster())
+        })
+    }
+
+    /// From now on this seat uses round 0 for the keys whose home it is.
+    pub(crate) fn allow_round_zero(&mut self) {
+        self.may_skip_phase_1 = true;
+    }
+
+    pub(super) fn may_skip_phase_1(&self) -> bool {
+        self.may_skip_phase_1
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.is_paused
+    }
+
+    pub(super) fn set_paused(&mut self, records: &Records, is_paused: bool) {
+        if std::mem::replace(&mut self.is_paused, is_paused) && !is_paused {
+            self.wake_all(records);
+        }
+    }
+
+    /// Adds a request to a key's attempt, in the newest generation that this store knows.
+    pub(super) fn submit(
+        &mut self,
+        cx: &Context,
+        records: &mut Records,
+        id: &KeyId,
+        origin: Origin,
+        goal: Goal,
+    ) {
+        let slot = records.open(id);
+        self.join(cx, records, slot, records.generation(slot), origin, goal);
+    }
+
+    /// Adds a request to a key's attempt, which is created or moved to `generation` if necessary.
+    pub(super) fn join(
+        &mut self,
+        cx: &Context,
+        records: &mut Records,
+        slot: Slot,
+        generation: Generation,
+        origin: Origin,
+        goal: Goal,
+    ) {
+        if self.by_slot.len() <= slot.place() {
+            self.by_slot.resize_with(slot.place() + 1, || None);
+        }
+        let attempt = self.by_slot[slot.place()].get_or_insert_with(|| {
+            records.pin(slot);
+            self.slots.push(slot);
+            Box::new(Attempt::new(generation, self.slots.len() - 1))
+        });
+        if generation > attempt.generation {
+            attempt.move_to(generation);
+        }
+        if matches!(attempt.stage, Stage::Waiting) {
+            attempt.stage = Stage::Idle;
+        }
+        self.woken.push_back(slot);
+        let pending = Pending { origin, goal, joined: cx.query };
+        if pending.repeats(cx.rules, &attempt.pending) {
+            return;
+        }
+        let ends: Vec<KeyId> =
+            pending.entry().into_iter().flat_map(|own| &own.leases).map(Lease::end).gather();
+        attempt.pending.push(pending);
+        for end in ends {
+            self.await_end(records, slot, &end);
+        }
+    }
+
+    /// Removes a request from its attempt. The attempt ends when it next advances, if nothing else needs it.
+    pub(super) fn cancel(&mut self, records: &mut Records, id: &KeyId, origin: Origin) {
+        let Some(slot) = records.find(id) else { return };
+        let Some(attempt) = self.get_mut(slot) else { return };
+        let mut leases = Vec::new();
+        for requests in [&mut attempt.pending, &mut attempt.queued] {
+            retain(requests, &mut |pending| {
+                if pending.origin == origin {
+                    leases.extend(pending.entry().into_iter().flat_map(|entry| entry.leases.clone()));
+                }
+                pending.origin != origin
+            });
+        }
+        self.wake(slot);
+        for lease in leases {
+            self.stop_awaiting(records, slot, &lease);
+        }
+    }
+
+    /// Ends an attempt, and closes its key.
+    pub(super) fn remove(&mut self, records: &mut Records, slot: Slot) {
+        let Some(attempt) = expected(self.by_slot.get_mut(slot.place()).and_then(Option::take)) else {
+            return;
+        };
+        for end in attempt.ends {
+            self.end_waiters.remove(records, end, slot);
+        }
+        self.queries.remove(&attempt.query);
+        if let Some(due) = attempt.due {
+            self.timers.remove(&(due, slot));
+        }
+        self.slots.swap_remove(attempt.position);
+        if let Some(moved) = self.slots.get(attempt.position).copied()
+            && let Some(other) = self.running_mut(moved)
+        {
+            other.position = attempt.position;
+        }
+        records.unpin(slot);
+        records.close(slot);
+    }
+
+    /// Ends all attempts without answering their requests.
+    pub(crate) fn clear(&mut self, records: &mut Records) {
+        while let Some(slot) = self.slots.last().copied() {
+            self.remove(records, slot);
+        }
+    }
+
+    pub(crate) fn wake(&mut self, slot: Slot) {
+        self.woken.push_back(slot);
+    }
+
+    pub(super) fn wake_all(&mut self, records: &Records) {
+        let all = self.sorted_slots(records);
+        self.woken.extend(all);
+    }
+
+    pub(crate) fn take_woken(&mut self) -> Option<Slot> {
+        self.woken.pop_front()
+    }
+
+    /// Moves an attempt to a stage, which times out after `timeout`.
+    pub(super) fn start(&mut self, cx: &Context, slot: Slot, stage: Stage, timeout: Duration) {
+        if let Some(attempt) = self.running_mut(slot) {
+            (attempt.stage, attempt.since) = (stage, cx.now);
+            self.set_timer(slot, cx.after(timeout));
+        }
+    }
+
+    /// Like [`start`](Self::start), with a timeout that grows with the attempt's retries.
+    pub(super) fn start_waiting_for_quorum(&mut self, cx: &mut Context, slot: Slot, stage: Stage) {
+        if let Some(timeout) = self.running(slot).map(|attempt| attempt.timeout(cx)) {
+            self.start(cx, slot, stage, timeout);
+        }
+    }
+
+    /// Sets or moves an attempt's only timer.
+    pub(super) fn set_timer(&mut self, slot: Slot, at: Duration) {
+        let Some(attempt) = self.running_mut(slot) else { return };
+        let before = attempt.due.replace(at);
+        if before != Some(at) {
+            if let Some(before) = before {
+                self.timers.remove(&(before, slot));
+            }
+            self.timers.insert((at, slot));
+        }
+    }
+
+    pub(crate) fn next_timer(&self) -> Option<Duration> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+
+    /// Takes the attempts whose timers have expired, by time and then in listing order.
+    pub(super) fn take_due(&mut self, records: &Records, now: Duration) -> Vec<Slot> {
+        let mut due = Vec::new();
+        while let Some((at, slot)) = self.timers.first().copied()
+            && at <= now
+        {
+            self.timers.remove(&(at, slot));
+            if let Some(attempt) = self.running_mut(slot) {
+                attempt.due = None;
+                due.push((at, slot));
+            }
+        }
+        sort_by(&mut due, |one, other| {
+            one.0.cmp(&other.0).then_with(|| records.id(one.1).cmp(&records.id(other.1)))
+        });
+        due.into_iter().map(|(_, slot)| slot).collect()
+    }
+
+    /// Numbers a new query of an attempt. Replies to its previous query no longer find it.
+    pub(super) fn next_query(&mut self, cx: &mut Context, slot: Slot) -> QueryId {
+        let query = cx.next_query();
+        let previous =
+            self.running_mut(slot).map(|attempt| std::mem::replace(&mut attempt.query, query.number));
+        if let Some(previous) = previous.filter(|_| cx.rules.match_queries() && cx.rules.count_by_ballot()) {
+            self.queries.remove(&previous);
+        }
+        self.queries.insert(query.number, slot);
+        query
+    }
+
+    /// Sends the queries in progress to a seat that has just become available.
+    pub(crate) fn resend_to(&self, cx: &mut Context, records: &Records, link: LinkId) {
+        for slot in self.sorted_slots(records) {
+            let attempt = self.running(slot).zip(records.id(slot));
+            if let Some(query) = attempt.and_then(|(attempt, id)| attempt.current_query(cx, id)) {
+                cx.outbox.send(&[link], &query);
+            }
+        }
+    }
+
+    /// Stops waiting for a home seat that is down, or has dropped what was forwarded to it.
+    pub(crate) fn home_lost(&mut self, records: &Records, home: Seat) {
+        for slot in self.sorted_slots(records) {
+            if records.opened(slot).is_some_and(|record| record.home() == home)
+                && let Some(attempt) = self.running_mut(slot)
+                && matches!(attempt.stage, Stage::Forwarded { .. })
+            {
+                attempt.stage = Stage::Idle;
+                self.wake(slot);
+            }
+        }
+    }
+
+    /// Abandons all queries in progress, so that each attempt starts a new one.
+    pub(super) fn restart_all(&mut self, records: &Records) {
+        for slot in self.sorted_slots(records) {
+            let Some(attempt) = self.running_mut(slot) else { continue };
+            if !matches!(attempt.stage, Stage::Waiting | Stage::Ending) {
+                attempt.stage = Stage::Idle;
+            }
+            attempt.forwarded = false;
+            let query = std::mem::take(&mut attempt.query);
+            self.queries.remove(&query);
+            self.wake(slot);
+        }
+    }
+
+    /// The keys whose attempts wait for the decision of an end register.
+    pub(super) fn waiting_for_end(&self, end: Slot) -> &[Slot] {
+        self.end_waiters.of(end)
+    }
+
+    /// Has an attempt woken when an end register is decided.
+    pub(super) fn await_end(&mut self, records: &mut Records, slot: Slot, end: &KeyId) {
+        let end = records.open(end);
+        match self.running_mut(slot).filter(|attempt| !attempt.ends.contains(&end)) {
+            Some(attempt) => {
+                attempt.ends.push(end);
+                self.end_waiters.add(records, end, slot);
+            }
+            None => records.close(end),
+        }
+    }
+
+    /// Stops waiting for the end of a lease, unless another request or the key's own entry names it.
+    fn stop_awaiting(&mut self, records: &mut Records, slot: Slot, lease: &Lease) {
+        let Some((end, attempt)) = records.find(&lease.end()).zip(self.running_mut(slot)) else { return };
+        let held = records.get(slot).and_then(|record| record.held().entry());
+        let requested = attempt.pending.iter().chain(&attempt.queued).filter_map(Pending::entry);
+        if !requested.chain(held).any(|entry| entry.leases.contains(lease)) {
+            attempt.ends.retain(|other| *other != end);
+            self.end_waiters.remove(records, end, slot);
+        }
+    }
+
+    /// Proposes the ends of these leases. The attempt waits until one of them is decided.
+    pub(super) fn end_leases(
+        &mut self,
+        cx: &mut Context,
+        records: &mut Records,
+        slot: Slot,
+        leases: &[Lease],
+    ) {
+        self.start_waiting_for_quorum(cx, slot, Stage::Ending);
+        for end in leases.iter().map(Lease::end) {
+            self.await_end(records, slot, &end);
+            self.submit(cx, records, &end, Origin::Cluster, Goal::End(Entry::of_end()));
+        }
+    }
+
+    /// The keys, in listing order, whose attempts an ended lease affects: its waiters and the `attached` keys.
+    pub(super) fn take_affected(
+        &mut self,
+        records: &mut Records,
+        end: Slot,
+        attached: Vec<Slot>,
+    ) -> Vec<Slot> {
+        let all = self.end_waiters.take(records, end).into_iter().chain(attached);
+        let with_attempt = all.filter(|slot| self.get(*slot).is_some());
+        let by_id: Map<KeyId, Slot> =
+            with_attempt.filter_map(|slot| Some((records.id(slot)?.clone(), slot))).collect();
+        by_id.into_values().gather()
+    }
+
+    /// Asserts that an attempt that has just advanced can be found, and will be woken again.
+    pub(super) fn check(&self, records: &Records, slot: Slot) {
+        let Some(attempt) = self.get(slot).filter(|_| cfg!(debug_assertions)) else { return };
+        debug_assert_eq!(self.slots.get(attempt.position), Some(&slot));
+        debug_assert!(attempt.generation >= records.generation(slot), "it lags behind its own acceptor");
+        debug_assert!(!attempt.pending.is_empty() || attempt.has_proposed(), "nobody needs it");
+        let is_idle = matches!(attempt.stage, Stage::Idle);
+        debug_assert!(is_idle || attempt.due.is_some(), "it has no timer, so a lost message would stop it");
+        if matches!(attempt.stage, Stage::Reading { .. } | Stage::Proposing { .. }) {
+            debug_assert_eq!(self.queried(attempt.query), Some(slot), "its replies would not find it");
+        }
+    }
+
+    #[cfg(test)]
+    pub(super) fn has_queries(&self) -> bool {
+        !self.queries.is_empty()
+    }
+}

@@ -1,0 +1,134 @@
+//! Learning that an entry is chosen, a generation is over, or a lease has ended.
+
+use std::ops::RangeInclusive;
+
+use super::answers::answer_absent;
+use super::attempt::Stage;
+use super::attempts::Attempts;
+use super::table::Table;
+use crate::replica::runtime::{Context, Event, Sender, Slot, own_session};
+use crate::sorted::Gather;
+use crate::types::{
+    Ballot, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, leases_on, page_of,
+};
+use crate::wire::{EndedLeases, Message};
+
+/// See the [module](self).
+pub(crate) struct LearnerHandler<'a> {
+    pub(super) cx: &'a mut Context,
+    pub(super) table: &'a mut Table,
+    pub(super) attempts: &'a mut Attempts,
+}
+
+impl LearnerHandler<'_> {
+    /// Records a chosen entry, and wakes the attempts that it affects.
+    pub(crate) fn learn(&mut self, slot: Slot, generation: Generation, entry: Entry) {
+        let (request, is_permanent) = (entry.request, entry.is_permanent());
+        if !self.table.record_chosen(self.cx, slot, generation, entry) {
+            return;
+        }
+        if let Some(attempt) = self.attempts.get_mut(slot) {
+            // A queued put may also have been sent to another seat, and have won there.
+            attempt.take_queued(|queued| is_permanent || queued.request == request);
+            self.attempts.wake(slot);
+        }
+        if let Some(lease) = self.table.records.lease_of_end(slot) {
+            self.handle_end(slot, &lease);
+        }
+        self.cx.emit(Event::Learned(slot, generation));
+    }
+
+    /// A proposer announces that a quorum has accepted its ballot. `in_force` says that no vote was flagged.
+    pub(crate) fn handle_decided(
+        &mut self,
+        from: Sender,
+        slot: Slot,
+        register: Register,
+        ballot: Ballot,
+        in_force: bool,
+    ) {
+        let Some(held) = self.table.records.opened(slot).map(|record| record.held()) else { return };
+        let generation = register.generation;
+        if held.generation() > generation || held.learned(generation).is_some() {
+            return;
+        }
+        match held.accepted() {
+            // A ballot has only one entry.
+            Some((voted, entry)) if held.generation() == generation && voted == ballot => {
+                let entry = entry.clone();
+                if in_force && let Some(attempt) = self.attempts.get_mut(slot) {
+                    attempt.record_win(generation, entry.request);
+                }
+                self.learn(slot, generation, entry);
+            }
+            // The Accept was lost, or a later ballot has replaced the vote.
+            _ => from.reply(self.cx, Message::Fetch { registers: vec![register] }),
+        }
+    }
+
+    /// A seat replies that the generation `named` is over, and that the key is in `newest`.
+    pub(crate) fn handle_stale(&mut self, slot: Slot, named: Generation, newest: Generation) {
+        let rules = self.cx.rules;
+        self.table.enter(rules, slot, newest);
+        let newest = self.table.records.lifted(slot, newest);
+        let attempt = self.attempts.get_mut(slot);
+        let Some(attempt) = attempt.filter(|attempt| attempt.generation == named || !rules.match_queries())
+        else {
+            return;
+        };
+        if newest > attempt.generation {
+            attempt.move_to(newest);
+        }
+        self.attempts.wake(slot);
+    }
+
+    /// Merges another store's pages of ended leases into this store's.
+    pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) {
+        for EndedLeases { page, places } in pages {
+            let (Some(leases), Some(theirs)) = (leases_on(page), Ended::read(places)) else { continue };
+            let mut ended = self.table.ended_on(page);
+            ended.add(&theirs);
+            let ended = ended.to_value();
+            if self.table.records.learned_once(page).is_some_and(|known| known.value == ended) {
+                continue;
+            }
+            for lease in self.leases_in_use(&leases) {
+                if Ended::has(&ended, page_of(&lease).1) {
+                    let end = self.table.records.open(&lease.end());
+                    self.learn(end, Generation(0), Entry::of_end());
+                    self.table.records.close(end);
+                }
+            }
+            self.table.write_page(page, ended);
+            self.table.journal.write_soon(self.cx.now);
+        }
+    }
+
+    /// The leases in a range that have attached keys, or whose end registers have a record.
+    fn leases_in_use(&self, leases: &RangeInclusive<Lease>) -> Vec<Lease> {
+        let first = KeyId::new(Bucket::system(ENDS), Key::from_canonical(Vec::new()));
+        let ends = self.table.records.keys_from(&first).take_while(|(id, _)| id.is_in(ENDS));
+        let ends = ends.filter_map(|(id, _)| Lease::of_end(id)).filter(|lease| leases.contains(lease));
+        self.table.leases.among(leases).cloned().chain(ends).gather()
+    }
+
+    /// Wakes the attempts that wait for the end of a lease, and those of the keys that are attached to it.
+    fn handle_end(&mut self, end: Slot, lease: &Lease) {
+        self.cx.counters.ended += 1;
+        if let Some(n) = own_session(&self.cx.me, lease) {
+            self.cx.emit(Event::SessionEnded(n));
+        }
+        for slot in self.attempts.take_affected(&mut self.table.records, end, self.table.leases.keys(lease)) {
+            let Some(attempt) = self.attempts.running_mut(slot) else { continue };
+            attempt.ends.retain(|other| *other != end);
+            attempt.take_queued(|queued| queued.leases.contains(lease));
+            if matches!(attempt.stage, Stage::Ending | Stage::Waiting) {
+                attempt.stage = Stage::Idle;
+            }
+            if !self.cx.rules.read_after_end() {
+                answer_absent(self.cx, attempt, u64::MAX);
+            }
+            self.attempts.wake(slot);
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! The next step of an attempt: read, propose, forward to the home seat, or wait.
+
+use std::time::Duration;
+
+use super::answers::answer_from_store;
+use super::attempt::{Attempt, Pending, Stage};
+use super::attempts::Attempts;
+use super::expected;
+use super::table::{KeyRecord, Records};
+use crate::paxos::{Proposer, Reader};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, Slot, leases_per_query, time_for};
+use crate::transport::LinkId;
+use crate::types::{Ballot, Bootstrap, Entry, Lease, Register, Round};
+use crate::wire::Message;
+
+/// The longest value that is forwarded, in bytes. Sending a longer one twice takes more time than phase 1.
+const MAX_FORWARDED: usize = 32 << 10;
+
+/// How often an attempt that waits for an entry's end reads the key again, in case it has missed that end.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// See the [module](self).
+pub(crate) struct ProposerHandler<'a> {
+    pub(super) cx: &'a mut Context,
+    pub(super) electorate: &'a Electorate,
+    pub(super) records: &'a mut Records,
+    pub(super) attempts: &'a mut Attempts,
+}
+
+/// What an idle attempt does next.
+enum Step {
+    /// All its requests are queued puts, and this entry is in force.
+    WaitForEnd(Entry),
+    /// A quorum read, with the entry that is known to be chosen.
+    Read(Option<Entry>),
+    /// Both phases. Without an entry of its own it finishes what others have started.
+    Ballot(Option<Entry>),
+    RoundZero(Entry),
+    Forward(LinkId, Entry),
+}
+
+impl ProposerHandler<'_> {
+    /// Advances a woken attempt: answers what can be answered, then takes the next step or ends the attempt.
+    pub(crate) fn advance(&mut self, slot: Slot) {
+        let Some((attempt, record)) = self.attempts.get_mut(slot).zip(self.records.get(slot)) else {
+            return self.records.close(slot);
+        };
+        answer_from_store(self.cx, self.records, record, attempt);
+        // Only this seat receives the votes for its Accept, so it counts them even if no request is left.
+        if !attempt.has_proposed() {
+            attempt.take_next();
+            if attempt.pending.is_empty() {
+                return self.attempts.remove(self.records, slot);
+            }
+        }
+        if let Some(attempt) = self.attempts.get(slot).filter(|attempt| matches!(attempt.stage, Stage::Idle))
+            && self.may_query(record)
+        {
+            let register = Register { id: record.id().clone(), generation: attempt.generation };
+            match self.next_step(record, attempt) {
+                Step::WaitForEnd(entry) => self.wait_for_end(slot, &entry),
+                Step::Read(known) => self.read(slot, register, known),
+                Step::Ballot(own) => self.prepare(slot, register, own),
+                Step::RoundZero(own) => self.propose_in_round_zero(slot, register, own),
+                Step::Forward(home, own) => self.forward(slot, register, home, own),
+            }
+        }
+        self.attempts.check(self.records, slot);
+    }
+
+    fn may_query(&self, record: &KeyRecord) -> bool {
+        let electorate = self.electorate;
+        if Bootstrap::decides(record.id()) {
+            return !electorate.is_bootstrapped();
+        }
+        let is_paused = self.attempts.is_paused() && !record.is_roster();
+        electorate.has_quorum() && electorate.may_vote() && electorate.is_told() && !is_paused
+    }
+
+    fn next_step(&self, record: &KeyRecord, attempt: &Attempt) -> Step {
+        let generation = attempt.generation;
+        if let Some(entry) = record.held().learned(generation) {
+            let waits = |pending: &Pending| {
+                pending.waits()
+                    && !entry.is_permanent()
+                    && pending.joined < attempt.in_force
+                    && pending.entry().is_some_and(|own| own.request != entry.request)
+            };
+            return match attempt.pending.iter().all(waits) {
+                true => Step::WaitForEnd(entry.clone()),
+                false => Step::Read(Some(entry.clone())),
+            };
+        }
+        let Some(own) = attempt.pending.iter().find_map(|pending| pending.candidate(generation)).cloned()
+        else {
+            return if attempt.unsure > 1 { Step::Ballot(None) } else { Step::Read(None) };
+        };
+        // This seat's own acceptor may refuse a roster for a while, and then does not know that round 0 was used.
+        if Bootstrap::decides(record.id()) || record.is_roster() {
+            return Step::Ballot(Some(own));
+        }
+        let rules = self.cx.rules;
+        if Some(record.home()) == self.electorate.own() || !rules.home_only() {
+            // Above generation 0, the entry may already have been chosen and have ended. Its votes are flagged then.
+            let is_unused = self.attempts.may_skip_phase_1() && record.held().is_untouched(rules, generation);
+            return if is_unused { Step::RoundZero(own) } else { Step::Ballot(Some(own)) };
+        }
+        match self.electorate.voter(record.home()).filter(|home| self.may_forward(attempt, &own, *home)) {
+            Some(home) => Step::Forward(home, own),
+            None => Step::Ballot(Some(own)),
+        }
+    }
+
+    fn may_forward(&self, attempt: &Attempt, own: &Entry, home: LinkId) -> bool {
+        // This seat would not learn that its entry was chosen and has ended in an earlier generation.
+        let needs_flags = !own.is_permanent() && self.cx.rules.own_leases_first();
+        // A queued put would always be behind those that are queued at the home seat.
+        let is_queued = || attempt.pending.iter().any(Pending::waits);
+        !attempt.forwarded
+            && (attempt.generation.0 == 0 || !needs_flags && !is_queued())
+            && own.value.cbor().len() <= MAX_FORWARDED
+            && !self.cx.is_copying(home)
+    }
+
+    fn wait_for_end(&mut self, slot: Slot, entry: &Entry) {
+        let Some(attempt) = self.attempts.running_mut(slot) else { return };
+        let leases = attempt.leases_with(entry);
+        attempt.queue();
+        self.attempts.start(self.cx, slot, Stage::Waiting, RECHECK_INTERVAL);
+        for lease in leases {
+            if !self.records.has_ended(&lease) {
+                self.attempts.await_end(self.records, slot, &lease.end());
+            }
+        }
+    }
+
+    /// The leases that the attempt's new query asks about.
+    fn leases_to_ask(&mut self, slot: Slot, entry: Option<&Entry>) -> Vec<Lease> {
+        let limit = leases_per_query(&self.cx.settings);
+        self.attempts.running_mut(slot).map(|attempt| attempt.leases_to_ask(entry, limit)).unwrap_or_default()
+    }
+
+    fn read(&mut self, slot: Slot, register: Register, known: Option<Entry>) {
+        self.cx.counters.quorum_reads += 1;
+        let (query, epoch) = (self.attempts.next_query(self.cx, slot), self.electorate.epoch());
+        let asked = self.leases_to_ask(slot, known.as_ref());
+        broadcast(self.cx, self.electorate, Message::Read { query, epoch, register, asked: asked.clone() });
+        let reader = Reader::new(self.electorate.quorum(), epoch, known);
+        self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Reading { reader, asked });
+    }
+
+    /// Phase 1a, with a ballot above every round that this seat has used or seen.
+    fn prepare(&mut self, slot: Slot, register: Register, own: Option<Entry>) {
+        let Some((seat, attempt)) = expected(self.electorate.own()).zip(self.attempts.running(slot)) else {
+            return;
+        };
+        self.cx.counters.ballots += 1;
+        let (epoch, round) = (self.electorate.epoch(), self.cx.next_round(attempt.seen));
+        let ballot = Ballot { epoch, round, seat, opening: self.cx.me.opening };
+        let query = self.attempts.next_query(self.cx, slot);
+        let asked = self.leases_to_ask(slot, own.as_ref());
+        broadcast(
+            self.cx,
+            self.electorate,
+            Message::Prepare { query, register, ballot, asked: asked.clone() },
+        );
+        let proposer = Proposer::new(ballot, self.electorate.quorum(), own);
+        self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Proposing { proposer, asked });
+    }
+
+    /// The home seat's fast path: phase 2a without phase 1. The Accept leaves while this seat's own vote is being written.
+    /// That vote counts, like any other, only once it is durable.
+    fn propose_in_round_zero(&mut self, slot: Slot, register: Register, entry: Entry) {
+        let Some(seat) = expected(self.electorate.own()) else { return };
+        debug_assert!(
+            self.attempts.may_skip_phase_1() && self.electorate.may_vote() && !self.attempts.is_paused()
+        );
+        self.cx.counters.proposed_at_home += 1;
+        let ballot =
+            Ballot { epoch: self.electorate.epoch(), round: Round(0), seat, opening: self.cx.me.opening };
+        let query = self.attempts.next_query(self.cx, slot);
+        let proposer = Proposer::home(ballot, self.electorate.quorum(), entry.clone());
+        self.attempts.start_waiting_for_quorum(
+            self.cx,
+            slot,
+            Stage::Proposing { proposer, asked: Vec::new() },
+        );
+        broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
+    }
+
+    fn forward(&mut self, slot: Slot, register: Register, home: LinkId, entry: Entry) {
+        self.cx.counters.forwarded += 1;
+        let length = entry.value.cbor().len();
+        self.cx.outbox.send(&[home], &Message::Forward { register, entry });
+        if let Some(attempt) = self.attempts.running_mut(slot) {
+            attempt.forwarded = true;
+        }
+        self.attempts.start(
+            self.cx,
+            slot,
+            Stage::Forwarded { home, length },
+            self.cx.settings.forward_timeout,
+        );
+    }
+
+    /// Retries the attempts whose timers have expired.
+    pub(crate) fn retry_due(&mut self) {
+        for slot in self.attempts.take_due(self.records, self.cx.now) {
+            self.retry(slot);
+        }
+    }
+
+    /// A query that can still succeed is sent again under its number, so that slow replies still count. Otherwise the
+    /// attempt starts over.
+    fn retry(&mut self, slot: Slot) {
+        let cx = &mut *self.cx;
+        let Some((attempt, record)) = self.attempts.running_mut(slot).zip(self.records.opened(slot)) else {
+            return;
+        };
+        let since = attempt.since;
+        let has_failed = match &attempt.stage {
+            Stage::Reading { reader, .. } if reader.answered() >= self.electorate.quorum() => {
+                attempt.unsure += 1;
+                true
+            }
+            Stage::Proposing { proposer, .. } => proposer.is_refused(),
+            // A long value may still be in transit. That wait is limited, because a paused home seat answers no ping.
+            Stage::Forwarded { home, length }
+                if cx.outbox.may_be_under_way(*home, *length, since)
+                    && cx.now < since.saturating_add(cx.settings.forward_timeout + time_for(*length)) =>
+            {
+                return self.attempts.set_timer(slot, cx.after(cx.settings.forward_timeout));
+            }
+            _ => false,
+        };
+        let is_useful = !has_failed && !attempt.pending.is_empty();
+        let Some(query) = attempt.current_query(cx, record.id()).filter(|_| is_useful) else {
+            (attempt.in_force, attempt.stage) = (0, Stage::Idle);
+            return self.attempts.wake(slot);
+        };
+        attempt.tries += 1;
+        // Other acceptors probably hold the same entry, and send it in each reply.
+        let reply_length = record.held().entry().map_or(0, |entry| entry.value.cbor().len());
+        if cx.outbox.send_again(self.electorate.others(record.id()), &query, reply_length, since) {
+            attempt.since = cx.now;
+        }
+        // This seat's own acceptor has answered, unless it is refusing a roster for a while.
+        if record.is_roster() {
+            cx.emit(Event::ToSelf(query));
+        }
+        let timeout = attempt.timeout(cx);
+        self.attempts.set_timer(slot, cx.after(timeout));
+    }
+}
+
+/// Sends a query to every acceptor of its register, including this seat's.
+pub(super) fn broadcast(cx: &mut Context, electorate: &Electorate, message: Message) {
+    if let Some(register) = message.register() {
+        cx.outbox.send(electorate.others(&register.id), &message);
+        cx.emit(Event::ToSelf(message));
+    }
+}

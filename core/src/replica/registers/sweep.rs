@@ -1,0 +1,130 @@
+//! The background scan for vacant keys (`docs/internals/protocol.md#compaction`).
+//!
+//! While this store votes, no key is vacant in a generation below the *floor*. So a key that is vacant at the floor needs
+//! neither a record nor a row. The sweep deletes such keys, and counts those that a higher floor would free.
+
+use std::time::Duration;
+
+use super::table::{KeyRecord, Table, Writes, last_change_key};
+use crate::codec::encode;
+use crate::replica::runtime::{Context, Slot};
+use crate::rules::Rules;
+use crate::storage::Record;
+use crate::types::Generation;
+
+/// One step scans a sixteenth of all slots, within these limits. Requests wait while it runs.
+const MIN_STEP: usize = 1_024;
+const MAX_STEP: usize = 32_768;
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Sweep {
+    /// The next slot to scan.
+    position: usize,
+    /// The number of the last change at the time `marked_at`. It becomes `keep_after` one retention period later.
+    mark: u64,
+    marked_at: Duration,
+    /// Rows with later changes are kept, so that a bucket watcher that was away still sees them.
+    keep_after: u64,
+    /// Keys that are vacant at or below this generation are deleted.
+    floor: Generation,
+    /// The count of the pass in progress.
+    counting: Vacant,
+    /// [`Vacant::keys`] of the last complete pass.
+    counted: usize,
+    /// Keys to delete in the next batch.
+    found: Vec<Slot>,
+    /// Changes up to this number may have been deleted.
+    deleted_upto: u64,
+    /// How often `deleted_upto` has grown.
+    deletions: u64,
+}
+
+/// The result of one pass over all keys.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Vacant {
+    /// Vacant keys that a higher floor would free.
+    pub(crate) keys: usize,
+    /// Keys that are in use.
+    pub(crate) others: usize,
+    /// The floor that frees all of `keys`.
+    pub(crate) floor: Generation,
+}
+
+/// Whether a key is vacant as far as this store knows, and nothing refers to it.
+fn is_idle(record: &KeyRecord) -> bool {
+    record.is_unused() && record.held().entry().is_none()
+}
+
+/// The lowest floor at which a vacant key can be deleted. A promise must be kept for the rest of its epoch.
+fn floor_needed(record: &KeyRecord) -> Generation {
+    let generation = record.held().generation();
+    if record.held().promised().is_some() { generation.next() } else { generation }
+}
+
+impl Sweep {
+    /// Scans some more keys, for deletion up to `floor`. Returns the count when a pass is complete.
+    pub(crate) fn step(&mut self, cx: &Context, table: &mut Table, floor: Generation) -> Option<Vacant> {
+        self.floor = if cx.rules.forget_at_floor() { floor } else { Generation(u64::MAX) };
+        if self.position == 0 && cx.now >= self.marked_at.saturating_add(cx.settings.keep_names_for) {
+            self.keep_after = self.mark;
+            (self.mark, self.marked_at) = (table.journal.last_change(), cx.now);
+        }
+        let slots = table.records.capacity();
+        let end = slots.min(self.position + (slots / 16).clamp(MIN_STEP, MAX_STEP));
+        for slot in (self.position..end).map(Slot::new) {
+            let Some(record) = table.records.get(slot).filter(|record| record.id().is_forgettable()) else {
+                continue;
+            };
+            let needed = floor_needed(record);
+            if !is_idle(record) {
+                self.counting.others += 1;
+            } else if needed > self.floor {
+                self.counting.keys += 1;
+                self.counting.floor = self.counting.floor.max(needed);
+            } else if record.last_change() <= self.keep_after {
+                self.found.push(slot);
+                table.journal.write_soon(cx.now);
+            }
+        }
+        self.position = end;
+        if end < slots {
+            return None;
+        }
+        (self.position, self.counted) = (0, self.counting.keys);
+        Some(std::mem::take(&mut self.counting))
+    }
+
+    /// Deletes the keys that were found and are still idle. Returns the writes for the batch that starts now.
+    pub(super) fn delete_found(&mut self, rules: Rules, table: &mut Table) -> Writes {
+        let (mut writes, mut deletes_changes) = (Writes::default(), false);
+        for slot in std::mem::take(&mut self.found) {
+            let is_deletable = |record: &&KeyRecord| is_idle(record) && floor_needed(record) <= self.floor;
+            let Some(record) = table.records.get(slot).filter(is_deletable) else { continue };
+            writes.removes.push(encode(record.id()));
+            deletes_changes |= record.last_change() > 0;
+            table.delete(slot, self.floor <= table.records.floor());
+        }
+        if deletes_changes && self.deleted_upto < self.keep_after {
+            self.deleted_upto = self.keep_after;
+            self.deletions += 1;
+        }
+        if deletes_changes && rules.numbers_go_on() {
+            writes.puts.push(Record { key: last_change_key(), value: encode(&table.journal.last_change()) });
+        }
+        writes
+    }
+
+    /// The number of vacant keys that a higher floor would free, as of the last complete pass.
+    pub(crate) fn vacant(&self) -> usize {
+        self.counted
+    }
+
+    pub(crate) fn deleted_upto(&self) -> u64 {
+        self.deleted_upto
+    }
+
+    pub(crate) fn deletions(&self) -> u64 {
+        self.deletions
+    }
+}

@@ -1,0 +1,154 @@
+//! Which records have changed: the list for the next batch, and the numbered list for catch-up and watches.
+//!
+//! Promises and votes are *urgent*: they start a batch at once. Learned entries are *lazy*: they wait a short time for a
+//! batch to join. A crash may lose them, which is harmless because a chosen entry stays chosen and is learned again.
+
+use std::time::Duration;
+
+use super::changes::Changes;
+use super::records::{Dirty, KeyRecord, Records};
+use crate::replica::runtime::{Page, Slot};
+use crate::types::{Generation, Register, is_page};
+use crate::wire::{Decision, EndedLeases, Message};
+
+/// Upper bound, in bytes, of a listed register without its key.
+const PER_DECISION: usize = 24;
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Journal {
+    pub(super) changes: Changes,
+    /// The last change that is in a batch. After a crash, later numbers may be given to other changes.
+    batched: u64,
+    /// The records that are not clean, each once.
+    dirty: Vec<Slot>,
+    is_urgent: bool,
+    /// When the oldest lazy change was made.
+    lazy_since: Option<Duration>,
+}
+
+impl Journal {
+    /// Continues the numbering after changes whose rows may have been deleted.
+    pub(crate) fn load_last_change(&mut self, last: u64) {
+        self.changes.begin_after(last);
+    }
+
+    /// Restores the list from the change numbers of all loaded rows.
+    pub(super) fn load(&mut self, changes: Vec<(u64, Slot)>) {
+        self.changes.load(changes);
+        self.batched = self.changes.last();
+    }
+
+    /// Gives a change of a key's state the next number.
+    pub(super) fn record_change(&mut self, records: &mut Records, slot: Slot) {
+        let Some(before) = records.opened(slot).map(|record| record.change) else { return };
+        let number = self.changes.add(slot, before, |(number, slot)| {
+            records.get(*slot).is_some_and(|record| record.change == *number)
+        });
+        if let Some(record) = records.opened_mut(slot) {
+            record.change = number;
+        }
+        records.changed.push(slot);
+        self.mark(records, slot, Dirty::Lazy);
+    }
+
+    pub(super) fn mark(&mut self, records: &mut Records, slot: Slot, dirty: Dirty) {
+        self.is_urgent |= dirty == Dirty::Urgent;
+        let Some(record) = records.opened_mut(slot) else { return };
+        if record.dirty == Dirty::Clean {
+            record.dirty = dirty;
+            self.dirty.push(slot);
+        } else if dirty == Dirty::Urgent {
+            record.dirty = dirty;
+        }
+    }
+
+    /// Requests a batch within the lazy write delay.
+    pub(crate) fn write_soon(&mut self, now: Duration) {
+        self.lazy_since.get_or_insert(now);
+    }
+
+    /// Requests a batch at once.
+    pub(crate) fn write_now(&mut self) {
+        self.is_urgent = true;
+    }
+
+    /// Requests a batch with all changes so far, and returns the last one's number. A message that names this number
+    /// must wait for that batch.
+    pub(crate) fn flush_changes(&mut self) -> u64 {
+        self.is_urgent |= self.changes.last() > self.batched;
+        self.changes.last()
+    }
+
+    /// Takes the dirty records for the batch that starts now.
+    pub(super) fn start_batch(&mut self) -> Vec<Slot> {
+        (self.is_urgent, self.lazy_since, self.batched) = (false, None, self.changes.last());
+        std::mem::take(&mut self.dirty)
+    }
+
+    pub(crate) fn last_change(&self) -> u64 {
+        self.changes.last()
+    }
+
+    /// The number of the last change that is in a batch.
+    pub(crate) fn last_batched(&self) -> u64 {
+        self.batched
+    }
+
+    pub(crate) fn lazy_since(&self) -> Option<Duration> {
+        self.lazy_since
+    }
+
+    pub(crate) fn is_urgent(&self) -> bool {
+        self.is_urgent
+    }
+
+    pub(crate) fn is_clean(&self) -> bool {
+        self.dirty.is_empty()
+    }
+
+    /// The records whose last change is after `number`, in the order of these changes.
+    pub(crate) fn changed_after<'a>(
+        &'a self,
+        records: &'a Records,
+        number: u64,
+    ) -> impl Iterator<Item = &'a KeyRecord> {
+        let changes = self.changes.after(number).iter();
+        changes.filter_map(|(number, slot)| records.get(*slot).filter(|record| record.change == *number))
+    }
+
+    /// One page of the decisions after change number `after`, for a seat that catches up.
+    ///
+    /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages that
+    /// are requested after it, up to the first that has no more.
+    pub(crate) fn learned_page(&self, records: &Records, after: u64, mut page: Page) -> Message {
+        let (mut items, mut ended) = (Vec::new(), Vec::new());
+        let (mut upto, mut more) = (after, false);
+        for record in self.changed_after(records, after) {
+            let generation = record.held.generation();
+            // If nothing is learned in the newest generation, the news is that the previous one is over.
+            let (generation, value) = match (record.held.learned(generation), generation.0.checked_sub(1)) {
+                (Some(entry), _) => (generation, Some(&entry.value)),
+                (None, Some(before)) => (Generation(before), None),
+                (None, None) => continue,
+            };
+            let places = value.filter(|_| is_page(&record.id));
+            let bits = places.map_or(0, |places| places.cbor().len());
+            more = !page.add_bytes(record.id.bytes().len() + PER_DECISION + bits);
+            if more {
+                break;
+            }
+            upto = record.change;
+            let id = record.id.clone();
+            match places {
+                Some(places) => ended.push(EndedLeases { page: id, places: places.clone() }),
+                None => {
+                    let bytes = value.map_or(0, |value| value.cbor().len() as u32);
+                    items.push(Decision { register: Register { id, generation }, bytes });
+                }
+            }
+        }
+        let upto = if more { upto } else { self.changes.last().max(after) };
+        Message::LearnedPage { after, upto, more, items, ended }
+    }
+}

@@ -1,0 +1,330 @@
+//! The table of rows: the acceptor's state for every key.
+//!
+//! Every change of that state goes through [`Table`], which keeps its three parts consistent: the [`Records`], the
+//! [`Journal`] of changes, and the index of [`Leases`].
+//!
+//! An ended lease is one bit on a *page* (`docs/internals/protocol.md#ended-leases`). Once its end is learned, the row of
+//! the end register is deleted. Only one entry is ever proposed there, so the bit is enough to recreate the record. Pages
+//! are rows that are local to this store, and catch-up merges them.
+
+mod changes;
+mod held;
+mod index;
+mod journal;
+mod leases;
+mod records;
+
+use crate::codec::{Wire, Writer, encode, wire_struct};
+use crate::paxos::Acceptor;
+use crate::replica::compat::normalise_end;
+use crate::replica::runtime::{Context, Slot};
+use crate::rules::Rules;
+use crate::storage::Record;
+use crate::types::{
+    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Value, is_page, page_of,
+};
+
+use held::Held;
+pub(crate) use journal::Journal;
+use leases::Leases;
+use records::Dirty;
+pub(crate) use records::{KeyRecord, Records};
+
+/// The stored form of one key.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Row {
+    pub(crate) acceptor: Acceptor,
+    /// The number of the key's last change, or 0 if it has none.
+    pub(crate) change: u64,
+}
+
+wire_struct!(Row { acceptor, change });
+
+/// The table's share of a batch.
+#[derive(Default)]
+pub(crate) struct Writes {
+    pub(crate) puts: Vec<Record>,
+    pub(crate) removes: Vec<Vec<u8>>,
+}
+
+/// The key of the record that holds the last change number. The row with that number may have been deleted.
+pub(crate) fn last_change_key() -> Vec<u8> {
+    encode(&String::from("changes"))
+}
+
+/// See the [module](self).
+#[derive(Clone)]
+pub(crate) struct Table {
+    /// The cluster's name. A bootstrap entry must carry it.
+    cluster: String,
+    pub(crate) records: Records,
+    pub(crate) journal: Journal,
+    pub(crate) leases: Leases,
+}
+
+impl Table {
+    pub(super) fn new(cluster: String, seats: u8) -> Self {
+        Self { cluster, records: Records::new(seats), journal: Journal::default(), leases: Leases::default() }
+    }
+
+    /// Adds a row from disk.
+    pub(crate) fn load(&mut self, id: KeyId, mut row: Row) {
+        normalise_end(&id, &mut row.acceptor.state);
+        let slot = self.records.open_unsorted(id);
+        if let Some(record) = self.records.opened_mut(slot) {
+            (record.held, record.change) = (row.acceptor.into(), row.change);
+        }
+    }
+
+    /// Builds the indexes of all loaded rows. Returns the keys that have an undecided vote.
+    pub(super) fn finish_loading(&mut self) -> Vec<Slot> {
+        self.records.sort();
+        let mut changes = Vec::with_capacity(self.records.capacity());
+        let (mut leased, mut ends, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
+        for slot in (0..self.records.capacity()).map(Slot::new) {
+            let Some(record) = self.records.get(slot) else { continue };
+            changes.extend((record.change > 0).then_some((record.change, slot)));
+            leased.extend((!record.leases().is_empty()).then_some(slot));
+            ends.extend(record.is_end_learned().then_some(slot));
+            undecided.extend(record.held.is_unlearned().then_some(slot));
+        }
+        self.journal.load(changes);
+        leased.iter().for_each(|slot| self.reindex_leases(*slot, &[]));
+        // Older formats kept a row for each ended lease, and the values of vacant keys.
+        for slot in ends {
+            if let Some(lease) = self.records.lease_of_end(slot) {
+                self.record_end(slot, &lease);
+            }
+        }
+        for slot in leased {
+            if self.has_expired_value(slot) {
+                self.journal.mark(&mut self.records, slot, Dirty::Lazy);
+            }
+        }
+        undecided
+    }
+
+    /// Whether an entry is valid for this key. Only the keys of system buckets restrict their entries.
+    pub(super) fn permits(&self, id: &KeyId, entry: &Entry) -> bool {
+        match id.is_in(ENDS) {
+            true => *entry == Entry::of_end(),
+            false => !is_page(id) && Bootstrap::permits(&self.cluster, id, &entry.value),
+        }
+    }
+
+    /// Runs one step of a key's acceptor, and marks what it changed for the next batch.
+    pub(super) fn vote<R>(
+        &mut self,
+        rules: Rules,
+        slot: Slot,
+        step: impl FnOnce(&mut Acceptor) -> R,
+    ) -> Option<R> {
+        let record = self.records.opened_mut(slot)?;
+        let (leases, before) = (record.leases().to_vec(), Position::of(&record.held));
+        let result = record.held.change(step);
+        let after = Position::of(&record.held);
+        debug_assert!(after.generation >= before.generation, "a key's generation never falls");
+        if after.generation == before.generation {
+            debug_assert_eq!(after.is_learned, before.is_learned, "voting never unlearns");
+            debug_assert!(
+                after.promised >= before.promised || !rules.keep_promises(),
+                "a promise never falls"
+            );
+        } else {
+            // Other seats have to learn that the earlier generation is over.
+            self.journal.record_change(&mut self.records, slot);
+        }
+        if (after.generation, after.voted) != (before.generation, before.voted) {
+            self.journal.mark(&mut self.records, slot, Dirty::Urgent);
+            self.reindex_leases(slot, &leases);
+        } else if after.promised != before.promised && rules.persist_promises() {
+            self.journal.mark(&mut self.records, slot, Dirty::Urgent);
+        }
+        Some(result)
+    }
+
+    /// Moves a key to a newer generation, because another seat has learned that the earlier ones are over.
+    pub(super) fn enter(&mut self, rules: Rules, slot: Slot, generation: Generation) {
+        let generation = self.records.lifted(slot, generation);
+        if generation > self.records.generation(slot) {
+            self.vote(rules, slot, |acceptor| drop(acceptor.read(rules, generation)));
+        }
+    }
+
+    /// Records that an entry was chosen. Returns whether that is new.
+    pub(super) fn record_chosen(
+        &mut self,
+        cx: &Context,
+        slot: Slot,
+        generation: Generation,
+        entry: Entry,
+    ) -> bool {
+        if let Some(id) = self.records.id(slot).filter(|id| !self.permits(id, &entry)) {
+            tracing::warn!(register = ?id, "ignored a decision that is invalid for its key");
+            return false;
+        }
+        let Some(record) = self.records.opened_mut(slot) else { return false };
+        let leases = record.leases().to_vec();
+        if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
+            return false;
+        }
+        match self.records.lease_of_end(slot) {
+            Some(lease) => self.record_end(slot, &lease),
+            None => self.journal.record_change(&mut self.records, slot),
+        }
+        self.journal.write_soon(cx.now);
+        self.reindex_leases(slot, &leases);
+        true
+    }
+
+    /// Has a key written at once, although its change is only a learned entry.
+    pub(crate) fn mark_urgent(&mut self, id: &KeyId) {
+        if let Some(slot) = self.records.find(id) {
+            self.journal.mark(&mut self.records, slot, Dirty::Urgent);
+        }
+    }
+
+    /// Updates the index of leases for a key whose entry had the leases `before`.
+    fn reindex_leases(&mut self, slot: Slot, before: &[Lease]) {
+        let now = self.records.get(slot).map_or(&[][..], KeyRecord::leases);
+        if before == now {
+            return;
+        }
+        for lease in before.iter().filter(|lease| !now.contains(lease)) {
+            self.leases.detach(lease, slot);
+        }
+        for lease in now {
+            self.leases.attach(lease, slot, self.records.has_ended(lease));
+        }
+    }
+
+    /// Sets the bit of a lease whose end was learned in `slot`.
+    fn record_end(&mut self, slot: Slot, lease: &Lease) {
+        self.leases.stop_monitoring(lease);
+        let (page, bit) = page_of(lease);
+        let mut ended = self.ended_on(&page);
+        ended.insert(bit);
+        self.write_page(&page, ended.to_value());
+        // These keys are vacant from now on.
+        for attached in self.leases.keys(lease) {
+            self.journal.record_change(&mut self.records, attached);
+        }
+        self.records.changed.push(slot);
+        // The next batch deletes the row.
+        self.journal.mark(&mut self.records, slot, Dirty::Lazy);
+    }
+
+    /// The ended leases on a page.
+    pub(super) fn ended_on(&self, page: &KeyId) -> Ended {
+        self.records.learned_once(page).and_then(|entry| Ended::read(&entry.value)).unwrap_or_default()
+    }
+
+    pub(super) fn write_page(&mut self, page: &KeyId, ended: Value) {
+        let slot = self.records.open(page);
+        if let Some(record) = self.records.opened_mut(slot) {
+            let entry = Entry { value: ended, ..Entry::of_end() };
+            record.held = Held::Learned { generation: Generation(0), entry };
+        }
+        self.journal.record_change(&mut self.records, slot);
+    }
+
+    fn has_expired_value(&self, slot: Slot) -> bool {
+        let entry = self.records.get(slot).and_then(|record| record.held.newest_learned());
+        entry.is_some_and(|entry| self.records.is_expired(entry))
+    }
+
+    /// Drops a key's state, and leaves the key vacant in `generation`.
+    fn vacate(&mut self, slot: Slot, generation: Generation) {
+        let Some(record) = self.records.opened_mut(slot) else { return };
+        let before = std::mem::replace(&mut record.held, Held::Vacant(generation));
+        self.reindex_leases(slot, before.entry().map_or(&[], |entry| &entry.leases));
+    }
+
+    /// Applies the floor of the roster under which this store now votes.
+    ///
+    /// The store has learned every entry that was ever chosen below the floor. So below it only entries in force matter.
+    pub(crate) fn raise_floor(&mut self, rules: Rules, floor: Generation) {
+        if floor <= self.records.floor {
+            return;
+        }
+        self.records.floor = floor;
+        for slot in (0..self.records.capacity()).map(Slot::new) {
+            let is_below =
+                |record: &&KeyRecord| record.held.generation() < floor && record.id.is_forgettable();
+            let Some(record) = self.records.get(slot).filter(is_below) else { continue };
+            let is_kept = match record.held.newest_learned() {
+                Some(entry) => !self.records.is_expired(entry) && rules.keep_entries_in_force(),
+                None if rules.raise_to_floor() => false,
+                None => record.held.is_unlearned(),
+            };
+            if is_kept {
+                continue;
+            }
+            if record.is_pinned() {
+                self.records.changed.push(slot); // It may have watchers.
+            }
+            self.vacate(slot, floor);
+        }
+    }
+
+    /// Frees the record of a vacant key whose row is being deleted.
+    pub(super) fn delete(&mut self, slot: Slot, is_below_floor: bool) {
+        let Some(record) = self.records.opened_mut(slot) else { return };
+        if std::mem::take(&mut record.change) > 0 {
+            self.journal.changes.forget();
+        }
+        if !is_below_floor {
+            record.held = Held::Nothing;
+        }
+        self.records.close(slot);
+    }
+
+    /// Adds all dirty rows to the batch that starts now.
+    pub(super) fn take_dirty(&mut self, rules: Rules, writes: &mut Writes) {
+        let dirty = self.journal.start_batch();
+        writes.puts.reserve(dirty.len());
+        for slot in dirty {
+            if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
+                self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
+            }
+            let Some(record) = self.records.opened_mut(slot) else { continue };
+            debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
+            record.dirty = Dirty::Clean;
+            if record.is_end_learned() {
+                writes.removes.push(encode(&record.id));
+                self.records.close(slot);
+            } else if rules.persist_ends() || !is_page(&record.id) {
+                writes.puts.push(encode_row(record));
+            }
+        }
+    }
+}
+
+/// Encodes a record as a [`Row`], into a buffer of the right size.
+fn encode_row(record: &KeyRecord) -> Record {
+    let value = record.held.entry().map_or(0, |entry| entry.value.cbor().len());
+    let mut row = Writer::with_room(value + 64);
+    row.array(2);
+    record.held.to_acceptor().write(&mut row);
+    row.uint(record.change);
+    Record { key: encode(&record.id), value: row.finish() }
+}
+
+/// How far an acceptor has got, without its entry.
+struct Position {
+    generation: Generation,
+    promised: Option<Ballot>,
+    voted: Option<Ballot>,
+    is_learned: bool,
+}
+
+impl Position {
+    fn of(held: &Held) -> Self {
+        Self {
+            generation: held.generation(),
+            promised: held.promised(),
+            voted: held.accepted().map(|(ballot, _)| ballot),
+            is_learned: held.newest_learned().is_some(),
+        }
+    }
+}

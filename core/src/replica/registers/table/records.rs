@@ -1,0 +1,365 @@
+//! The in-memory record of each key, and all questions that can be answered from records alone.
+
+use super::super::expected;
+use super::held::Held;
+use super::index::Index;
+use crate::paxos::Acceptor;
+use crate::replica::runtime::Slot;
+use crate::rules::Rules;
+use crate::sorted::Gather;
+use crate::types::{
+    Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Register, SavedKey, Seat, home_of, page_of,
+};
+use crate::wire::Version;
+
+/// What this store knows of one key.
+#[derive(Clone)]
+pub(crate) struct KeyRecord {
+    pub(super) id: KeyId,
+    /// The seat that may propose in round 0.
+    pub(super) home: Seat,
+    pub(super) held: Held,
+    /// The number of the key's last change, or 0 if it has none.
+    pub(super) change: u64,
+    pub(super) dirty: Dirty,
+    /// The number of components that refer to this record's slot. The slot is not reused while there are any.
+    pins: u8,
+}
+
+/// Whether a record has changed since it was last in a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Dirty {
+    Clean,
+    /// The change can wait for a later batch. If a crash loses it, it is learned again.
+    Lazy,
+    Urgent,
+}
+
+impl KeyRecord {
+    pub(crate) fn id(&self) -> &KeyId {
+        &self.id
+    }
+
+    pub(crate) fn home(&self) -> Seat {
+        self.home
+    }
+
+    pub(crate) fn held(&self) -> &Held {
+        &self.held
+    }
+
+    pub(crate) fn last_change(&self) -> u64 {
+        self.change
+    }
+
+    pub(crate) fn is_urgent(&self) -> bool {
+        self.dirty == Dirty::Urgent
+    }
+
+    /// The register of the newest generation that the acceptor knows.
+    pub(crate) fn register(&self) -> Register {
+        Register { id: self.id.clone(), generation: self.held.generation() }
+    }
+
+    /// Whether this register decides the next roster. No pause waits for it: a roster can stay undecided for ever, and
+    /// then a backup is the only way out.
+    pub(crate) fn is_roster(&self) -> bool {
+        Bootstrap::ends_epoch(&self.id).is_some()
+    }
+
+    /// Whether no component refers to the record, and it has no unwritten change.
+    pub(crate) fn is_unused(&self) -> bool {
+        self.pins == 0 && self.dirty == Dirty::Clean
+    }
+
+    pub(super) fn is_pinned(&self) -> bool {
+        self.pins > 0
+    }
+
+    /// Whether this is the end register of a lease that has ended. The lease's bit holds the same information.
+    pub(super) fn is_end_learned(&self) -> bool {
+        self.held.newest_learned().is_some() && self.id.is_in(ENDS)
+    }
+
+    /// The leases of the accepted or learned entry.
+    pub(super) fn leases(&self) -> &[Lease] {
+        self.held.entry().map_or(&[], |entry| &entry.leases)
+    }
+}
+
+/// The records of all keys, by slot.
+#[derive(Clone)]
+pub(crate) struct Records {
+    slots: Vec<Option<Box<KeyRecord>>>,
+    free: Vec<Slot>,
+    index: Index,
+    /// The cluster's size, which determines each key's home seat.
+    seats: u8,
+    /// While this store votes, no key is vacant in a generation below this.
+    pub(super) floor: Generation,
+    /// Keys whose state may have changed since watchers were last notified.
+    pub(super) changed: Vec<Slot>,
+}
+
+impl Records {
+    pub(super) fn new(seats: u8) -> Self {
+        let (slots, free, changed) = (Vec::new(), Vec::new(), Vec::new());
+        Self { slots, free, index: Index::default(), seats, floor: Generation(0), changed }
+    }
+
+    /// Reserves memory for rows that are about to be loaded.
+    pub(crate) fn reserve(&mut self, rows: usize) {
+        self.slots.reserve_exact(rows);
+        self.index.reserve(rows);
+    }
+
+    /// Like [`open`](Self::open), but faster: the key is in no listing until [`sort`](Self::sort).
+    pub(super) fn open_unsorted(&mut self, id: KeyId) -> Slot {
+        let hash = id.fnv();
+        self.find_hashed(hash, &id).unwrap_or_else(|| {
+            let slot = self.add(id, hash, Held::Nothing);
+            self.index.load(hash, slot);
+            slot
+        })
+    }
+
+    pub(super) fn sort(&mut self) {
+        let slots = self.slots.iter().enumerate();
+        self.index.order(slots.filter_map(|(at, record)| Some((&record.as_deref()?.id, Slot::new(at)))));
+    }
+
+    /// Sets the cluster's size, and with it each key's home seat.
+    pub(crate) fn resize(&mut self, seats: u8) {
+        if std::mem::replace(&mut self.seats, seats) != seats {
+            for record in self.slots.iter_mut().flatten() {
+                record.home = home_of(record.id.fnv(), seats);
+            }
+        }
+    }
+
+    pub(crate) fn find(&self, id: &KeyId) -> Option<Slot> {
+        self.find_hashed(id.fnv(), id)
+    }
+
+    fn find_hashed(&self, hash: u64, id: &KeyId) -> Option<Slot> {
+        self.index.find(hash, |slot| self.id(slot) == Some(id))
+    }
+
+    /// Returns a key's slot, and creates its record if there is none. The caller must [close](Self::close) it.
+    pub(crate) fn open(&mut self, id: &KeyId) -> Slot {
+        let hash = id.fnv();
+        if let Some(slot) = self.find_hashed(hash, id) {
+            return slot;
+        }
+        let slot = self.add(id.clone(), hash, self.implicit_state(id));
+        self.index.insert(hash, id, slot);
+        slot
+    }
+
+    /// The acceptor's state for a key that has no record.
+    fn implicit_state(&self, id: &KeyId) -> Held {
+        if Lease::of_end(id).is_some_and(|lease| self.has_ended(&lease)) {
+            return Held::Learned { generation: Generation(0), entry: Entry::of_end() };
+        }
+        match self.floor_of(id) {
+            Generation(0) => Held::Nothing,
+            floor => Held::Vacant(floor),
+        }
+    }
+
+    fn add(&mut self, id: KeyId, hash: u64, held: Held) -> Slot {
+        let home = home_of(hash, self.seats);
+        let record = Some(Box::new(KeyRecord { id, home, held, change: 0, dirty: Dirty::Clean, pins: 0 }));
+        if let Some(slot) = self.free.pop() {
+            self.slots[slot.place()] = record;
+            return slot;
+        }
+        self.slots.push(record);
+        Slot::new(self.slots.len() - 1)
+    }
+
+    /// Frees a record that is unused and holds only the implicit state. Reading an absent key so takes no memory.
+    pub(crate) fn close(&mut self, slot: Slot) {
+        let Some(record) = self.get(slot).filter(|record| record.is_unused()) else { return };
+        let is_implicit = match record.is_end_learned() {
+            true => !self.changed.contains(&slot), // Watchers are notified first.
+            false => record.change == 0 && record.held.is_vacant_at(self.floor_of(&record.id)),
+        };
+        if let Some(record) = self.slots[slot.place()].take_if(|_| is_implicit) {
+            self.index.remove(record.id.fnv(), &record.id, slot);
+            self.free.push(slot);
+        }
+    }
+
+    /// Keeps an open record in its slot until [`unpin`](Self::unpin). Each component pins a record at most once.
+    pub(crate) fn pin(&mut self, slot: Slot) {
+        if let Some(record) = self.opened_mut(slot) {
+            record.pins += 1;
+        }
+    }
+
+    /// Undoes [`pin`](Self::pin). The record stays open.
+    pub(crate) fn unpin(&mut self, slot: Slot) {
+        if let Some(record) = self.opened_mut(slot) {
+            record.pins -= 1;
+        }
+    }
+
+    pub(crate) fn get(&self, slot: Slot) -> Option<&KeyRecord> {
+        self.slots.get(slot.place())?.as_deref()
+    }
+
+    #[track_caller]
+    pub(crate) fn opened(&self, slot: Slot) -> Option<&KeyRecord> {
+        expected(self.get(slot))
+    }
+
+    #[track_caller]
+    pub(super) fn opened_mut(&mut self, slot: Slot) -> Option<&mut KeyRecord> {
+        expected(self.slots.get_mut(slot.place()).and_then(Option::as_deref_mut))
+    }
+
+    pub(crate) fn by_id(&self, id: &KeyId) -> Option<&KeyRecord> {
+        self.get(self.find(id)?)
+    }
+
+    pub(crate) fn id(&self, slot: Slot) -> Option<&KeyId> {
+        self.get(slot).map(|record| &record.id)
+    }
+
+    /// All records, in listing order.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Slot, &KeyRecord)> {
+        self.index.iter().filter_map(|(_, slot)| Some((slot, self.get(slot)?)))
+    }
+
+    /// The keys from this one on, in listing order.
+    pub(crate) fn keys_from(&self, from: &KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
+        self.index.from(from)
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.slots.len() - self.free.len()
+    }
+
+    /// The number of slots, including free ones.
+    pub(crate) fn capacity(&self) -> usize {
+        self.slots.len()
+    }
+
+    /// Takes the keys whose state may have changed since the last call.
+    pub(crate) fn take_changed(&mut self) -> Vec<Slot> {
+        std::mem::take(&mut self.changed)
+    }
+
+    /// The newest generation of a key that this store knows.
+    pub(crate) fn generation(&self, slot: Slot) -> Generation {
+        self.get(slot).map_or(Generation(0), |record| record.held.generation())
+    }
+
+    pub(crate) fn floor(&self) -> Generation {
+        self.floor
+    }
+
+    /// The generation of a key that has no record.
+    pub(crate) fn floor_of(&self, id: &KeyId) -> Generation {
+        if self.floor > Generation(0) && id.is_forgettable() { self.floor } else { Generation(0) }
+    }
+
+    /// The generation that a key enters once all generations before `generation` are over: it skips to the floor.
+    pub(crate) fn lifted(&self, slot: Slot, generation: Generation) -> Generation {
+        match self.get(slot) {
+            Some(record) if generation > record.held.generation() => {
+                generation.max(self.floor_of(&record.id))
+            }
+            _ => generation,
+        }
+    }
+
+    /// The generation that follows one that is over.
+    pub(crate) fn next_generation(&self, id: &KeyId, generation: Generation) -> Generation {
+        generation.next().max(self.floor_of(id))
+    }
+
+    /// A key's version and entry, as far as this store has learned.
+    pub(crate) fn state(&self, slot: Slot) -> (Version, Option<&Entry>) {
+        self.get(slot).map_or_else(Default::default, |record| self.state_of(record))
+    }
+
+    pub(crate) fn state_of<'a>(&self, record: &'a KeyRecord) -> (Version, Option<&'a Entry>) {
+        let generation = record.held.generation();
+        match record.held.newest_learned() {
+            Some(entry) if self.is_expired(entry) => {
+                (Version { generation: self.next_generation(&record.id, generation), valued: false }, None)
+            }
+            entry => (Version { generation, valued: entry.is_some() }, entry),
+        }
+    }
+
+    /// The entry that is known to be chosen in a generation.
+    pub(crate) fn learned(&self, slot: Slot, generation: Generation) -> Option<&Entry> {
+        self.get(slot)?.held.learned(generation)
+    }
+
+    /// The learned entry of a key that has only generation 0, such as a roster or a page of ended leases.
+    pub(crate) fn learned_once(&self, id: &KeyId) -> Option<&Entry> {
+        self.by_id(id)?.held.learned(Generation(0))
+    }
+
+    /// Whether this store has learned a register's entry, or that its generation is over.
+    pub(crate) fn knows(&self, register: &Register) -> bool {
+        self.by_id(&register.id).map(|record| &record.held).is_some_and(|held| {
+            held.generation() > register.generation || held.learned(register.generation).is_some()
+        })
+    }
+
+    /// Whether a key has an accepted or learned entry.
+    pub(crate) fn has_entry(&self, id: &KeyId) -> bool {
+        self.by_id(id).is_some_and(|record| record.held.entry().is_some())
+    }
+
+    /// The acceptor's state for a key, unless it is the initial one.
+    pub(crate) fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
+        let record = self.by_id(id).filter(|record| !record.held.is_vacant_at(Generation(0)))?;
+        Some(record.held.to_acceptor())
+    }
+
+    /// Whether this store has learned the end of a lease.
+    pub(crate) fn has_ended(&self, lease: &Lease) -> bool {
+        let (page, bit) = page_of(lease);
+        self.learned_once(&page).is_some_and(|entry| Ended::has(&entry.value, bit))
+    }
+
+    /// Whether one of an entry's leases is known to have ended.
+    pub(crate) fn is_expired(&self, entry: &Entry) -> bool {
+        entry.leases.iter().any(|lease| self.has_ended(lease))
+    }
+
+    /// The leases that the acceptor flags in a reply: those whose end it has learned or only accepted.
+    pub(crate) fn flagged<'a>(
+        &self,
+        rules: Rules,
+        leases: impl IntoIterator<Item = &'a Lease>,
+    ) -> Vec<Lease> {
+        let is_accepted =
+            |lease: &Lease| self.by_id(&lease.end()).is_some_and(|record| record.held.is_unlearned());
+        let is_flagged =
+            |lease: &&Lease| self.has_ended(lease) || rules.flag_when_accepted() && is_accepted(lease);
+        leases.into_iter().filter(is_flagged).cloned().gather()
+    }
+
+    /// The lease whose end a register decides, if it is an end register.
+    pub(crate) fn lease_of_end(&self, slot: Slot) -> Option<Lease> {
+        Lease::of_end(self.id(slot)?)
+    }
+
+    /// All keys for a backup, in listing order.
+    pub(crate) fn saved_keys(&self) -> impl Iterator<Item = SavedKey> {
+        self.iter().filter_map(|(_, record)| {
+            if record.id == SavedKey::floor_id() {
+                return SavedKey::floor(self.floor);
+            }
+            let (version, entry) = self.state_of(record);
+            SavedKey::new(&record.id, version.generation, entry)
+        })
+    }
+}

@@ -1,0 +1,133 @@
+//! Votes whose outcome this seat has not learned.
+//!
+//! Normally the proposer announces the decision within milliseconds. If it does not, this seat finishes the round in the
+//! background. Fences, pauses and state transfers depend on this list being complete: a vote that may be chosen is in the
+//! queue or has an attempt. Only a quorum of empty promises takes it off both, and then it cannot be chosen.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::attempt::Goal;
+use super::attempts::Attempts;
+use super::table::{KeyRecord, Records};
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, LONG, Origin, Slot};
+use crate::sorted::{Gather, Map, Set};
+use crate::types::{Register, Seat};
+use crate::wire::Undecided;
+
+/// The most [`weight`] that is being finished at a time.
+const MAX_FINISHING: usize = 64;
+
+/// The most extra periods that the proposer of a long value is given.
+const MAX_EXTENSIONS: usize = 30;
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct UndecidedVotes {
+    /// In the order of their deadlines. An item stays until its deadline, even if the entry is learned before.
+    queue: VecDeque<Queued>,
+}
+
+#[derive(Clone, Copy)]
+struct Queued {
+    slot: Slot,
+    deadline: Duration,
+    /// How many more times the deadline is extended.
+    extensions: usize,
+}
+
+/// The cost of a ballot for a key: 1, and 1 more for each 64 KiB of the accepted value that promises carry.
+pub(super) fn weight(records: &Records, slot: Slot) -> usize {
+    let accepted = records.get(slot).and_then(|record| record.held().accepted());
+    1 + accepted.map_or(0, |(_, entry)| entry.value.cbor().len() >> 16)
+}
+
+impl UndecidedVotes {
+    pub(super) fn add(&mut self, slot: Slot, deadline: Duration) {
+        self.queue.push_back(Queued { slot, deadline, extensions: 0 });
+    }
+
+    /// Adds a vote whose proposer is still sending a value of `length` bytes to other seats.
+    pub(super) fn add_new(&mut self, cx: &Context, slot: Slot, length: usize) {
+        let (deadline, extensions) =
+            (cx.after(cx.settings.finish_after), (length / LONG).min(MAX_EXTENSIONS));
+        self.queue.push_back(Queued { slot, deadline, extensions });
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Duration> {
+        self.queue.front().map(|queued| queued.deadline)
+    }
+
+    /// The keys with a vote that may be chosen. A key can appear more than once.
+    pub(super) fn iter<'a>(
+        &'a self,
+        records: &'a Records,
+        attempts: &'a Attempts,
+    ) -> impl Iterator<Item = (Slot, &'a KeyRecord)> {
+        let slots = self.queue.iter().map(|queued| queued.slot).chain(attempts.slots().iter().copied());
+        slots
+            .filter_map(|slot| Some((slot, records.get(slot).filter(|record| record.held().is_unlearned())?)))
+    }
+
+    /// Every undecided vote, once, for a state transfer.
+    pub(crate) fn list(&self, records: &Records, attempts: &Attempts) -> Vec<Undecided> {
+        let mut seen = Set::new();
+        let votes = self.iter(records, attempts).filter(|(slot, _)| seen.insert(*slot));
+        let undecided = votes.filter_map(|(_, record)| {
+            let (ballot, entry) = record.held().accepted()?;
+            Some(Undecided { register: record.register(), ballot, entry: entry.clone() })
+        });
+        undecided.gather()
+    }
+
+    /// Makes the votes on the keys of one home seat due now, and returns their registers.
+    pub(super) fn expedite(
+        &mut self,
+        now: Duration,
+        records: &Records,
+        attempts: &Attempts,
+        home: Seat,
+    ) -> Vec<Register> {
+        let of_home = self.iter(records, attempts).filter(|(_, record)| record.home() == home);
+        let registers: Map<Slot, Register> =
+            of_home.map(|(slot, record)| (slot, record.register())).collect();
+        for slot in registers.keys() {
+            self.queue.push_front(Queued { slot: *slot, deadline: now, extensions: 0 });
+        }
+        registers.into_values().gather()
+    }
+
+    /// Starts an attempt for each vote that is still undecided at its deadline.
+    pub(super) fn finish_due(
+        &mut self,
+        cx: &Context,
+        electorate: &Electorate,
+        records: &mut Records,
+        attempts: &mut Attempts,
+    ) {
+        // Computed on first use, because it visits all attempts.
+        let mut finishing = None;
+        for _ in 0..self.queue.len() {
+            let is_due = |queued: &mut Queued| queued.deadline <= cx.now;
+            let Some(Queued { slot, extensions, .. }) = self.queue.pop_front_if(is_due) else { return };
+            let Some(record) = records.get(slot).filter(|record| record.held().is_unlearned()) else {
+                continue;
+            };
+            let generation = record.held().generation();
+            let total = || attempts.finishing().map(|slot| weight(records, slot)).sum::<usize>();
+            let mut is_full = || *finishing.get_or_insert_with(total) >= MAX_FINISHING;
+            // Joining an attempt moves it to this generation, which is a second guard against its late promises. The
+            // mutation removes both.
+            let is_left_behind = !cx.rules.nothing_by_generation()
+                && attempts.get(slot).is_some_and(|attempt| attempt.generation < generation);
+            if extensions > 0 || is_left_behind || !electorate.has_quorum() || is_full() {
+                let deadline = cx.after(cx.settings.finish_after);
+                self.queue.push_back(Queued { slot, deadline, extensions: extensions.saturating_sub(1) });
+                continue;
+            }
+            finishing = finishing.map(|total| total + weight(records, slot));
+            attempts.join(cx, records, slot, generation, Origin::Cluster, Goal::Finish(generation));
+        }
+    }
+}
