@@ -78,8 +78,11 @@ impl Proposer {
         match state {
             AcceptorState::Learned { entry } => return Step::Chosen(entry),
             AcceptorState::Accepted { ballot, entry } => {
-                let higher = highest.as_ref().is_none_or(|(of, _)| ballot > *of);
-                if higher == rules.highest_accepted_wins() || highest.is_none() {
+                let replaces = |(known, _): &(Ballot, Entry)| match rules.highest_accepted_wins() {
+                    true => ballot > *known,
+                    false => ballot <= *known,
+                };
+                if highest.as_ref().is_none_or(replaces) {
                     *highest = Some((ballot, entry));
                 }
             }

@@ -82,7 +82,8 @@ impl Reader {
         for (_, state, _) in &self.answers {
             let AcceptorState::Accepted { ballot, entry } = state else { continue };
             let is_vote = ballot.epoch == self.epoch || !rules.taken_over_is_no_vote();
-            if self.votes(*ballot) >= self.quorum && is_vote || !rules.finish_minority() {
+            let is_chosen = is_vote && self.votes(*ballot) >= self.quorum;
+            if is_chosen || !rules.finish_minority() {
                 return Verdict::Chosen(entry.clone());
             }
         }

@@ -1,53 +1,42 @@
-//! One node's state machine: inputs in, outputs out, and nothing else.
+//! One node's state machine: inputs in, outputs out, and no I/O.
 //!
-//! A [`Replica`] has no clock, no randomness, no disk and no network of its own: the time comes with each input,
-//! randomness from a seed, and all else goes through [`Input`] and [`Output`]. The same inputs give the same outputs, so
-//! a test runs thousands of schedules a second, and one that fails can be run again.
+//! A [`Replica`] has no clock, entropy, disk or network. The time comes with each input, randomness comes from a seed, and
+//! everything else goes through [`Input`] and [`Output`]. Equal inputs produce equal outputs, so a failing schedule of the
+//! simulation can be replayed.
 //!
-//! # How to drive it
+//! # Driving a replica
 //!
-//! 1. [`Replica::new`] with what the storage had loaded.
-//! 2. [`Replica::handle`] any number of inputs, as many as are there: what they cause becomes durable in one batch.
-//! 3. [`Replica::end_turn`], then take outputs from [`Replica::next_output`] until there are none, and carry them out.
-//! 4. Come back when something happens, at the latest at [`Replica::wake_at`], with [`Input::Tick`].
+//! 1. Call [`Replica::new`] with what the storage has loaded.
+//! 2. Pass all available inputs to [`Replica::handle`]. Their effects become durable in one batch.
+//! 3. Call [`Replica::end_turn`], then execute outputs from [`Replica::next_output`] until there are none.
+//! 4. Repeat from step 2 when something happens, or with [`Input::Tick`] at [`Replica::wake_at`].
 //!
-//! # The one invariant
+//! # The invariant
 //!
-//! **A seat's word counts, for other nodes and for this one, once what it says is durable.** The `outbox` keeps it:
-//! promises, votes and whatever else a seat says of its store are held back until the driver has confirmed, by
-//! [`Input::Persisted`], the batch that holds what they speak of. One batch is under way at a time; what happens meanwhile
-//! goes with the next.
+//! **An acceptor's reply counts, for other nodes and for this one, only once the state behind it is durable.** The outbox
+//! holds promises, votes and all other statements about the store until [`Input::Persisted`] confirms their batch. One
+//! batch is in progress at a time, and later changes join the next.
 //!
-//! # How it is built
+//! # Structure
 //!
-//! A replica is a row of machines. Each owns its state, and nobody else can reach into it. A method of a machine is handed
-//! whatever else it may touch: the `Context` (time, settings, randomness, timers, the outbox), the electorate,
-//! and other machines by name, so its signature says what it can change. What a machine wants of one that it was not
-//! handed, it leaves as an `Event`, which the `router` carries out before the next input.
+//! A replica is a set of components, each of which owns its state. A method or handler borrows the `Context` (time,
+//! settings, timers, outbox) and the other components that it needs, so its signature shows what it can change. To reach
+//! any other component it emits an `Event`, which is dispatched before the next input.
 //!
-//! | machine | subject |
+//! A directory does not import those above it in this table.
+//!
+//! | Directory | Responsibility |
 //! |---|---|
-//! | `router`, `events` | a message, a call or an event, handed to the machine that handles it |
-//! | `membership`, `bootstrap` | which cluster this is, who sits where, and how that is decided |
-//! | `peers` | links, greeting, addresses, and the electorate: who counts at this moment |
-//! | `registers` | all that is known of each key: acceptor, the attempt under way, who waits |
-//! | `takeover` | how a store comes to vote under a new roster |
-//! | `compat` | older protocol versions and store formats |
-//! | `waiting` | what a node does that waits for its seat |
-//! | `round_zero` | when this seat may propose without phase 1 |
-//! | `calls` | calls of the own handle: this node does them, or seats do |
-//! | `client` | requests of the own handle and of observers; calls that a node without a seat has seats do |
-//! | `watches` | who is notified of changes |
-//! | `catch_up` | learning what was missed |
-//! | `failure_detector` | which nodes are suspected, and how their sessions end; deadlines |
-//! | `sessions`, `mailboxes`, `pacing` | the node's own sessions; messages to them and to those of others; flow control |
-//! | `pause`, `backup` | a moment in which nothing is decided, and what all keys hold then |
-//! | `compaction` | when the names of vacant keys can be forgotten |
-//! | `store`, `outbox`, `timers` | batches; what may leave when; what is due when |
-//! | `contents` | what stores hold that no node has open |
-//! | `page`, `parts` | the size of a page of a long transfer; messages that are too long for one frame |
-//! | `status` | what is published of the cluster |
-//! | `digest` | what a model check has to know |
+//! | `dispatch` | Routes inputs, messages, timers and events to the components |
+//! | `maintenance` | Pauses, backups, compaction |
+//! | `reconfig` | Bootstrap, state transfer, waiting for a seat |
+//! | `liveness` | Sessions, the failure detector, mailboxes |
+//! | `client` | Local and remote requests, listings, watches, status |
+//! | `durability` | The store and its batches, catching up, permission to use round 0 |
+//! | `registers` | Paxos for each key: the acceptor's state and the current attempt |
+//! | `peers` | Links, greetings, membership, and which seats currently count |
+//! | `runtime` | The `Context`, inputs and outputs, the outbox, timers |
+//! | `compat` | Older protocol versions and store formats |
 
 mod client;
 mod compat;
@@ -65,25 +54,23 @@ use std::time::Duration;
 
 use crate::random::Random;
 use crate::rules::Rules;
-use crate::settings::Settings;
 use crate::storage::Loaded;
 use crate::timer::Moment;
 use crate::types::{Counters, Epoch, Error, Round, Seat, StoreId};
-use crate::wire::Message;
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
-use durability::{CatchUp, RoundZero, Store};
+use durability::{CatchUp, Expected, RoundZero, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
 use liveness::{FailureDetector, Mailboxes, Sessions};
 use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
-use reconfig::{Gathering, Snapshots, Takeover, Waiting};
+use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
 pub(crate) use runtime::Liveness;
-use runtime::{Context, Event, Origin, Outbox, Timer, Timers};
+use runtime::{Context, Outbox, Timers};
 pub use runtime::{Input, Output, Setup};
 
 /// One node: see the [module](self).
@@ -91,8 +78,8 @@ pub use runtime::{Input, Output, Setup};
 pub struct Replica {
     cx: Context,
     membership: Membership,
-    gathering: Gathering,
-    waiting: Waiting,
+    bootstrapper: Bootstrapper,
+    spare: Spare,
     peers: Peers,
     store: Store,
     registers: Registers,
@@ -104,7 +91,7 @@ pub struct Replica {
     sessions: Sessions,
     mailboxes: Mailboxes,
     watches: Watches,
-    takeover: Takeover,
+    transfer: StateTransfer,
     snapshots: Snapshots,
     pause: Pause,
     backups: Backups,
@@ -144,7 +131,7 @@ impl Replica {
         let (store, mut registers) = match (seat, &cluster) {
             (None, _) => (Store::observer(&mut random), Registers::new(String::new(), 0)),
             (Some(seat), Some(cluster)) => {
-                Store::load(rules, (cluster, cluster_size, seat), loaded, &mut random)?
+                Store::load(rules, Expected { cluster, cluster_size, seat }, loaded, &mut random)?
             }
             (Some(_), None) => return Err(Error::invalid("a node with a seat needs the cluster's name")),
         };
@@ -176,11 +163,11 @@ impl Replica {
             settings,
         };
         let mut replica = Self {
-            takeover: Takeover::recalled(&membership, &cx.me),
+            transfer: StateTransfer::recalled(&membership, &cx.me),
             snapshots: Snapshots::default(),
             membership,
-            gathering: Gathering::default(),
-            waiting: Waiting::default(),
+            bootstrapper: Bootstrapper::default(),
+            spare: Spare::default(),
             peers: Peers::default(),
             store,
             registers,
@@ -200,10 +187,10 @@ impl Replica {
             cx,
         };
         if replica.store.was_bound(replica.membership.epoch()) && rules.persist_bound() {
-            replica.pause.recall_bound(&mut replica.registers);
+            replica.pause.restore_frozen(&mut replica.registers);
         }
         replica.peers.review(&mut replica.cx, &replica.membership);
-        replica.review_vote();
+        replica.publish_vote();
         Ok(replica)
     }
 
@@ -215,59 +202,22 @@ impl Replica {
         if self.stopped.is_some() {
             return self.handle_stopped(input);
         }
-        if self.cx.started.is_none() {
-            self.begin();
-        } else if self.cx.now >= before.saturating_add(stood_still(&self.cx.settings)) {
-            // Nothing was heard because nobody was listening.
-            self.detector.restart_grace(&self.cx);
-            self.peers.restart_silence(&self.cx);
-            self.waiting.restart();
-        }
-        self.sessions.check_suspension(&mut self.cx);
-        self.take_in(input);
+        self.check_clock(before);
+        self.dispatch(input);
         if self.stopped.is_some() {
-            return; // It asks nobody any more, and answers nothing that no batch will make durable.
+            return; // From here on it sends no query, and no reply that would need another batch.
         }
-        self.settle();
+        self.process_events();
         self.hand_over_calls();
-        self.ring();
-        self.settle();
-        self.publish();
-        debug_assert!(self.cx.events.is_empty(), "events never outlive the input that caused them");
-    }
-
-    fn take_in(&mut self, input: Input) {
-        let cx = &mut self.cx;
-        match input {
-            Input::LinkUp { link, dialed, attested, addresses } => {
-                self.peers.link_up(cx, &self.membership, link, (dialed, attested), addresses);
-            }
-            Input::LinkDown { link, gone } => self.peers.link_down(cx, &self.membership, link, gone),
-            Input::Left { incarnation } => cx.emit(Event::Left(incarnation)),
-            Input::Frame { link, bytes } => self.handle_frame(link, &bytes),
-            Input::Refused { reason } => self.peers.refused_by(cx, &self.membership, reason, false),
-            Input::Persisted => self.persisted(),
-            Input::PersistFailed { why } => self.stop(Error::Storage { why }),
-            Input::Call { call, op, timeout } => self.handle_call(call, op, timeout),
-            Input::Cancel { call } => {
-                let (registers, watches) = (&mut self.registers, &mut self.watches);
-                self.requests.cancel(cx, registers, watches, Origin::Own(call));
-                self.remote.cancel(cx, call);
-                self.sessions.cancel(cx, call);
-                self.mailboxes.cancel(cx, Origin::Own(call));
-            }
-            Input::OpenSession { call, timeout } => {
-                self.sessions.open(cx, self.peers.electorate(), self.registers.records(), call, timeout);
-            }
-            Input::CloseSession { n } => self.sessions.close(cx, n),
-            Input::Tick => {}
-            Input::Leave => {
-                self.sessions.end_all(cx);
-                self.mailboxes.close_ended(cx, &self.sessions);
-                self.peers.say_goodbye(cx);
-                self.stop(Error::Closed);
-            }
+        self.fire_timers();
+        self.process_events();
+        if self.publish_status() {
+            self.check_quorum();
         }
+        self.advance();
+        self.publish();
+        self.process_events();
+        debug_assert!(self.cx.events.is_empty(), "events never outlive the input that caused them");
     }
 
     /// Ends a turn: what was caused since the last one is now in the outputs, as far as it may leave.
@@ -286,15 +236,8 @@ impl Replica {
             if to_self.is_empty() {
                 return;
             }
-            self.hear_self(to_self);
-            self.settle();
-        }
-    }
-
-    /// What this seat says is durable, and counts here as it does elsewhere.
-    fn hear_self(&mut self, words: Vec<Message>) {
-        if self.stopped.is_none() {
-            self.cx.events.extend(words.into_iter().map(Event::ToSelf));
+            self.deliver_to_self(to_self);
+            self.process_events();
         }
     }
 
@@ -333,92 +276,4 @@ impl Replica {
     pub fn addresses(&self, store: StoreId) -> Vec<String> {
         self.peers.addresses_of(store)
     }
-
-    /// The first input has come.
-    fn begin(&mut self) {
-        let cx = &mut self.cx;
-        cx.started = Some(cx.now);
-        self.detector.restart_grace(cx);
-        cx.timers.set(cx.after(cx.settings.heartbeat), Timer::Ping);
-        if cx.me.seat.is_some() {
-            cx.timers.set(cx.after(cx.settings.look_every()), Timer::CheckLeases);
-        }
-    }
-
-    /// Does what is due, and finishes what was accepted here long ago.
-    fn ring(&mut self) {
-        while let Some(timer) = self.cx.timers.take_due(self.cx.now) {
-            self.handle_timer(timer);
-        }
-        self.registers.proposer(&mut self.cx, self.peers.electorate()).retry_due();
-        self.registers.finish_undecided(&self.cx, self.peers.electorate());
-    }
-
-    /// Carries out what machines want of one another, and moves every key on that has news, until nothing is left to do.
-    fn settle(&mut self) {
-        loop {
-            if let Some(event) = self.cx.events.pop_front() {
-                self.handle_event(event);
-            } else if let Some(slot) = self.registers.attempts.take_woken() {
-                self.registers.proposer(&mut self.cx, self.peers.electorate()).advance(slot);
-            } else {
-                return;
-            }
-        }
-    }
-
-    /// Publishes what has changed: the status, keys that are watched, sessions.
-    fn publish(&mut self) {
-        self.review_vote();
-        if self.peers.take_changed() {
-            let quorum_came = self.status.publish(&mut self.cx, &self.membership, &self.peers);
-            self.detector.set_quorum(self.status.has_quorum());
-            if quorum_came {
-                self.detector.restart_grace(&self.cx);
-                self.registers.wake_all();
-                self.settle();
-            }
-        }
-        self.take_over();
-        let known = (&mut self.store, self.membership.epoch(), &self.catch_up);
-        self.pause.consider(&mut self.cx, &mut self.registers, known);
-        self.backups.check(&mut self.cx, self.peers.electorate(), &self.registers, &self.catch_up);
-        let known = (&self.membership, self.peers.electorate());
-        self.compaction.check(&mut self.cx, known, &mut self.registers, &self.catch_up);
-        if self.round_zero.check(&self.cx, self.peers.electorate(), &self.catch_up) {
-            self.registers.attempts.allow_round_zero();
-        }
-        self.watches.notify_all(&mut self.cx, &mut self.registers);
-        self.sessions.publish(&mut self.cx);
-        self.mailboxes.close_ended(&mut self.cx, &self.sessions);
-        self.settle();
-    }
-
-    /// The batch that was under way is durable.
-    fn persisted(&mut self) {
-        if self.membership.persisted() {
-            // No peer counts this seat's word before it has heard in which cluster that is: neither a seat nor an
-            // observer, whose calls are spread over all seats that it is linked to, and which must not be told of two
-            // clusters. So this leaves before the votes and the responses of that batch.
-            for link in self.peers.links() {
-                self.peers.say_hello(&mut self.cx, &self.membership, link);
-            }
-            self.cx.outbox.flush_free();
-            self.peers.review(&mut self.cx, &self.membership);
-            self.registers.wake_all();
-        }
-        if !self.cx.outbox.is_open() {
-            self.peers.mark_changed(); // Peers count towards the quorum from now on.
-        }
-        let to_self = self.cx.outbox.persisted();
-        self.hear_self(to_self);
-    }
-}
-
-/// A time without any input that shows that this process stood still: longer than it ever waits to check leases, and
-/// shorter than would make it think that another node is silent.
-fn stood_still(settings: &Settings) -> Duration {
-    let Settings { peer_timeout, session_grace, heartbeat, .. } = *settings;
-    let short = if session_grace.is_zero() { peer_timeout } else { peer_timeout.min(session_grace) };
-    (short / 2).max(settings.look_every() * 2).max(heartbeat.saturating_add(heartbeat / 4))
 }

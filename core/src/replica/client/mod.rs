@@ -14,6 +14,6 @@ mod requests;
 pub(crate) mod status;
 mod watches;
 
-pub(crate) use remote::{Remote, is_local};
-pub(crate) use requests::{Requests, respond, timer_of};
+pub(crate) use remote::{Remote, Response, is_local};
+pub(crate) use requests::{Request, Requests, respond, timer_of};
 pub(crate) use watches::Watches;

@@ -118,6 +118,15 @@ impl Default for Remote {
     }
 }
 
+/// A [`Message::Response`], and where it came from.
+pub(crate) struct Response {
+    pub(crate) link: LinkId,
+    pub(crate) number: u64,
+    pub(crate) outcome: Outcome,
+    /// Whether the peer is known to be a seat of this node's cluster.
+    pub(crate) is_from_cluster: bool,
+}
+
 impl Remote {
     /// Has a seat do something.
     pub(crate) fn call(
@@ -251,18 +260,16 @@ impl Remote {
         }
     }
 
-    /// A seat has answered. `counts` is whether what it says of its cluster counts here.
+    /// A seat has answered.
     pub(crate) fn handle_response(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
-        (link, counts): (LinkId, bool),
-        number: u64,
-        outcome: Outcome,
+        Response { link, number, outcome, is_from_cluster }: Response,
     ) {
         let Some(id) = self.by_number.get(&number).copied() else { return };
         let Some(call) = self.calls.get_mut(&id) else { return };
-        if call.is_of_cluster(&outcome) && !counts {
+        if call.is_of_cluster(&outcome) && !is_from_cluster {
             return; // This is how it is in another cluster, perhaps.
         }
         if let Outcome::Moved { generation } = &outcome {

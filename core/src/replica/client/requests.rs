@@ -16,6 +16,13 @@ use crate::wire::{Cursor, Message, Op, Outcome, Version};
 /// How many leases one entry may have.
 const LEASES: usize = 16;
 
+/// A request of this node's own handle, or of an observer.
+pub(crate) struct Request {
+    pub(crate) origin: Origin,
+    pub(crate) op: Op,
+    pub(crate) timeout: Option<Duration>,
+}
+
 /// What has to be done for an operation.
 enum Action {
     /// Something has to be decided.
@@ -45,15 +52,14 @@ enum Waiting {
 }
 
 impl Requests {
-    /// A seat is asked for something.
-    pub(crate) fn request(
+    /// Validates a request and starts to execute it.
+    pub(crate) fn start(
         &mut self,
         cx: &mut Context,
         electorate: &Electorate,
-        (registers, watches): (&mut Registers, &mut Watches),
-        origin: Origin,
-        op: Op,
-        timeout: Option<Duration>,
+        registers: &mut Registers,
+        watches: &mut Watches,
+        Request { origin, op, timeout }: Request,
     ) {
         if self.waiting.contains_key(&origin) {
             return; // a repetition of what is being done
@@ -79,7 +85,7 @@ impl Requests {
             }
             Action::WatchMany(bucket, prefix, after) => {
                 self.waiting.insert(origin, Waiting::Bucket(bucket.clone()));
-                watches.watch_many(cx, registers, origin, (&bucket, prefix), after);
+                watches.watch_many(cx, registers, origin, &bucket, prefix, after);
             }
             Action::Backup => {
                 self.waiting.insert(origin, Waiting::Backup);

@@ -1,54 +1,22 @@
 //! How the cluster is, as this node sees it: which seats are up, and whether they are a quorum.
 
-use crate::replica::Replica;
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::runtime::{Context, Output};
 use crate::sorted::Gather;
-use crate::types::{Counters, Seat, SeatState, SeatStatus, Status};
+use crate::types::{Seat, SeatState, SeatStatus, Status};
 
-impl Replica {
-    /// Passes on whether this seat can vote, for the status here and at its peers.
-    pub(crate) fn review_vote(&mut self) {
-        let can_vote = self.peers.electorate().may_vote() && !self.pause.is_bound();
-        self.peers.set_can_vote(&mut self.cx, can_vote);
-    }
-
-    /// Counts of the work of this node, but for its batches.
-    pub fn counters(&self) -> Counters {
-        Counters {
-            waiting: self.requests.waiting() as u64,
-            keys: self.registers.records().len() as u64,
-            vacant: self.registers.sweep.vacant() as u64,
-            leases: self.registers.table.leases.len() as u64,
-            missed: self.catch_up.missed() as u64,
-            ..self.cx.counters
-        }
-    }
-}
-
-/// The status that was published last.
+/// The status that was last published.
 #[derive(Clone, Default)]
-pub(crate) struct Published {
-    status: Option<Status>,
-    /// Whether a quorum of seats was linked then. The status also requires that they can vote.
-    had_quorum: bool,
-}
+pub(crate) struct Published(Option<Status>);
 
 impl Published {
-    /// Publishes the status if it has changed. Returns true if a quorum of seats is linked, and was not before.
-    pub(crate) fn publish(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) -> bool {
+    /// Publishes the status if it has changed.
+    pub(crate) fn publish(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
         let status = current(cx, membership, peers);
-        if self.status.as_ref() != Some(&status) {
+        if self.0.as_ref() != Some(&status) {
             cx.outbox.output(Output::Status(status.clone()));
-            self.status = Some(status);
+            self.0 = Some(status);
         }
-        let has_quorum = peers.electorate().has_quorum() && !membership.waits(cx.rules, &cx.me);
-        !std::mem::replace(&mut self.had_quorum, has_quorum) && has_quorum
-    }
-
-    /// Whether a quorum of seats was linked when the status was published.
-    pub(crate) fn has_quorum(&self) -> bool {
-        self.had_quorum
     }
 }
 

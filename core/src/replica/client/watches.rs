@@ -85,7 +85,8 @@ impl Watches {
         cx: &mut Context,
         registers: &Registers,
         origin: Origin,
-        (bucket, prefix): (&Bucket, String),
+        bucket: &Bucket,
+        prefix: String,
         after: Option<Cursor>,
     ) {
         // What another seat, or an earlier start of this one, has counted says nothing here.

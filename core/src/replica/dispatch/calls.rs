@@ -1,37 +1,40 @@
-//! Calls of the own handle: this node does them, or seats do.
+//! Client requests: this node executes them, or sends them to a seat.
 
 use std::time::Duration;
 
 use crate::replica::Replica;
+use crate::replica::client::{self, Request, status};
+use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::CallId;
-use crate::wire::Op;
+use crate::types::{CallId, Error};
+use crate::wire::{Op, Outcome};
 
 impl Replica {
-    /// Whether calls of the own handle are for other nodes to do: this one has no seat, waits for it, or has yet to copy what there is.
-    pub(crate) fn asks_seats(&self) -> bool {
+    /// Whether this node sends its calls to other seats: it has no seat, waits for one, or is still catching up.
+    pub(super) fn asks_seats(&self) -> bool {
         let (membership, me) = (&self.membership, &self.cx.me);
         me.seat.is_none() || !membership.may_found() && (!membership.is_member(me) || membership.copies(me))
     }
 
-    /// The own handle asks for something.
-    pub(crate) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
-        let is_seat = self.cx.me.seat.is_some();
-        if !self.asks_seats() || is_seat && matches!(op, Op::Status {}) {
-            let early = self.membership.may_found().then(|| op.clone());
-            self.handle_request(Origin::Own(call), op, timeout);
+    /// A call of this node's own handle.
+    pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
+        let is_local = !self.asks_seats() || self.cx.me.seat.is_some() && matches!(op, Op::Status {});
+        let request = Request { origin: Origin::Own(call), op, timeout };
+        if is_local {
+            let early = self.membership.may_found().then(|| request.op.clone());
+            self.handle_request(request);
             early.into_iter().for_each(|op| self.requests.note_early(&self.cx, call, op, timeout));
-        } else if let Some(op) = self.handle_mail(Origin::Own(call), op, timeout) {
-            self.remote.call(&mut self.cx, self.peers.electorate(), call, op, timeout);
+        } else if let Some(request) = self.handle_mail(request) {
+            self.remote.call(&mut self.cx, self.peers.electorate(), call, request.op, timeout);
         }
     }
 
-    /// Calls go to the seats or come back from them, where it turns out who is to do them.
-    pub(crate) fn hand_over_calls(&mut self) {
+    /// Moves pending calls between this node and other seats when its role changes.
+    pub(in crate::replica) fn hand_over_calls(&mut self) {
         if !self.membership.may_found() {
             let (asks_seats, early) = (self.asks_seats(), self.requests.take_early());
             for (call, (op, deadline)) in early.into_iter().filter(|_| asks_seats) {
-                // It has had no effect yet: a node in no cluster proposes nothing of it.
+                // The call has had no effect yet, because a node proposes nothing until it is in a cluster.
                 let (cx, registers) = (&mut self.cx, &mut self.registers);
                 self.requests.cancel(cx, registers, &mut self.watches, Origin::Own(call));
                 let timeout = deadline.map(|at| at.saturating_sub(cx.now));
@@ -41,8 +44,50 @@ impl Replica {
         let electorate = self.peers.electorate();
         if electorate.may_vote() && electorate.claimants().is_empty() {
             for (call, op, timeout) in self.remote.take_back(&mut self.cx) {
-                self.handle_request(Origin::Own(call), op, timeout);
+                self.handle_request(Request { origin: Origin::Own(call), op, timeout });
             }
         }
+    }
+
+    /// A request that this node is to execute, for its own handle or for an observer.
+    pub(super) fn handle_request(&mut self, request: Request) {
+        let Some(request) = self.handle_mail(request) else { return };
+        let (cx, origin) = (&mut self.cx, request.origin);
+        if matches!(request.op, Op::Status {}) && cx.me.seat.is_some() {
+            let status = status::current(cx, &self.membership, &self.peers);
+            return client::respond(cx, origin, Outcome::Status { status });
+        }
+        if let Origin::Observer(link, _) = origin {
+            if self.membership.waits(cx.rules, &cx.me) {
+                let why =
+                    "this node is waiting for a seat and cannot serve requests: use another node".into();
+                return client::respond(cx, origin, Outcome::Failed { error: Error::Refused { why } });
+            }
+            if !client::is_local(&request.op) {
+                self.peers.say_copying(cx, &self.membership, link);
+            }
+        }
+        if let Op::Backup { number: Some(number), after } = &request.op {
+            let page = self.backups.page(cx, *number, after.as_ref());
+            return client::respond(cx, origin, page);
+        }
+        self.requests.start(cx, self.peers.electorate(), &mut self.registers, &mut self.watches, request);
+    }
+
+    /// Executes a request about messages between members. Returns any other request.
+    fn handle_mail(&mut self, Request { origin, op, timeout }: Request) -> Option<Request> {
+        let (cx, sessions) = (&mut self.cx, &self.sessions);
+        match (op, origin) {
+            (Op::Send { mail }, _) => {
+                let outgoing = Outgoing { origin, mail, timeout };
+                self.mailboxes.send(cx, &self.peers, sessions, self.registers.records(), outgoing);
+            }
+            (Op::Receive { n }, Origin::Own(_)) => self.mailboxes.receive(cx, sessions, origin, n),
+            (Op::Answer { number, value }, Origin::Own(_)) => {
+                self.mailboxes.answer(cx, origin, number, value)
+            }
+            (op, _) => return Some(Request { origin, op, timeout }),
+        }
+        None
     }
 }

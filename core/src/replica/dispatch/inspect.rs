@@ -10,9 +10,9 @@ use std::hash::{Hash, Hasher};
 use crate::paxos::Acceptor;
 use crate::random::Random;
 use crate::replica::Replica;
-use crate::replica::runtime::Context;
+use crate::replica::runtime::{Context, Liveness};
 use crate::transport::LinkId;
-use crate::types::{ClusterId, Generation, Incarnation, KeyId};
+use crate::types::{ClusterId, Counters, Generation, Incarnation, KeyId};
 use crate::wire::Hello;
 
 /// For checks from outside: the model check, the simulation, tools.
@@ -26,23 +26,24 @@ impl Replica {
             registers,
             round_zero,
             detector,
-            status,
             stopped,
             // The same for ever in one world.
             membership: _,
-            gathering: _,
-            waiting: _,
+            bootstrapper: _,
+            spare: _,
             store: _,
             // Heartbeats, sessions of its own and messages to them: no time passes for them.
             sessions: _,
             mailboxes: _,
             catch_up: _,
-            takeover: _,
+            transfer: _,
             snapshots: _,
             // Nobody makes backups, and few names are vacant.
             pause: _,
             backups: _,
             compaction: _,
+            // It follows from the rest.
+            status: _,
             // They follow the attempts, which name their requests.
             requests: _,
             // Nobody watches, and observers have worlds of their own.
@@ -76,7 +77,23 @@ impl Replica {
         peers.links().hash(hasher);
         detector.digest(hasher);
         round_zero.digest(hasher);
-        (round, query, stopped.is_some(), status.has_quorum()).hash(hasher);
+        (round, query, stopped.is_some(), detector.has_quorum()).hash(hasher);
+    }
+
+    /// Counts of the work of this node, but for its batches.
+    pub fn counters(&self) -> Counters {
+        Counters {
+            waiting: self.requests.waiting() as u64,
+            keys: self.registers.records().len() as u64,
+            vacant: self.registers.sweep.vacant() as u64,
+            leases: self.registers.table.leases.len() as u64,
+            missed: self.catch_up.missed() as u64,
+            ..self.cx.counters
+        }
+    }
+
+    pub(crate) fn liveness(&self) -> Liveness {
+        self.sessions.liveness()
     }
 
     /// From here on randomness comes from this.

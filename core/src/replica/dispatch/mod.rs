@@ -1,7 +1,110 @@
 //! Routes inputs, messages, timers and events to the components.
+//!
+//! Only this module and its parent see all components. It decides who may send what, and which components an event
+//! concerns. The protocol's logic is in the components.
+//!
+//! | Module | Routes |
+//! |---|---|
+//! | `frames` | Frames, and the messages that any peer may send |
+//! | `seats` | The messages that only a seat may send |
+//! | `calls` | Client requests |
+//! | `timers` | Expired timers |
+//! | `events` | Events that components emit for one another |
+//! | `progress` | The checks after each input, and what is published |
+//! | `stopping` | Shutdown, and inputs that arrive afterwards |
+//! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
 mod calls;
 mod events;
+mod frames;
 mod inspect;
-mod router;
+mod progress;
+mod seats;
 mod stopping;
+mod timers;
+
+use super::Replica;
+use super::peers::NewLink;
+use super::reconfig::TransferHandler;
+use super::runtime::{Event, Input, Origin};
+use crate::types::Error;
+use crate::wire::Message;
+
+impl Replica {
+    pub(super) fn dispatch(&mut self, input: Input) {
+        let cx = &mut self.cx;
+        match input {
+            Input::LinkUp { link, dialed, attested, addresses } => {
+                self.peers.link_up(cx, &self.membership, NewLink { link, dialed, attested, addresses });
+            }
+            Input::LinkDown { link, gone } => self.peers.link_down(cx, &self.membership, link, gone),
+            Input::Left { incarnation } => cx.emit(Event::Left(incarnation)),
+            Input::Frame { link, bytes } => self.handle_frame(link, &bytes),
+            Input::Refused { reason } => self.peers.refused_by(cx, &self.membership, reason, false),
+            Input::Persisted => self.handle_persisted(),
+            Input::PersistFailed { why } => self.stop(Error::Storage { why }),
+            Input::Call { call, op, timeout } => self.handle_call(call, op, timeout),
+            Input::Cancel { call } => {
+                let (registers, watches) = (&mut self.registers, &mut self.watches);
+                self.requests.cancel(cx, registers, watches, Origin::Own(call));
+                self.remote.cancel(cx, call);
+                self.sessions.cancel(cx, call);
+                self.mailboxes.cancel(cx, Origin::Own(call));
+            }
+            Input::OpenSession { call, timeout } => {
+                self.sessions.open(cx, self.peers.electorate(), self.registers.records(), call, timeout);
+            }
+            Input::CloseSession { n } => self.sessions.close(cx, n),
+            Input::Tick => {}
+            Input::Leave => {
+                self.sessions.end_all(cx);
+                self.mailboxes.close_ended(cx, &self.sessions);
+                self.peers.say_goodbye(cx);
+                self.stop(Error::Closed);
+            }
+        }
+    }
+
+    /// Handles events and advances woken attempts until none is left. Events go first.
+    pub(super) fn process_events(&mut self) {
+        loop {
+            if let Some(event) = self.cx.events.pop_front() {
+                self.handle_event(event);
+            } else if let Some(slot) = self.registers.attempts.take_woken() {
+                self.registers.proposer(&mut self.cx, self.peers.electorate()).advance(slot);
+            } else {
+                return;
+            }
+        }
+    }
+
+    /// Queues this seat's replies to itself, which are now durable and count like those of other seats.
+    pub(super) fn deliver_to_self(&mut self, messages: Vec<Message>) {
+        if self.stopped.is_none() {
+            self.cx.events.extend(messages.into_iter().map(Event::ToSelf));
+        }
+    }
+
+    fn handle_persisted(&mut self) {
+        if self.membership.persisted() {
+            // The batch had the bootstrap. Peers ignore this seat's votes and responses until a Hello has named its
+            // cluster, so that Hello must leave before the messages that waited for the batch.
+            for link in self.peers.links() {
+                self.peers.say_hello(&mut self.cx, &self.membership, link);
+            }
+            self.cx.outbox.flush_free();
+            self.peers.review(&mut self.cx, &self.membership);
+            self.registers.wake_all();
+        }
+        if !self.cx.outbox.is_open() {
+            self.peers.mark_changed(); // Peers count towards the quorum from now on.
+        }
+        let to_self = self.cx.outbox.persisted();
+        self.deliver_to_self(to_self);
+    }
+
+    fn transfer_handler(&mut self) -> TransferHandler<'_> {
+        let Self { cx, transfer, snapshots, registers, membership, peers, .. } = self;
+        TransferHandler { cx, transfer, snapshots, registers, membership, peers }
+    }
+}

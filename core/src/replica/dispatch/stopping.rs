@@ -8,7 +8,7 @@ use crate::wire::Outcome;
 
 impl Replica {
     /// All calls of the own handle fail.
-    pub(crate) fn fail_all(&mut self, error: &Error) {
+    pub(super) fn fail_all(&mut self, error: &Error) {
         let (cx, registers, watches) = (&mut self.cx, &mut self.registers, &mut self.watches);
         self.requests.fail_all(cx, registers, watches, error);
         self.remote.fail_all(cx, error);
@@ -16,7 +16,7 @@ impl Replica {
     }
 
     /// Stops for good: calls fail, links close.
-    pub(crate) fn stop(&mut self, error: Error) {
+    pub(super) fn stop(&mut self, error: Error) {
         let leaving = error == Error::Closed;
         // Before any other node is told: whoever holds something must stop before another can start.
         self.sessions.end_all(&mut self.cx);
@@ -34,7 +34,7 @@ impl Replica {
         self.stopped = Some(error);
     }
 
-    pub(crate) fn handle_stopped(&mut self, input: Input) {
+    pub(in crate::replica) fn handle_stopped(&mut self, input: Input) {
         let outbox = &mut self.cx.outbox;
         let error = self.stopped.clone().unwrap_or(Error::Closed);
         match input {

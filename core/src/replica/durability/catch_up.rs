@@ -25,6 +25,22 @@ pub(crate) struct CatchUp {
     caught_up: Map<StoreId, u64>,
 }
 
+/// How much a store had learned at some moment.
+#[derive(Clone, Copy, Hash)]
+pub(crate) struct Progress {
+    pub(crate) store: StoreId,
+    /// The number of its last change.
+    pub(crate) learned: u64,
+}
+
+/// The list of decisions in a [`Message::LearnedPage`].
+pub(crate) struct DecisionPage {
+    pub(crate) after: u64,
+    pub(crate) upto: u64,
+    pub(crate) more: bool,
+    pub(crate) items: Vec<Decision>,
+}
+
 #[derive(Clone)]
 struct Pull {
     /// When something came of it last.
@@ -88,6 +104,11 @@ impl CatchUp {
         learned == 0 || self.caught_up.get(&store).is_some_and(|upto| *upto >= learned)
     }
 
+    /// Like [`has_caught_up`](Self::has_caught_up), where the store may be this one.
+    pub(crate) fn knows(&self, cx: &Context, Progress { store, learned }: Progress) -> bool {
+        store == cx.me.store || self.has_caught_up(store, learned)
+    }
+
     /// Whether anything is being pulled.
     pub(crate) fn is_busy(&self) -> bool {
         !self.pulls.is_empty()
@@ -111,10 +132,10 @@ impl CatchUp {
     pub(crate) fn handle_page(
         &mut self,
         cx: &mut Context,
-        (store, records): (&mut Store, &Records),
+        store: &mut Store,
+        records: &Records,
         link: LinkId,
-        (after, upto, more): (u64, u64, bool),
-        items: Vec<Decision>,
+        DecisionPage { after, upto, more, items }: DecisionPage,
     ) {
         let Some(pull) = self.pulls.get_mut(&link) else { return };
         // A late or repeated page is the reply to an earlier pull.
@@ -211,7 +232,13 @@ mod tests {
         let id = KeyId::new(Bucket::default(), Key::new("key").unwrap());
         let register = Register { id: id.clone(), generation: Generation(0) };
         let items = vec![Decision { register: register.clone(), bytes: 1 }];
-        catch_up.handle_page(&mut cx, (&mut store, registers.records()), link, (0, 7, false), items);
+        catch_up.handle_page(
+            &mut cx,
+            &mut store,
+            registers.records(),
+            link,
+            DecisionPage { after: 0, upto: 7, more: false, items },
+        );
         let fetch = Message::Fetch { registers: vec![register.clone()] };
         assert_eq!(cx.take_sent(), [(link, fetch)]);
         assert_eq!(store.seen(claim.store), 0, "a crash now must fetch it again");
@@ -331,7 +358,13 @@ mod tests {
                 removes.iter().for_each(|key| drop(self.disk.remove(key)));
             }
             registers.learner(cx).merge_ended(&ended);
-            catch_up.handle_page(cx, (store, registers.records()), LINK, (after, upto, more), items);
+            catch_up.handle_page(
+                cx,
+                store,
+                registers.records(),
+                LINK,
+                DecisionPage { after, upto, more, items },
+            );
             self.fetch();
         }
 

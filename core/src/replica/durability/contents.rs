@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tracing::warn;
 
-use super::store::{Meta, Store, epoch_record, stored_acceptor};
+use super::store::{Expected, Meta, Store, epoch_record, stored_acceptor};
 use crate::codec::encode;
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::random::Random;
@@ -68,8 +68,9 @@ impl Contents {
         };
         let rows = records.iter().filter_map(stored_acceptor).collect();
         let loaded = Loaded { records, ..Loaded::default() };
+        let expected = Expected { cluster: &meta.cluster, cluster_size: None, seat };
         let (store, registers) =
-            Store::load(Rules::default(), (&meta.cluster, None, seat), loaded, &mut Random::new([0; 32], 0))?;
+            Store::load(Rules::default(), expected, loaded, &mut Random::new([0; 32], 0))?;
         let mut membership = Membership::new(Some(meta.cluster.clone()), None);
         let floor = membership.recall(
             Rules::default(),

@@ -16,5 +16,5 @@ pub(crate) use catch_up::CatchUp;
 #[allow(deprecated)]
 pub use contents::{Contents, new_store, new_store_at};
 pub(crate) use round_zero::RoundZero;
-pub(crate) use store::Store;
+pub(crate) use store::{Expected, Store};
 pub use store::{stored_acceptor, stored_epoch, stored_key};

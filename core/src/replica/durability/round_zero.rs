@@ -5,20 +5,20 @@
 
 use std::hash::{Hash, Hasher};
 
-use super::catch_up::CatchUp;
+use super::catch_up::{CatchUp, Progress};
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::Context;
 use crate::sorted::Map;
 use crate::transport::LinkId;
-use crate::types::{Opening, Seat, StoreId};
+use crate::types::{Opening, Seat};
 use crate::wire::Message;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct RoundZero {
     /// Seats that have fenced off the earlier openings: their stores, and up to where this seat has to catch up with them.
-    fenced: Map<Seat, (StoreId, u64)>,
+    fenced: Map<Seat, Progress>,
     /// The number of the last query before this epoch. Fences hold for one epoch, so replies up to it do not count.
     last_stale_query: u64,
     is_allowed: bool,
@@ -31,7 +31,7 @@ impl RoundZero {
     }
 
     /// The roster has changed: who fenced what off before is of no use any more.
-    pub(crate) fn begin_anew(&mut self, cx: &Context) {
+    pub(crate) fn start_epoch(&mut self, cx: &Context) {
         self.last_stale_query = cx.query;
         self.fenced = Map::new();
     }
@@ -49,9 +49,9 @@ impl RoundZero {
     }
 
     /// A seat has fenced off the openings before that.
-    pub(crate) fn record(&mut self, cx: &Context, seat: Seat, store: StoreId, query: QueryId, learned: u64) {
+    pub(crate) fn record(&mut self, cx: &Context, seat: Seat, query: QueryId, progress: Progress) {
         if query.opening == cx.me.opening && query.number > self.last_stale_query {
-            self.fenced.insert(seat, (store, learned));
+            self.fenced.insert(seat, progress);
         }
     }
 
@@ -60,7 +60,7 @@ impl RoundZero {
         if self.is_allowed || cx.me.seat.is_none() {
             return false;
         }
-        let caught_up = |(store, learned): &&(StoreId, u64)| {
+        let caught_up = |Progress { store, learned }: &&Progress| {
             catch_up.has_caught_up(*store, *learned) || !cx.rules.catch_up_with_fence()
         };
         let seats = 1 + self.fenced.values().filter(caught_up).count();
@@ -77,6 +77,7 @@ mod tests {
     #[cfg(feature = "broken-rules")]
     use crate::rules::Rule;
     use crate::rules::Rules;
+    use crate::types::StoreId;
 
     #[test]
     fn after_a_restart_round_0_takes_a_quorum_of_fences_and_catching_up_with_it() {
@@ -85,8 +86,18 @@ mod tests {
             (cx.me.opening, cx.rules) = (Opening(2), rules);
             if let Some(learned) = fence {
                 let (seat, store) = (Seat::new(2).unwrap(), StoreId([2; 16]));
-                round_zero.record(&cx, seat, store, QueryId { opening: Opening(1), number: 1 }, 0);
-                round_zero.record(&cx, seat, store, QueryId { opening: Opening(2), number: 1 }, learned);
+                round_zero.record(
+                    &cx,
+                    seat,
+                    QueryId { opening: Opening(1), number: 1 },
+                    Progress { store, learned: 0 },
+                );
+                round_zero.record(
+                    &cx,
+                    seat,
+                    QueryId { opening: Opening(2), number: 1 },
+                    Progress { store, learned },
+                );
             }
             round_zero.check(&cx, &Electorate::of_three(), &CatchUp::default())
         };
@@ -102,9 +113,14 @@ mod tests {
         let (mut cx, mut round_zero) = (Context::for_tests(), RoundZero::default());
         cx.me.opening = Opening(2);
         let stale = cx.next_query();
-        round_zero.begin_anew(&cx);
+        round_zero.start_epoch(&cx);
         let allowed = [stale, cx.next_query()].map(|query| {
-            round_zero.record(&cx, Seat::new(2).unwrap(), StoreId([2; 16]), query, 0);
+            round_zero.record(
+                &cx,
+                Seat::new(2).unwrap(),
+                query,
+                Progress { store: StoreId([2; 16]), learned: 0 },
+            );
             round_zero.check(&cx, &Electorate::of_three(), &CatchUp::default())
         });
         assert_eq!(allowed, [false, true]);

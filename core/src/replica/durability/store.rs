@@ -12,7 +12,7 @@ use crate::replica::runtime::{Context, Identity};
 use crate::rules::Rules;
 use crate::sorted::Map;
 use crate::storage::{Batch, Loaded, Record};
-use crate::types::{Bootstrap, Epoch, Error, KeyId, NodeId, Opening, Seat, StoreId};
+use crate::types::{Bootstrap, Epoch, Error, Generation, KeyId, NodeId, Opening, Roster, Seat, StoreId};
 
 /// The version of the disk format. Version 1 had no fences, version 2 one roster only, and up to version 3 each lease that had
 /// ended had a row.
@@ -41,6 +41,14 @@ pub(crate) struct Meta {
 }
 
 wire_struct!(Meta { format, cluster, cluster_size, seat, store, node, boot });
+
+/// What a node is configured as. An existing store must agree with it, and a new one is created for it.
+#[derive(Clone, Copy)]
+pub(crate) struct Expected<'a> {
+    pub(crate) cluster: &'a str,
+    pub(crate) cluster_size: Option<u8>,
+    pub(crate) seat: Seat,
+}
 
 /// See the [module](self).
 #[derive(Clone)]
@@ -93,7 +101,7 @@ impl Store {
     /// [`Error::Storage`] where a record is damaged, or the store is another one's.
     pub(crate) fn load(
         rules: Rules,
-        (cluster, cluster_size, seat): (&str, Option<u8>, Seat),
+        Expected { cluster, cluster_size, seat }: Expected<'_>,
         loaded: Loaded,
         random: &mut Random,
     ) -> Result<(Self, Registers), Error> {
@@ -167,22 +175,20 @@ impl Store {
         self.voted_in
     }
 
-    /// This store votes in a new epoch.
-    pub(crate) fn vote_in(&mut self, epoch: Epoch) {
-        self.voted_in = epoch;
+    /// This store votes under a new roster.
+    pub(crate) fn vote_in(&mut self, rules: Rules, roster: &Roster) {
+        self.voted_in = roster.epoch;
+        if roster.floor > Generation(0) && rules.format_follows_floor() {
+            self.meta.format = FORGETFUL;
+        }
         self.meta_is_dirty = true;
     }
 
-    /// The cluster has forgotten names, or may do so next.
-    pub(crate) fn is_forgetful(&mut self) {
+    /// For the rest of that epoch, this store accepts only the next roster, which may have a floor.
+    pub(crate) fn freeze(&mut self, epoch: Epoch) {
+        self.bound_in = Some(epoch);
         self.meta.format = FORGETFUL;
         self.meta_is_dirty = true;
-    }
-
-    /// This store accepts nothing in that epoch any more but the next roster.
-    pub(crate) fn bind(&mut self, epoch: Epoch) {
-        self.bound_in = Some(epoch);
-        self.is_forgetful();
     }
 
     /// Whether it was bound in an epoch.
@@ -388,7 +394,12 @@ mod tests {
         meta.format = FORGETFUL + 1;
         let load = |rules| {
             let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
-            Store::load(rules, ("demo", None, Seat::new(1).unwrap()), loaded, &mut Random::new([0; 32], 0))
+            Store::load(
+                rules,
+                Expected { cluster: "demo", cluster_size: None, seat: Seat::new(1).unwrap() },
+                loaded,
+                &mut Random::new([0; 32], 0),
+            )
         };
         assert!(load(Rules::default()).err().unwrap().to_string().contains("use the program that wrote it"));
         #[cfg(feature = "broken-rules")]
@@ -405,8 +416,13 @@ mod tests {
             let acceptor = Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() };
             let record = Record { key: encode(&id), value: encode(&Row { acceptor, change: 1 }) };
             let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record(), record] };
-            Store::load(Rules::default(), ("demo", None, seat), loaded, &mut Random::new([0; 32], 0))
-                .map(drop)
+            Store::load(
+                Rules::default(),
+                Expected { cluster: "demo", cluster_size: None, seat },
+                loaded,
+                &mut Random::new([0; 32], 0),
+            )
+            .map(drop)
         };
         assert_eq!(load(Value::from_wire(&StoreId([1; 16]))), Ok(()));
         let why = load(Value::from_wire(&1_u64)).unwrap_err().to_string();

@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use super::pacing::Pacing;
 use super::sessions::Sessions;
-use crate::replica::Replica;
 use crate::replica::client::{respond, timer_of};
 use crate::replica::peers::Peers;
+use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Origin, Timer};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -45,6 +45,13 @@ pub(crate) struct Mailboxes {
     /// The senders, by the number that their messages were passed on or received with.
     by_number: Map<u64, Origin>,
     pub(crate) pacing: Pacing,
+}
+
+/// A request to send a message.
+pub(crate) struct Outgoing {
+    pub(crate) origin: Origin,
+    pub(crate) mail: Mail,
+    pub(crate) timeout: Option<Duration>,
 }
 
 #[derive(Clone, Default)]
@@ -88,20 +95,20 @@ fn unanswered() -> Outcome {
 }
 
 impl Mailboxes {
-    /// Somebody sends a message. `has_ended` is whether the session that it is for is known to have ended.
-    fn send(
+    /// Validates a message, and delivers it here or passes it on.
+    pub(crate) fn send(
         &mut self,
         cx: &mut Context,
-        (peers, sessions): (&Peers, &Sessions),
-        (origin, has_ended): (Origin, bool),
-        mail: Mail,
-        timeout: Option<Duration>,
+        peers: &Peers,
+        sessions: &Sessions,
+        records: &Records,
+        Outgoing { origin, mail, timeout }: Outgoing,
     ) {
         if self.sent.contains_key(&origin) {
             return; // a repetition
         }
         let (size, limit) = (mail.value.cbor().len(), cx.settings.max_value);
-        if has_ended {
+        if records.has_ended(&mail.to.lease()) {
             return respond(cx, origin, failed(Error::LeaseEnded));
         } else if size > limit {
             let (size, limit) = (size as u64, limit as u64);
@@ -180,7 +187,8 @@ impl Mailboxes {
         &mut self,
         cx: &mut Context,
         peers: &Peers,
-        (link, number): (LinkId, u64),
+        link: LinkId,
+        number: u64,
         outcome: &Outcome,
     ) {
         let Some(origin) = self.by_number.get(&number).copied() else { return };
@@ -219,7 +227,7 @@ impl Mailboxes {
     }
 
     /// This node waits for a message to one of its sessions.
-    fn receive(&mut self, cx: &mut Context, sessions: &Sessions, receiver: Origin, n: u64) {
+    pub(crate) fn receive(&mut self, cx: &mut Context, sessions: &Sessions, receiver: Origin, n: u64) {
         if !sessions.is_open(n) {
             return respond(cx, receiver, failed(Error::LeaseEnded));
         }
@@ -228,7 +236,7 @@ impl Mailboxes {
     }
 
     /// This node answers a request that it has received, or never will where there is no value.
-    fn answer(&mut self, cx: &mut Context, receiver: Origin, number: u64, value: Option<Value>) {
+    pub(crate) fn answer(&mut self, cx: &mut Context, receiver: Origin, number: u64, value: Option<Value>) {
         let origin = self.by_number.get(&number).copied();
         if let Some(origin) =
             origin.filter(|origin| self.sent.get(origin).is_some_and(|sent| sent.link.is_none()))
@@ -338,25 +346,5 @@ impl Mailboxes {
         for origin in origins.into_iter().filter(|origin| matches!(origin, Origin::Own(_))) {
             self.finish(cx, origin, failed(error.clone()));
         }
-    }
-}
-
-impl Replica {
-    /// Does what an operation asks for that is about messages; gives back any other.
-    pub(crate) fn handle_mail(&mut self, origin: Origin, op: Op, timeout: Option<Duration>) -> Option<Op> {
-        let (cx, sessions) = (&mut self.cx, &self.sessions);
-        match (op, origin) {
-            (Op::Send { mail }, _) => {
-                let has_ended = self.registers.records().has_ended(&mail.to.lease());
-                let others = (&self.peers, sessions);
-                self.mailboxes.send(cx, others, (origin, has_ended), mail, timeout);
-            }
-            (Op::Receive { n }, Origin::Own(_)) => self.mailboxes.receive(cx, sessions, origin, n),
-            (Op::Answer { number, value }, Origin::Own(_)) => {
-                self.mailboxes.answer(cx, origin, number, value)
-            }
-            (op, _) => return Some(op),
-        }
-        None
     }
 }

@@ -13,5 +13,5 @@ mod pacing;
 mod sessions;
 
 pub(crate) use failure_detector::FailureDetector;
-pub(crate) use mailboxes::Mailboxes;
+pub(crate) use mailboxes::{Mailboxes, Outgoing};
 pub(crate) use sessions::Sessions;

@@ -11,7 +11,6 @@
 
 use std::time::Duration;
 
-use crate::replica::Replica;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
@@ -347,18 +346,15 @@ impl Sessions {
             }
         }
     }
+
+    /// What handles need in order to tell from the clock whether this node's sessions are suspended.
+    pub(crate) fn liveness(&self) -> Liveness {
+        Liveness { deadline: self.deadline().filter(|_| !self.suspended), suspensions: self.suspensions }
+    }
 }
 
 fn moment(cx: &Context) -> Moment {
     Moment { steady: cx.now, unix: cx.unix }
-}
-
-impl Replica {
-    /// What handles need to tell by the clock whether this node's sessions are suspended.
-    pub(crate) fn liveness(&self) -> Liveness {
-        let Sessions { suspended, suspensions, .. } = self.sessions;
-        Liveness { deadline: self.sessions.deadline().filter(|_| !suspended), suspensions }
-    }
 }
 
 #[cfg(test)]

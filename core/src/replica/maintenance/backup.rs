@@ -1,183 +1,85 @@
-//! Backups: what all keys held at one moment (`docs/internals/protocol.md#backups`).
+//! Backups: a consistent copy of all keys (`docs/internals/protocol.md#backups`).
 //!
-//! A seat that is asked for one has all seats [pause](super::pause). Once a quorum holds, and this seat has caught up with it, what
-//! this store knows is all that was chosen so far. It is copied, and the pause is over. Whoever asked then reads the copy, page by
-//! page.
+//! The seat that is asked for a backup [pauses](super::pause) all seats. Once a quorum holds and this seat has caught up
+//! with it, this store knows everything that was chosen. It copies its keys and ends the pause. The client then reads the
+//! copy page by page.
 
 use std::time::Duration;
 
-use super::pause::{DRAIN, HOLD, LONGEST, RESUME, tell_all};
-use crate::paxos::QueryId;
-use crate::replica::Replica;
+use super::coordinator::{Ack, Coordinator};
+use super::pause::{MAX_PAUSE, Step};
 use crate::replica::client::Requests;
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::Electorate;
-use crate::replica::registers::Registers;
-use crate::replica::runtime::Sender;
-use crate::replica::runtime::{Context, Event, Origin, Page, Timer};
-use crate::sorted::{Gather, Map};
-use crate::types::{Error, KeyId, SavedKey, Seat, Seats, StoreId};
-use crate::wire::{Claim, Message, Outcome};
+use crate::replica::registers::Records;
+use crate::replica::runtime::{Context, Event, Origin, Page};
+use crate::sorted::Gather;
+use crate::types::{Error, KeyId, SavedKey, Seats};
+use crate::wire::Outcome;
 
-/// How long a copy is kept for whoever reads it, and how many are.
-const KEPT: Duration = Duration::from_secs(60);
-const COPIES: usize = 4;
+/// How long a copy is kept after its last read.
+const RETENTION: Duration = Duration::from_secs(60);
 
-/// How long a seat that is linked has to reply, before the others go on without it.
-const PATIENCE: Duration = Duration::from_millis(250);
+const MAX_COPIES: usize = 4;
+
+/// How long the coordinator waits for all linked seats to drain, before a quorum is enough.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Backups {
-    wanted: Vec<Origin>,
-    pausing: Option<Pausing>,
-    copies: Vec<Copied>,
+    /// Requests for a new backup, oldest first.
+    requests: Vec<Origin>,
+    pause: Option<Coordinator>,
+    /// Set during [`Step::Resume`].
+    unconfirmed: Option<Unconfirmed>,
+    copies: Vec<Backup>,
 }
 
-/// A pause that was asked for.
+/// A copy that is valid only if a quorum of `holders` confirms that it held throughout.
 #[derive(Clone)]
-struct Pausing {
-    query: QueryId,
-    since: Duration,
-    step: u32,
-    /// The seats that have taken this step, their stores, and how much these have learned.
-    seats: Map<Seat, (StoreId, u64)>,
-    /// The copy, the seats that held when it was made, and how many requests there were by then.
-    copy: Option<(Copied, Seats, usize)>,
+struct Unconfirmed {
+    copy: Backup,
+    holders: Seats,
+    /// How many requests had arrived when it was made. A later client may know of writes that it lacks.
+    requests: usize,
 }
 
 #[derive(Clone)]
-struct Copied {
+struct Backup {
     number: u64,
-    /// In the order of listings.
+    /// In listing order.
     keys: Vec<SavedKey>,
-    read: Duration,
+    last_read: Duration,
 }
 
 impl Backups {
-    /// Somebody wants a new backup.
-    pub(crate) fn want(&mut self, cx: &mut Context, electorate: &Electorate, origin: Origin) {
-        self.wanted.push(origin);
-        if self.pausing.is_none() {
-            self.begin(cx, electorate);
+    pub(crate) fn handler<'a>(
+        &'a mut self,
+        cx: &'a mut Context,
+        electorate: &'a Electorate,
+    ) -> BackupHandler<'a> {
+        BackupHandler { cx, backups: self, electorate }
+    }
+
+    pub(crate) fn record(&mut self, ack: Ack) {
+        if let Some(pause) = &mut self.pause {
+            pause.record(ack);
         }
     }
 
-    fn begin(&mut self, cx: &mut Context, electorate: &Electorate) {
-        if electorate.may_vote() {
-            let (query, since) = (cx.next_query(), cx.now);
-            self.pausing = Some(Pausing { query, since, step: DRAIN, seats: Map::new(), copy: None });
-            tell_all(cx, electorate, Message::Pause { query, step: DRAIN });
-        }
+    /// Seats end their pauses with the epoch. The next tick starts a new one.
+    pub(crate) fn start_epoch(&mut self) {
+        (self.pause, self.unconfirmed) = (None, None);
     }
 
-    /// Time has passed. A pause that came to nothing is tried again, after as long without one.
-    pub(crate) fn tick(&mut self, cx: &mut Context, electorate: &Electorate, requests: &Requests) {
-        self.copies.retain(|copy| cx.now < copy.read.saturating_add(KEPT));
-        let is_over = |pausing: &Pausing| cx.now >= pausing.since.saturating_add(LONGEST * 2);
-        if self.pausing.as_ref().is_none_or(is_over) {
-            self.pausing = None;
-            self.wanted.retain(|origin| requests.has(*origin));
-            if !self.wanted.is_empty() {
-                self.begin(cx, electorate);
-            }
-        }
-    }
-
-    /// A seat has taken a step.
-    fn record(&mut self, (query, step): (QueryId, u32), seat: Seat, store: StoreId, learned: u64) {
-        let is_it = |pausing: &&mut Pausing| (pausing.query, pausing.step) == (query, step);
-        if let Some(pausing) = self.pausing.as_mut().filter(is_it) {
-            pausing.seats.insert(seat, (store, learned));
-        }
-    }
-
-    /// The roster has changed: who paused before is of no use any more.
-    pub(crate) fn begin_anew(&mut self) {
-        self.pausing = None;
-    }
-
-    /// Goes on to the next step, if this one is done. In the second this store's keys are copied, once these are all there are.
-    pub(crate) fn check(
-        &mut self,
-        cx: &mut Context,
-        electorate: &Electorate,
-        registers: &Registers,
-        catch_up: &CatchUp,
-    ) {
-        let Some(pausing) = self.pausing.as_mut() else { return };
-        let (quorum, time) = (electorate.quorum(), cx.now.saturating_sub(pausing.since));
-        if time >= LONGEST {
-            return;
-        }
-        match pausing.step {
-            // If one that is linked is missing, it may need the votes of the others to be done.
-            DRAIN => {
-                let all = pausing.seats.len() > electorate.voters().len();
-                if !(all || time >= PATIENCE && pausing.seats.len() >= quorum) && cx.rules.pause_for_backup()
-                {
-                    return;
-                }
-            }
-            HOLD => {
-                let (me, known) = (cx.me.store, &pausing.seats);
-                let knows =
-                    |(store, learned): (StoreId, u64)| store == me || catch_up.has_caught_up(store, learned);
-                let held: Seats = known.iter().filter(|(_, of)| knows(**of)).map(|(seat, _)| *seat).collect();
-                if held.count() < quorum && cx.rules.pause_for_backup() {
-                    return;
-                }
-                let copy = Copied {
-                    number: cx.random.number(),
-                    keys: registers.records().saved_keys().collect(),
-                    read: cx.now,
-                };
-                pausing.copy = Some((copy, held, self.wanted.len()));
-            }
-            _ => {
-                let held = pausing.copy.as_ref().map(|(_, held, _)| *held).unwrap_or_default();
-                let kept = pausing.seats.keys().filter(|seat| held.contains(**seat)).count();
-                if kept >= quorum || !cx.rules.pause_for_backup() {
-                    self.finish(cx, electorate);
-                }
-                return;
-            }
-        }
-        pausing.step += 1;
-        pausing.seats = Map::new();
-        let (query, step) = (pausing.query, pausing.step);
-        tell_all(cx, electorate, Message::Pause { query, step });
-    }
-
-    /// Keeps the copy as a backup, and answers those who had asked for it by then.
-    fn finish(&mut self, cx: &mut Context, electorate: &Electorate) {
-        let Some((copy, _, count)) = self.pausing.take().and_then(|pausing| pausing.copy) else { return };
-        let number = copy.number;
-        if self.copies.len() >= COPIES
-            && let Some(oldest) = (0..COPIES).min_by_key(|at| self.copies[*at].read)
-        {
-            self.copies.remove(oldest);
-        }
-        self.copies.push(copy);
-        // Requests that came later may be from callers who know of things that are not in it.
-        let origins: Vec<Origin> = self.wanted.drain(..count).gather();
-        for origin in origins {
-            let page = self.page(cx, number, None);
-            cx.emit(Event::Answer(origin, page));
-        }
-        if !self.wanted.is_empty() {
-            self.begin(cx, electorate);
-        }
-    }
-
-    /// A page of a backup, with the keys after that one.
+    /// The page of a backup that starts after this key.
     pub(crate) fn page(&mut self, cx: &Context, number: u64, after: Option<&KeyId>) -> Outcome {
-        let copy = self.copies.iter_mut().find(|copy| copy.number == number);
-        let Some(copy) = copy else {
-            let why = "this seat does not have that backup any more: begin another one".into();
+        let Some(copy) = self.copies.iter_mut().find(|copy| copy.number == number) else {
+            let why = "this seat no longer has that backup: start a new one".into();
             return Outcome::Failed { error: Error::Refused { why } };
         };
-        copy.read = cx.now;
+        copy.last_read = cx.now;
         let start = after.map_or(0, |after| copy.keys.partition_point(|key| key.id <= *after));
         let (mut keys, mut page) = (Vec::new(), Page::new(&cx.settings));
         for key in &copy.keys[start..] {
@@ -190,55 +92,92 @@ impl Backups {
     }
 }
 
-impl Replica {
-    /// Handles a message about pauses; gives back any other.
-    pub(crate) fn handle_pause(&mut self, from: Sender, message: Message) -> Option<Message> {
-        let is_of_pause =
-            matches!(message, Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. });
-        if is_of_pause && from.link.is_none() {
-            // The next step is taken with the next input, which may be long in coming where there is one seat.
-            self.cx.timers.set(self.cx.now, Timer::CheckLeases);
-        }
-        match message {
-            Message::Pause { query, step } if self.peers.electorate().may_vote() => {
-                let waiting = self.pause.handle(&mut self.cx, &mut self.registers, (from, query, step));
-                self.go_on(waiting);
-            }
-            Message::Bind { query, learned } => {
-                let claim = self.claim_of(from)?;
-                self.pause.bind(from, query, (claim.store, learned));
-                if let Some(link) = from.link {
-                    self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
-                }
-            }
-            Message::Paused { query, step, learned } => {
-                let claim = self.claim_of(from)?;
-                self.backups.record((query, step), claim.seat, claim.store, learned);
-                self.compaction.record((query, step), claim.seat, (claim.store, learned));
-                if let Some(link) = from.link {
-                    self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
-                }
-            }
-            Message::Pause { .. } => {}
-            message => return Some(message),
-        }
-        None
-    }
-
-    fn claim_of(&self, from: Sender) -> Option<Claim> {
-        match from.link {
-            Some(link) => self.peers.hello(link).and_then(|hello| hello.claim),
-            None => self.cx.me.claim(),
-        }
-    }
-
-    /// A pause is over: what has waited for that is taken in.
-    pub(crate) fn go_on(&mut self, waiting: Vec<(Sender, Message)>) {
-        for (from, message) in waiting {
-            self.handle_seat(from, message);
-        }
-    }
+/// Coordinates the pause of a backup.
+pub(crate) struct BackupHandler<'a> {
+    cx: &'a mut Context,
+    backups: &'a mut Backups,
+    electorate: &'a Electorate,
 }
 
-// The last step is no step of a pause, but its end.
-const _: () = assert!(DRAIN + 1 == HOLD && HOLD + 1 == RESUME);
+impl BackupHandler<'_> {
+    pub(crate) fn request(&mut self, origin: Origin) {
+        self.backups.requests.push(origin);
+        if self.backups.pause.is_none() {
+            self.start();
+        }
+    }
+
+    /// Starts a pause if any request waits for one.
+    fn start(&mut self) {
+        let is_wanted = !self.backups.requests.is_empty() && self.electorate.may_vote();
+        self.backups.pause = is_wanted.then(|| Coordinator::start(self.cx, self.electorate, Step::Drain));
+        self.backups.unconfirmed = None;
+    }
+
+    /// Drops old copies. Retries a pause that has timed out, once the seats allow another.
+    pub(crate) fn tick(&mut self, pending: &Requests) {
+        let (now, backups) = (self.cx.now, &mut *self.backups);
+        backups.copies.retain(|copy| now < copy.last_read.saturating_add(RETENTION));
+        if backups.pause.as_ref().is_none_or(|pause| now >= pause.since.saturating_add(MAX_PAUSE * 2)) {
+            backups.requests.retain(|origin| pending.has(*origin));
+            self.start();
+        }
+    }
+
+    /// Takes the next step if enough seats have acknowledged this one.
+    pub(crate) fn advance(&mut self, records: &Records, catch_up: &CatchUp) {
+        let Some(pause) = &mut self.backups.pause else { return };
+        let (cx, electorate) = (&mut *self.cx, self.electorate);
+        let elapsed = cx.now.saturating_sub(pause.since);
+        if elapsed >= MAX_PAUSE {
+            return;
+        }
+        let (quorum, skips_waiting) = (electorate.quorum(), !cx.rules.pause_for_backup());
+        match pause.step {
+            Step::Drain => {
+                // A linked seat that is still draining may need the votes of the others.
+                let has_all = pause.acks.len() > electorate.voters().len();
+                if has_all || elapsed >= DRAIN_TIMEOUT && pause.acks.len() >= quorum || skips_waiting {
+                    pause.request(cx, electorate, Step::Hold);
+                }
+            }
+            Step::Hold => {
+                let known = pause.acks.iter().filter(|(_, progress)| catch_up.knows(cx, **progress));
+                let holders: Seats = known.map(|(seat, _)| *seat).collect();
+                if holders.count() >= quorum || skips_waiting {
+                    let keys = records.saved_keys().collect();
+                    let copy = Backup { number: cx.random.number(), keys, last_read: cx.now };
+                    let requests = self.backups.requests.len();
+                    self.backups.unconfirmed = Some(Unconfirmed { copy, holders, requests });
+                    pause.request(cx, electorate, Step::Resume);
+                }
+            }
+            Step::Resume => {
+                let is_confirmed = |unconfirmed: &mut Unconfirmed| {
+                    let confirmed = pause.acks.keys().filter(|seat| unconfirmed.holders.contains(**seat));
+                    confirmed.count() >= quorum || skips_waiting
+                };
+                if let Some(confirmed) = self.backups.unconfirmed.take_if(is_confirmed) {
+                    self.finish(confirmed);
+                }
+            }
+            Step::DrainToFreeze | Step::Freeze => debug_assert!(false, "a backup freezes no seat"),
+        }
+    }
+
+    /// Keeps the copy, and answers the requests that it covers with its first page.
+    fn finish(&mut self, Unconfirmed { copy, requests, .. }: Unconfirmed) {
+        let (backups, number) = (&mut *self.backups, copy.number);
+        if backups.copies.len() >= MAX_COPIES
+            && let Some(oldest) = (0..MAX_COPIES).min_by_key(|at| backups.copies[*at].last_read)
+        {
+            backups.copies.remove(oldest);
+        }
+        backups.copies.push(copy);
+        for origin in backups.requests.drain(..requests).gather() {
+            let page = backups.page(self.cx, number, None);
+            self.cx.emit(Event::Answer(origin, page));
+        }
+        self.start();
+    }
+}

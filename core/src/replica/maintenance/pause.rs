@@ -1,101 +1,118 @@
-//! A moment in which nothing is decided, for a backup or a compaction (`docs/internals/protocol.md#backups`).
+//! A seat's part in a pause, during which nothing is decided (`docs/internals/protocol.md#backups`).
 //!
-//! It has three steps, and the seat that wants it goes on to the next one once enough seats have replied:
-//!
-//! 1. A seat proposes nothing new, and replies once all that it has proposed or accepted is decided.
-//! 2. It accepts nothing any more, and replies. What it is asked to accept waits here.
-//! 3. The pause is over. A seat replies if it has kept to it all the time: it may have started anew, and know nothing of it.
-//!
-//! For a compaction the seat is *bound* instead of the third step: in this epoch it proposes and accepts nothing any more but the next
-//! roster, also after a restart.
+//! The coordinator of a backup or a compaction sends each [`Step`], and continues once enough seats have acknowledged it.
 
 use std::time::Duration;
 
 use crate::paxos::QueryId;
+use crate::replica::durability::catch_up::Progress;
 use crate::replica::durability::{CatchUp, Store};
-use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
-use crate::replica::runtime::Sender;
-use crate::replica::runtime::{Context, Event, LONG};
-use crate::types::{Bootstrap, Epoch, NextRoster, StoreId};
+use crate::replica::runtime::{Context, LONG, Sender};
+use crate::types::{Bootstrap, Epoch, NextRoster};
 use crate::wire::Message;
 
-/// The longest pause, however many ask for one, and the least time between two such. Whoever asks ends it much sooner, unless it
-/// is gone.
-pub(crate) const LONGEST: Duration = Duration::from_secs(1);
+/// The longest pause, however many coordinators overlap. After one that long, no other starts for the same time. A
+/// coordinator normally ends its pause much sooner.
+pub(super) const MAX_PAUSE: Duration = Duration::from_secs(1);
 
-/// How many proposals of other seats wait for the end of a pause. They send them again.
-const WAITING: usize = 4_096;
+/// The most proposals of other seats that are kept until a pause ends. Proposers resend the rest.
+const MAX_DEFERRED: usize = 4_096;
 
-/// The steps of a pause.
-pub(crate) const DRAIN: u32 = 1;
-pub(crate) const HOLD: u32 = 2;
-pub(crate) const RESUME: u32 = 3;
-/// Like [`DRAIN`], for seats that can be bound. Older releases do not reply to it.
-pub(crate) const DRAIN_TO_BIND: u32 = 4;
-/// The reply to [`Message::Bind`].
-pub(crate) const BIND: u32 = 5;
+/// A step of a pause. A backup goes through `Drain`, `Hold` and `Resume`, and a compaction through `DrainToFreeze`,
+/// `Hold` and `Freeze`. The numbers are sent on the wire.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Propose nothing new. Acknowledged once all that this seat has proposed or accepted is decided.
+    Drain = 1,
+    /// Accept nothing, and defer proposals.
+    Hold = 2,
+    /// End the pause. Acknowledged only by a seat that has held throughout: a restart forgets the pause.
+    Resume = 3,
+    /// Like `Drain`. Only seats that support `Freeze` acknowledge it.
+    DrainToFreeze = 4,
+    /// For the rest of the epoch, also after a restart, propose and accept only the next roster. It is requested with
+    /// [`Message::Bind`].
+    Freeze = 5,
+}
+
+impl Step {
+    pub(crate) fn from_wire(number: u32) -> Option<Self> {
+        let all = [Self::Drain, Self::Hold, Self::Resume, Self::DrainToFreeze, Self::Freeze];
+        all.into_iter().find(|step| *step as u32 == number)
+    }
+}
 
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Pause {
-    asked: Vec<Asked>,
-    /// When the first of these asked.
+    /// One for each coordinator that has a pause in progress.
+    requests: Vec<Request>,
+    /// When the first of these arrived.
     since: Duration,
-    /// Until when nobody can have another pause.
+    /// No new pause starts before this time.
     not_before: Duration,
-    /// Proposals that came while this seat accepts nothing.
-    waiting: Vec<(Sender, Message)>,
-    /// Since when this seat has been bound.
-    bound: Option<Duration>,
+    deferred: Vec<Deferred>,
+    frozen_since: Option<Duration>,
 }
 
-/// A seat that has asked for a pause, and how far that has got.
+/// An Accept that arrived while this seat accepts nothing.
 #[derive(Clone)]
-struct Asked {
+pub(crate) struct Deferred {
+    pub(crate) from: Sender,
+    pub(crate) message: Message,
+}
+
+#[derive(Clone)]
+struct Request {
     from: Sender,
     query: QueryId,
-    step: u32,
-    has_reply: bool,
-    /// Whether it is for a compaction.
-    binds: bool,
-    /// The store, and the number of its change, up to which this seat has to learn before it is bound.
-    learns: Option<(StoreId, u64)>,
+    step: Step,
+    is_acknowledged: bool,
+    is_for_compaction: bool,
+    /// In [`Step::Freeze`]: how far this seat must first catch up with the coordinator.
+    target: Option<Progress>,
+}
+
+impl Request {
+    fn is_holding(&self) -> bool {
+        self.step == Step::Hold && self.is_acknowledged
+    }
 }
 
 impl Pause {
-    /// A seat asks this one to take the next step. Returns what has waited for the end of the last pause.
+    fn position(&self, from: Sender, query: QueryId) -> Option<usize> {
+        self.requests.iter().position(|request| (request.from.seat, request.query) == (from.seat, query))
+    }
+
+    /// A coordinator requests a step. Returns the deferred proposals if that ends the last pause.
     pub(crate) fn handle(
         &mut self,
         cx: &mut Context,
         registers: &mut Registers,
-        (from, query, step): (Sender, QueryId, u32),
-    ) -> Vec<(Sender, Message)> {
-        let known = self.asked.iter().position(|asked| (asked.from.seat, asked.query) == (from.seat, query));
-        match (known, step) {
-            (None, DRAIN | DRAIN_TO_BIND) if cx.now >= self.not_before => {
-                if self.asked.is_empty() {
+        from: Sender,
+        query: QueryId,
+        step: Step,
+    ) -> Vec<Deferred> {
+        match (self.position(from, query), step) {
+            (None, Step::Drain | Step::DrainToFreeze) if cx.now >= self.not_before => {
+                if self.requests.is_empty() {
                     self.since = cx.now;
                 }
-                self.asked.push(Asked {
-                    from,
-                    query,
-                    step,
-                    has_reply: false,
-                    binds: step == DRAIN_TO_BIND,
-                    learns: None,
-                });
+                let is_for_compaction = step == Step::DrainToFreeze;
+                let request =
+                    Request { from, query, step, is_acknowledged: false, is_for_compaction, target: None };
+                self.requests.push(request);
                 registers.set_paused(true);
             }
-            (Some(known), HOLD) if [DRAIN, DRAIN_TO_BIND].contains(&self.asked[known].step) => {
-                (self.asked[known].step, self.asked[known].has_reply) = (step, false);
+            (Some(at), Step::Hold) if matches!(self.requests[at].step, Step::Drain | Step::DrainToFreeze) => {
+                (self.requests[at].step, self.requests[at].is_acknowledged) = (step, false);
             }
-            (Some(known), RESUME) => {
-                let asked = self.asked.swap_remove(known);
-                if asked.step == HOLD && asked.has_reply {
-                    from.reply(cx, Message::Paused { query, step, learned: 0 });
+            (Some(at), Step::Resume) => {
+                if self.requests.swap_remove(at).is_holding() {
+                    from.reply(cx, Message::Paused { query, step: step as u32, learned: 0 });
                 }
-                if self.asked.is_empty() && self.bound.is_none() {
+                if self.requests.is_empty() && !self.is_frozen() {
                     return self.end(registers);
                 }
             }
@@ -104,105 +121,100 @@ impl Pause {
         Vec::new()
     }
 
-    /// A seat asks this one to be bound, once it knows what `store` has learned. It must have kept the pause until now.
-    pub(crate) fn bind(&mut self, from: Sender, query: QueryId, learns: (StoreId, u64)) {
-        let is_it = |asked: &&mut Asked| (asked.from.seat, asked.query) == (from.seat, query);
-        if let Some(asked) = self.asked.iter_mut().find(is_it)
-            && asked.step == HOLD
-            && asked.has_reply
+    /// A coordinator requests [`Step::Freeze`]. That is ignored unless this seat has held until now.
+    pub(crate) fn handle_freeze(&mut self, from: Sender, query: QueryId, coordinator: Progress) {
+        if let Some(request) = self.position(from, query).map(|at| &mut self.requests[at])
+            && request.is_holding()
         {
-            (asked.step, asked.has_reply, asked.learns) = (BIND, false, Some(learns));
+            (request.step, request.is_acknowledged, request.target) =
+                (Step::Freeze, false, Some(coordinator));
         }
     }
 
-    /// This seat was bound before it started.
-    pub(crate) fn recall_bound(&mut self, registers: &mut Registers) {
-        self.bound = Some(Duration::ZERO);
+    /// This seat was frozen before it restarted.
+    pub(crate) fn restore_frozen(&mut self, registers: &mut Registers) {
+        self.frozen_since = Some(Duration::ZERO);
         registers.set_paused(true);
     }
 
-    pub(crate) fn is_bound(&self) -> bool {
-        self.bound.is_some()
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.frozen_since.is_some()
     }
 
-    /// Whether this seat has been bound for so long that whoever asked for it must have failed.
-    pub(crate) fn is_bound_for_long(&self, cx: &Context) -> bool {
-        self.bound.is_some_and(|since| cx.now >= since.saturating_add(LONGEST))
+    /// Whether this seat has been frozen for so long that the coordinator must have failed.
+    pub(super) fn is_abandoned(&self, cx: &Context) -> bool {
+        self.frozen_since.is_some_and(|since| cx.now >= since.saturating_add(MAX_PAUSE))
     }
 
-    /// Replies where a step is done.
-    pub(crate) fn consider(
+    /// Acknowledges the steps that are complete.
+    pub(crate) fn advance(
         &mut self,
         cx: &mut Context,
         registers: &mut Registers,
-        (store, epoch, catch_up): (&mut Store, Epoch, &CatchUp),
+        store: &mut Store,
+        epoch: Epoch,
+        catch_up: &CatchUp,
     ) {
-        if self.asked.iter().all(|asked| asked.has_reply) || registers.has_undecided() {
+        if self.requests.iter().all(|request| request.is_acknowledged) || registers.has_undecided() {
             return;
         }
-        // While others accept things, what this seat has proposed can still be decided.
-        let proposes = registers.attempts.is_proposing(registers.records());
-        let own = cx.me.store;
-        let is_done = |asked: &&mut Asked| match asked.learns {
-            Some((of, learned)) => of == own || catch_up.has_caught_up(of, learned),
-            None => asked.step == HOLD || !proposes,
-        };
-        for asked in self.asked.iter_mut().filter(|asked| !asked.has_reply).filter(is_done) {
-            // A bound seat can do nothing without a next roster, and one that was given up may be impossible by now.
-            let is_begun = |next| registers.records().has_entry(&next) || registers.has_attempt(&next);
-            if asked.binds && is_begun(NextRoster::register(epoch)) {
+        // This seat's proposals can still be chosen while other seats accept.
+        let is_proposing = registers.attempts.is_proposing(registers.records());
+        // A frozen seat depends on the next roster, and one that was started earlier may be impossible by now.
+        let next = NextRoster::register(epoch);
+        let may_freeze = !registers.records().has_entry(&next) && !registers.has_attempt(&next);
+        for request in self.requests.iter_mut().filter(|request| !request.is_acknowledged) {
+            let is_complete = match request.target {
+                Some(target) => catch_up.knows(cx, target),
+                None => request.step == Step::Hold || !is_proposing,
+            };
+            if !is_complete || request.is_for_compaction && !may_freeze {
                 continue;
             }
-            if asked.step == BIND {
+            if request.step == Step::Freeze {
                 debug_assert!(!registers.has_undecided(), "a seat is frozen only once it has drained");
-                self.bound.get_or_insert(cx.now);
-                store.bind(epoch);
+                self.frozen_since.get_or_insert(cx.now);
+                store.freeze(epoch);
             }
-            let learned = registers.table.journal.flush_changes();
-            asked.has_reply = true;
-            asked.from.reply(cx, Message::Paused { query: asked.query, step: asked.step, learned });
+            let (step, learned) = (request.step as u32, registers.table.journal.flush_changes());
+            request.is_acknowledged = true;
+            request.from.reply(cx, Message::Paused { query: request.query, step, learned });
         }
-        if self.bound.is_some() && !cx.rules.bound_seats_are_silent() {
+        if self.is_frozen() && !cx.rules.bound_seats_are_silent() {
             self.end(registers);
         }
     }
 
-    /// Keeps a message for later that would have this seat accept something. Gives it back if it need not wait.
-    pub(crate) fn keep(&mut self, cx: &Context, from: Sender, message: Message) -> Option<Message> {
+    /// Returns the message, unless it is an Accept that has to wait for the end of the pause.
+    pub(crate) fn admit(&mut self, cx: &Context, from: Sender, message: Message) -> Option<Message> {
         let Message::Accept { register, entry, .. } = &message else { return Some(message) };
-        let holds = |asked: &Asked| asked.step == HOLD && asked.has_reply || asked.step == BIND;
-        let holds = self.asked.iter().any(holds) || self.bound.is_some();
-        if !holds || !cx.rules.pause_for_backup() || Bootstrap::ends_epoch(&register.id).is_some() {
+        let holds = |request: &Request| request.is_holding() || request.step == Step::Freeze;
+        let is_held = (self.requests.iter().any(holds) || self.is_frozen()) && cx.rules.pause_for_backup();
+        if !is_held || Bootstrap::ends_epoch(&register.id).is_some() {
             return Some(message);
         }
-        // A message of this seat to itself is not sent again.
-        let is_small = entry.value.cbor().len() <= LONG && self.waiting.len() < WAITING;
-        if is_small || from.link.is_none() {
-            self.waiting.push((from, message));
+        // This seat never resends a message to itself, so that is always kept.
+        let fits = entry.value.cbor().len() <= LONG && self.deferred.len() < MAX_DEFERRED;
+        if fits || from.link.is_none() {
+            self.deferred.push(Deferred { from, message });
         }
         None
     }
 
-    /// Ends pauses that have lasted for too long. Returns what has waited for that.
-    pub(crate) fn tick(&mut self, cx: &Context, registers: &mut Registers) -> Vec<(Sender, Message)> {
-        if self.asked.is_empty() || self.bound.is_some() || cx.now < self.since.saturating_add(LONGEST) {
+    /// Ends a pause that has lasted too long, and returns the deferred proposals.
+    pub(crate) fn tick(&mut self, cx: &Context, registers: &mut Registers) -> Vec<Deferred> {
+        if self.requests.is_empty() || self.is_frozen() || cx.now < self.since.saturating_add(MAX_PAUSE) {
             return Vec::new();
         }
-        self.not_before = cx.after(LONGEST);
+        self.not_before = cx.after(MAX_PAUSE);
         self.end(registers)
     }
 
-    /// All pauses are over.
-    pub(crate) fn end(&mut self, registers: &mut Registers) -> Vec<(Sender, Message)> {
-        self.asked.clear();
-        self.bound = None;
+    /// Ends all pauses, and returns the deferred proposals.
+    pub(crate) fn end(&mut self, registers: &mut Registers) -> Vec<Deferred> {
+        self.requests.clear();
+        self.frozen_since = None;
         registers.set_paused(false);
-        std::mem::take(&mut self.waiting)
+        std::mem::take(&mut self.deferred)
     }
-}
-
-/// Says something to all seats that vote, this one included.
-pub(crate) fn tell_all(cx: &mut Context, electorate: &Electorate, message: Message) {
-    cx.outbox.send(electorate.voter_links(), &message);
-    cx.emit(Event::ToSelf(message));
 }

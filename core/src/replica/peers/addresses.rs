@@ -27,10 +27,10 @@ pub(super) struct Addresses(Map<StoreId, SeatAddresses>);
 
 /// The last that one store has said.
 #[derive(Clone)]
-struct SeatAddresses {
-    claim: Claim,
-    revision: u64,
-    addresses: Vec<String>,
+pub(crate) struct SeatAddresses {
+    pub(crate) claim: Claim,
+    pub(crate) revision: u64,
+    pub(crate) addresses: Vec<String>,
 }
 
 impl SeatAddresses {
@@ -84,8 +84,7 @@ impl Peers {
         cx: &mut Context,
         membership: &Membership,
         from: LinkId,
-        (claim, revision): (Claim, u64),
-        addresses: Vec<String>,
+        SeatAddresses { claim, revision, addresses }: SeatAddresses,
     ) {
         if claim.store == cx.me.store || !may_hold(membership, &claim) {
             return;

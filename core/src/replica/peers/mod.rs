@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use tracing::debug;
 
-use crate::replica::runtime::{Context, Event, FRAME, MAX_WAITING, Parts, Timer};
+use crate::replica::runtime::{Context, Event, FRAME, MAX_WAITING, PartHeader, Parts, Timer};
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
@@ -22,6 +22,7 @@ use crate::wire::{Claim, Hello, Message, PROTOCOL};
 pub(crate) use membership::Membership;
 
 use addresses::Addresses;
+pub(crate) use addresses::SeatAddresses;
 pub(crate) use electorate::Electorate;
 use voting::Voting;
 
@@ -58,6 +59,14 @@ struct Link {
     parts: Parts,
     /// How much of what this node knows was copied at the other end, in percent.
     copied: Option<u32>,
+}
+
+/// The fields of [`Input::LinkUp`](crate::replica::Input::LinkUp).
+pub(crate) struct NewLink {
+    pub(crate) link: LinkId,
+    pub(crate) dialed: bool,
+    pub(crate) attested: bool,
+    pub(crate) addresses: Vec<String>,
 }
 
 /// What a peer that has introduced itself said, as far as each of its messages needs it.
@@ -148,9 +157,7 @@ impl Peers {
         &mut self,
         cx: &mut Context,
         membership: &Membership,
-        link: LinkId,
-        (dialed, attested): (bool, bool),
-        addresses: Vec<String>,
+        NewLink { link, dialed, attested, addresses }: NewLink,
     ) {
         if self.links.len() >= cx.settings.links_with_unauthenticated() {
             let reason = CloseReason::Refused(greeting::is_full(cx));
@@ -253,12 +260,12 @@ impl Peers {
         &mut self,
         cx: &Context,
         link: LinkId,
-        place: (u64, u64, u64),
+        header: PartHeader,
         bytes: &[u8],
     ) -> Result<Option<Vec<u8>>, String> {
         let Some(from) = self.links.get_mut(&link) else { return Ok(None) };
         from.parts.since = cx.now;
-        let message = from.parts.add(place, bytes, cx.settings.max_frame)?;
+        let message = from.parts.add(header, bytes, cx.settings.max_frame)?;
         let waiting: usize = self.links.values().map(|link| link.parts.len()).sum();
         if waiting > MAX_WAITING.max(2 * cx.settings.max_frame) {
             // The message that has waited longest for its next part is given up.

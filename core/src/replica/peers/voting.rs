@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Peers;
 use super::membership::Membership;
-use crate::replica::compat::HAS_VOTING;
+use crate::replica::compat::{HAS_COPYING, HAS_VOTING};
 use crate::replica::runtime::Context;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -54,6 +54,13 @@ impl Peers {
             false => self.voting.abstaining.insert(link, cx.after(cx.settings.peer_timeout)),
         };
         self.changed |= abstained.is_some() == votes;
+    }
+
+    /// Tells a peer that this seat is catching up, if it is, so that the peer does not wait for it.
+    pub(crate) fn say_copying(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
+        if membership.copies(&cx.me) && self.speaks(link, HAS_COPYING) {
+            cx.outbox.send(&[link], &Message::Copying {});
+        }
     }
 
     /// A seat has said that it catches up. In version 7 that is its only way to say that it cannot vote.

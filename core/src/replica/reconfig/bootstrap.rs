@@ -16,7 +16,7 @@ use std::time::Duration;
 use tracing::{info, warn};
 
 use crate::replica::peers::{Membership, Peers};
-use crate::replica::registers::{Attempt, Records, Registers, retain, rosters};
+use crate::replica::registers::{Attempt, Records, Registers, Table, retain, rosters};
 use crate::replica::runtime::Context;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -28,11 +28,11 @@ const GATHERING: Duration = Duration::from_millis(500);
 
 /// Since when a quorum of stores has been there, before there is a cluster.
 #[derive(Clone, Default)]
-pub(crate) struct Gathering {
+pub(crate) struct Bootstrapper {
     since: Option<Duration>,
 }
 
-impl Gathering {
+impl Bootstrapper {
     /// Proposes a bootstrap, once there are stores for a quorum of seats and a while for the others has passed.
     pub(crate) fn consider(
         &mut self,
@@ -147,19 +147,20 @@ pub(crate) fn learned(
     cx: &mut Context,
     membership: &mut Membership,
     peers: &Peers,
-    registers: &mut Registers,
-    (register, entry): (&Register, &Entry),
+    table: &mut Table,
+    register: &Register,
+    entry: &Entry,
 ) -> bool {
     if let Err(why) = membership.apply(cx.rules, register, entry) {
         warn!(why, "ignored a decision about seats");
         return false;
     }
     // What comes after it may have been learned before it.
-    for (register, entry) in rosters::decisions(registers.records(), membership.epoch().before()) {
+    for (register, entry) in rosters::decisions(&table.records, membership.epoch().before()) {
         membership.apply(cx.rules, &register, &entry).ok();
     }
     // The roster must not be forgotten: what the store votes from here on stands on it.
-    registers.table.mark_urgent(&register.id);
+    table.mark_urgent(&register.id);
     let chosen = Message::Chosen { register: register.clone(), entry: entry.clone() };
     cx.outbox.send(&peers.seat_links(), &chosen);
     if Bootstrap::decides(&register.id) {
@@ -189,7 +190,8 @@ pub(crate) fn teach(
     cx: &mut Context,
     membership: &Membership,
     records: &Records,
-    (link, hello): (LinkId, &Hello),
+    link: LinkId,
+    hello: &Hello,
 ) {
     // It knows the roster of the epoch that it names, though perhaps not all who got empty seats since the one before.
     let is_member = hello.cluster_id.is_some() && hello.cluster_id == membership.cluster_id();

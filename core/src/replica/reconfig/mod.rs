@@ -10,9 +10,9 @@
 pub(crate) mod bootstrap;
 mod snapshots;
 mod spare;
-pub(crate) mod transfer;
+mod transfer;
 
-pub(crate) use bootstrap::Gathering;
+pub(crate) use bootstrap::Bootstrapper;
 pub(crate) use snapshots::{Part, Snapshots};
-pub(crate) use spare::Waiting;
-pub(crate) use transfer::Takeover;
+pub(crate) use spare::Spare;
+pub(crate) use transfer::{Head, StateTransfer, TransferHandler};

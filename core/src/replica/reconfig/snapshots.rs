@@ -69,7 +69,8 @@ impl Snapshots {
     pub(crate) fn offer(
         &mut self,
         cx: &mut Context,
-        (membership, peers): (&Membership, &Peers),
+        membership: &Membership,
+        peers: &Peers,
         registers: &mut Registers,
         links: &[LinkId],
     ) {

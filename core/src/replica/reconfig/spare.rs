@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Since when a node has been waiting.
 #[derive(Clone, Default)]
-pub(crate) struct Waiting {
+pub(crate) struct Spare {
     /// Since when a quorum has let it wait for a seat that this store holds.
     since: Option<(StoreId, Duration)>,
     /// When it asked last to have that store taken out, and how often it has.
@@ -27,7 +27,7 @@ pub(crate) struct Waiting {
     is_told: bool,
 }
 
-impl Waiting {
+impl Spare {
     /// Counts anew: this node stood still.
     pub(crate) fn restart(&mut self) {
         (self.since, self.asked) = (None, None);
@@ -36,7 +36,7 @@ impl Waiting {
     /// Has the store that holds this node's seat taken out, once that has been away for long enough. A seat lets this node wait
     /// only while that store has no link to it, so a quorum agrees that it is away. If it comes back, the links to this node
     /// are closed, and with them ends what was asked on them.
-    pub(crate) fn consider(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
+    pub(crate) fn tick(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
         let Some(seat) = cx.me.seat.filter(|_| membership.waits(cx.rules, &cx.me)) else {
             *self = Self::default();
             return;

@@ -12,20 +12,20 @@ use std::time::Duration;
 
 use tracing::info;
 
-use crate::replica::Replica;
 use crate::replica::durability::{CatchUp, Store};
 use crate::replica::peers::{Membership, Peers};
+use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Identity};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{Epoch, Generation, Roster, Seats};
+use crate::types::{Epoch, Roster, Seats};
 use crate::wire::{Claim, Message, Undecided};
 
-use super::snapshots::Part;
+use super::snapshots::{Part, Snapshots};
 
 /// The receiving side of the state transfer into one epoch. Each new epoch gets a new one.
 #[derive(Clone)]
-pub(crate) struct Takeover {
+pub(crate) struct StateTransfer {
     epoch: Epoch,
     /// What other stores have sent, by link.
     transfers: Map<LinkId, Transfer>,
@@ -73,7 +73,7 @@ pub(crate) struct Head {
     pub(crate) learned: u64,
 }
 
-impl Takeover {
+impl StateTransfer {
     fn new(epoch: Epoch) -> Self {
         Self { epoch, transfers: Map::new(), is_sealed: false, voters: Seats::default(), asked: Map::new() }
     }
@@ -105,7 +105,8 @@ impl Takeover {
         &mut self,
         cx: &Context,
         membership: &Membership,
-        (link, claim): (LinkId, Claim),
+        link: LinkId,
+        claim: Claim,
         head: Head,
     ) -> bool {
         debug_assert_eq!(self.epoch, membership.epoch());
@@ -136,7 +137,7 @@ impl Takeover {
 
     /// Asks the other seats what they know, while a quorum is not known to vote under the latest roster. On a slow link the answer
     /// takes its time, and to ask again would make it slower.
-    pub(crate) fn ask(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
+    pub(crate) fn request_states(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
         if membership.previous().is_none() || !membership.is_member(&cx.me) {
             return;
         }
@@ -155,7 +156,7 @@ impl Takeover {
     }
 
     /// Learns what the others have said they know.
-    fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
+    pub(crate) fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
         for (link, transfer) in &self.transfers {
             if let Some(head) = transfer.complete.or(transfer.partial) {
                 catch_up.consider(cx, store, *link, transfer.claim, head.learned);
@@ -164,7 +165,7 @@ impl Takeover {
     }
 
     /// Whether nobody has to take over from the roster before any more.
-    fn is_over(&self, membership: &Membership) -> bool {
+    pub(crate) fn has_quorum_of_voters(&self, membership: &Membership) -> bool {
         membership.previous().is_some() && self.voters.count() >= membership.roster().quorum()
     }
 
@@ -195,91 +196,63 @@ impl Takeover {
     }
 }
 
-impl Replica {
-    /// There is a later roster: this seat never again replies to anything of the epoch before.
+/// Sends this store's state to other seats, and adopts theirs.
+pub(crate) struct TransferHandler<'a> {
+    pub(crate) cx: &'a mut Context,
+    pub(crate) transfer: &'a mut StateTransfer,
+    pub(crate) snapshots: &'a mut Snapshots,
+    pub(crate) registers: &'a mut Registers,
+    pub(crate) membership: &'a Membership,
+    pub(crate) peers: &'a Peers,
+}
+
+impl TransferHandler<'_> {
+    /// Starts the transfer into the epoch that this seat has just learned.
     pub(crate) fn seal(&mut self) {
-        debug_assert!(self.membership.epoch() > self.takeover.epoch, "the epoch only rises");
-        let cx = &mut self.cx;
-        if cx.rules.queries_end_with_epoch() {
-            self.registers.start_epoch();
-            self.detector.begin_anew();
-            self.round_zero.begin_anew(cx);
-        }
-        self.backups.begin_anew();
-        self.compaction.begin_anew();
-        // What was proposed in the epoch before is of no use.
-        self.pause.end(&mut self.registers);
-        self.takeover = Takeover::new(self.membership.epoch());
-        for link in self.peers.greeted_links() {
-            self.peers.say_hello(cx, &self.membership, link);
-        }
-        tell_self(cx, self.membership.epoch(), false);
-        let links = self.peers.seat_links();
-        self.snapshots.offer(cx, (&self.membership, &self.peers), &mut self.registers, &links);
-        self.takeover.ask(cx, &self.membership, &self.peers);
+        let epoch = self.membership.epoch();
+        debug_assert!(epoch > self.transfer.epoch, "the epoch only rises");
+        *self.transfer = StateTransfer::new(epoch);
+        tell_self(self.cx, epoch, false);
+        self.offer(&self.peers.seat_links());
+        self.transfer.request_states(self.cx, self.membership, self.peers);
+    }
+
+    /// This store has started to vote. Seats that are too late for the previous roster's stores can use its state.
+    pub(crate) fn finish(&mut self) {
+        info!(epoch = self.membership.epoch().0, "this seat votes under the latest roster");
+        self.transfer.transfers.clear();
+        tell_self(self.cx, self.membership.epoch(), true);
+        self.offer(&self.peers.seat_links());
     }
 
     /// A seat requests this store's state, or one part of it.
-    pub(crate) fn send_state(&mut self, link: LinkId, wanted: Option<Part>) {
-        if !self.snapshots.resume(&mut self.cx, link, wanted) {
-            self.snapshots.offer(&mut self.cx, (&self.membership, &self.peers), &mut self.registers, &[link]);
+    pub(crate) fn handle_request(&mut self, link: LinkId, wanted: Option<Part>) {
+        if !self.snapshots.resume(self.cx, link, wanted) {
+            self.offer(&[link]);
         }
     }
 
-    /// Takes in a part of another store's state. Its votes are known here from now on, and are no votes of this store's.
+    /// Adopts the votes in a part of another store's state, and requests the next part.
     pub(crate) fn handle_state(&mut self, link: LinkId, head: Head, undecided: Vec<Undecided>) {
         let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return };
-        let (cx, registers) = (&mut self.cx, &mut self.registers);
-        if self.takeover.record(cx, &self.membership, (link, claim), head) {
+        let (cx, registers) = (&mut *self.cx, &mut *self.registers);
+        if self.transfer.record(cx, self.membership, link, claim, head) {
             undecided.into_iter().for_each(|vote| registers.acceptor(cx).adopt(vote));
-            let next = self.takeover.next_part(cx, &self.peers, link);
+            let next = self.transfer.next_part(cx, self.peers, link);
             if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
                 cx.outbox.send(&[link], &request);
             }
         }
         if head.votes && head.epoch == self.membership.epoch() && head.part == 0 {
             self.snapshots.forget(link);
-            // It has dropped what it was asked before it voted under this roster.
+            // That seat dropped all queries and forwarded entries until it had a vote under this roster.
             registers.attempts.resend_to(cx, registers.records(), link);
             registers.attempts.home_lost(&registers.table.records, claim.seat);
         }
     }
 
-    /// Votes under the latest roster, once this store knows enough for that.
-    pub(crate) fn take_over(&mut self) {
-        let (cx, membership, catch_up) = (&mut self.cx, &mut self.membership, &mut self.catch_up);
-        if self.takeover.is_over(membership) && !membership.is_sealed() {
-            membership.forget_previous();
-            self.peers.review(cx, membership);
-            self.settle();
-            return;
-        }
-        if !membership.is_sealed() || !membership.is_member(&cx.me) {
-            return;
-        }
-        self.takeover.catch_up(cx, catch_up, &self.store);
-        if !self.takeover.is_complete(cx, membership, catch_up) {
-            return;
-        }
-        membership.take_over();
-        info!(epoch = membership.epoch().0, "this seat votes under the latest roster");
-        self.takeover.transfers.clear();
-        self.store.vote_in(membership.epoch());
-        let floor = membership.roster().floor;
-        self.registers.table.raise_floor(cx.rules, floor);
-        if floor > Generation(0) && cx.rules.format_follows_floor() {
-            self.store.is_forgetful();
-        }
-        if cx.rules.grace_from_take_over() {
-            self.detector.restart_grace(cx);
-        }
-        self.peers.review(cx, membership);
-        self.registers.wake_all();
-        tell_self(cx, membership.epoch(), true);
-        // Those that have come too late for the seats before can take over from this one.
-        let links = self.peers.seat_links();
-        self.snapshots.offer(cx, (membership, &self.peers), &mut self.registers, &links);
-        self.settle();
+    fn offer(&mut self, links: &[LinkId]) {
+        self.snapshots.offer(self.cx, self.membership, self.peers, self.registers, links);
     }
 }
 
@@ -295,7 +268,7 @@ mod tests {
     use super::*;
     use crate::rules::{Rule, Rules};
     use crate::types::{
-        Bootstrap, Entry, NextRoster, Opening, Register, RequestId, Seat, Seated, StoreId, Value,
+        Bootstrap, Entry, Generation, NextRoster, Opening, Register, RequestId, Seat, Seated, StoreId, Value,
     };
 
     fn seat(n: u8) -> Seat {
@@ -327,11 +300,11 @@ mod tests {
     fn may_vote(rules: Rules, heard: bool) -> [bool; 2] {
         let (mut cx, membership, catch_up) = (Context::for_tests(), sealed(), CatchUp::default());
         cx.rules = rules;
-        let mut takeover = Takeover::new(Epoch(1));
+        let mut takeover = StateTransfer::new(Epoch(1));
         if heard {
             let claim = Claim { seat: seat(2), store: StoreId([2; 16]), opening: Opening(1) };
             let head = Head { number: 1, part: 0, more: false, epoch: Epoch(1), votes: false, learned: 0 };
-            takeover.record(&cx, &membership, (LinkId(2), claim), head);
+            takeover.record(&cx, &membership, LinkId(2), claim, head);
         }
         let before = takeover.is_complete(&cx, &membership, &catch_up);
         takeover.persisted(&cx, Epoch(1), false);

@@ -213,7 +213,11 @@ impl Context {
                     sent.push((link, message));
                     continue;
                 };
-                let whole = parts.entry(link).or_default().add((*of, *length, *at), bytes, usize::MAX);
+                let whole = parts.entry(link).or_default().add(
+                    super::PartHeader { of: *of, length: *length, at: *at },
+                    bytes,
+                    usize::MAX,
+                );
                 sent.extend(whole.unwrap().map(|bytes| (link, crate::codec::decode(&bytes).unwrap())));
             }
         }

@@ -1,6 +1,7 @@
 //! What all components share: the [`Context`], and the types that they use to refer to one another's state.
 
 mod context;
+mod frames;
 mod ids;
 mod io;
 mod outbox;
@@ -17,6 +18,6 @@ pub(crate) use outbox::{FRAME, LONG, MAX_WAITING, Outbox, time_for};
 #[cfg(all(test, not(target_family = "wasm")))]
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};
-pub(crate) use parts::Parts;
+pub(crate) use parts::{PartHeader, Parts};
 pub(crate) use sender::Sender;
 pub(crate) use timers::{Timer, Timers};

@@ -13,6 +13,7 @@ use std::hash::{Hash, Hasher};
 use std::mem;
 use std::time::Duration;
 
+use super::frames::{Frames, HEAD};
 use super::io::Output;
 use super::parts;
 use crate::codec::{Wire, Writer, encode};
@@ -45,7 +46,7 @@ pub(crate) const MAX_WAITING: usize = 32 << 20;
 pub(crate) struct Outbox {
     max_frame: usize,
     /// The limit of [`MAX_WAITING`], raised where frames are longer than by default.
-    max_waiting: usize,
+    pub(super) max_waiting: usize,
     rules: Rules,
     /// Whether the boot is durable; an observer need not count them.
     open: bool,
@@ -253,7 +254,7 @@ impl Outbox {
 
     /// Whether anything waits to be covered by a batch.
     pub(crate) fn has_answers(&self) -> bool {
-        !self.bound.links.is_empty() || !self.bound_to_self.is_empty()
+        !self.bound.is_empty() || !self.bound_to_self.is_empty()
     }
 
     /// Starts a batch. All words so far wait for it.
@@ -262,9 +263,9 @@ impl Outbox {
         self.outputs.push_back(Output::Persist(batch));
         let mut frames = Vec::new();
         if !self.open {
-            frames.extend(self.free.take_all());
+            self.free.drain_into(&mut frames);
         }
-        frames.extend(self.bound.take_all());
+        self.bound.drain_into(&mut frames);
         self.under_way = Some(Held { frames, to_self: mem::take(&mut self.bound_to_self) });
     }
 
@@ -279,10 +280,11 @@ impl Outbox {
     /// Lets out messages that wait for nothing but the end of the turn.
     pub(crate) fn flush_free(&mut self) {
         if self.open {
-            let free = self.free.take_all();
-            self.outputs.extend(free);
+            self.free.drain_into(&mut self.outputs);
         }
-        self.outputs.extend(self.answers.drain(..));
+        if !self.answers.is_empty() {
+            self.outputs.extend(self.answers.drain(..));
+        }
     }
 
     /// Lets out what waits for nothing: all of it where no batch is under way, since then all is durable. Returns this seat's
@@ -292,8 +294,7 @@ impl Outbox {
         if !self.open || self.under_way.is_some() {
             return Vec::new();
         }
-        let bound = self.bound.take_all();
-        self.outputs.extend(bound);
+        self.bound.drain_into(&mut self.outputs);
         mem::take(&mut self.bound_to_self)
     }
 
@@ -321,106 +322,5 @@ impl Outbox {
 
     pub(crate) fn next(&mut self) -> Option<Output> {
         self.outputs.pop_front()
-    }
-}
-
-/// Frames that are filled with messages, for each link.
-#[derive(Clone, Default, Hash)]
-struct Frames {
-    links: Map<LinkId, Gathered>,
-    bytes: usize,
-}
-
-/// Frames of one link: how many messages each has, and its bytes.
-#[derive(Clone, Default, Hash)]
-struct Gathered {
-    frames: Vec<(u32, Vec<u8>)>,
-    bytes: usize,
-}
-
-/// A frame begins with the head of an array, whose length is filled in at the end.
-const HEAD: [u8; 5] = [0x9a, 0, 0, 0, 0];
-
-impl Frames {
-    /// Adds messages: all of them, or none.
-    fn add(&mut self, link: LinkId, messages: &[&[u8]], max_frame: usize, limit: usize) {
-        let Gathered { frames, bytes } = self.links.entry(link).or_default();
-        let length: usize = messages.iter().map(|message| message.len()).sum();
-        let full = *bytes + length > limit.saturating_sub(self.bytes);
-        if full && !(frames.is_empty() && self.bytes < 2 * limit) {
-            return;
-        }
-        *bytes += length;
-        self.bytes += length;
-        for message in messages {
-            match frames.last_mut() {
-                Some((count, bytes)) if bytes.len() + message.len() <= max_frame => {
-                    *count += 1;
-                    bytes.extend_from_slice(message);
-                }
-                _ => frames.push((1, [&HEAD, *message].concat())),
-            }
-        }
-    }
-
-    fn take(&mut self, link: LinkId) -> Vec<Vec<u8>> {
-        let Gathered { frames, bytes } = self.links.remove(&link).unwrap_or_default();
-        self.bytes -= bytes;
-        frames.into_iter().map(finish).gather()
-    }
-
-    fn take_all(&mut self) -> Vec<Output> {
-        let mut all = Vec::new();
-        for (link, gathered) in mem::take(self).links {
-            for filled in gathered.frames {
-                all.push(Output::Send { link, frame: finish(filled) });
-            }
-        }
-        all
-    }
-}
-
-fn finish((count, mut frame): (u32, Vec<u8>)) -> Vec<u8> {
-    frame[1..HEAD.len()].copy_from_slice(&count.to_be_bytes());
-    frame
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// How many of so many messages are kept for a link.
-    fn kept(frames: &mut Frames, link: u64, messages: usize, length: usize) -> usize {
-        let before = frames.bytes;
-        (0..messages).for_each(|_| frames.add(LinkId(link), &[&vec![0; length]], 4 << 20, MAX_WAITING));
-        (frames.bytes - before) / length
-    }
-
-    #[test]
-    fn what_waits_is_bounded_and_however_many_ask_for_much_there_is_room_for_others() {
-        let mut frames = Frames::default();
-        assert!((1..MAX_WAITING >> 20).contains(&kept(&mut frames, 0, 1000, 1 << 20)));
-        for link in 1..1000 {
-            kept(&mut frames, link, 3, 1 << 20);
-        }
-        assert!(frames.bytes <= 2 * MAX_WAITING);
-        let mut frames = Frames::default();
-        for link in 0..4 {
-            kept(&mut frames, link, 100, 100 << 10);
-        }
-        assert_eq!(kept(&mut frames, 10, 900, 1000), 900);
-        let bytes: usize = frames.take(LinkId(10)).iter().map(Vec::len).sum();
-        assert!(bytes >= 900_000);
-        frames.take_all();
-        assert_eq!((frames.bytes, frames.links.len()), (0, 0));
-    }
-
-    #[test]
-    fn the_longest_message_fits_on_the_links_to_four_seats() {
-        let longest = 32 << 20;
-        let (outbox, message) = (Outbox::new(longest, Rules::default(), true), vec![0; longest]);
-        let mut frames = Frames::default();
-        (0..4).for_each(|link| frames.add(LinkId(link), &[&message], longest, outbox.max_waiting));
-        assert_eq!(frames.bytes, 4 * longest);
     }
 }

@@ -22,6 +22,17 @@ pub(crate) fn split(number: u64, message: &[u8], frame: usize) -> impl Iterator<
     })
 }
 
+/// The fields of a [`Message::Part`] that say where its bytes belong.
+#[derive(Clone, Copy)]
+pub(crate) struct PartHeader {
+    /// The number of the long message.
+    pub(crate) of: u64,
+    /// Its length in bytes.
+    pub(crate) length: u64,
+    /// The offset of this part in bytes.
+    pub(crate) at: u64,
+}
+
 /// The parts of the message that is coming on a link.
 #[derive(Clone, Default)]
 pub(crate) struct Parts {
@@ -43,7 +54,7 @@ impl Parts {
     /// Where the message is longer than the limit.
     pub(crate) fn add(
         &mut self,
-        (of, length, at): (u64, u64, u64),
+        PartHeader { of, length, at }: PartHeader,
         bytes: &[u8],
         limit: usize,
     ) -> Result<Option<Vec<u8>>, String> {
@@ -66,11 +77,11 @@ impl Parts {
 mod tests {
     use super::*;
 
-    type Part = ((u64, u64, u64), Box<[u8]>);
+    type Part = (PartHeader, Box<[u8]>);
 
     fn parts(number: u64, message: &[u8]) -> Vec<Part> {
         let part = |part| match part {
-            Message::Part { of, length, at, bytes } => ((of, length, at), bytes),
+            Message::Part { of, length, at, bytes } => (PartHeader { of, length, at }, bytes),
             other => panic!("{other:?} is no part"),
         };
         split(number, message, 100).map(part).collect()
@@ -97,10 +108,10 @@ mod tests {
     #[test]
     fn what_is_too_long_is_refused_at_its_first_part() {
         let mut there = Parts::default();
-        assert!(there.add((1, 1_001, 0), &[0], 1_000).is_err());
-        assert!(there.add((1, 1, 0), &[0, 0], 1_000).is_err());
+        assert!(there.add(PartHeader { of: 1, length: 1_001, at: 0 }, &[0], 1_000).is_err());
+        assert!(there.add(PartHeader { of: 1, length: 1, at: 0 }, &[0, 0], 1_000).is_err());
         // More than was announced is no message that anybody sent, but it takes no more room than the limit and a frame.
-        assert_eq!(there.add((1, 4, 0), &[0; 3], 1_000), Ok(None));
-        assert_eq!(there.add((1, 4, 3), &[0; 3], 1_000), Ok(Some(vec![0; 6])));
+        assert_eq!(there.add(PartHeader { of: 1, length: 4, at: 0 }, &[0; 3], 1_000), Ok(None));
+        assert_eq!(there.add(PartHeader { of: 1, length: 4, at: 3 }, &[0; 3], 1_000), Ok(Some(vec![0; 6])));
     }
 }

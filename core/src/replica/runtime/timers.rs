@@ -14,6 +14,8 @@ use crate::types::CallId;
 pub(crate) enum Timer {
     /// All links are pinged.
     Ping,
+    /// Components do their slow background work. It is due together with `Ping`, and runs after it.
+    Housekeeping,
     /// A call of the own handle has run out of time.
     Call(CallId),
     /// An observer's request has run out of time.

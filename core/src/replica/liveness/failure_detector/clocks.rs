@@ -45,7 +45,8 @@ impl Clocks {
         electorate: &Electorate,
         registers: &mut Registers,
         seat: Seat,
-        (query, unix_ms): (QueryId, u64),
+        query: QueryId,
+        unix_ms: u64,
     ) {
         if let Some(asked) = &mut self.0
             && query.opening == cx.me.opening

@@ -45,6 +45,10 @@ impl Incarnations {
         }
     }
 
+    pub(super) fn has_quorum(&self) -> bool {
+        self.had_quorum
+    }
+
     pub(super) fn set_quorum(&mut self, has_quorum: bool) {
         self.had_quorum = has_quorum;
     }

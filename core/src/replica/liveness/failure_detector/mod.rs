@@ -55,13 +55,17 @@ impl FailureDetector {
         self.incarnations.restart_grace(cx);
     }
 
-    /// The status says whether this seat has a quorum.
+    pub(crate) fn has_quorum(&self) -> bool {
+        self.incarnations.has_quorum()
+    }
+
+    /// Records whether a quorum of seats is linked.
     pub(crate) fn set_quorum(&mut self, has_quorum: bool) {
         self.incarnations.set_quorum(has_quorum);
     }
 
     /// The roster has changed: replies to what was asked before count for nothing.
-    pub(crate) fn begin_anew(&mut self) {
+    pub(crate) fn start_epoch(&mut self) {
         self.queries = Map::new();
         self.by_number = Map::new();
         self.clocks = Clocks::default();
@@ -205,7 +209,8 @@ impl FailureDetector {
         electorate: &Electorate,
         registers: &mut Registers,
         seat: Seat,
-        (query, silent_ms): (QueryId, u64),
+        query: QueryId,
+        silent_ms: u64,
     ) {
         if query.opening != cx.me.opening {
             return;
@@ -254,9 +259,10 @@ impl FailureDetector {
         electorate: &Electorate,
         registers: &mut Registers,
         seat: Seat,
-        reply: (QueryId, u64),
+        query: QueryId,
+        unix_ms: u64,
     ) {
-        self.clocks.handle_reply(cx, electorate, registers, seat, reply);
+        self.clocks.handle_reply(cx, electorate, registers, seat, query, unix_ms);
     }
 
     /// A node's sessions live, and it asks to have that relayed to seats that it has no link to.
@@ -264,7 +270,8 @@ impl FailureDetector {
         &self,
         cx: &mut Context,
         electorate: &Electorate,
-        (link, incarnation): (LinkId, Incarnation),
+        link: LinkId,
+        incarnation: Incarnation,
         number: u64,
         relay: &[Seat],
     ) {
@@ -315,7 +322,8 @@ pub(crate) fn handle_relayed_ack(
     peers: &Peers,
     seat: Seat,
     incarnation: Incarnation,
-    (number, terms): (u64, Terms),
+    number: u64,
+    terms: Terms,
 ) {
     if let Some(owner) = peers.link_of(incarnation) {
         cx.outbox.send(&[owner], &Message::HeartbeatAck { number, seat, terms });
@@ -360,7 +368,7 @@ mod tests {
         let query = query_of(&mut cx);
         assert!(!registers.has_attempt(&end), "one seat alone ends nothing");
         let second = Seat::new(2).unwrap();
-        detector.handle_reply(&mut cx, &electorate, &mut registers, second, (query, 1_000));
+        detector.handle_reply(&mut cx, &electorate, &mut registers, second, query, 1_000);
         assert!(registers.has_attempt(&end));
     }
 

@@ -1,0 +1,221 @@
+//! Frames, the greeting, and the messages that any greeted peer may send.
+
+use std::time::Duration;
+
+use crate::codec::{Malformed, decode};
+use crate::replica::client::{Request, Response};
+use crate::replica::peers::{GreetedAs, SeatAddresses};
+use crate::replica::reconfig::bootstrap;
+use crate::replica::runtime::{Event, Origin, PartHeader, Sender};
+use crate::replica::{Replica, compat};
+use crate::transport::{CloseReason, LinkId};
+use crate::types::{Bootstrap, Error, Seat};
+use crate::wire::{Hello, Message, Messages, OLDEST_PROTOCOL, PROTOCOL, protocol_of};
+
+impl Replica {
+    /// Decodes and handles one message at a time, so that a frame takes no more memory than its largest message.
+    pub(super) fn handle_frame(&mut self, link: LinkId, bytes: &[u8]) {
+        match self.peers.record_frame(&self.cx, link, bytes.len()) {
+            None => return,
+            Some(Ok(())) => {}
+            Some(Err(why)) => return self.close(link, CloseReason::Faulty(why)),
+        }
+        let mut messages = Messages::new(bytes);
+        loop {
+            match messages.next() {
+                None => return,
+                Some(Ok(message)) => self.handle_message(link, message),
+                Some(Err(_)) if self.is_newer(link) && messages.skip_unknown() => {}
+                Some(Err(malformed)) => return self.handle_malformed(link, bytes, &malformed),
+            }
+            self.process_events();
+            if !self.peers.has(link) {
+                return;
+            }
+        }
+    }
+
+    /// A frame that cannot be decoded is either the Hello of an unsupported version, or an error.
+    fn handle_malformed(&mut self, link: LinkId, bytes: &[u8], malformed: &Malformed) {
+        let supported = u64::from(OLDEST_PROTOCOL)..=u64::from(PROTOCOL);
+        let Some(version) = protocol_of(bytes).filter(|version| !supported.contains(version)) else {
+            return self.close(link, CloseReason::Faulty(format!("sent {malformed}")));
+        };
+        let (cx, membership) = (&mut self.cx, &self.membership);
+        if !self.peers.yield_to_newer(cx, membership, link, version) {
+            let reason = compat::versions_differ(version);
+            tracing::info!(reason, "refused a peer");
+            self.peers.refuse(cx, membership, link, reason);
+        }
+    }
+
+    /// Whether the peer also speaks a newer version. If it sends a message that cannot be decoded here, the message counts
+    /// as lost and the link stays up.
+    fn is_newer(&self, link: LinkId) -> bool {
+        self.peers.greeted_as(link).is_some_and(|peer| peer.newest > PROTOCOL)
+    }
+
+    fn close(&mut self, link: LinkId, reason: CloseReason) {
+        self.peers.close(&mut self.cx, &self.membership, link, reason);
+    }
+
+    fn handle_message(&mut self, link: LinkId, message: Message) {
+        match (message, self.peers.greeted_as(link)) {
+            (Message::Hello { hello }, _) => self.handle_hello(link, hello),
+            (Message::Refuse { reason }, peer) => {
+                let may_mean_removed = peer.is_some_and(|peer| peer.newest < compat::HAS_REMOVED);
+                self.handle_refusal(link, peer, reason, may_mean_removed);
+            }
+            (Message::Removed { reason }, peer) => self.handle_refusal(link, peer, reason, true),
+            (message, Some(peer)) => self.handle_greeted(link, peer, message),
+            // Everything else is ignored until the peer's Hello is accepted.
+            (_, None) => {}
+        }
+    }
+
+    fn handle_hello(&mut self, link: LinkId, hello: Hello) {
+        let cx = &mut self.cx;
+        if let Some(theirs) = hello.foreign_version(cx.settings.oldest_protocol())
+            && self.peers.yield_to_newer(cx, &self.membership, link, theirs.into())
+        {
+            return;
+        }
+        if self.peers.refuses_store(cx, &self.membership, &hello) && cx.rules.rosters_before_refusals() {
+            // The peer has to learn who holds its seat, or it would retry for ever.
+            bootstrap::teach(cx, &self.membership, self.registers.records(), link, &hello);
+        }
+        self.peers.greet(cx, &mut self.membership, link, hello);
+    }
+
+    /// A peer refuses this node. With `as_removed`, it also says that nobody needs this store after its removal.
+    fn handle_refusal(&mut self, link: LinkId, peer: Option<GreetedAs>, reason: String, as_removed: bool) {
+        let by_cluster = peer.is_some_and(|peer| peer.is_in_cluster);
+        self.close(link, CloseReason::Refused(reason.clone()));
+        if as_removed && self.membership.roster().has_removed(self.cx.me.store) {
+            return self.cx.emit(Event::Refused(Error::Removed { why: reason }));
+        }
+        self.peers.refused_by(&self.cx, &self.membership, reason, by_cluster);
+    }
+
+    fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, message: Message) {
+        if let Message::Copying {} = message {
+            self.cx.record_copying(link);
+            self.peers.record_copying(&self.cx, link);
+            if self.asks_seats() {
+                return self.remote.ask_quicker(&mut self.cx, &self.peers, link);
+            }
+        }
+        let cx = &mut self.cx;
+        match message {
+            Message::Goodbye {} => {
+                self.close(link, CloseReason::Faulty("the peer has left".into()));
+                self.cx.emit(Event::Left(peer.incarnation));
+            }
+            Message::Voting { votes } => self.peers.record_voting(cx, link, votes),
+            Message::Heartbeat { number, relay } => {
+                self.detector.handle_heartbeat(
+                    cx,
+                    self.peers.electorate(),
+                    link,
+                    peer.incarnation,
+                    number,
+                    &relay,
+                );
+            }
+            Message::HeartbeatAck { number, seat, terms } => {
+                if self.peers.counts(cx, &self.membership, link) {
+                    self.sessions.handle_ack(cx, number, seat, terms);
+                }
+            }
+            Message::Ping { number, learned } => {
+                cx.outbox.send(&[link], &Message::Pong { number });
+                self.peers.say_copying(cx, &self.membership, link);
+                self.consider_catch_up(link, learned);
+            }
+            // A peer that returns a wrong number harms only its own link.
+            Message::Pong { number } => {
+                self.peers.record_answer(cx, link, Duration::from_millis(number));
+                self.mailboxes.pacing.handle_pong(cx, link);
+            }
+            Message::Addresses { claim, revision, addresses } => {
+                self.peers.record_addresses(
+                    cx,
+                    &self.membership,
+                    link,
+                    SeatAddresses { claim, revision, addresses },
+                );
+            }
+            Message::Request { number, op, patience } => {
+                let timeout = patience.map(Duration::from_millis);
+                self.handle_request(Request { origin: Origin::Observer(link, number), op, timeout });
+            }
+            Message::Cancel { number } => {
+                let origin = Origin::Observer(link, number);
+                self.requests.cancel(cx, &mut self.registers, &mut self.watches, origin);
+                self.mailboxes.cancel(cx, origin);
+            }
+            Message::Response { number, outcome } => {
+                self.mailboxes.handle_response(cx, &self.peers, link, number, &outcome);
+                let is_from_cluster = self.peers.counts(cx, &self.membership, link);
+                let response = Response { link, number, outcome, is_from_cluster };
+                self.remote.handle_response(cx, self.peers.electorate(), response);
+            }
+            Message::Part { of, length, at, bytes } => {
+                self.handle_part(link, PartHeader { of, length, at }, &bytes)
+            }
+            Message::Hello { .. } | Message::Refuse { .. } | Message::Removed { .. } => {}
+            message => {
+                if let Some(seat) = self.authorised_seat(link, &message) {
+                    self.handle_seat(Sender { seat, link: Some(link) }, message);
+                }
+            }
+        }
+    }
+
+    /// The seat for which a peer may send this message, if any.
+    fn authorised_seat(&self, link: LinkId, message: &Message) -> Option<Seat> {
+        // Until there is a roster, a store speaks for the seat that it claims, but only about the bootstrap.
+        let queried = message.replies_to().and_then(|query| self.registers.attempts.queried(query.number));
+        let queried = queried.and_then(|slot| self.registers.records().id(slot));
+        let id = message.register().map(|register| &register.id).or(queried);
+        let seat = match id {
+            Some(id) => self.peers.speaks_for(&self.cx, &self.membership, link, id),
+            None => self.peers.seated(&self.cx, &self.membership, link),
+        };
+        let needs_no_seat = match message {
+            Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
+            // A spare catches up in advance, so that it can vote as soon as it gets a seat.
+            Message::Pull { .. } | Message::Fetch { .. } => true,
+            _ => false,
+        };
+        seat.or_else(|| self.peers.knows_roster(&self.membership, link).filter(|_| needs_no_seat))
+    }
+
+    /// A peer's ping has the number of its last change.
+    fn consider_catch_up(&mut self, link: LinkId, learned: u64) {
+        let (cx, membership) = (&mut self.cx, &self.membership);
+        if let Some(peer) = self.peers.hello(link)
+            && let Some(claim) = peer.claim
+            && (membership.is_member(&cx.me) || membership.waits(cx.rules, &cx.me))
+            && self.peers.seated(cx, membership, link).is_some()
+            && !bootstrap::is_far_behind(membership, peer)
+        {
+            self.catch_up.consider(cx, &self.store, link, claim, learned);
+        }
+    }
+
+    /// Adds a part to a long message, and handles the message once it is complete.
+    fn handle_part(&mut self, link: LinkId, header: PartHeader, bytes: &[u8]) {
+        let why = match self.peers.record_part(&self.cx, link, header, bytes) {
+            Ok(None) => return,
+            Ok(Some(whole)) => match decode(&whole) {
+                Ok(Message::Part { .. }) => "sent a part of a part".into(),
+                Ok(message) => return self.handle_message(link, message),
+                Err(_) if self.is_newer(link) => return,
+                Err(malformed) => format!("sent {malformed}"),
+            },
+            Err(why) => why,
+        };
+        self.close(link, CloseReason::Faulty(why));
+    }
+}

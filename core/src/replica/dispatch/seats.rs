@@ -1,0 +1,244 @@
+//! The messages that only a seat may send, from a peer or from this seat itself.
+
+use crate::paxos::QueryId;
+use crate::replica::Replica;
+use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
+use crate::replica::liveness::failure_detector;
+use crate::replica::maintenance::{Ack, Deferred, Step};
+use crate::replica::reconfig::{Head, Part};
+use crate::replica::registers::{Query, Reply};
+use crate::replica::runtime::{Sender, Slot, Timer};
+use crate::transport::LinkId;
+use crate::types::{Bootstrap, is_page};
+use crate::wire::Message;
+
+impl Replica {
+    pub(super) fn handle_seat(&mut self, from: Sender, message: Message) {
+        if self.cx.me.seat.is_none() {
+            return; // An observer has no acceptor, and learns nothing.
+        }
+        if message.is_query()
+            && from.link.is_some_and(|link| !self.peers.is_in_epoch(&self.cx, &self.membership, link))
+        {
+            return; // One of the two has not learned the latest roster yet.
+        }
+        let Some(message) = self.pause.admit(&self.cx, from, message) else { return };
+        if let Some(id) = message.register().map(|register| &register.id) {
+            if is_page(id) {
+                return; // Pages of ended leases are local to each store.
+            }
+            let slot = self.registers.table.records.open(id);
+            let needs_no_vote =
+                matches!(message, Message::Chosen { .. } | Message::Stale { .. } | Message::Decided { .. });
+            if needs_no_vote || self.peers.electorate().votes_on(id) {
+                self.handle_register(from, slot, message);
+            } else if let (Message::Forward { .. }, Some(link)) = (&message, from.link) {
+                self.peers.say_copying(&mut self.cx, &self.membership, link);
+            }
+            self.registers.table.records.close(slot);
+        } else if let Some(query) = message.replies_to() {
+            if let Some(slot) = self.registers.attempts.queried(query.number)
+                && query.opening == self.cx.me.opening
+            {
+                self.handle_reply(Reply { from: from.seat, query, slot }, message);
+            }
+        } else if matches!(message, Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. }) {
+            self.handle_pause(from, &message);
+        } else if let Some(link) = from.link {
+            self.handle_other(link, from, message);
+        }
+    }
+
+    /// Handles the proposals that a pause has deferred.
+    pub(super) fn replay(&mut self, deferred: Vec<Deferred>) {
+        for Deferred { from, message } in deferred {
+            self.handle_seat(from, message);
+        }
+    }
+
+    /// Whether a query's ballot is its sender's, and the query belongs to the current epoch.
+    fn is_current(&self, from: Sender, message: &Message) -> bool {
+        let (register, epoch) = match message {
+            Message::Prepare { ballot, .. } | Message::Accept { ballot, .. } if ballot.seat != from.seat => {
+                return false;
+            }
+            Message::Prepare { register, ballot, .. } | Message::Accept { register, ballot, .. } => {
+                (register, ballot.epoch)
+            }
+            Message::Read { register, epoch, .. } => (register, *epoch),
+            _ => return true,
+        };
+        let current = self.membership.epoch();
+        // The roster that follows an epoch is decided by the seats of that epoch.
+        (epoch == current || !self.cx.rules.epochs_match())
+            && Bootstrap::ends_epoch(&register.id).is_none_or(|ends| ends == current)
+    }
+
+    /// A message about one register, whose key is open in `slot`.
+    fn handle_register(&mut self, from: Sender, slot: Slot, message: Message) {
+        if !self.is_current(from, &message) {
+            return;
+        }
+        let (cx, registers) = (&mut self.cx, &mut self.registers);
+        if let Message::Prepare { register, .. }
+        | Message::Accept { register, .. }
+        | Message::Read { register, .. }
+        | Message::Forward { register, .. } = &message
+        {
+            let generation = registers.records().lifted(slot, register.generation);
+            if generation > register.generation {
+                return from.reply(cx, Message::Stale { register: register.clone(), generation });
+            }
+        }
+        match message {
+            Message::Prepare { query, register, ballot, asked } => {
+                registers.acceptor(cx).handle_prepare(
+                    Query { from, id: query, register, slot },
+                    ballot,
+                    &asked,
+                );
+            }
+            Message::Accept { query, register, ballot, entry } => {
+                // Since a roster was first proposed, too many of its stores may have been lost.
+                let is_roster = Bootstrap::ends_epoch(&register.id).is_some();
+                if !is_roster || self.peers.are_there(cx, &self.membership, &entry.value) {
+                    registers.acceptor(cx).handle_accept(
+                        Query { from, id: query, register, slot },
+                        ballot,
+                        entry,
+                    );
+                }
+            }
+            Message::Read { query, register, asked, .. } => {
+                registers.acceptor(cx).handle_read(Query { from, id: query, register, slot }, &asked);
+            }
+            Message::Forward { register, entry } => {
+                registers.acceptor(cx).handle_forward(from, slot, register, entry)
+            }
+            Message::Decided { register, ballot, in_force } => {
+                registers.learner(cx).handle_decided(from, slot, register, ballot, in_force);
+            }
+            Message::Stale { register, generation } => {
+                registers.learner(cx).handle_stale(slot, register.generation, generation);
+                self.catch_up.record_known(cx, &mut self.store, &register);
+            }
+            Message::Chosen { register, entry } => {
+                registers.learner(cx).learn(slot, register.generation, entry);
+                self.catch_up.record_known(cx, &mut self.store, &register);
+            }
+            _ => {}
+        }
+    }
+
+    fn handle_reply(&mut self, reply: Reply, message: Message) {
+        let mut replies = self.registers.replies(&mut self.cx, self.peers.electorate());
+        match message {
+            Message::Promise { state, ended, .. } => replies.handle_promise(reply, state, ended),
+            Message::Accepted { flagged, .. } => replies.handle_accepted(reply, flagged),
+            Message::Rejected { promised, .. } => replies.handle_rejected(reply, promised),
+            Message::ReadReply { state, ended, .. } => replies.handle_read_reply(reply, state, ended),
+            _ => {}
+        }
+    }
+
+    fn handle_pause(&mut self, from: Sender, message: &Message) {
+        if from.link.is_none() {
+            // The next step is taken after the next input. A cluster of one seat might wait long for one.
+            self.cx.timers.set(self.cx.now, Timer::CheckLeases);
+        }
+        match *message {
+            Message::Pause { query, step } if self.peers.electorate().may_vote() => {
+                let Some(step) = Step::from_wire(step) else { return };
+                let deferred = self.pause.handle(&mut self.cx, &mut self.registers, from, query, step);
+                self.replay(deferred);
+            }
+            Message::Bind { query, learned } => {
+                if let Some(coordinator) = self.catch_up_with(from, learned) {
+                    self.pause.handle_freeze(from, query, coordinator);
+                }
+            }
+            Message::Paused { query, step, learned } => {
+                if let Some((progress, step)) = self.catch_up_with(from, learned).zip(Step::from_wire(step)) {
+                    let ack = Ack { query, step, seat: from.seat, progress };
+                    self.backups.record(ack);
+                    self.compaction.record(ack);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Starts to catch up with a seat's changes up to `learned`, unless it is this seat. Returns the target.
+    fn catch_up_with(&mut self, from: Sender, learned: u64) -> Option<Progress> {
+        let Some(link) = from.link else { return Some(Progress { store: self.cx.me.store, learned }) };
+        let claim = self.peers.hello(link)?.claim?;
+        self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
+        Some(Progress { store: claim.store, learned })
+    }
+
+    /// Another seat's message that is not about one register.
+    fn handle_other(&mut self, link: LinkId, from: Sender, message: Message) {
+        let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
+        let seat = from.seat;
+        match message {
+            Message::Left { incarnation } => {
+                self.detector.record_left(cx, electorate, registers, &self.watches, incarnation);
+            }
+            Message::RelayedHeartbeat { incarnation, number } => {
+                self.detector.handle_relayed(cx, electorate, link, incarnation, number);
+            }
+            Message::RelayedHeartbeatAck { incarnation, number, terms } => {
+                failure_detector::handle_relayed_ack(cx, &self.peers, seat, incarnation, number, terms);
+            }
+            Message::SuspicionQuery { query, incarnation } => {
+                self.detector.handle_query(cx, electorate, link, query, incarnation);
+            }
+            Message::SuspicionReply { query, lost_for } => {
+                self.detector.handle_reply(cx, electorate, registers, seat, query, lost_for);
+            }
+            Message::ClockQuery { query } if electorate.may_vote() => {
+                let unix_ms = cx.unix_ms();
+                cx.outbox.send(&[link], &Message::ClockReply { query, unix_ms });
+            }
+            Message::ClockReply { query, unix_ms } => {
+                self.detector.handle_clock_reply(cx, electorate, registers, seat, query, unix_ms);
+            }
+            Message::AskState {} => self.transfer_handler().handle_request(link, None),
+            Message::AskStatePart { number, part } => {
+                self.transfer_handler().handle_request(link, Some(Part { number, index: part }));
+            }
+            Message::State { number, part, more, epoch, votes, learned, undecided } => {
+                let head = Head { number, part, more, epoch, votes, learned };
+                self.transfer_handler().handle_state(link, head, undecided);
+            }
+            Message::Pull { after } if electorate.is_bootstrapped() => {
+                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
+                self.peers.record_copied(link, copied);
+            }
+            Message::LearnedPage { after, upto, more, items, ended } => {
+                if cx.rules.catch_up_with_ends() {
+                    registers.learner(cx).merge_ended(&ended);
+                }
+                self.sessions.check_ends(cx, registers.records());
+                let page = DecisionPage { after, upto, more, items };
+                self.catch_up.handle_page(cx, &mut self.store, registers.records(), link, page);
+            }
+            Message::Fetch { registers: wanted } if electorate.is_bootstrapped() => {
+                catch_up::handle_fetch(cx, registers.records(), link, wanted);
+            }
+            // That seat drops what is forwarded to it, so this one proposes it itself.
+            Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
+            Message::Fence { query } if electorate.may_vote() => {
+                registers.acceptor(cx).handle_fence(from, query)
+            }
+            Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
+            _ => {}
+        }
+    }
+
+    fn handle_fenced(&mut self, from: Sender, query: QueryId, learned: u64) {
+        if let Some(progress) = self.catch_up_with(from, learned) {
+            self.round_zero.record(&self.cx, from.seat, query, progress);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Expired timers.
+
+use std::time::Duration;
+
+use crate::replica::Replica;
+use crate::replica::runtime::{Origin, Timer};
+use crate::settings::Settings;
+
+impl Replica {
+    /// Starts the periodic timers at the first input. At later inputs, notices if the process was paused since `previous`.
+    pub(in crate::replica) fn check_clock(&mut self, previous: Duration) {
+        let cx = &mut self.cx;
+        if cx.started.is_none() {
+            cx.started = Some(cx.now);
+            self.detector.restart_grace(cx);
+            cx.timers.set(cx.after(cx.settings.heartbeat), Timer::Ping);
+            cx.timers.set(cx.after(cx.settings.heartbeat), Timer::Housekeeping);
+            if cx.me.seat.is_some() {
+                cx.timers.set(cx.after(cx.settings.look_every()), Timer::CheckLeases);
+            }
+        } else if cx.now >= previous.saturating_add(pause_threshold(&cx.settings)) {
+            // Peers only seemed silent, because this process was not listening.
+            self.detector.restart_grace(cx);
+            self.peers.restart_silence(cx);
+            self.spare.restart();
+        }
+        self.sessions.check_suspension(cx);
+    }
+
+    pub(in crate::replica) fn fire_timers(&mut self) {
+        while let Some(timer) = self.cx.timers.take_due(self.cx.now) {
+            self.handle_timer(timer);
+        }
+        self.registers.proposer(&mut self.cx, self.peers.electorate()).retry_due();
+        self.registers.finish_undecided(&self.cx, self.peers.electorate());
+    }
+
+    fn handle_timer(&mut self, timer: Timer) {
+        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
+        match timer {
+            Timer::Ping => self.peers.ping(cx, &self.membership, self.registers.table.journal.last_batched()),
+            Timer::Housekeeping => self.housekeeping(),
+            Timer::Call(call) => {
+                self.time_out(Origin::Own(call));
+                self.remote.time_out(&mut self.cx, self.peers.electorate(), call);
+            }
+            Timer::Observed(link, number) => self.time_out(Origin::Observer(link, number)),
+            Timer::CheckLeases => self.detector.check_all(cx, electorate, &mut self.registers, &self.watches),
+            Timer::AskAnother(call) => {
+                self.remote.ask_another(cx, electorate, call);
+                self.mailboxes.try_again(cx, &self.peers, call);
+            }
+            Timer::Again(call) => self.remote.call_again(cx, electorate, call),
+            Timer::Heartbeat => self.sessions.heartbeat_due(cx, electorate),
+            Timer::Suspend => self.sessions.check_suspension(cx),
+            Timer::OpenSession(n) => self.sessions.time_out(cx, electorate, n),
+        }
+    }
+
+    /// Gives each component with slow background work a turn: repeating lost requests, and expiring old state.
+    fn housekeeping(&mut self) {
+        self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);
+        self.propose_seats();
+        let cx = &mut self.cx;
+        self.spare.tick(cx, &self.membership, &self.peers);
+        self.transfer.request_states(cx, &self.membership, &self.peers);
+        self.snapshots.expire(cx);
+        self.mailboxes.pacing.tick(cx);
+        self.round_zero.ask(cx, self.peers.electorate());
+        self.peers.check_refusal(cx, &self.membership);
+        self.backups.handler(cx, self.peers.electorate()).tick(&self.requests);
+        if cx.me.seat.is_some() {
+            let electorate = self.peers.electorate();
+            self.compaction.handler(cx, &mut self.registers, &self.membership, electorate).tick(&self.pause);
+        }
+        let deferred = self.pause.tick(cx, &mut self.registers);
+        self.replay(deferred);
+    }
+
+    fn time_out(&mut self, origin: Origin) {
+        let (electorate, registers) = (self.peers.electorate(), &mut self.registers);
+        self.requests.time_out(&mut self.cx, electorate, registers, &mut self.watches, origin);
+        self.mailboxes.time_out(&mut self.cx, origin);
+    }
+}
+
+/// A gap between inputs that shows that this process was paused: longer than any periodic timer, and shorter than the
+/// silence after which a peer is suspected.
+fn pause_threshold(settings: &Settings) -> Duration {
+    let Settings { peer_timeout, session_grace, heartbeat, .. } = *settings;
+    let short = if session_grace.is_zero() { peer_timeout } else { peer_timeout.min(session_grace) };
+    (short / 2).max(settings.look_every() * 2).max(heartbeat.saturating_add(heartbeat / 4))
+}
