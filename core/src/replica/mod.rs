@@ -137,7 +137,7 @@ impl Replica {
         };
         let mut membership = Membership::new(cluster, cluster_size);
         let floor =
-            membership.recall(rules, rosters::decisions(registers.records(), Epoch(0)), store.voted_in())?;
+            membership.restore(rules, rosters::decisions(registers.records(), Epoch(0)), store.voted_in())?;
         registers.table.records.resize(membership.seats());
         registers.table.raise_floor(rules, floor);
         let round = match membership.cluster_id() {
@@ -163,7 +163,7 @@ impl Replica {
             settings,
         };
         let mut replica = Self {
-            transfer: StateTransfer::recalled(&membership, &cx.me),
+            transfer: StateTransfer::restored(&membership, &cx.me),
             snapshots: Snapshots::default(),
             membership,
             bootstrapper: Bootstrapper::default(),
@@ -186,7 +186,7 @@ impl Replica {
             stopped: None,
             cx,
         };
-        if replica.store.was_bound(replica.membership.epoch()) && rules.persist_bound() {
+        if replica.store.was_frozen(replica.membership.epoch()) && rules.persist_bound() {
             replica.pause.restore_frozen(&mut replica.registers);
         }
         replica.peers.review(&mut replica.cx, &replica.membership);
@@ -225,7 +225,7 @@ impl Replica {
         loop {
             let works = self.cx.me.seat.is_some() && !matches!(self.stopped, Some(Error::Storage { .. }));
             if works && !self.cx.outbox.is_persisting() {
-                let asserts = self.cx.outbox.has_answers() && self.cx.rules.assert_with_answers();
+                let asserts = self.cx.outbox.has_waiting() && self.cx.rules.assert_with_answers();
                 let all = self.stopped.is_some();
                 if let Some(batch) = self.store.batch(&self.cx, &mut self.registers, all, asserts) {
                     self.cx.outbox.persist(batch);

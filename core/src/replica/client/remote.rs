@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use crate::replica::peers::{Electorate, Peers};
-use crate::replica::runtime::{Context, Event, Output, Timer, own_session, time_for};
+use crate::replica::runtime::{Context, Event, Output, Timer, own_session, slow_link_time};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
@@ -37,7 +37,7 @@ fn patience(op: &Op, late: u32) -> Duration {
         op => {
             // A long value takes its time on a slow link, and would come twice.
             let length = if let Op::Put { entry, .. } = op { entry.value.cbor().len() } else { 0 };
-            let first = ASK_ANOTHER + time_for(length);
+            let first = ASK_ANOTHER + slow_link_time(length);
             first.saturating_mul(2u32.saturating_pow(late)).min(AT_MOST.max(first))
         }
     }
@@ -57,10 +57,10 @@ pub(crate) fn is_local(op: &Op) -> bool {
 fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
     let home = match op {
         op if is_local(op) => return 0,
-        Op::Put { id, .. } => electorate.place_of_home(id),
+        Op::Put { id, .. } => electorate.home_index(id),
         // A thief's put has to be in the queue before the thief learns whom to end.
-        Op::Get { id } if id.is_in("$lock") => electorate.place_of_home(id),
-        Op::End { lease } => electorate.place_of_home(&lease.end()),
+        Op::Get { id } if id.is_in("$lock") => electorate.home_index(id),
+        Op::End { lease } => electorate.home_index(&lease.end()),
         Op::Changes { .. } => Some(me.0[0].into()),
         _ => None,
     };
@@ -182,17 +182,17 @@ impl Remote {
         }
         call.number = number;
         self.by_number.insert(number, id);
-        cx.timers.cancel(Timer::AskAnother(id));
+        cx.timers.cancel(Timer::TryAnotherSeat(id));
         let Some(first) = seats.iter().map(|(_, link)| *link).min() else { return };
         let asks_first = call.tries == 0 && is_local(&call.op);
         let has_it = |(number, link): &(u64, LinkId)| {
             matches!(call.op, Op::Backup { number: Some(wanted), .. } if wanted == *number)
                 && seats.iter().any(|(_, other)| other == link)
         };
-        if !asks_first && cx.is_copying(seats[call.tries % seats.len()].1) {
+        if !asks_first && cx.is_catching_up(seats[call.tries % seats.len()].1) {
             let in_turn = seats.iter().cycle().skip(call.tries % seats.len()).take(seats.len());
             call.tries =
-                call.tries.wrapping_add(in_turn.take_while(|(_, link)| cx.is_copying(*link)).count());
+                call.tries.wrapping_add(in_turn.take_while(|(_, link)| cx.is_catching_up(*link)).count());
         }
         let link = match self.backup.filter(has_it) {
             Some((_, link)) => link,
@@ -201,7 +201,7 @@ impl Remote {
         };
         call.tries = call.tries.wrapping_add(1);
         call.link = Some(link);
-        cx.timers.set(cx.after(patience(&call.op, call.late)), Timer::AskAnother(id));
+        cx.timers.set(cx.after(patience(&call.op, call.late)), Timer::TryAnotherSeat(id));
         // The seat gives up a little before this node does, and can then say why.
         let left = call.deadline.map(|at| at.saturating_sub(cx.now));
         let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
@@ -234,7 +234,7 @@ impl Remote {
 
     /// A seat has yet to copy what it needs, and others are quicker. It has the calls until they are asked; all of them once at most, since
     /// they may be no better.
-    pub(crate) fn ask_quicker(&mut self, cx: &mut Context, peers: &Peers, slow: LinkId) {
+    pub(crate) fn avoid_catching_up(&mut self, cx: &mut Context, peers: &Peers, slow: LinkId) {
         let electorate = peers.electorate();
         let others = electorate.claimants().len().saturating_sub(1);
         let is_there =
@@ -293,7 +293,7 @@ impl Remote {
             // Or they wait for theirs, too, and get them in a moment.
             if !is_local(&call.op) {
                 (call.refused, call.link) = (0, None);
-                return cx.timers.set(cx.after(cx.settings.retry_after), Timer::AskAnother(id));
+                return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
             }
         }
         if call.link == Some(link) {
@@ -323,7 +323,7 @@ impl Remote {
     fn forget(&mut self, cx: &mut Context, id: CallId) -> Option<Call> {
         let call = self.calls.remove(&id)?;
         self.by_number.remove(&call.number);
-        cx.timers.cancel(Timer::AskAnother(id));
+        cx.timers.cancel(Timer::TryAnotherSeat(id));
         cx.timers.cancel(Timer::Call(id));
         Some(call)
     }

@@ -180,7 +180,7 @@ impl Requests {
     }
 
     /// It is not known yet whether this node is to do a call that waits, or others.
-    pub(crate) fn note_early(&mut self, cx: &Context, call: CallId, op: Op, timeout: Option<Duration>) {
+    pub(crate) fn record_early(&mut self, cx: &Context, call: CallId, op: Op, timeout: Option<Duration>) {
         if self.has(Origin::Own(call)) {
             self.early.insert(call, (op, timeout.map(|timeout| cx.after(timeout))));
         }
@@ -285,7 +285,7 @@ impl Requests {
 pub(crate) fn timer_of(origin: Origin) -> Option<Timer> {
     match origin {
         Origin::Own(call) => Some(Timer::Call(call)),
-        Origin::Observer(link, number) => Some(Timer::Observed(link, number)),
+        Origin::Observer(link, number) => Some(Timer::ObserverRequest(link, number)),
         Origin::Cluster => None,
     }
 }

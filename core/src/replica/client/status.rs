@@ -27,7 +27,7 @@ pub(crate) fn current(cx: &Context, membership: &Membership, peers: &Peers) -> S
     // Before the bootstrap nobody holds a seat, and a node without a seat does not know who does.
     let is_known = cx.me.seat.is_some() && membership.cluster_id().is_some();
     // A new store has to copy what there is before it votes, and does not count until then.
-    let votes = |own| !is_known || electorate.may_vote() || membership.did_hold(own, cx.me.store);
+    let votes = |own| !is_known || electorate.may_vote() || membership.held_previously(own, cx.me.store);
     let is_contested = peers.is_contested(cx, membership);
     let state = |seat| match (cx.me.seat, membership.roster().holder(seat)) {
         (Some(own), _) if own == seat && is_contested => SeatState::Connected,
@@ -50,14 +50,14 @@ pub(crate) fn current(cx: &Context, membership: &Membership, peers: &Peers) -> S
         state: state(seat),
         store: roster.holder(seat),
         since: roster.since(seat),
-        copied: roster.holder(seat).and_then(|store| peers.copied(store)),
+        copied: roster.holder(seat).and_then(|store| peers.catch_up_percent(store)),
     });
     let waiting = peers.waiting(cx, membership).into_iter().map(|(seat, store)| SeatStatus {
         seat,
         state: SeatState::Waiting,
         store: Some(store),
         since: None,
-        copied: peers.copied(store),
+        copied: peers.catch_up_percent(store),
     });
     Status {
         cluster: membership.name().cloned().or_else(|| peers.cluster_name()).unwrap_or_default(),

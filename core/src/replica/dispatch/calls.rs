@@ -11,19 +11,20 @@ use crate::wire::{Op, Outcome};
 
 impl Replica {
     /// Whether this node sends its calls to other seats: it has no seat, waits for one, or is still catching up.
-    pub(super) fn asks_seats(&self) -> bool {
+    pub(super) fn forwards_calls(&self) -> bool {
         let (membership, me) = (&self.membership, &self.cx.me);
-        me.seat.is_none() || !membership.may_found() && (!membership.is_member(me) || membership.copies(me))
+        me.seat.is_none()
+            || !membership.may_bootstrap() && (!membership.is_member(me) || membership.is_catching_up(me))
     }
 
     /// A call of this node's own handle.
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
-        let is_local = !self.asks_seats() || self.cx.me.seat.is_some() && matches!(op, Op::Status {});
+        let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && matches!(op, Op::Status {});
         let request = Request { origin: Origin::Own(call), op, timeout };
         if is_local {
-            let early = self.membership.may_found().then(|| request.op.clone());
+            let early = self.membership.may_bootstrap().then(|| request.op.clone());
             self.handle_request(request);
-            early.into_iter().for_each(|op| self.requests.note_early(&self.cx, call, op, timeout));
+            early.into_iter().for_each(|op| self.requests.record_early(&self.cx, call, op, timeout));
         } else if let Some(request) = self.handle_mail(request) {
             self.remote.call(&mut self.cx, self.peers.electorate(), call, request.op, timeout);
         }
@@ -31,9 +32,9 @@ impl Replica {
 
     /// Moves pending calls between this node and other seats when its role changes.
     pub(in crate::replica) fn hand_over_calls(&mut self) {
-        if !self.membership.may_found() {
-            let (asks_seats, early) = (self.asks_seats(), self.requests.take_early());
-            for (call, (op, deadline)) in early.into_iter().filter(|_| asks_seats) {
+        if !self.membership.may_bootstrap() {
+            let (forwards_calls, early) = (self.forwards_calls(), self.requests.take_early());
+            for (call, (op, deadline)) in early.into_iter().filter(|_| forwards_calls) {
                 // The call has had no effect yet, because a node proposes nothing until it is in a cluster.
                 let (cx, registers) = (&mut self.cx, &mut self.registers);
                 self.requests.cancel(cx, registers, &mut self.watches, Origin::Own(call));
@@ -64,7 +65,7 @@ impl Replica {
                 return client::respond(cx, origin, Outcome::Failed { error: Error::Refused { why } });
             }
             if !client::is_local(&request.op) {
-                self.peers.say_copying(cx, &self.membership, link);
+                self.peers.send_catching_up(cx, &self.membership, link);
             }
         }
         if let Op::Backup { number: Some(number), after } = &request.op {

@@ -29,9 +29,9 @@ impl Replica {
             }
             Event::Linked(link, hello) => self.handle_linked(link, &hello),
             Event::LinkLost(link, hello) => self.handle_link_lost(link, hello.as_ref()),
-            Event::TeachRoster(link) => {
+            Event::PeerLacksRoster(link) => {
                 if let Some(hello) = self.peers.hello(link) {
-                    bootstrap::teach(cx, &self.membership, self.registers.records(), link, hello);
+                    bootstrap::send_rosters(cx, &self.membership, self.registers.records(), link, hello);
                 }
                 // Until it was in a cluster, that seat ignored the heartbeats of sessions that are being opened.
                 self.sessions.seat_linked(cx, electorate);
@@ -42,14 +42,14 @@ impl Replica {
                 self.detector.record_left(cx, electorate, &mut self.registers, &self.watches, incarnation);
             }
             Event::Left(_) => {}
-            Event::Reviewed => {
+            Event::ElectorateChanged => {
                 self.propose_seats();
                 self.remote.ask_seats(&mut self.cx, self.peers.electorate());
             }
             Event::Refused(error) => self.handle_refused(&error),
             Event::SessionOpened(session) => {
                 // A seat learns the end of every lease. Other nodes have to watch for it.
-                if self.asks_seats() {
+                if self.forwards_calls() {
                     let op = Op::Watch { id: session.lease().end(), after: Version::default() };
                     self.remote.call_for_itself(&mut self.cx, self.peers.electorate(), op);
                 }
@@ -71,7 +71,7 @@ impl Replica {
         let Some(entry) = entry.cloned() else { return };
         let (membership, table) = (&mut self.membership, &mut self.registers.table);
         let before = membership.epoch();
-        if bootstrap::learned(cx, membership, &self.peers, table, &register, &entry) {
+        if bootstrap::apply_decision(cx, membership, &self.peers, table, &register, &entry) {
             table.records.resize(membership.seats());
             self.peers.review(cx, membership);
             self.registers.wake_all();
@@ -94,7 +94,7 @@ impl Replica {
         // The deferred proposals are of the previous epoch.
         drop(self.pause.end(&mut self.registers));
         for link in self.peers.greeted_links() {
-            self.peers.say_hello(cx, &self.membership, link);
+            self.peers.send_hello(cx, &self.membership, link);
         }
         self.transfer_handler().seal();
     }
@@ -102,7 +102,7 @@ impl Replica {
     /// The state transfer is complete, and this seat votes under the latest roster from now on.
     pub(super) fn start_voting(&mut self) {
         let (cx, membership) = (&mut self.cx, &mut self.membership);
-        membership.take_over();
+        membership.start_voting();
         self.store.vote_in(cx.rules, membership.roster());
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
         if cx.rules.grace_from_take_over() {
@@ -118,11 +118,11 @@ impl Replica {
         let (cx, electorate, records) = (&mut self.cx, self.peers.electorate(), self.registers.records());
         self.detector.linked(cx, hello.incarnation());
         let Some(claim) = hello.claim else { return };
-        bootstrap::teach(cx, &self.membership, records, link, hello);
+        bootstrap::send_rosters(cx, &self.membership, records, link, hello);
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);
         }
-        self.round_zero.ask(cx, electorate);
+        self.round_zero.request_fences(cx, electorate);
         self.sessions.seat_linked(cx, electorate);
     }
 
@@ -152,7 +152,7 @@ impl Replica {
         if peers.electorate().may_vote() {
             bootstrap::fill_seats(cx, membership, peers, &mut self.registers);
         } else {
-            self.bootstrapper.consider(cx, membership, peers, &mut self.registers);
+            self.bootstrapper.propose_if_ready(cx, membership, peers, &mut self.registers);
         }
     }
 
@@ -167,7 +167,7 @@ impl Replica {
 
     /// Ends a session of this node. No client waits for the outcome.
     fn end_session(&mut self, lease: Lease) {
-        if self.asks_seats() {
+        if self.forwards_calls() {
             self.remote.call_for_itself(&mut self.cx, self.peers.electorate(), Op::End { lease });
         } else {
             self.registers.submit(&self.cx, &lease.end(), Origin::Cluster, Goal::End(Entry::of_end()));

@@ -82,7 +82,7 @@ impl Replica {
         }
         if self.peers.refuses_store(cx, &self.membership, &hello) && cx.rules.rosters_before_refusals() {
             // The peer has to learn who holds its seat, or it would retry for ever.
-            bootstrap::teach(cx, &self.membership, self.registers.records(), link, &hello);
+            bootstrap::send_rosters(cx, &self.membership, self.registers.records(), link, &hello);
         }
         self.peers.greet(cx, &mut self.membership, link, hello);
     }
@@ -99,10 +99,10 @@ impl Replica {
 
     fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, message: Message) {
         if let Message::Copying {} = message {
-            self.cx.record_copying(link);
-            self.peers.record_copying(&self.cx, link);
-            if self.asks_seats() {
-                return self.remote.ask_quicker(&mut self.cx, &self.peers, link);
+            self.cx.record_catching_up(link);
+            self.peers.record_catching_up(&self.cx, link);
+            if self.forwards_calls() {
+                return self.remote.avoid_catching_up(&mut self.cx, &self.peers, link);
             }
         }
         let cx = &mut self.cx;
@@ -123,18 +123,18 @@ impl Replica {
                 );
             }
             Message::HeartbeatAck { number, seat, terms } => {
-                if self.peers.counts(cx, &self.membership, link) {
+                if self.peers.is_trusted_seat(cx, &self.membership, link) {
                     self.sessions.handle_ack(cx, number, seat, terms);
                 }
             }
             Message::Ping { number, learned } => {
                 cx.outbox.send(&[link], &Message::Pong { number });
-                self.peers.say_copying(cx, &self.membership, link);
+                self.peers.send_catching_up(cx, &self.membership, link);
                 self.consider_catch_up(link, learned);
             }
             // A peer that returns a wrong number harms only its own link.
             Message::Pong { number } => {
-                self.peers.record_answer(cx, link, Duration::from_millis(number));
+                self.peers.record_pong(cx, link, Duration::from_millis(number));
                 self.mailboxes.pacing.handle_pong(cx, link);
             }
             Message::Addresses { claim, revision, addresses } => {
@@ -156,7 +156,7 @@ impl Replica {
             }
             Message::Response { number, outcome } => {
                 self.mailboxes.handle_response(cx, &self.peers, link, number, &outcome);
-                let is_from_cluster = self.peers.counts(cx, &self.membership, link);
+                let is_from_cluster = self.peers.is_trusted_seat(cx, &self.membership, link);
                 let response = Response { link, number, outcome, is_from_cluster };
                 self.remote.handle_response(cx, self.peers.electorate(), response);
             }
@@ -179,8 +179,8 @@ impl Replica {
         let queried = queried.and_then(|slot| self.registers.records().id(slot));
         let id = message.register().map(|register| &register.id).or(queried);
         let seat = match id {
-            Some(id) => self.peers.speaks_for(&self.cx, &self.membership, link, id),
-            None => self.peers.seated(&self.cx, &self.membership, link),
+            Some(id) => self.peers.seat_for_key(&self.cx, &self.membership, link, id),
+            None => self.peers.held_seat(&self.cx, &self.membership, link),
         };
         let needs_no_seat = match message {
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
@@ -188,7 +188,7 @@ impl Replica {
             Message::Pull { .. } | Message::Fetch { .. } => true,
             _ => false,
         };
-        seat.or_else(|| self.peers.knows_roster(&self.membership, link).filter(|_| needs_no_seat))
+        seat.or_else(|| self.peers.claimed_seat_in_cluster(&self.membership, link).filter(|_| needs_no_seat))
     }
 
     /// A peer's ping has the number of its last change.
@@ -197,10 +197,10 @@ impl Replica {
         if let Some(peer) = self.peers.hello(link)
             && let Some(claim) = peer.claim
             && (membership.is_member(&cx.me) || membership.waits(cx.rules, &cx.me))
-            && self.peers.seated(cx, membership, link).is_some()
+            && self.peers.held_seat(cx, membership, link).is_some()
             && !bootstrap::is_far_behind(membership, peer)
         {
-            self.catch_up.consider(cx, &self.store, link, claim, learned);
+            self.catch_up.pull_if_behind(cx, &self.store, link, claim, learned);
         }
     }
 

@@ -59,7 +59,7 @@ impl Replica {
             Input::Leave => {
                 self.sessions.end_all(cx);
                 self.mailboxes.close_ended(cx, &self.sessions);
-                self.peers.say_goodbye(cx);
+                self.peers.send_goodbye(cx);
                 self.stop(Error::Closed);
             }
         }
@@ -90,7 +90,7 @@ impl Replica {
             // The batch had the bootstrap. Peers ignore this seat's votes and responses until a Hello has named its
             // cluster, so that Hello must leave before the messages that waited for the batch.
             for link in self.peers.links() {
-                self.peers.say_hello(&mut self.cx, &self.membership, link);
+                self.peers.send_hello(&mut self.cx, &self.membership, link);
             }
             self.cx.outbox.flush_free();
             self.peers.review(&mut self.cx, &self.membership);

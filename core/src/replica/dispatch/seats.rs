@@ -18,7 +18,7 @@ impl Replica {
             return; // An observer has no acceptor, and learns nothing.
         }
         if message.is_query()
-            && from.link.is_some_and(|link| !self.peers.is_in_epoch(&self.cx, &self.membership, link))
+            && from.link.is_some_and(|link| !self.peers.is_in_same_epoch(&self.cx, &self.membership, link))
         {
             return; // One of the two has not learned the latest roster yet.
         }
@@ -33,7 +33,7 @@ impl Replica {
             if needs_no_vote || self.peers.electorate().votes_on(id) {
                 self.handle_register(from, slot, message);
             } else if let (Message::Forward { .. }, Some(link)) = (&message, from.link) {
-                self.peers.say_copying(&mut self.cx, &self.membership, link);
+                self.peers.send_catching_up(&mut self.cx, &self.membership, link);
             }
             self.registers.table.records.close(slot);
         } else if let Some(query) = message.replies_to() {
@@ -101,7 +101,7 @@ impl Replica {
             Message::Accept { query, register, ballot, entry } => {
                 // Since a roster was first proposed, too many of its stores may have been lost.
                 let is_roster = Bootstrap::ends_epoch(&register.id).is_some();
-                if !is_roster || self.peers.are_there(cx, &self.membership, &entry.value) {
+                if !is_roster || self.peers.is_roster_viable(cx, &self.membership, &entry.value) {
                     registers.acceptor(cx).handle_accept(
                         Query { from, id: query, register, slot },
                         ballot,
@@ -172,7 +172,7 @@ impl Replica {
     fn catch_up_with(&mut self, from: Sender, learned: u64) -> Option<Progress> {
         let Some(link) = from.link else { return Some(Progress { store: self.cx.me.store, learned }) };
         let claim = self.peers.hello(link)?.claim?;
-        self.catch_up.consider(&mut self.cx, &self.store, link, claim, learned);
+        self.catch_up.pull_if_behind(&mut self.cx, &self.store, link, claim, learned);
         Some(Progress { store: claim.store, learned })
     }
 
@@ -213,7 +213,7 @@ impl Replica {
             }
             Message::Pull { after } if electorate.is_bootstrapped() => {
                 let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
-                self.peers.record_copied(link, copied);
+                self.peers.record_catch_up_percent(link, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {
                 if cx.rules.catch_up_with_ends() {

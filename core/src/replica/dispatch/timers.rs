@@ -44,9 +44,9 @@ impl Replica {
                 self.time_out(Origin::Own(call));
                 self.remote.time_out(&mut self.cx, self.peers.electorate(), call);
             }
-            Timer::Observed(link, number) => self.time_out(Origin::Observer(link, number)),
+            Timer::ObserverRequest(link, number) => self.time_out(Origin::Observer(link, number)),
             Timer::CheckLeases => self.detector.check_all(cx, electorate, &mut self.registers, &self.watches),
-            Timer::AskAnother(call) => {
+            Timer::TryAnotherSeat(call) => {
                 self.remote.ask_another(cx, electorate, call);
                 self.mailboxes.try_again(cx, &self.peers, call);
             }
@@ -66,7 +66,7 @@ impl Replica {
         self.transfer.request_states(cx, &self.membership, &self.peers);
         self.snapshots.expire(cx);
         self.mailboxes.pacing.tick(cx);
-        self.round_zero.ask(cx, self.peers.electorate());
+        self.round_zero.request_fences(cx, self.peers.electorate());
         self.peers.check_refusal(cx, &self.membership);
         self.backups.handler(cx, self.peers.electorate()).tick(&self.requests);
         if cx.me.seat.is_some() {

@@ -76,7 +76,7 @@ impl Pull {
 
 impl CatchUp {
     /// A seat has said how much it has learned.
-    pub(crate) fn consider(
+    pub(crate) fn pull_if_behind(
         &mut self,
         cx: &mut Context,
         store: &Store,
@@ -226,7 +226,7 @@ mod tests {
         let mut catch_up = CatchUp::default();
         let (link, seat) = (LinkId(2), Seat::new(2).unwrap());
         let claim = Claim { seat, store: StoreId([2; 16]), opening: Opening(1) };
-        catch_up.consider(&mut cx, &store, link, claim, 7);
+        catch_up.pull_if_behind(&mut cx, &store, link, claim, 7);
         assert_eq!(cx.take_sent(), [(link, Message::Pull { after: 0 })]);
 
         let id = KeyId::new(Bucket::default(), Key::new("key").unwrap());
@@ -345,7 +345,7 @@ mod tests {
             let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
             let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
             cx.now += Duration::from_secs(60);
-            catch_up.consider(cx, store, LINK, claim, self.seat.table.journal.last_change());
+            catch_up.pull_if_behind(cx, store, LINK, claim, self.seat.table.journal.last_change());
             let pull = cx.take_sent().pop();
             let Some((_, Message::Pull { after })) = pull else { return assert_eq!(pull, None) };
             handle_pull(cx, &mut self.seat.table, LINK, after);

@@ -72,7 +72,7 @@ impl Contents {
         let (store, registers) =
             Store::load(Rules::default(), expected, loaded, &mut Random::new([0; 32], 0))?;
         let mut membership = Membership::new(Some(meta.cluster.clone()), None);
-        let floor = membership.recall(
+        let floor = membership.restore(
             Rules::default(),
             rosters::decisions(registers.records(), Epoch(0)),
             store.voted_in(),

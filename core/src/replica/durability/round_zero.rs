@@ -37,7 +37,7 @@ impl RoundZero {
     }
 
     /// Asks the other seats that have not replied yet.
-    pub(crate) fn ask(&self, cx: &mut Context, electorate: &Electorate) {
+    pub(crate) fn request_fences(&self, cx: &mut Context, electorate: &Electorate) {
         if self.is_allowed || !electorate.may_vote() {
             return;
         }

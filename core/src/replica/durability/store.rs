@@ -19,7 +19,7 @@ use crate::types::{Bootstrap, Epoch, Error, Generation, KeyId, NodeId, Opening, 
 const FORMAT: u32 = 4;
 
 /// The version of a store of a cluster that forgets names. Programs that know versions up to 4 would take forgotten keys for new ones.
-const FORGETFUL: u32 = 5;
+const FORMAT_WITH_FLOOR: u32 = 5;
 
 /// The head of an array of two: a key id begins with it.
 const KEY_ID: u8 = 0x82;
@@ -61,7 +61,7 @@ pub(crate) struct Store {
     /// The last epoch in which this store has had a vote.
     voted_in: Epoch,
     /// The last epoch in which this store was bound.
-    bound_in: Option<Epoch>,
+    frozen_in: Option<Epoch>,
     /// Up to which number this store knows what others have learned.
     seen: Map<StoreId, u64>,
     dirty_seen: Vec<StoreId>,
@@ -88,7 +88,7 @@ impl Store {
             opening,
             meta_is_dirty: false,
             voted_in,
-            bound_in: None,
+            frozen_in: None,
             seen,
             dirty_seen,
             lazy_since: None,
@@ -140,8 +140,8 @@ impl Store {
                 _ if record.key == epoch_key() => {
                     store.voted_in = decode(&record.value).map_err(damaged)?;
                 }
-                _ if record.key == bound_key() => {
-                    store.bound_in = Some(decode(&record.value).map_err(damaged)?);
+                _ if record.key == frozen_key() => {
+                    store.frozen_in = Some(decode(&record.value).map_err(damaged)?);
                 }
                 _ if record.key == fences_key() => {
                     registers.fences.load(decode(&record.value).map_err(damaged)?);
@@ -179,21 +179,21 @@ impl Store {
     pub(crate) fn vote_in(&mut self, rules: Rules, roster: &Roster) {
         self.voted_in = roster.epoch;
         if roster.floor > Generation(0) && rules.format_follows_floor() {
-            self.meta.format = FORGETFUL;
+            self.meta.format = FORMAT_WITH_FLOOR;
         }
         self.meta_is_dirty = true;
     }
 
     /// For the rest of that epoch, this store accepts only the next roster, which may have a floor.
     pub(crate) fn freeze(&mut self, epoch: Epoch) {
-        self.bound_in = Some(epoch);
-        self.meta.format = FORGETFUL;
+        self.frozen_in = Some(epoch);
+        self.meta.format = FORMAT_WITH_FLOOR;
         self.meta_is_dirty = true;
     }
 
     /// Whether it was bound in an epoch.
-    pub(crate) fn was_bound(&self, epoch: Epoch) -> bool {
-        self.bound_in == Some(epoch)
+    pub(crate) fn was_frozen(&self, epoch: Epoch) -> bool {
+        self.frozen_in == Some(epoch)
     }
 
     /// Up to which number this store knows what another has learned.
@@ -243,8 +243,8 @@ impl Store {
                 if self.voted_in > Epoch(0) {
                     puts.push(epoch_record(self.voted_in));
                 }
-                let bound = self.bound_in.as_ref();
-                puts.extend(bound.map(|epoch| Record { key: bound_key(), value: encode(epoch) }));
+                let bound = self.frozen_in.as_ref();
+                puts.extend(bound.map(|epoch| Record { key: frozen_key(), value: encode(epoch) }));
             }
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
@@ -278,7 +278,7 @@ impl Meta {
     /// Of a store in the first seat of a cluster of one.
     pub(crate) fn of_new(cluster: &str, store: StoreId, node: NodeId) -> Self {
         let (cluster, seat) = (cluster.to_owned(), Seat::new(1));
-        Self { format: FORGETFUL, cluster, cluster_size: 1, seat, store, node, boot: 0 }
+        Self { format: FORMAT_WITH_FLOOR, cluster, cluster_size: 1, seat, store, node, boot: 0 }
     }
 
     pub(crate) fn to_record(&self) -> Record {
@@ -289,9 +289,9 @@ impl Meta {
     fn read_known(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
         let mut r = Reader::new(bytes);
         let format = r.array().and_then(|_| r.uint()).map_err(damaged)?;
-        if !(1..=u64::from(FORGETFUL)).contains(&format) && rules.refuse_newer_stores() {
+        if !(1..=u64::from(FORMAT_WITH_FLOOR)).contains(&format) && rules.refuse_newer_stores() {
             let why = format!(
-                "the store has format {format}, of a newer release, and this one knows formats 1 to {FORGETFUL}: use the program that wrote it"
+                "the store has format {format}, of a newer release, and this one knows formats 1 to {FORMAT_WITH_FLOOR}: use the program that wrote it"
             );
             return Err(Error::Storage { why });
         }
@@ -345,7 +345,7 @@ fn epoch_key() -> Vec<u8> {
     encode(&String::from("epoch"))
 }
 
-fn bound_key() -> Vec<u8> {
+fn frozen_key() -> Vec<u8> {
     encode(&String::from("bound"))
 }
 
@@ -391,7 +391,7 @@ mod tests {
     #[test]
     fn a_store_of_a_newer_program_is_left_alone() {
         let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
-        meta.format = FORGETFUL + 1;
+        meta.format = FORMAT_WITH_FLOOR + 1;
         let load = |rules| {
             let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
             Store::load(

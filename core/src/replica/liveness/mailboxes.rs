@@ -171,7 +171,7 @@ impl Mailboxes {
             // Its node may be on its way back, or the cluster on its way to agree that it is gone.
             (None, Origin::Own(call)) => {
                 sent.tried.clear();
-                cx.timers.set(cx.after(cx.settings.retry_after), Timer::AskAnother(call));
+                cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(call));
             }
             (None, _) => self.finish(cx, origin, Outcome::Unreachable {}),
         }
@@ -273,7 +273,7 @@ impl Mailboxes {
             cx.timers.cancel(timer);
         }
         if let Origin::Own(call) = origin {
-            cx.timers.cancel(Timer::AskAnother(call));
+            cx.timers.cancel(Timer::TryAnotherSeat(call));
         }
         Some(sent)
     }

@@ -232,7 +232,7 @@ impl Sessions {
             electorate.seats().filter(|seat| electorate.own() != Some(*seat) && silent(seat)).gather();
         cx.outbox.send(electorate.claimant_links(), &Message::Heartbeat { number, relay });
         if let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) {
-            cx.tell_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
+            cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
         }
         // A node that waits to be heard of does not leave it at that: there may have been no seat that could reply.
         let every = if self.suspended { self.every().min(cx.settings.heartbeat) } else { self.every() };

@@ -85,7 +85,7 @@ impl CompactionHandler<'_> {
         let threshold = cx.settings.keep_names;
         let is_worthwhile = vacant.keys >= threshold.max(vacant.others) || threshold == 0;
         let may_start =
-            cx.now >= compaction.not_before && electorate.may_vote() && electorate.is_first_of_all();
+            cx.now >= compaction.not_before && electorate.may_vote() && electorate.is_seat_1_with_all_up();
         if !is_worthwhile || !may_start {
             return;
         }

@@ -8,7 +8,7 @@ use crate::paxos::QueryId;
 use crate::replica::durability::catch_up::Progress;
 use crate::replica::durability::{CatchUp, Store};
 use crate::replica::registers::Registers;
-use crate::replica::runtime::{Context, LONG, Sender};
+use crate::replica::runtime::{Context, LONG_MESSAGE, Sender};
 use crate::types::{Bootstrap, Epoch, NextRoster};
 use crate::wire::Message;
 
@@ -194,7 +194,7 @@ impl Pause {
             return Some(message);
         }
         // This seat never resends a message to itself, so that is always kept.
-        let fits = entry.value.cbor().len() <= LONG && self.deferred.len() < MAX_DEFERRED;
+        let fits = entry.value.cbor().len() <= LONG_MESSAGE && self.deferred.len() < MAX_DEFERRED;
         if fits || from.link.is_none() {
             self.deferred.push(Deferred { from, message });
         }

@@ -56,7 +56,7 @@ fn usable(mut addresses: Vec<String>) -> Vec<String> {
 /// Whether that store sits there, or may yet.
 fn may_hold(membership: &Membership, claim: &Claim) -> bool {
     let roster = membership.roster();
-    let is_gone = roster.has_removed(claim.store) && !membership.did_hold(claim.seat, claim.store);
+    let is_gone = roster.has_removed(claim.store) && !membership.held_previously(claim.seat, claim.store);
     !is_gone && roster.holder(claim.seat).is_none_or(|holder| holder == claim.store)
 }
 
@@ -119,7 +119,7 @@ impl Peers {
     }
 
     /// Tells one peer all that is known.
-    pub(super) fn tell_addresses(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
+    pub(super) fn send_addresses(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
         for latest in self.addresses.0.values().filter(|latest| may_hold(membership, &latest.claim)) {
             cx.outbox.send(&[link], &latest.message());
         }

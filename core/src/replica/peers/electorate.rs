@@ -18,8 +18,8 @@ pub(crate) struct Electorate {
     own: Option<Seat>,
     may_vote: bool,
     is_bootstrapped: bool,
-    may_found: bool,
-    is_told: bool,
+    may_bootstrap: bool,
+    is_cluster_id_durable: bool,
     epoch: Epoch,
     seats: u8,
     quorum: usize,
@@ -51,8 +51,8 @@ impl Electorate {
             own: me.seat,
             may_vote,
             is_bootstrapped: membership.cluster_id().is_some(),
-            may_found: membership.may_found(),
-            is_told: membership.cluster_id_to_tell().is_some(),
+            may_bootstrap: membership.may_bootstrap(),
+            is_cluster_id_durable: membership.durable_cluster_id().is_some(),
             epoch: membership.epoch(),
             seats: membership.seats(),
             quorum,
@@ -80,13 +80,13 @@ impl Electorate {
     }
 
     /// Whether peers may be told in which cluster this seat is. Until then they drop what it says.
-    pub(crate) fn is_told(&self) -> bool {
-        self.is_told
+    pub(crate) fn is_cluster_id_durable(&self) -> bool {
+        self.is_cluster_id_durable
     }
 
     /// Whether this store votes on a key: before the bootstrap on that alone.
     pub(crate) fn votes_on(&self, id: &KeyId) -> bool {
-        self.may_vote || Bootstrap::decides(id) && self.may_found
+        self.may_vote || Bootstrap::decides(id) && self.may_bootstrap
     }
 
     pub(crate) fn epoch(&self) -> Epoch {
@@ -115,7 +115,7 @@ impl Electorate {
     }
 
     /// Whether all seats are up, and this is the first.
-    pub(crate) fn is_first_of_all(&self) -> bool {
+    pub(crate) fn is_seat_1_with_all_up(&self) -> bool {
         self.up == usize::from(self.seats) && self.own == Seat::new(1)
     }
 
@@ -138,7 +138,7 @@ impl Electorate {
     }
 
     /// The place among the [`claimants`](Self::claimants) of the one in a key's home seat.
-    pub(crate) fn place_of_home(&self, id: &KeyId) -> Option<usize> {
+    pub(crate) fn home_index(&self, id: &KeyId) -> Option<usize> {
         let home = home_of(id.fnv(), self.seats);
         self.claimants.iter().position(|(seat, _)| *seat == home)
     }
@@ -180,8 +180,8 @@ impl Electorate {
             own: Seat::new(1),
             may_vote: true,
             is_bootstrapped: true,
-            may_found: false,
-            is_told: true,
+            may_bootstrap: false,
+            is_cluster_id_durable: true,
             epoch: Epoch(0),
             seats: 3,
             quorum: 2,

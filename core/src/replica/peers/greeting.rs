@@ -111,7 +111,7 @@ impl Peers {
             // A node that waits for its seat learns one roster after the other, and may still be behind.
             return Ok(());
         }
-        if hello.epoch > membership.epoch() || membership.did_hold(seat, store) {
+        if hello.epoch > membership.epoch() || membership.held_previously(seat, store) {
             // It knows a later roster than this node does, or is needed to hand over from the one before.
             return Ok(());
         }
@@ -230,8 +230,8 @@ impl Peers {
         // What an observer adopts may show that the peer cannot sit where it says.
         if self.has(link) {
             cx.emit(Event::Linked(link, hello));
-            self.say_abstaining(cx, &[link]);
-            self.tell_addresses(cx, membership, link);
+            self.send_abstaining(cx, &[link]);
+            self.send_addresses(cx, membership, link);
         }
     }
 
@@ -248,10 +248,10 @@ impl Peers {
             self.review(cx, membership);
         }
         if self.hello(link).is_some_and(|hello| hello.claim.is_some()) {
-            cx.emit(Event::TeachRoster(link));
+            cx.emit(Event::PeerLacksRoster(link));
         }
         if due && self.hello(link).is_some() {
-            self.say_hello(cx, membership, link);
+            self.send_hello(cx, membership, link);
         }
     }
 

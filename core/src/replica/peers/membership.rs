@@ -85,7 +85,7 @@ impl Membership {
     }
 
     /// This store votes under the latest roster.
-    pub(crate) fn take_over(&mut self) {
+    pub(crate) fn start_voting(&mut self) {
         debug_assert!(self.is_sealed(), "a store takes over once in each epoch");
         self.voted_in = self.roster.epoch;
     }
@@ -96,7 +96,7 @@ impl Membership {
     }
 
     /// Whether a store held a seat before the latest roster, and others may have to take over from it.
-    pub(crate) fn did_hold(&self, seat: Seat, store: StoreId) -> bool {
+    pub(crate) fn held_previously(&self, seat: Seat, store: StoreId) -> bool {
         self.previous.as_ref().is_some_and(|previous| previous.holder(seat) == Some(store))
     }
 
@@ -106,7 +106,7 @@ impl Membership {
     }
 
     /// The cluster's identity, once that is durable here and peers may be told.
-    pub(crate) fn cluster_id_to_tell(&self) -> Option<ClusterId> {
+    pub(crate) fn durable_cluster_id(&self) -> Option<ClusterId> {
         self.roster.cluster_id.filter(|_| self.durability == Durability::Durable)
     }
 
@@ -125,7 +125,7 @@ impl Membership {
     }
 
     /// Whether this node takes part in founding a cluster.
-    pub(crate) fn may_found(&self) -> bool {
+    pub(crate) fn may_bootstrap(&self) -> bool {
         self.cluster_id().is_none() && self.configured.is_some() && !self.has_met_cluster
     }
 
@@ -159,9 +159,9 @@ impl Membership {
     }
 
     /// Whether this store has got a seat that it did not hold before, and has yet to copy what it needs to vote there.
-    pub(crate) fn copies(&self, me: &Identity) -> bool {
-        let did_hold = me.seat.is_some_and(|seat| self.did_hold(seat, me.store));
-        self.is_sealed() && self.is_member(me) && !did_hold
+    pub(crate) fn is_catching_up(&self, me: &Identity) -> bool {
+        let held_previously = me.seat.is_some_and(|seat| self.held_previously(seat, me.store));
+        self.is_sealed() && self.is_member(me) && !held_previously
     }
 
     /// Whether another store holds that seat.
@@ -206,7 +206,7 @@ impl Membership {
     ///
     /// # Errors
     /// [`Error::Storage`] where what it remembers makes no sense.
-    pub(crate) fn recall(
+    pub(crate) fn restore(
         &mut self,
         rules: Rules,
         decided: Vec<(Register, Entry)>,
@@ -331,7 +331,10 @@ mod tests {
         membership.apply(Rules::default(), &register, &Entry { value: next.to_value(), ..entry }).unwrap();
         let [left, heir] = [at(3, 3), at(3, 4)];
         assert_eq!(membership.roster().holder(heir.seat), Some(heir.store));
-        assert!(membership.did_hold(left.seat, left.store) && !membership.did_hold(heir.seat, heir.store));
+        assert!(
+            membership.held_previously(left.seat, left.store)
+                && !membership.held_previously(heir.seat, heir.store)
+        );
     }
 
     #[test]
@@ -340,11 +343,11 @@ mod tests {
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
         membership.apply(Rules::default(), &register, &entry).unwrap();
         membership.bootstrap_learned();
-        assert!(membership.cluster_id().is_some() && membership.cluster_id_to_tell().is_none());
+        assert!(membership.cluster_id().is_some() && membership.durable_cluster_id().is_none());
         assert!(!membership.persisted(), "no batch has it yet");
         membership.persisting();
         assert!(membership.persisted());
-        assert_eq!(membership.cluster_id_to_tell(), membership.cluster_id());
+        assert_eq!(membership.durable_cluster_id(), membership.cluster_id());
     }
 
     #[test]

@@ -121,14 +121,14 @@ impl Peers {
     }
 
     /// A peer copies what this node knows, and has got so far, in percent.
-    pub(crate) fn record_copied(&mut self, link: LinkId, percent: u32) {
+    pub(crate) fn record_catch_up_percent(&mut self, link: LinkId, percent: u32) {
         if let Some(link) = self.links.get_mut(&link) {
             link.copied = Some(percent);
         }
     }
 
     /// How far a store has got with that.
-    pub(crate) fn copied(&self, store: StoreId) -> Option<u32> {
+    pub(crate) fn catch_up_percent(&self, store: StoreId) -> Option<u32> {
         let of = |hello: &Hello| hello.claim.is_some_and(|claim| claim.store == store);
         self.greeted().filter(|(_, _, hello)| of(hello)).find_map(|(_, link, _)| link.copied)
     }
@@ -170,16 +170,16 @@ impl Peers {
         self.links.insert(link, new);
         cx.outbox.record_arrival(link, cx.now);
         self.announce(cx, addresses);
-        self.say_hello(cx, membership, link);
+        self.send_hello(cx, membership, link);
     }
 
-    pub(crate) fn say_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
+    pub(crate) fn send_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
         let hello = Hello {
             protocol: cx.settings.oldest_protocol(),
             newest: PROTOCOL,
             cluster: membership.name().cloned(),
             cluster_size: membership.size().map(u32::from),
-            cluster_id: membership.cluster_id_to_tell(),
+            cluster_id: membership.durable_cluster_id(),
             node: cx.me.node,
             boot: cx.me.boot,
             claim: cx.me.claim(),
@@ -301,11 +301,11 @@ impl Peers {
                 seats.retain(is_current);
             }
         }
-        let is_voter = |(_, name): &(Seat, LinkId)| self.seated(cx, membership, *name).is_some();
+        let is_voter = |(_, name): &(Seat, LinkId)| self.held_seat(cx, membership, *name).is_some();
         let voters = seats.iter().filter(|seat| is_voter(seat)).copied().gather();
         self.electorate =
             Electorate::new(cx.rules, &cx.me, membership, latest_of_each(voters), latest_of_each(seats));
-        cx.emit(Event::Reviewed);
+        cx.emit(Event::ElectorateChanged);
         for (link, newest, refusal) in refused {
             let reason = refusal.reason.clone();
             self.refuse_in(cx, membership, link, newest, refusal);
@@ -314,7 +314,7 @@ impl Peers {
     }
 
     /// Which seat's vote a peer's word on a key is, if any.
-    pub(crate) fn speaks_for(
+    pub(crate) fn seat_for_key(
         &self,
         cx: &Context,
         membership: &Membership,
@@ -326,28 +326,28 @@ impl Peers {
             return None;
         }
         let unseated = Bootstrap::decides(id) && membership.cluster_id().is_none();
-        if unseated { Some(claim.seat) } else { self.seated(cx, membership, link) }
+        if unseated { Some(claim.seat) } else { self.held_seat(cx, membership, link) }
     }
 
     /// The seat that a peer of this cluster says it sits in. What it has learned of who sits where is believed, whether it is
     /// known here to hold its seat or not: there may be nobody else who could tell.
-    pub(crate) fn knows_roster(&self, membership: &Membership, link: LinkId) -> Option<Seat> {
+    pub(crate) fn claimed_seat_in_cluster(&self, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link).filter(|hello| hello.cluster_id.is_some())?;
         hello.claim.filter(|_| hello.cluster_id == membership.cluster_id()).map(|claim| claim.seat)
     }
 
     /// The seat that a peer holds: it says that it is of this cluster, and the roster says that the seat is its.
-    pub(crate) fn seated(&self, cx: &Context, membership: &Membership, link: LinkId) -> Option<Seat> {
+    pub(crate) fn held_seat(&self, cx: &Context, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link)?;
         let claim = hello.claim?;
         let same = hello.cluster_id == membership.cluster_id() || !cx.rules.one_bootstrap();
         let holds = membership.holds(cx.rules, claim.seat, claim.store)
-            || membership.did_hold(claim.seat, claim.store);
+            || membership.held_previously(claim.seat, claim.store);
         (same && holds).then_some(claim.seat)
     }
 
     /// Whether a peer is in the same epoch, as far as it has said.
-    pub(crate) fn is_in_epoch(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
+    pub(crate) fn is_in_same_epoch(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         self.hello(link).is_some_and(|hello| hello.epoch == membership.epoch()) || !cx.rules.epochs_match()
     }
 
@@ -355,7 +355,7 @@ impl Peers {
     /// this one included. Those that wait for their seats count once they have copied what is known here, since they could not vote before.
     /// A larger cluster is proposed only where the old seats can do without them: see `check_size`. But one of these may have accepted the
     /// roster, and another one been lost since. Then the change can only be finished with the new ones.
-    pub(crate) fn are_there(&self, cx: &Context, membership: &Membership, next: &Value) -> bool {
+    pub(crate) fn is_roster_viable(&self, cx: &Context, membership: &Membership, next: &Value) -> bool {
         let Ok(next) = NextRoster::read(next) else { return false };
         let roster = membership.roster();
         let is_free =
@@ -367,7 +367,8 @@ impl Peers {
         let is_there = |of: &&Seated| {
             let claims = |claim: Claim| claim.store == of.store;
             of.store == cx.me.store
-                || (sits(of) || self.copied(of.store) == Some(100)) && self.claims(membership).any(claims)
+                || (sits(of) || self.catch_up_percent(of.store) == Some(100))
+                    && self.claims(membership).any(claims)
         };
         next.seats.iter().all(|of| sits(of) || comes(of))
             && next.removed.iter().all(sits)
@@ -418,9 +419,9 @@ impl Peers {
 
     /// Whether what a peer says as a seat counts here. A node without a seat knows no roster: it takes the word of all
     /// that say they are of the cluster that it was told of first.
-    pub(crate) fn counts(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
+    pub(crate) fn is_trusted_seat(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         if cx.me.seat.is_some() {
-            return self.seated(cx, membership, link).is_some();
+            return self.held_seat(cx, membership, link).is_some();
         }
         let same = |hello: &Hello| hello.cluster_id.is_some() && hello.cluster_id == membership.cluster_id();
         let seats = self.hello(link).filter(|hello| hello.claim.is_some());
@@ -433,7 +434,7 @@ impl Peers {
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
         let mut pinged = Vec::new();
         for name in self.links() {
-            let is_seated = self.seated(cx, membership, name).is_some();
+            let is_seated = self.held_seat(cx, membership, name).is_some();
             let Some(link) = self.links.get(&name) else { continue };
             // TCP sends again what was lost, but only after two round trips or more. Where these take long, silence says less.
             let patience = match link.attested {
@@ -446,7 +447,7 @@ impl Peers {
                 continue;
             }
             let Some(hello) = &link.hello else {
-                self.say_hello(cx, membership, name);
+                self.send_hello(cx, membership, name);
                 continue;
             };
             // An observer pings the seats, and is heard by that; unless it is a hidden tab whose timers hardly run,
@@ -466,7 +467,7 @@ impl Peers {
             };
             let matters = hello.claim.is_some() || hello.epoch < membership.epoch();
             if matters && unsure {
-                self.say_hello(cx, membership, name);
+                self.send_hello(cx, membership, name);
             }
         }
         self.refresh_voting(cx);
@@ -480,14 +481,14 @@ impl Peers {
     }
 
     /// A ping that was sent at that moment is answered.
-    pub(crate) fn record_answer(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
+    pub(crate) fn record_pong(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
         cx.outbox.record_arrival(link, sent);
         if let Some(link) = self.links.get_mut(&link) {
             link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * 7 / 8);
         }
     }
 
-    pub(crate) fn say_goodbye(&self, cx: &mut Context) {
+    pub(crate) fn send_goodbye(&self, cx: &mut Context) {
         cx.outbox.send(&self.greeted_links(), &Message::Goodbye {});
     }
 }

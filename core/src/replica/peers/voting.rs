@@ -32,18 +32,18 @@ impl Peers {
         let votes = can_vote || voting.unable_since.is_some_and(is_brief);
         if votes != std::mem::replace(&mut voting.votes, votes) {
             self.changed = true;
-            self.say_voting(cx, &self.greeted_links());
+            self.send_voting(cx, &self.greeted_links());
         }
     }
 
     /// Tells these peers that this seat cannot vote, if that is so. Peers assume that a seat can.
-    pub(crate) fn say_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
+    pub(crate) fn send_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
         if cx.me.seat.is_some() && !self.voting.votes {
-            self.say_voting(cx, links);
+            self.send_voting(cx, links);
         }
     }
 
-    fn say_voting(&self, cx: &mut Context, links: &[LinkId]) {
+    fn send_voting(&self, cx: &mut Context, links: &[LinkId]) {
         let links: Vec<LinkId> = links.iter().copied().filter(|link| self.speaks(*link, HAS_VOTING)).gather();
         cx.outbox.send(&links, &Message::Voting { votes: self.voting.votes });
     }
@@ -57,14 +57,14 @@ impl Peers {
     }
 
     /// Tells a peer that this seat is catching up, if it is, so that the peer does not wait for it.
-    pub(crate) fn say_copying(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
-        if membership.copies(&cx.me) && self.speaks(link, HAS_COPYING) {
+    pub(crate) fn send_catching_up(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
+        if membership.is_catching_up(&cx.me) && self.speaks(link, HAS_COPYING) {
             cx.outbox.send(&[link], &Message::Copying {});
         }
     }
 
     /// A seat has said that it catches up. In version 7 that is its only way to say that it cannot vote.
-    pub(crate) fn record_copying(&mut self, cx: &Context, link: LinkId) {
+    pub(crate) fn record_catching_up(&mut self, cx: &Context, link: LinkId) {
         if !self.speaks(link, HAS_VOTING) {
             self.record_voting(cx, link, false);
         }
@@ -76,7 +76,7 @@ impl Peers {
         let before = self.voting.abstaining.len();
         self.voting.abstaining.retain(|link, until| !cx.outbox.has_arrived(*link, *until));
         self.changed |= self.voting.abstaining.len() != before;
-        self.say_abstaining(cx, &self.greeted_links());
+        self.send_abstaining(cx, &self.greeted_links());
     }
 
     /// Whether the linked seats that can vote, this one included, are a quorum.

@@ -34,14 +34,14 @@ pub(crate) struct Bootstrapper {
 
 impl Bootstrapper {
     /// Proposes a bootstrap, once there are stores for a quorum of seats and a while for the others has passed.
-    pub(crate) fn consider(
+    pub(crate) fn propose_if_ready(
         &mut self,
         cx: &mut Context,
         membership: &Membership,
         peers: &Peers,
         registers: &mut Registers,
     ) {
-        let Some(seat) = cx.me.seat.filter(|_| membership.may_found()) else { return };
+        let Some(seat) = cx.me.seat.filter(|_| membership.may_bootstrap()) else { return };
         if cx.settings.first_seat_founds && seat.get() > 1 {
             return;
         }
@@ -143,7 +143,7 @@ fn drop_absent(membership: &Membership, peers: &Peers, registers: &mut Registers
 }
 
 /// Takes in what was learned about who sits where. False if it is ignored.
-pub(crate) fn learned(
+pub(crate) fn apply_decision(
     cx: &mut Context,
     membership: &mut Membership,
     peers: &Peers,
@@ -186,7 +186,7 @@ pub(crate) fn is_far_behind(membership: &Membership, peer: &Hello) -> bool {
 }
 
 /// Tells a peer what it may have missed of who sits where, so that it can take part.
-pub(crate) fn teach(
+pub(crate) fn send_rosters(
     cx: &mut Context,
     membership: &Membership,
     records: &Records,

@@ -24,7 +24,7 @@ pub(crate) struct Spare {
     /// When it asked last to have that store taken out, and how often it has.
     asked: Option<(Duration, usize)>,
     /// Whether it has said what it waits for.
-    is_told: bool,
+    is_logged: bool,
 }
 
 impl Spare {
@@ -42,7 +42,7 @@ impl Spare {
             return;
         };
         let holder = membership.roster().holder(seat);
-        if !std::mem::replace(&mut self.is_told, true) {
+        if !std::mem::replace(&mut self.is_logged, true) {
             match holder {
                 Some(holder) => info!("this node waits for {seat}: store {holder} holds it, and is away"),
                 None => info!("the cluster has {} seats: this node waits for {seat}", membership.seats()),

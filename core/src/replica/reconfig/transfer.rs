@@ -79,7 +79,7 @@ impl StateTransfer {
     }
 
     /// Of a store that has been opened: what it remembers is durable.
-    pub(crate) fn recalled(membership: &Membership, me: &Identity) -> Self {
+    pub(crate) fn restored(membership: &Membership, me: &Identity) -> Self {
         let voters = me.seat.into_iter().filter(|_| !membership.is_sealed()).collect();
         Self { is_sealed: true, voters, ..Self::new(membership.epoch()) }
     }
@@ -159,7 +159,7 @@ impl StateTransfer {
     pub(crate) fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
         for (link, transfer) in &self.transfers {
             if let Some(head) = transfer.complete.or(transfer.partial) {
-                catch_up.consider(cx, store, *link, transfer.claim, head.learned);
+                catch_up.pull_if_behind(cx, store, *link, transfer.claim, head.learned);
             }
         }
     }
@@ -212,7 +212,7 @@ impl TransferHandler<'_> {
         let epoch = self.membership.epoch();
         debug_assert!(epoch > self.transfer.epoch, "the epoch only rises");
         *self.transfer = StateTransfer::new(epoch);
-        tell_self(self.cx, epoch, false);
+        send_to_self(self.cx, epoch, false);
         self.offer(&self.peers.seat_links());
         self.transfer.request_states(self.cx, self.membership, self.peers);
     }
@@ -221,7 +221,7 @@ impl TransferHandler<'_> {
     pub(crate) fn finish(&mut self) {
         info!(epoch = self.membership.epoch().0, "this seat votes under the latest roster");
         self.transfer.transfers.clear();
-        tell_self(self.cx, self.membership.epoch(), true);
+        send_to_self(self.cx, self.membership.epoch(), true);
         self.offer(&self.peers.seat_links());
     }
 
@@ -257,9 +257,9 @@ impl TransferHandler<'_> {
 }
 
 /// Tells this node, once that is durable, that its store has learned of an epoch, and whether it votes there.
-fn tell_self(cx: &mut Context, epoch: Epoch, votes: bool) {
+fn send_to_self(cx: &mut Context, epoch: Epoch, votes: bool) {
     let (number, part, more, learned) = (0, 0, false, 0);
-    cx.tell_self(Message::State { number, part, more, epoch, votes, learned, undecided: Vec::new() });
+    cx.send_to_self(Message::State { number, part, more, epoch, votes, learned, undecided: Vec::new() });
 }
 
 #[cfg(test)]

@@ -319,15 +319,15 @@ impl Attempt {
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
         // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve others.
         let in_force = if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { 0 };
-        for is_told in [false, true] {
+        for is_waiting in [false, true] {
             for pending in &mut self.pending {
                 let Some(own) = pending.entry().filter(|own| !own.is_permanent()) else { continue };
-                if is_told != (pending.waits() && pending.joined < in_force) {
+                if is_waiting != (pending.waits() && pending.joined < in_force) {
                     continue;
                 }
                 if leases.len() < limit {
                     leases.extend(own.leases.iter().cloned());
-                } else if !is_told {
+                } else if !is_waiting {
                     pending.joined = self.query;
                 }
             }

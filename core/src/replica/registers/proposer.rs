@@ -9,7 +9,7 @@ use super::expected;
 use super::table::{KeyRecord, Records};
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, Event, Slot, leases_per_query, time_for};
+use crate::replica::runtime::{Context, Event, Slot, leases_per_query, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Entry, Lease, Register, Round};
 use crate::wire::Message;
@@ -75,7 +75,7 @@ impl ProposerHandler<'_> {
             return !electorate.is_bootstrapped();
         }
         let is_paused = self.attempts.is_paused() && !record.is_roster();
-        electorate.has_quorum() && electorate.may_vote() && electorate.is_told() && !is_paused
+        electorate.has_quorum() && electorate.may_vote() && electorate.is_cluster_id_durable() && !is_paused
     }
 
     fn next_step(&self, record: &KeyRecord, attempt: &Attempt) -> Step {
@@ -120,7 +120,7 @@ impl ProposerHandler<'_> {
         !attempt.forwarded
             && (attempt.generation.0 == 0 || !needs_flags && !is_queued())
             && own.value.cbor().len() <= MAX_FORWARDED
-            && !self.cx.is_copying(home)
+            && !self.cx.is_catching_up(home)
     }
 
     fn wait_for_end(&mut self, slot: Slot, entry: &Entry) {
@@ -227,8 +227,9 @@ impl ProposerHandler<'_> {
             Stage::Proposing { proposer, .. } => proposer.is_refused(),
             // A long value may still be in transit. That wait is limited, because a paused home seat answers no ping.
             Stage::Forwarded { home, length }
-                if cx.outbox.may_be_under_way(*home, *length, since)
-                    && cx.now < since.saturating_add(cx.settings.forward_timeout + time_for(*length)) =>
+                if cx.outbox.may_be_in_transit(*home, *length, since)
+                    && cx.now
+                        < since.saturating_add(cx.settings.forward_timeout + slow_link_time(*length)) =>
             {
                 return self.attempts.set_timer(slot, cx.after(cx.settings.forward_timeout));
             }

@@ -11,7 +11,7 @@ use super::attempt::Goal;
 use super::attempts::Attempts;
 use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, LONG, Origin, Slot};
+use crate::replica::runtime::{Context, LONG_MESSAGE, Origin, Slot};
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{Register, Seat};
 use crate::wire::Undecided;
@@ -51,7 +51,7 @@ impl UndecidedVotes {
     /// Adds a vote whose proposer is still sending a value of `length` bytes to other seats.
     pub(super) fn add_new(&mut self, cx: &Context, slot: Slot, length: usize) {
         let (deadline, extensions) =
-            (cx.after(cx.settings.finish_after), (length / LONG).min(MAX_EXTENSIONS));
+            (cx.after(cx.settings.finish_after), (length / LONG_MESSAGE).min(MAX_EXTENSIONS));
         self.queue.push_back(Queued { slot, deadline, extensions });
     }
 

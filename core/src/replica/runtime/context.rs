@@ -58,11 +58,11 @@ pub(crate) enum Event {
     /// A peer has introduced itself and is welcome.
     Linked(LinkId, Hello),
     /// A seat may lack the roster.
-    TeachRoster(LinkId),
+    PeerLacksRoster(LinkId),
     /// A node has left, for certain.
     Left(Incarnation),
     /// Links or the roster have changed.
-    Reviewed,
+    ElectorateChanged,
     /// This node is not wanted: every seat that could be reached has refused it, or a newer release takes over.
     Refused(Error),
     /// A session of this node has ended.
@@ -100,13 +100,13 @@ pub(crate) struct Context {
 
 impl Context {
     /// A seat has said that it copies. It says so again at each ping, for as long as it does.
-    pub(crate) fn record_copying(&mut self, link: LinkId) {
+    pub(crate) fn record_catching_up(&mut self, link: LinkId) {
         self.copying.retain(|(other, until)| *other != link && self.now < *until);
         self.copying.push((link, self.after(self.settings.heartbeat.saturating_mul(2))));
     }
 
     /// Whether the seat on a link copies. It is busy then, so even its word that others are quicker would be late.
-    pub(crate) fn is_copying(&self, link: LinkId) -> bool {
+    pub(crate) fn is_catching_up(&self, link: LinkId) -> bool {
         self.copying.iter().any(|(other, until)| *other == link && self.now < *until)
     }
 
@@ -115,8 +115,8 @@ impl Context {
     }
 
     /// This seat's own acceptor replies to this node. As for any other node, its word counts once it is durable.
-    pub(crate) fn tell_self(&mut self, message: Message) {
-        if self.rules.durable_before_accept() && self.outbox.is_bound(&message) {
+    pub(crate) fn send_to_self(&mut self, message: Message) {
+        if self.rules.durable_before_accept() && self.outbox.needs_durability(&message) {
             self.outbox.hold(message);
         } else {
             self.emit(Event::ToSelf(message));

@@ -14,7 +14,7 @@ pub(crate) use context::{Context, Event, Identity, own_session};
 pub(crate) use ids::{Origin, Slot};
 pub(crate) use io::Liveness;
 pub use io::{Input, Output, Setup};
-pub(crate) use outbox::{FRAME, LONG, MAX_WAITING, Outbox, time_for};
+pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time};
 #[cfg(all(test, not(target_family = "wasm")))]
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};

@@ -31,10 +31,10 @@ pub(crate) const FRAME: usize = 16 << 10;
 const PART: usize = 4 << 10;
 
 /// A longer message is not sent again while the first may still be on its way: that would make a slow link slower.
-pub(crate) const LONG: usize = 4 << 10;
+pub(crate) const LONG_MESSAGE: usize = 4 << 10;
 
 /// How long so many bytes take on a slow link: 16 KiB a second.
-pub(crate) fn time_for(bytes: usize) -> Duration {
+pub(crate) fn slow_link_time(bytes: usize) -> Duration {
     Duration::from_millis(bytes as u64 * 1_000 / (16 << 10))
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct Outbox {
     under_way: Option<Held>,
     /// What waits for the next batch.
     bound: Frames,
-    bound_to_self: Vec<Message>,
+    waiting_to_self: Vec<Message>,
     /// Where messages are written, one after the other.
     scratch: Writer,
     /// How many messages were sent in parts.
@@ -89,7 +89,7 @@ impl Outbox {
             answers: Vec::new(),
             under_way: None,
             bound: Frames::default(),
-            bound_to_self: Vec::new(),
+            waiting_to_self: Vec::new(),
             scratch: Writer::new(),
             long_messages: 0,
             arrived: Map::new(),
@@ -103,7 +103,7 @@ impl Outbox {
         }
         self.scratch.clear();
         message.write(&mut self.scratch);
-        let frames = if self.is_bound(message) { &mut self.bound } else { &mut self.free };
+        let frames = if self.needs_durability(message) { &mut self.bound } else { &mut self.free };
         let (written, limit) = (self.scratch.written(), self.max_waiting);
         if written.len() + HEAD.len() <= self.max_frame {
             links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, limit));
@@ -135,8 +135,8 @@ impl Outbox {
     }
 
     /// Whether something of that length may still be on its way, which was sent on a link at that moment.
-    pub(crate) fn may_be_under_way(&self, link: LinkId, length: usize, sent: Duration) -> bool {
-        length > LONG && !self.has_arrived(link, sent)
+    pub(crate) fn may_be_in_transit(&self, link: LinkId, length: usize, sent: Duration) -> bool {
+        length > LONG_MESSAGE && !self.has_arrived(link, sent)
     }
 
     /// Sends a message once more that was sent at that moment, except where it, or a reply of `reply` bytes, may still be on
@@ -152,13 +152,13 @@ impl Outbox {
         message.write(&mut self.scratch);
         let length = self.scratch.written().len().max(reply);
         let again: Vec<LinkId> =
-            links.iter().filter(|link| !self.may_be_under_way(**link, length, sent)).copied().gather();
+            links.iter().filter(|link| !self.may_be_in_transit(**link, length, sent)).copied().gather();
         self.send(&again, message);
         again.len() == links.len()
     }
 
     /// Whether a message is this seat's word, which has to be durable first.
-    pub(crate) fn is_bound(&self, message: &Message) -> bool {
+    pub(crate) fn needs_durability(&self, message: &Message) -> bool {
         match message {
             Message::Promise { .. }
             | Message::Accepted { .. }
@@ -210,8 +210,8 @@ impl Outbox {
 
     /// Holds back this seat's word to this node until it is durable.
     pub(crate) fn hold(&mut self, message: Message) {
-        debug_assert!(self.is_bound(&message));
-        self.bound_to_self.push(message);
+        debug_assert!(self.needs_durability(&message));
+        self.waiting_to_self.push(message);
     }
 
     /// Answers a caller. Other nodes are told first of what that stands on.
@@ -240,7 +240,7 @@ impl Outbox {
     pub(crate) fn discard(&mut self) {
         self.under_way = None;
         self.bound = Frames::default();
-        self.bound_to_self.clear();
+        self.waiting_to_self.clear();
     }
 
     /// Whether anything may leave: this boot is durable.
@@ -253,8 +253,8 @@ impl Outbox {
     }
 
     /// Whether anything waits to be covered by a batch.
-    pub(crate) fn has_answers(&self) -> bool {
-        !self.bound.is_empty() || !self.bound_to_self.is_empty()
+    pub(crate) fn has_waiting(&self) -> bool {
+        !self.bound.is_empty() || !self.waiting_to_self.is_empty()
     }
 
     /// Starts a batch. All words so far wait for it.
@@ -266,7 +266,7 @@ impl Outbox {
             self.free.drain_into(&mut frames);
         }
         self.bound.drain_into(&mut frames);
-        self.under_way = Some(Held { frames, to_self: mem::take(&mut self.bound_to_self) });
+        self.under_way = Some(Held { frames, to_self: mem::take(&mut self.waiting_to_self) });
     }
 
     /// The batch that was under way is durable: the words that waited for it leave. Returns those to this node itself.
@@ -295,7 +295,7 @@ impl Outbox {
             return Vec::new();
         }
         self.bound.drain_into(&mut self.outputs);
-        mem::take(&mut self.bound_to_self)
+        mem::take(&mut self.waiting_to_self)
     }
 
     /// This seat's messages to itself that wait for the batch under way.
@@ -317,7 +317,7 @@ impl Outbox {
             }
             held.to_self.iter().for_each(|message| encode(message).hash(hasher));
         }
-        self.bound_to_self.iter().for_each(|message| encode(message).hash(hasher));
+        self.waiting_to_self.iter().for_each(|message| encode(message).hash(hasher));
     }
 
     pub(crate) fn next(&mut self) -> Option<Output> {

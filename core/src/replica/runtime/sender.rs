@@ -17,7 +17,7 @@ impl Sender {
     pub(crate) fn reply(self, cx: &mut Context, message: Message) {
         match self.link {
             Some(link) => cx.outbox.send(&[link], &message),
-            None => cx.tell_self(message),
+            None => cx.send_to_self(message),
         }
     }
 }

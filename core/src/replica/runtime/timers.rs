@@ -19,9 +19,9 @@ pub(crate) enum Timer {
     /// A call of the own handle has run out of time.
     Call(CallId),
     /// An observer's request has run out of time.
-    Observed(LinkId, u64),
+    ObserverRequest(LinkId, u64),
     /// A seat has had a call of this node for long enough: another seat is asked.
-    AskAnother(CallId),
+    TryAnotherSeat(CallId),
     /// Leases are checked.
     CheckLeases,
     /// The next heartbeat of this node's sessions.
