@@ -35,6 +35,8 @@ impl Goal {
     /// The roster that is to follow, if enough of its seats would be up.
     fn next(self, status: &Status) -> Option<NextRoster> {
         let next = match self {
+            // Like the CLI, the operator removes only a store that the status lists.
+            Self::Replace(..) if self.is_done(status) => return None,
             Self::Replace(store, None) => return Some(NextRoster::without(status, store)),
             Self::Replace(store, Some(seat)) => {
                 let waits = |other: &&SeatStatus| other.state == SeatState::Waiting && other.seat == seat;
