@@ -127,6 +127,11 @@ rules! {
     fence_before_round_zero: FenceBeforeRoundZero,
     /// A seat accepts no ballot of round 0 that it has fenced off.
     keep_fences: KeepFences,
+    /// A seat takes a fence only from the store that holds the sender's seat in the current roster.
+    ///
+    /// Counterexample: a restarted store's Fence is delayed until the store has been replaced. It then fences off the
+    /// first opening of the seat's next holder, whose round-0 proposals are ignored for the rest of the epoch.
+    fence_from_holder: FenceFromHolder,
     /// A seat confirms a fence only once everything that it accepted from the fenced openings is decided.
     ///
     /// Counterexample: two proposers finish a proposal that the restarted home seat has forgotten. One learns from a

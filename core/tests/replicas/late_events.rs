@@ -1,10 +1,11 @@
 //! A write or a request that belongs to something else must not be counted for what happens now.
 
+use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{Epoch, Generation, Lease, NextRoster, Register};
+use paxoskv_core::{Epoch, Generation, Lease, NextRoster, Opening, Register};
 
 use crate::rules::needs;
-use crate::stepped::{World, key, put};
+use crate::stepped::{World, key, key_at, put};
 
 /// Lets seat 1's slow disk confirm writes until it has begun the one that says it votes in this epoch.
 fn until_writing_vote(world: &mut World, epoch: u64) {
@@ -31,6 +32,32 @@ fn removed_seats_stay_until_the_vote_in_the_latest_epoch_is_durable() {
         world.pass(2);
         assert_eq!(world.refused, [2, 3]);
         stayed
+    });
+}
+
+#[test]
+fn a_late_fence_of_a_replaced_store_does_not_block_its_successor() {
+    needs!(FenceFromHolder, |world| {
+        let mut world = world.begin();
+        // Seats 1 and 2 vote under the new roster, but keep the removed store linked until they know that of each other.
+        world.arrives = Some(|_, _, message| !matches!(message, Message::State { votes: true, .. }));
+        let next = NextRoster::without(&world.status(1), world.holder(1, 3));
+        assert!(world.change_roster(1, &next));
+        let query = QueryId { opening: Opening(2), number: 1 };
+        for seat in [1, 2] {
+            assert!(world.are_linked(3, seat));
+            world.frame(3, seat, write_frame(&[Message::Fence { query }]));
+        }
+
+        world.arrives = None;
+        world.kill(3);
+        world.forget(3);
+        world.start(3);
+        world.link_all(&[1, 2, 3]);
+        world.pass(3);
+        let put = world.call(3, put(&key_at(3), "value", Vec::new()), None);
+        world.pass(10);
+        world.has_value(put)
     });
 }
 

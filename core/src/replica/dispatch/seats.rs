@@ -228,11 +228,19 @@ impl Replica {
             }
             // That seat drops what is forwarded to it, so this one proposes it itself.
             Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
-            Message::Fence { query } if electorate.may_vote() => {
-                registers.acceptor(cx).handle_fence(from, query)
-            }
+            Message::Fence { query } => self.handle_fence(link, from, query),
             Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
             _ => {}
+        }
+    }
+
+    /// Openings are counted by store, and fences are kept by seat. So the seat's previous holder must not set one.
+    fn handle_fence(&mut self, link: LinkId, from: Sender, query: QueryId) {
+        let claim = self.peers.hello(link).and_then(|hello| hello.claim);
+        let is_holder =
+            claim.is_some_and(|claim| self.membership.holds(self.cx.rules, claim.seat, claim.store));
+        if self.peers.electorate().may_vote() && (is_holder || !self.cx.rules.fence_from_holder()) {
+            self.registers.acceptor(&mut self.cx).handle_fence(from, query);
         }
     }
 
