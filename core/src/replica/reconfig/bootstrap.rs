@@ -1,15 +1,15 @@
-//! How a cluster begins, and how empty seats are filled (`docs/internals/protocol.md#bootstrap`).
+//! Bootstrapping a cluster and filling its empty seats (`docs/internals/protocol.md#bootstrap`).
 //!
-//! Before anything else the stores that are there decide one register, `$founding`, by both phases of Paxos: its value
-//! lists which stores sit in at least a quorum of the seats. Until a store has learned it, it votes on nothing else, and
-//! it votes in one bootstrapped cluster only, for ever. So two bootstraps of one name, which can only come about if a seat
-//! was given to two stores, share no store: they are two clusters, and refuse each other loudly.
+//! The connected stores first decide one register, `$founding`, with both phases of Paxos. Its value assigns stores to
+//! at least a quorum of the seats. A store votes on nothing else until it has learned that value, and only ever votes
+//! in one bootstrapped cluster. Two bootstraps under one name, possible only if a seat was given to two stores,
+//! therefore share no store: they are two clusters, which refuse each other with an error.
 //!
-//! A peer's word counts only once its Hello names the same cluster: it may have learned of another one since it greeted,
-//! and what it says then is of that cluster.
+//! A peer's messages count only once its Hello names the same cluster. It may have learned of another cluster since its
+//! last Hello, and its messages then refer to that one.
 //!
-//! A seat that the bootstrap left empty is filled by the register (`$seat`, n), decided by the seats that are held: a store
-//! that was never there is like one that was down from the start.
+//! A seat that the bootstrap left empty is filled through the register (`$seat`, n), which the occupied seats decide. A
+//! store that was never present is equivalent to one that was down from the start.
 
 use std::time::Duration;
 
@@ -23,17 +23,19 @@ use crate::transport::LinkId;
 use crate::types::{Bootstrap, Entry, Epoch, Register, Seat, Seated, Value};
 use crate::wire::{Hello, Message};
 
-/// How long a quorum waits for the other seats to be there, so that the bootstrap can list them all.
-const GATHERING: Duration = Duration::from_millis(500);
+/// How long a quorum waits for the other seats to connect, so that the bootstrap can list them all. A random delay of
+/// up to the same length is added.
+const CONNECT_WAIT: Duration = Duration::from_millis(500);
 
-/// Since when a quorum of stores has been there, before there is a cluster.
+/// Decides when to propose the bootstrap.
 #[derive(Clone, Default)]
 pub(crate) struct Bootstrapper {
+    /// Since when a quorum of stores has been connected, while there is no cluster.
     since: Option<Duration>,
 }
 
 impl Bootstrapper {
-    /// Proposes a bootstrap, once there are stores for a quorum of seats and a while for the others has passed.
+    /// Proposes a bootstrap once stores for a quorum of seats are connected, and the others have had time to connect.
     pub(crate) fn propose_if_ready(
         &mut self,
         cx: &mut Context,
@@ -48,7 +50,7 @@ impl Bootstrapper {
         let id = Bootstrap::register();
         let Some(bootstrap) = present(cx, membership, peers) else {
             self.since = None;
-            // With the promises of stores that are gone it might still be proposed that they hold seats.
+            // Otherwise the promises of disconnected stores could still complete a proposal that gives them seats.
             if let Some((slot, attempt)) = registers.attempt_at(&id)
                 && !attempt.has_proposed()
             {
@@ -60,9 +62,9 @@ impl Bootstrapper {
         if registers.has_attempt(&id) {
             return propose_instead(cx, registers, &bootstrap);
         }
-        let wait = GATHERING + cx.jitter(GATHERING);
+        let wait = CONNECT_WAIT + cx.jitter(CONNECT_WAIT);
         let since = *self.since.get_or_insert(cx.now);
-        // Where all are there the first of them proposes at once, so that they do not outbid one another.
+        // If all seats are connected, the first proposes at once, so that their ballots do not compete.
         let leads = bootstrap.seats.first().is_some_and(|first| Some(first.seat) == cx.me.seat);
         let is_complete = bootstrap.seats.len() == usize::from(membership.seats());
         if !(leads && is_complete) && cx.now < since + wait {
@@ -72,7 +74,7 @@ impl Bootstrapper {
     }
 }
 
-/// The bootstrap with the stores that are there, this one included, if they are enough for one.
+/// A bootstrap of this store and the connected ones, if they form a quorum.
 fn present(cx: &Context, membership: &Membership, peers: &Peers) -> Option<Bootstrap> {
     let (claim, cluster) = (cx.me.claim()?, membership.name().cloned()?);
     let mut seats = Map::from([(claim.seat, claim.store)]);
@@ -88,9 +90,10 @@ fn present(cx: &Context, membership: &Membership, peers: &Peers) -> Option<Boots
     (seats.len() >= membership.roster().quorum()).then_some(Bootstrap { cluster, cluster_size, seats })
 }
 
-/// Other stores are there than when a bootstrap was proposed, and those that are not may be gone for good. So the next
-/// ballot proposes these, unless it finds something accepted. A ballot in phase 1 makes way for that, or a store that has
-/// come since would vote for a bootstrap that lacks it; a ballot in phase 2 has its value.
+/// Updates the proposal if the connected stores have changed, because those that left may never return.
+///
+/// The next ballot proposes the current stores, unless it finds an accepted value. A ballot in phase 1 is abandoned, or
+/// else a store that has connected since would vote for a bootstrap that omits it. A ballot in phase 2 keeps its value.
 fn propose_instead(cx: &mut Context, registers: &mut Registers, bootstrap: &Bootstrap) {
     let value = Value::from_wire(bootstrap);
     let Some((slot, attempt)) = registers.attempt_at(&Bootstrap::register()) else { return };
@@ -103,7 +106,7 @@ fn propose_instead(cx: &mut Context, registers: &mut Registers, bootstrap: &Boot
     registers.attempts.wake(slot);
 }
 
-/// Has the empty seats filled that a store claims.
+/// For each empty seat that a connected store claims, proposes that store as its holder.
 pub(crate) fn fill_seats(
     cx: &mut Context,
     membership: &Membership,
@@ -113,10 +116,10 @@ pub(crate) fn fill_seats(
     drop_absent(membership, peers, registers);
     for (seat, link) in peers.electorate().claimants().to_vec() {
         let Some(hello) = peers.hello(link) else { continue };
-        let knows = hello.cluster_id == membership.cluster_id();
+        let is_same_cluster = hello.cluster_id == membership.cluster_id();
         let id = Bootstrap::seat_register(membership.epoch(), seat);
         if let (Some(claim), None) = (hello.claim, membership.roster().holder(seat))
-            && (knows || !cx.rules.one_bootstrap())
+            && (is_same_cluster || !cx.rules.one_bootstrap())
             && !membership.roster().has_removed(claim.store)
             && !registers.has_attempt(&id)
         {
@@ -125,7 +128,7 @@ pub(crate) fn fill_seats(
     }
 }
 
-/// A store that was to have a seat and is not linked any more may be gone for good, so it is not proposed any longer.
+/// Withdraws the proposals of stores that have disconnected, because they may never return.
 fn drop_absent(membership: &Membership, peers: &Peers, registers: &mut Registers) {
     for seat in Seat::all(membership.seats()) {
         let Some((slot, attempt)) = registers.attempt_at(&Bootstrap::seat_register(membership.epoch(), seat))
@@ -133,8 +136,8 @@ fn drop_absent(membership: &Membership, peers: &Peers, registers: &mut Registers
             continue;
         };
         let claim = peers.electorate().claimant(seat).and_then(|link| peers.hello(link)?.claim);
-        let there = claim.map(|claim| Value::from_wire(&claim.store));
-        retain(&mut attempt.pending, &mut |pending| match &there {
+        let connected = claim.map(|claim| Value::from_wire(&claim.store));
+        retain(&mut attempt.pending, &mut |pending| match &connected {
             Some(store) => pending.wants(store),
             None => pending.entry().is_none(),
         });
@@ -142,7 +145,7 @@ fn drop_absent(membership: &Membership, peers: &Peers, registers: &mut Registers
     }
 }
 
-/// Takes in what was learned about who sits where. False if it is ignored.
+/// Applies a learned decision about the roster, and passes it on to the other seats. Returns false if it is ignored.
 pub(crate) fn apply_decision(
     cx: &mut Context,
     membership: &mut Membership,
@@ -152,14 +155,14 @@ pub(crate) fn apply_decision(
     entry: &Entry,
 ) -> bool {
     if let Err(why) = membership.apply(cx.rules, register, entry) {
-        warn!(why, "ignored a decision about seats");
+        warn!(why, "ignored a roster decision");
         return false;
     }
-    // What comes after it may have been learned before it.
+    // Later decisions may have been learned before this one.
     for (register, entry) in rosters::decisions(&table.records, membership.epoch().before()) {
         membership.apply(cx.rules, &register, &entry).ok();
     }
-    // The roster must not be forgotten: what the store votes from here on stands on it.
+    // The roster must survive a crash, because all later votes of this store depend on it.
     table.mark_urgent(&register.id);
     let chosen = Message::Chosen { register: register.clone(), entry: entry.clone() };
     cx.outbox.send(&peers.seat_links(), &chosen);
@@ -176,16 +179,19 @@ pub(crate) fn apply_decision(
     true
 }
 
-/// So many decisions are told at once: more than two epochs can have, so the roster after the peer's own is among them.
-const AT_ONCE: usize = 100;
+/// The maximum number of decisions sent at once. It exceeds what two epochs can have, so the roster that follows the
+/// peer's own is among them.
+const MAX_DECISIONS: usize = 100;
 
-/// Whether a peer has more rosters to [teach] this node than it tells at once. This node does not catch up with it yet: that would bring
-/// the rosters one by one, it would say Hello at each, and the peer would answer each Hello with a hundred more.
+/// Whether a peer is ahead by more rosters than [`send_rosters`] sends at once.
+///
+/// This node does not catch up with such a peer yet. That would deliver the rosters one by one, this node would send a
+/// Hello for each, and the peer would answer each Hello with a hundred more.
 pub(crate) fn is_far_behind(membership: &Membership, peer: &Hello) -> bool {
-    peer.epoch.0.saturating_sub(membership.epoch().0) > AT_ONCE as u64
+    peer.epoch.0.saturating_sub(membership.epoch().0) > MAX_DECISIONS as u64
 }
 
-/// Tells a peer what it may have missed of who sits where, so that it can take part.
+/// Sends a peer the roster decisions that it may have missed, so that it can take part.
 pub(crate) fn send_rosters(
     cx: &mut Context,
     membership: &Membership,
@@ -193,13 +199,13 @@ pub(crate) fn send_rosters(
     link: LinkId,
     hello: &Hello,
 ) {
-    // It knows the roster of the epoch that it names, though perhaps not all who got empty seats since the one before.
+    // The peer knows the roster of its epoch, but may have missed seats that were filled since the previous one.
     let is_member = hello.cluster_id.is_some() && hello.cluster_id == membership.cluster_id();
     let since = if is_member { hello.epoch.before() } else { Epoch(0) };
-    // So they get through on a slow link. With the roster that they make the peer says Hello anew, and gets the rest.
-    let mut decisions = rosters::first_decisions(records, since, AT_ONCE);
-    // After the bootstrap the last one comes first: a peer that has missed many rosters goes on to the latest in one step, once it has
-    // the one that follows its own.
+    // The limit lets them get through a slow link. The peer then sends a Hello for its new roster, and gets the rest.
+    let mut decisions = rosters::first_decisions(records, since, MAX_DECISIONS);
+    // After the bootstrap, the newest goes first. A peer that has missed many rosters then moves to the latest in one
+    // step, when the roster that follows its own arrives.
     let is_first = decisions.first().is_some_and(|(register, _)| Bootstrap::decides(&register.id));
     decisions[usize::from(is_first)..].reverse();
     for (register, entry) in decisions {

@@ -1,7 +1,7 @@
 //! The sending side of a state transfer.
 //!
-//! A store's undecided votes can be larger than any queue. So the sender splits a snapshot of them into parts and sends the
-//! first, and the receiver requests each further part when it has the one before.
+//! A store's undecided votes can be larger than any queue. So the sender splits a snapshot of them into parts and sends
+//! the first, and the receiver requests each further part when it has the one before.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,13 +15,13 @@ use crate::types::Epoch;
 use crate::wire::{Message, Undecided};
 
 /// How long a snapshot is kept for a peer that answers pings and requests no further part.
-const ABANDONED: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// For each link, the snapshot whose last part has not been sent yet, and when its latest part was sent.
 #[derive(Clone, Default)]
 pub(crate) struct Snapshots(Map<LinkId, (Arc<Snapshot>, Duration)>);
 
-/// What this store knew at one moment. The fields are those of [`Message::State`].
+/// This store's state at one moment. The fields are those of [`Message::State`].
 struct Snapshot {
     number: u64,
     epoch: Epoch,
@@ -54,7 +54,8 @@ impl Snapshot {
         }
     }
 
-    /// Sends a part, and returns whether more follow. It leaves once the snapshot, and this store's seal, are durable.
+    /// Sends a part, and returns whether more follow. The outbox holds it until the snapshot's state and this store's
+    /// seal are durable.
     fn send(&self, cx: &mut Context, link: LinkId, part: u32) -> bool {
         let Self { number, epoch, votes, learned, .. } = *self;
         let undecided = self.parts[part as usize].clone();
@@ -85,8 +86,8 @@ impl Snapshots {
         }
     }
 
-    /// Answers a request for a part, or for the start where `wanted` is `None`. A part of an earlier snapshot gets the
-    /// start too. Returns false if no snapshot is being sent on the link.
+    /// Answers a request for a part. Sends the first part if `wanted` is `None` or belongs to an earlier snapshot.
+    /// Returns false if no snapshot is being sent on the link.
     pub(crate) fn resume(&mut self, cx: &mut Context, link: LinkId, wanted: Option<Part>) -> bool {
         let Some((snapshot, sent)) = self.0.get_mut(&link) else { return false };
         *sent = cx.now;
@@ -100,7 +101,7 @@ impl Snapshots {
 
     /// Frees the snapshots of peers that have stopped requesting parts, such as spares.
     pub(crate) fn expire(&mut self, cx: &Context) {
-        self.0.retain(|link, (_, sent)| !cx.outbox.has_arrived(*link, sent.saturating_add(ABANDONED)));
+        self.0.retain(|link, (_, sent)| !cx.outbox.has_arrived(*link, sent.saturating_add(IDLE_TIMEOUT)));
     }
 
     /// The peer on this link needs no more parts: it votes, or the link is down.

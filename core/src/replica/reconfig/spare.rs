@@ -1,6 +1,5 @@
-//! A node that waits for its seat (`docs/internals/protocol.md#reconfiguration`): the cluster does not have it yet, or
-//! another
-//! store holds it and is away.
+//! A node that waits for its seat (`docs/internals/protocol.md#reconfiguration`), because the cluster does not have
+//! that seat yet, or another store holds it and is unreachable.
 
 use std::time::Duration;
 
@@ -13,29 +12,30 @@ use crate::settings::millis;
 use crate::types::{Entry, Generation, NextRoster, RequestId, StoreId};
 use crate::wire::{Message, Op};
 
-/// How long a seat has to do what this node asks for, before another is asked.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// How long a seat has to perform the replacement before the request goes to another.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Since when a node has been waiting.
+/// The progress of a spare towards replacing the holder of its seat.
 #[derive(Clone, Default)]
 pub(crate) struct Spare {
-    /// Since when a quorum has let it wait for a seat that this store holds.
+    /// The seat's holder, and since when a quorum has let this node wait for its seat.
     since: Option<(StoreId, Duration)>,
-    /// When it asked last to have that store taken out, and how often it has.
-    asked: Option<(Duration, usize)>,
-    /// Whether it has said what it waits for.
+    /// The time of the latest request to replace the holder, and the number of requests so far.
+    requested: Option<(Duration, usize)>,
+    /// Whether the reason for waiting has been logged.
     is_logged: bool,
 }
 
 impl Spare {
-    /// Counts anew: this node stood still.
+    /// Restarts the wait, because this node was paused or the conditions for a replacement no longer hold.
     pub(crate) fn restart(&mut self) {
-        (self.since, self.asked) = (None, None);
+        (self.since, self.requested) = (None, None);
     }
 
-    /// Has the store that holds this node's seat taken out, once that has been away for long enough. A seat lets this node wait
-    /// only while that store has no link to it, so a quorum agrees that it is away. If it comes back, the links to this node
-    /// are closed, and with them ends what was asked on them.
+    /// Requests the replacement of the seat's holder once that has been unreachable for `auto_replace`.
+    ///
+    /// A seat lets this node wait only while it has no link to the holder, so a quorum agrees that the holder is
+    /// unreachable. If the holder returns, the seats close their links to this node, which cancels its requests.
     pub(crate) fn tick(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
         let Some(seat) = cx.me.seat.filter(|_| membership.waits(cx.rules, &cx.me)) else {
             *self = Self::default();
@@ -44,7 +44,9 @@ impl Spare {
         let holder = membership.roster().holder(seat);
         if !std::mem::replace(&mut self.is_logged, true) {
             match holder {
-                Some(holder) => info!("this node waits for {seat}: store {holder} holds it, and is away"),
+                Some(holder) => {
+                    info!("this node waits for {seat}: store {holder} holds it but is unreachable")
+                }
                 None => info!("the cluster has {} seats: this node waits for {seat}", membership.seats()),
             }
         }
@@ -54,27 +56,33 @@ impl Spare {
                     self.since.filter(|(store, _)| *store == holder).map_or(cx.now, |(_, since)| since);
                 self.since = Some((holder, since));
                 if cx.now >= since.saturating_add(after) {
-                    self.ask(cx, membership, peers, holder);
+                    self.request_replacement(cx, membership, peers, holder);
                 }
             }
             _ => self.restart(),
         }
     }
 
-    fn ask(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers, holder: StoreId) {
-        let (last, times) = self.asked.unwrap_or_default();
+    fn request_replacement(
+        &mut self,
+        cx: &mut Context,
+        membership: &Membership,
+        peers: &Peers,
+        holder: StoreId,
+    ) {
+        let (last, count) = self.requested.unwrap_or_default();
         let voters = peers.electorate().voter_links();
-        if voters.is_empty() || times > 0 && cx.now < last.saturating_add(PATIENCE) {
+        if voters.is_empty() || count > 0 && cx.now < last.saturating_add(REQUEST_TIMEOUT) {
             return;
         }
-        self.asked = Some((cx.now, times + 1));
+        self.requested = Some((cx.now, count + 1));
         let value =
             NextRoster::exchanged(&status::current(cx, membership, peers), holder, cx.me.store).to_value();
         let entry = Entry { value, leases: Vec::new(), request: RequestId(cx.random.name()) };
         let id = NextRoster::register(membership.epoch());
         let op = Op::Put { id, entry, within: Some(Generation(0)), turn: None };
-        // The answer is of no use: what was decided is learned from all seats.
-        let (number, patience) = (cx.next_query().number, Some(millis(PATIENCE)));
-        cx.outbox.send(&[voters[times % voters.len()]], &Message::Request { number, op, patience });
+        // The reply is not needed: this node learns the decision from all seats.
+        let (number, patience) = (cx.next_query().number, Some(millis(REQUEST_TIMEOUT)));
+        cx.outbox.send(&[voters[count % voters.len()]], &Message::Request { number, op, patience });
     }
 }

@@ -1,12 +1,12 @@
-//! How a store comes to vote under a new roster (`docs/internals/protocol.md#reconfiguration`).
+//! The state transfer that lets a store vote under a new roster (`docs/internals/protocol.md#reconfiguration`).
 //!
-//! A seat that has learned of the next roster is *sealed*: it never again replies to anything of the epoch before. It tells the
-//! others what its store knows. So does a seat that votes under the new roster already. A store votes there once it knows as
-//! much as a quorum of the epoch before, all of it sealed, or as one that votes there already: whatever was chosen is among
-//! that. This is phase 1 of Paxos, for all registers at once.
+//! A seat that has learned the next roster is *sealed*: it never again replies to a query of the previous epoch. It
+//! sends its store's state to the others, as does a seat that already votes under the new roster. A store starts to
+//! vote once it has the state of a sealed quorum of the previous epoch, or of one store that already votes. Either
+//! includes every chosen value. This is phase 1 of Paxos, for all registers at once.
 //!
-//! A store that has lost its seat is needed until a quorum votes under the new roster. If the cluster has fewer seats now, those
-//! that are left may be too few to take over from.
+//! A store that has lost its seat is needed until a quorum votes under the new roster. If the cluster has shrunk, the
+//! remaining stores may be too few for a quorum of the previous roster.
 
 use std::time::Duration;
 
@@ -29,27 +29,27 @@ pub(crate) struct StateTransfer {
     epoch: Epoch,
     /// What other stores have sent, by link.
     transfers: Map<LinkId, Transfer>,
-    /// Whether this store's seal is durable. Until then another process may have opened the store, and vote with it in the
-    /// previous epoch.
+    /// Whether this store's seal is durable. Until then another process may have opened the store, and vote with it in
+    /// the previous epoch.
     is_sealed: bool,
     /// Seats whose vote in this epoch is durable.
     voters: Seats,
-    /// When the seat on each link was last asked by the timer.
-    asked: Map<LinkId, Duration>,
+    /// When `request_states` last sent a request on each link.
+    requested: Map<LinkId, Duration>,
 }
 
 /// What one store has sent of its state.
 #[derive(Clone)]
 struct Transfer {
     claim: Claim,
-    /// The last part of a snapshot that has arrived whole. It counts until a later snapshot is whole too.
+    /// The last part of a snapshot that has arrived completely. It counts until a later snapshot is complete too.
     complete: Option<Head>,
-    /// The latest part of a snapshot that has more. All earlier parts have arrived.
+    /// The latest part of an incomplete snapshot. All earlier parts have arrived.
     partial: Option<Head>,
 }
 
 impl Transfer {
-    /// Whether a part is the next one of the snapshot under way, or starts a newer one that adds something.
+    /// Whether a part is the next one of the snapshot in progress, or starts a newer one that adds something.
     fn wants(&self, head: Head) -> bool {
         if self.complete.is_some_and(|known| known.epoch == head.epoch && (known.votes || !head.votes)) {
             return false;
@@ -75,17 +75,23 @@ pub(crate) struct Head {
 
 impl StateTransfer {
     fn new(epoch: Epoch) -> Self {
-        Self { epoch, transfers: Map::new(), is_sealed: false, voters: Seats::default(), asked: Map::new() }
+        Self {
+            epoch,
+            transfers: Map::new(),
+            is_sealed: false,
+            voters: Seats::default(),
+            requested: Map::new(),
+        }
     }
 
-    /// Of a store that has been opened: what it remembers is durable.
+    /// The transfer of a store that has just been opened. Whatever was loaded from it is durable.
     pub(crate) fn restored(membership: &Membership, me: &Identity) -> Self {
         let voters = me.seat.into_iter().filter(|_| !membership.is_sealed()).collect();
         Self { is_sealed: true, voters, ..Self::new(membership.epoch()) }
     }
 
-    /// It is durable that this store has learned of an epoch, and whether it votes there. A slow write can be confirmed after
-    /// the next epoch has begun, and says nothing about that one.
+    /// Records that this store's seal for `epoch` is durable, and also its vote if `votes`. A slow write can be
+    /// confirmed after the next epoch has begun, and does not count for that one.
     pub(crate) fn persisted(&mut self, cx: &Context, epoch: Epoch, votes: bool) {
         self.is_sealed |= epoch == self.epoch;
         let is_current = epoch == self.epoch || !cx.rules.own_state_by_epoch();
@@ -97,10 +103,10 @@ impl StateTransfer {
     /// A link is down. The transfer starts again on the next one.
     pub(crate) fn link_lost(&mut self, link: LinkId) {
         self.transfers.remove(&link);
-        self.asked.remove(&link);
+        self.requested.remove(&link);
     }
 
-    /// Records a part of another store's state. Returns whether its undecided votes are to be taken over.
+    /// Records a part of another store's state. Returns whether to adopt its undecided votes.
     fn record(
         &mut self,
         cx: &Context,
@@ -135,27 +141,27 @@ impl StateTransfer {
         Some(Message::AskStatePart { number: last.number, part: last.part.saturating_add(1) })
     }
 
-    /// Asks the other seats what they know, while a quorum is not known to vote under the latest roster. On a slow link the answer
-    /// takes its time, and to ask again would make it slower.
+    /// Requests the other seats' states, until a quorum is known to vote under the latest roster. A request that may
+    /// still be in transit is not repeated, because that would make a slow link slower.
     pub(crate) fn request_states(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
         if membership.previous().is_none() || !membership.is_member(&cx.me) {
             return;
         }
         let interval = cx.settings.retry_after.saturating_mul(4);
         for link in peers.seat_links() {
-            let is_pending = |asked: &Duration| {
-                cx.now < asked.saturating_add(interval) || !cx.outbox.has_arrived(link, *asked)
+            let is_pending = |requested: &Duration| {
+                cx.now < requested.saturating_add(interval) || !cx.outbox.has_arrived(link, *requested)
             };
-            if self.asked.get(&link).is_some_and(is_pending) {
+            if self.requested.get(&link).is_some_and(is_pending) {
                 continue;
             }
-            self.asked.insert(link, cx.now);
+            self.requested.insert(link, cx.now);
             let request = self.next_part(cx, peers, link).unwrap_or(Message::AskState {});
             cx.outbox.send(&[link], &request);
         }
     }
 
-    /// Learns what the others have said they know.
+    /// Fetches the learned entries that the other stores' snapshots refer to.
     pub(crate) fn catch_up(&self, cx: &mut Context, catch_up: &mut CatchUp, store: &Store) {
         for (link, transfer) in &self.transfers {
             if let Some(head) = transfer.complete.or(transfer.partial) {
@@ -164,7 +170,7 @@ impl StateTransfer {
         }
     }
 
-    /// Whether nobody has to take over from the roster before any more.
+    /// Whether a quorum votes under the latest roster, so that the previous roster's stores are no longer needed.
     pub(crate) fn has_quorum_of_voters(&self, membership: &Membership) -> bool {
         membership.previous().is_some() && self.voters.count() >= membership.roster().quorum()
     }
@@ -190,6 +196,8 @@ impl StateTransfer {
         {
             return true;
         }
+        // Each holder in the previous roster counts, even if it never started to vote under it. Otherwise two
+        // reconfigurations in a row could leave no sealed quorum, and no seat would ever vote again.
         let stores = known.into_iter().map(|(claim, _)| claim).chain([&own]);
         let sealed: Seats = stores.filter(|claim| holds(previous, claim)).map(|claim| claim.seat).collect();
         sealed.count() >= previous.quorum()
@@ -256,7 +264,7 @@ impl TransferHandler<'_> {
     }
 }
 
-/// Tells this node, once that is durable, that its store has learned of an epoch, and whether it votes there.
+/// Notifies this node, once it is durable, that its store has learned an epoch and whether it votes in it.
 fn send_to_self(cx: &mut Context, epoch: Epoch, votes: bool) {
     let (number, part, more, learned) = (0, 0, false, 0);
     cx.send_to_self(Message::State { number, part, more, epoch, votes, learned, undecided: Vec::new() });
@@ -275,7 +283,7 @@ mod tests {
         Seat::new(n).unwrap()
     }
 
-    /// What a store knows that sits in seat 1, once seat 3 has been taken from its holder.
+    /// The membership of the store in seat 1, after the holder of seat 3 has been removed.
     fn sealed() -> Membership {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         let learn = |membership: &mut Membership, id, value| {
@@ -296,19 +304,20 @@ mod tests {
         membership
     }
 
-    /// Whether the store may vote, before and after its seal is durable, where seat 2 has told what it knows.
-    fn may_vote(rules: Rules, heard: bool) -> [bool; 2] {
+    /// Whether the store may vote, before and after its seal is durable. If `has_peer_state`, seat 2 has sent its
+    /// state.
+    fn may_vote(rules: Rules, has_peer_state: bool) -> [bool; 2] {
         let (mut cx, membership, catch_up) = (Context::for_tests(), sealed(), CatchUp::default());
         cx.rules = rules;
-        let mut takeover = StateTransfer::new(Epoch(1));
-        if heard {
+        let mut transfer = StateTransfer::new(Epoch(1));
+        if has_peer_state {
             let claim = Claim { seat: seat(2), store: StoreId([2; 16]), opening: Opening(1) };
             let head = Head { number: 1, part: 0, more: false, epoch: Epoch(1), votes: false, learned: 0 };
-            takeover.record(&cx, &membership, LinkId(2), claim, head);
+            transfer.record(&cx, &membership, LinkId(2), claim, head);
         }
-        let before = takeover.is_complete(&cx, &membership, &catch_up);
-        takeover.persisted(&cx, Epoch(1), false);
-        [before, takeover.is_complete(&cx, &membership, &catch_up)]
+        let before = transfer.is_complete(&cx, &membership, &catch_up);
+        transfer.persisted(&cx, Epoch(1), false);
+        [before, transfer.is_complete(&cx, &membership, &catch_up)]
     }
 
     #[test]

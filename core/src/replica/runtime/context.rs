@@ -1,5 +1,5 @@
-//! What every machine of a replica may touch beside its own state: the time, the settings, randomness, timers, the
-//! outbox, and a queue of what it wants other machines to do.
+//! The state that every component may use besides its own: the time, settings, randomness, timers, the outbox and the
+//! event queue.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,10 +18,10 @@ use crate::types::{
 };
 use crate::wire::{Claim, Hello, Message, Outcome};
 
-/// Which node this is. Nothing of it changes while the node runs.
+/// This node's identity. It is constant while the node runs.
 #[derive(Clone, Debug)]
 pub(crate) struct Identity {
-    /// The seat, if it has one.
+    /// `None` for an observer.
     pub(crate) seat: Option<Seat>,
     pub(crate) node: NodeId,
     pub(crate) boot: u64,
@@ -34,42 +34,43 @@ impl Identity {
         Incarnation { node: self.node, boot: self.boot }
     }
 
-    /// The seat that this node says it sits in.
+    /// The seat and store that this node claims; `None` for an observer.
     pub(crate) fn claim(&self) -> Option<Claim> {
         Some(Claim { seat: self.seat?, store: self.store, opening: self.opening })
     }
 }
 
-/// What one machine wants another to do. The router carries it out before the replica takes in anything else.
+/// A notification from one component to others. It is dispatched before the next input.
 #[derive(Clone, Debug)]
 pub(crate) enum Event {
     /// This seat sent a message to itself.
     ToSelf(Message),
-    /// A request has its outcome.
+    /// A request has finished.
     Answer(Origin, Outcome),
-    /// Somebody wants a new backup.
+    /// A client has requested a new backup.
     BackupWanted(Origin),
     /// A key's entry of that generation was learned.
     Learned(Slot, Generation),
     /// An entry with these leases was accepted here.
     Accepted(Vec<Lease>),
-    /// A link is down, or was closed; the peer had said this of itself.
+    /// A link is down or was closed. Carries the peer's Hello, if there was one.
     LinkLost(LinkId, Option<Hello>),
-    /// A peer has introduced itself and is welcome.
+    /// A peer's Hello was accepted.
     Linked(LinkId, Hello),
     /// A seat may lack the roster.
     PeerLacksRoster(LinkId),
-    /// A node has left, for certain.
+    /// A node is known to have terminated.
     Left(Incarnation),
     /// Links or the roster have changed.
     ElectorateChanged,
-    /// This node is not wanted: every seat that could be reached has refused it, or a newer release takes over.
+    /// The cluster does not accept this node: every reachable seat has refused it, its store was removed, or a newer
+    /// release takes over.
     Refused(Error),
     /// A session of this node has ended.
     SessionEnded(u64),
     /// A session of this node was opened.
     SessionOpened(SessionId),
-    /// A session of this node is of no use any more.
+    /// A session of this node is no longer in use, and must be ended.
     SessionClosed(SessionId),
 }
 
@@ -79,11 +80,11 @@ pub(crate) struct Context {
     pub(crate) me: Identity,
     pub(crate) settings: Settings,
     pub(crate) rules: Rules,
-    /// When the node took its first input.
+    /// The steady time of the first input.
     pub(crate) started: Option<Duration>,
     /// The steady clock.
     pub(crate) now: Duration,
-    /// The wall clock, since 1970.
+    /// The wall clock, as the time since the Unix epoch.
     pub(crate) unix: Duration,
     pub(crate) random: Random,
     pub(crate) timers: Timers,
@@ -94,18 +95,19 @@ pub(crate) struct Context {
     /// The number of the last query.
     pub(crate) query: u64,
     pub(crate) counters: Counters,
-    /// The links to seats that have said that they copy, and until when that counts.
+    /// The links to seats that have reported that they are catching up, and when each report expires.
     pub(crate) copying: Vec<(LinkId, Duration)>,
 }
 
 impl Context {
-    /// A seat has said that it copies. It says so again at each ping, for as long as it does.
+    /// Records a seat's report that it is catching up. The seat repeats it with each ping until it has caught up.
     pub(crate) fn record_catching_up(&mut self, link: LinkId) {
         self.copying.retain(|(other, until)| *other != link && self.now < *until);
         self.copying.push((link, self.after(self.settings.heartbeat.saturating_mul(2))));
     }
 
-    /// Whether the seat on a link copies. It is busy then, so even its word that others are quicker would be late.
+    /// Whether the seat on a link is catching up. Such a seat is busy, so even a reply that redirects to other seats
+    /// would be late.
     pub(crate) fn is_catching_up(&self, link: LinkId) -> bool {
         self.copying.iter().any(|(other, until)| *other == link && self.now < *until)
     }
@@ -114,7 +116,8 @@ impl Context {
         self.events.push_back(event);
     }
 
-    /// This seat's own acceptor replies to this node. As for any other node, its word counts once it is durable.
+    /// Sends a reply from this seat's acceptor to this node. Like a reply to any other node, it counts only once its
+    /// state is durable.
     pub(crate) fn send_to_self(&mut self, message: Message) {
         if self.rules.durable_before_accept() && self.outbox.needs_durability(&message) {
             self.outbox.hold(message);
@@ -134,18 +137,18 @@ impl Context {
         self.round
     }
 
-    /// A random time up to `most`.
-    pub(crate) fn jitter(&mut self, most: Duration) -> Duration {
-        let micros = u64::try_from(most.as_micros()).unwrap_or(u64::MAX).saturating_add(1);
+    /// A random duration up to and including `max`.
+    pub(crate) fn jitter(&mut self, max: Duration) -> Duration {
+        let micros = u64::try_from(max.as_micros()).unwrap_or(u64::MAX).saturating_add(1);
         Duration::from_micros(self.random.number() % micros)
     }
 
-    /// A new entry that nobody's lease can end.
+    /// A new entry with a random request ID and no leases.
     pub(crate) fn entry(&mut self, value: Value) -> Entry {
         Entry { value, leases: Vec::new(), request: RequestId(self.random.name()) }
     }
 
-    /// When something is due that takes so long from now on.
+    /// The deadline that is `time` from now.
     pub(crate) fn after(&self, time: Duration) -> Duration {
         self.now.saturating_add(time)
     }
@@ -155,14 +158,14 @@ impl Context {
     }
 }
 
-/// The session of a lease, if its node is this one.
+/// The number of a lease's session, if that belongs to this incarnation.
 pub(crate) fn own_session(me: &Identity, lease: &Lease) -> Option<u64> {
     lease.session().filter(|session| session.incarnation == me.incarnation()).map(|session| session.n)
 }
 
 #[cfg(test)]
 impl Context {
-    /// The context of seat 1, for tests of single machines.
+    /// The context of seat 1, for tests of single components.
     pub(crate) fn for_tests() -> Self {
         let settings = Settings::default();
         let rules = Rules::default();
@@ -191,14 +194,14 @@ impl Context {
         }
     }
 
-    /// Takes out what was sent so far, as if all of it were durable.
+    /// Takes the messages sent so far, as if all state were durable.
     pub(crate) fn take_sent(&mut self) -> Vec<(LinkId, Message)> {
         let to_self = self.outbox.flush();
         self.events.extend(to_self.into_iter().map(Event::ToSelf));
         self.take_outputs()
     }
 
-    /// Takes out what may leave though nothing is durable.
+    /// Takes the messages that need no durability.
     pub(crate) fn free_outputs(&mut self) -> Vec<(LinkId, Message)> {
         self.outbox.flush_free();
         self.take_outputs()
@@ -224,7 +227,7 @@ impl Context {
         sent
     }
 
-    /// Takes out the outcomes that requests have.
+    /// Takes the outcomes of requests, and discards all other events.
     pub(crate) fn take_answers(&mut self) -> Vec<(Origin, Outcome)> {
         let answers = std::mem::take(&mut self.events).into_iter().filter_map(|event| match event {
             Event::Answer(origin, outcome) => Some((origin, outcome)),

@@ -47,8 +47,8 @@ impl Frames {
         self.links.is_empty()
     }
 
-    /// Adds all of these messages or none. A link may queue as many bytes as are left of `limit`, so that it always leaves
-    /// room for others. Its first messages are accepted until all links together hold twice the limit.
+    /// Adds all of these messages or none. A link may queue as many bytes as are left of `limit`, so that it always
+    /// leaves capacity for others. Its first messages are accepted until all links together hold twice the limit.
     pub(super) fn add(&mut self, link: LinkId, messages: &[&[u8]], max_frame: usize, limit: usize) {
         let at = self.links.partition_point(|queue| queue.link < link);
         if self.links.get(at).is_none_or(|queue| queue.link != link) {
@@ -103,7 +103,7 @@ mod tests {
     use crate::replica::runtime::{MAX_WAITING, Outbox};
     use crate::rules::Rules;
 
-    /// How many of so many messages are kept for a link.
+    /// Queues `messages` messages on a link, and returns how many were not dropped.
     fn kept(frames: &mut Frames, link: u64, messages: usize, length: usize) -> usize {
         let before = frames.bytes;
         (0..messages).for_each(|_| frames.add(LinkId(link), &[&vec![0; length]], 4 << 20, MAX_WAITING));
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_bounded_and_however_many_ask_for_much_there_is_room_for_others() {
+    fn queued_bytes_are_limited_and_busy_links_leave_capacity_for_others() {
         let mut frames = Frames::default();
         assert!((1..MAX_WAITING >> 20).contains(&kept(&mut frames, 0, 1000, 1 << 20)));
         for link in 1..1000 {

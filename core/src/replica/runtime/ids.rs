@@ -1,16 +1,16 @@
-//! Names that machines have for one another's things: a key's record, and where a request came from.
+//! Identifiers that components share: the location of a key's record, and the origin of a request.
 
 use crate::transport::LinkId;
 use crate::types::CallId;
 
-/// Where a key's record is. A slot is used again once its key is closed: what refers to a key that has been closed does
-/// no harm, since every queue only has the key's record checked.
+/// The index of a key's record. A slot is reused once its key is closed. A stale slot in a queue is harmless, because
+/// it only causes the record in that slot to be checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Slot(u32);
 
 impl Slot {
-    pub(crate) fn new(place: usize) -> Self {
-        Self(place as u32)
+    pub(crate) fn new(index: usize) -> Self {
+        Self(index as u32)
     }
 
     pub(crate) fn place(self) -> usize {
@@ -21,10 +21,10 @@ impl Slot {
 /// Where a request came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Origin {
-    /// The own handle.
+    /// A client of this node.
     Own(CallId),
-    /// An observer, by the number of its request.
+    /// An observer's link, and the number of its request.
     Observer(LinkId, u64),
-    /// Another seat, which learns for itself, or the cluster: nobody waits for an answer.
+    /// Another seat, which learns the outcome by itself, or the cluster. No reply is expected.
     Cluster,
 }

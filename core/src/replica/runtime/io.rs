@@ -1,4 +1,4 @@
-//! What goes into a node, and what comes out.
+//! The inputs, outputs and initial configuration of a replica.
 
 use std::time::Duration;
 
@@ -9,149 +9,151 @@ use crate::transport::{CloseReason, LinkId};
 use crate::types::{CallId, Error, Incarnation, Seat, SessionId, SessionState, Status};
 use crate::wire::{Op, Outcome};
 
-/// Something that happened.
+/// An event for [`Replica::handle`](crate::replica::Replica::handle).
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// A link is up.
+    /// A link was established.
     LinkUp {
-        /// Its name.
+        /// The new link.
         link: LinkId,
-        /// Whether this side dialed.
+        /// Whether this node opened the link.
         dialed: bool,
-        /// Whether the transport knows by itself whether the peer lives.
+        /// Whether the transport can tell that the peer is alive without receiving from it.
         attested: bool,
-        /// Where this node can be reached, as its transport knows by now.
+        /// The addresses at which this node can be reached, as far as the transport currently knows.
         addresses: Vec<String>,
     },
-    /// A link is down.
+    /// A link was closed or has failed.
     LinkDown {
-        /// Its name.
+        /// The link that is down.
         link: LinkId,
-        /// Whether the node at the other end is gone for certain.
+        /// Whether the peer is known to have terminated.
         gone: bool,
     },
-    /// A node has ended for certain, whether there was a link to it or not.
+    /// A node is known to have terminated. It need not have had a link to this one.
     Left {
-        /// Which.
+        /// The run of the node that has terminated.
         incarnation: Incarnation,
     },
-    /// A frame came in.
+    /// A frame was received.
     Frame {
-        /// On this link.
+        /// The link that it arrived on.
         link: LinkId,
-        /// The frame.
+        /// The encoded frame.
         bytes: Vec<u8>,
     },
-    /// Somebody turned a connection away before there was a link.
+    /// A connection was refused before it became a link.
     Refused {
-        /// The reason.
+        /// The reason for the refusal.
         reason: String,
     },
-    /// The batch under way is durable.
+    /// The batch of the latest [`Output::Persist`] is durable.
     Persisted,
-    /// The batch under way has failed; nothing is known about what is on the disk.
+    /// The batch of the latest [`Output::Persist`] has failed. The state of the storage is unknown, so the replica
+    /// stops.
     PersistFailed {
-        /// What the storage said.
+        /// The storage's error message.
         why: String,
     },
-    /// The handle asks for something.
+    /// A local client requests an operation.
     Call {
-        /// To be named in the reply.
+        /// Identifies the call in [`Output::Reply`] and [`Input::Cancel`].
         call: CallId,
-        /// What.
+        /// The operation to perform.
         op: Op,
-        /// How long it will wait; for ever where this is `None`.
+        /// How long the client waits. `None` means no timeout.
         timeout: Option<Duration>,
     },
-    /// The handle does not want it any more.
+    /// A local client has abandoned a call.
     Cancel {
-        /// Which call.
+        /// The call to cancel.
         call: CallId,
     },
-    /// The handle opens a session.
+    /// A local client requests a new session.
     OpenSession {
-        /// To be named in the answer, [`Output::Opened`].
+        /// Identifies the call in [`Output::Opened`].
         call: CallId,
-        /// How long it will wait for a quorum; for ever where this is `None`.
+        /// How long the client waits for a quorum. `None` means no timeout.
         timeout: Option<Duration>,
     },
-    /// Nobody uses a session of this node any more.
+    /// A session of this node is no longer in use and should end.
     CloseSession {
-        /// Which.
+        /// The session's number, as in [`SessionId`].
         n: u64,
     },
-    /// Time has passed.
+    /// Time has passed. Due at [`Replica::wake_at`](crate::replica::Replica::wake_at).
     Tick,
-    /// Say goodbye. The node does nothing more but make durable what it holds.
+    /// The node shuts down. It notifies its peers, and then only persists its remaining state.
     Leave,
 }
 
-/// Something to be done.
+/// An action for the driver, from [`Replica::next_output`](crate::replica::Replica::next_output).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// Make this durable, then come back with [`Input::Persisted`].
+    /// Make this batch durable, then report [`Input::Persisted`] or [`Input::PersistFailed`].
     Persist(Batch),
     /// Send a frame.
     Send {
-        /// On this link.
+        /// The link to send it on.
         link: LinkId,
-        /// The frame.
+        /// The encoded frame.
         frame: Vec<u8>,
     },
-    /// Take a link down.
+    /// Close a link.
     Close {
-        /// Which.
+        /// The link to close.
         link: LinkId,
-        /// Why, which tells the transport whether to dial again.
+        /// The reason, from which the transport decides whether to dial again.
         reason: CloseReason,
     },
-    /// Keep links to these addresses, of which some may have been named before.
+    /// Maintain links to these addresses. Some may have appeared in an earlier `Dial`.
     Dial(Vec<String>),
-    /// Answer a call.
+    /// Deliver the outcome of an [`Input::Call`].
     Reply {
-        /// Which.
+        /// The call that is answered.
         call: CallId,
-        /// With this.
+        /// The call's result.
         outcome: Outcome,
     },
-    /// A session is open, or cannot be opened.
+    /// Deliver the outcome of an [`Input::OpenSession`].
     Opened {
-        /// Who asked for it.
+        /// The call that requested the session.
         call: CallId,
-        /// Its name.
+        /// The new session's ID, or why it could not be opened.
         result: Result<SessionId, Error>,
     },
     /// A session's state has changed.
     Session {
-        /// Which of this node's sessions.
+        /// The number of a session of this node, as in [`SessionId`].
         n: u64,
-        /// How it is now.
+        /// The new state.
         state: SessionState,
     },
-    /// A quorum testifies that the node of this session is lost, so its end is proposed.
+    /// A quorum suspects that a session's node has failed, so this seat proposes to end the session.
     Lost {
-        /// Which.
+        /// The session whose end is proposed.
         session: SessionId,
     },
-    /// The state of the cluster has changed.
+    /// The cluster's status has changed.
     Status(Status),
-    /// Every seat that could be reached has refused this node, which was never a member.
+    /// The cluster does not accept this node: every reachable seat has refused it, its store was removed, or its
+    /// protocol version is outdated.
     Refused(Error),
 }
 
-/// What a node is told about itself when it starts.
+/// The configuration with which a replica starts.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// The cluster's name; an observer may leave it open.
+    /// The cluster's name. Only an observer may omit it.
     pub cluster: Option<String>,
-    /// The cluster's size, for nodes that take part in founding it. A node that leaves it open joins a cluster that is there,
-    /// and may wait for a seat that the cluster does not have yet.
+    /// The number of seats, for a node that takes part in the bootstrap. With `None` the node joins an existing
+    /// cluster, and may wait for a seat that the cluster does not have yet.
     pub cluster_size: Option<u8>,
-    /// The seat, for those who have one.
+    /// This node's seat (a voting member's slot), or `None` for an observer.
     pub seat: Option<Seat>,
-    /// Limits and times.
+    /// Limits and timeouts.
     pub settings: Settings,
-    /// Where all randomness comes from; must differ for each start of each node.
+    /// The seed of all randomness. It must differ for each start of each node.
     pub entropy: [u8; 32],
 }
 
@@ -160,6 +162,6 @@ pub struct Setup {
 pub(crate) struct Liveness {
     /// When the sessions become suspended unless another heartbeat is acknowledged; `None` while they are suspended.
     pub(crate) deadline: Option<Moment>,
-    /// How often they were suspended.
+    /// The number of suspensions so far.
     pub(crate) suspensions: u64,
 }

@@ -1,12 +1,12 @@
-//! What is sent to whom, and when it may leave.
+//! Outgoing messages, and when they may be sent.
 //!
-//! A seat's word waits until it is durable: its promises and votes, what it has accepted and learned, and whom it suspects.
-//! That holds for other nodes and for this one. So all that a proposer, a reader or a learner here knows stands on durable
-//! words alone, and what follows from that is a fact which may leave at once: proposals, decisions, answers to callers.
-//! Nothing at all is sent before the node's boot is durable.
+//! A seat's statements are held until the state behind them is durable: its promises and votes, what it has accepted
+//! and learned, and which nodes it suspects. That applies to messages to other nodes and to this one. So the local
+//! proposer, reader and learner rely only on durable statements, and their conclusions can be sent at once: proposals,
+//! decisions and replies to clients. Nothing at all is sent before the node's boot is durable.
 //!
-//! What waits is bounded, since a short query may have a long reply: what finds no room is dropped, as it may be on any
-//! link, and whoever sent the query sends it again.
+//! The queues are limited, because a short query can have a long reply. A message that does not fit is dropped, as it
+//! may be on any link, and the query is sent again.
 
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
@@ -23,53 +23,54 @@ use crate::storage::Batch;
 use crate::transport::{CloseReason, LinkId};
 use crate::wire::Message;
 
-/// Messages are put together into frames of at most so many bytes, and a longer message goes in parts.
+/// The largest frame, in bytes, into which messages are packed. A longer message is split into parts.
 pub(crate) const FRAME: usize = 16 << 10;
 
-/// How long the frame of a part is. A peer is heard with each whole frame, so even on a slow link that is shared by many no frame should take
-/// as long as the silence that closes a link.
+/// The largest frame of a part, in bytes. Only a complete frame shows that a peer is alive, so even on a slow, shared
+/// link a frame must take less time than the silence that closes the link.
 const PART: usize = 4 << 10;
 
-/// A longer message is not sent again while the first may still be on its way: that would make a slow link slower.
+/// The length, in bytes, above which a message is not resent while it may still be in transit. Resending would make a
+/// slow link slower.
 pub(crate) const LONG_MESSAGE: usize = 4 << 10;
 
-/// How long so many bytes take on a slow link: 16 KiB a second.
+/// The transmission time on a slow link, at 16 KiB per second.
 pub(crate) fn slow_link_time(bytes: usize) -> Duration {
     Duration::from_millis(bytes as u64 * 1_000 / (16 << 10))
 }
 
-/// How many bytes of messages may wait here, for all links together. A link may have as much waiting as is left of that,
-/// so that however many ask for much, there is room for others.
+/// The limit, in bytes, of queued messages for all links together. A link may queue as much as is left of it, so that
+/// links with large replies leave capacity for others.
 pub(crate) const MAX_WAITING: usize = 32 << 20;
 
 #[derive(Clone)]
 pub(crate) struct Outbox {
     max_frame: usize,
-    /// The limit of [`MAX_WAITING`], raised where frames are longer than by default.
+    /// [`MAX_WAITING`], raised if the frame limit is above its default.
     pub(super) max_waiting: usize,
     rules: Rules,
-    /// Whether the boot is durable; an observer need not count them.
+    /// Whether this boot is durable. Always true for an observer, which does not count its boots.
     open: bool,
-    /// What may leave now.
+    /// Outputs that are ready for the driver.
     outputs: VecDeque<Output>,
-    /// Messages that wait for nothing but the end of the turn.
+    /// Messages that wait only for the end of the turn.
     free: Frames,
-    /// Answers to callers, which come after these.
+    /// Replies to local clients. They are released after `free`.
     answers: Vec<Output>,
-    /// What waits for the batch that is under way.
-    under_way: Option<Held>,
-    /// What waits for the next batch.
-    bound: Frames,
+    /// Messages that wait for the batch in progress; `Some` exactly while there is one.
+    in_progress: Option<Held>,
+    /// Messages to peers that wait for the next batch.
+    awaiting_batch: Frames,
     waiting_to_self: Vec<Message>,
-    /// Where messages are written, one after the other.
+    /// The encoding buffer, reused for each message.
     scratch: Writer,
-    /// How many messages were sent in parts.
+    /// The number of messages sent in parts so far, which also identifies the latest one.
     long_messages: u64,
-    /// On each link that is up, what was sent before this moment has arrived, if the link did not drop it.
+    /// For each link that is up, the time up to which all sent messages have arrived or were dropped.
     arrived: Map<LinkId, Duration>,
 }
 
-/// Words that wait for a batch.
+/// Messages that wait for a batch to become durable.
 #[derive(Clone, Default)]
 struct Held {
     frames: Vec<Output>,
@@ -87,8 +88,8 @@ impl Outbox {
             outputs: VecDeque::new(),
             free: Frames::default(),
             answers: Vec::new(),
-            under_way: None,
-            bound: Frames::default(),
+            in_progress: None,
+            awaiting_batch: Frames::default(),
             waiting_to_self: Vec::new(),
             scratch: Writer::new(),
             long_messages: 0,
@@ -96,14 +97,14 @@ impl Outbox {
         }
     }
 
-    /// Sends a message on some links.
+    /// Queues a message on each link. It is dropped on a link whose queue is full.
     pub(crate) fn send(&mut self, links: &[LinkId], message: &Message) {
         if links.is_empty() {
             return;
         }
         self.scratch.clear();
         message.write(&mut self.scratch);
-        let frames = if self.needs_durability(message) { &mut self.bound } else { &mut self.free };
+        let frames = if self.needs_durability(message) { &mut self.awaiting_batch } else { &mut self.free };
         let (written, limit) = (self.scratch.written(), self.max_waiting);
         if written.len() + HEAD.len() <= self.max_frame {
             links.iter().for_each(|link| frames.add(*link, &[written], self.max_frame, limit));
@@ -117,30 +118,31 @@ impl Outbox {
         links.iter().for_each(|link| frames.add(*link, &parts, frame, limit));
     }
 
-    /// All messages sent on a link before that moment have arrived: it is up since, or has answered a ping.
+    /// Records that no message sent on a link before `sent` is still in transit: the link came up at that time, or the
+    /// peer has answered a ping sent then.
     pub(crate) fn record_arrival(&mut self, link: LinkId, sent: Duration) {
         let arrived = self.arrived.entry(link).or_default();
         *arrived = sent.max(*arrived);
     }
 
-    /// A link is down.
+    /// Discards the arrival time of a link that is down.
     pub(crate) fn forget(&mut self, link: LinkId) {
         self.arrived.remove(&link);
     }
 
-    /// Whether what was sent on a link at that moment has arrived, or will not: a later ping was answered, or the link is
-    /// down. What a peer answers at once is here by then as well.
+    /// Whether a message sent at `sent` has arrived or never will: a later ping was answered, or the link is down. Any
+    /// immediate reply to it has then arrived too.
     pub(crate) fn has_arrived(&self, link: LinkId, sent: Duration) -> bool {
         self.arrived.get(&link).is_none_or(|arrived| *arrived >= sent)
     }
 
-    /// Whether something of that length may still be on its way, which was sent on a link at that moment.
+    /// Whether a message of `length` bytes, sent at `sent`, is long and may still be in transit.
     pub(crate) fn may_be_in_transit(&self, link: LinkId, length: usize, sent: Duration) -> bool {
         length > LONG_MESSAGE && !self.has_arrived(link, sent)
     }
 
-    /// Sends a message once more that was sent at that moment, except where it, or a reply of `reply` bytes, may still be on
-    /// its way. Returns whether it was sent on all links.
+    /// Resends a message last sent at `sent`, except on links where it, or a reply of `reply` bytes, may still be in
+    /// transit. Returns whether it was sent on all links.
     pub(crate) fn send_again(
         &mut self,
         links: &[LinkId],
@@ -157,7 +159,7 @@ impl Outbox {
         again.len() == links.len()
     }
 
-    /// Whether a message is this seat's word, which has to be durable first.
+    /// Whether a message is a statement of this seat that must be held until the state behind it is durable.
     pub(crate) fn needs_durability(&self, message: &Message) -> bool {
         match message {
             Message::Promise { .. }
@@ -208,76 +210,76 @@ impl Outbox {
         }
     }
 
-    /// Holds back this seat's word to this node until it is durable.
+    /// Holds a message from this seat to itself until the state behind it is durable.
     pub(crate) fn hold(&mut self, message: Message) {
         debug_assert!(self.needs_durability(&message));
         self.waiting_to_self.push(message);
     }
 
-    /// Answers a caller. Other nodes are told first of what that stands on.
+    /// Queues a reply to a local client. The messages that notify peers of the underlying decision go first.
     pub(crate) fn answer(&mut self, output: Output) {
         self.answers.push(output);
     }
 
-    /// Does something that depends on nothing that is not durable.
+    /// Queues an output immediately. It must depend only on durable state.
     pub(crate) fn output(&mut self, output: Output) {
         self.outputs.push_back(output);
     }
 
-    /// Closes a link, after what was sent on it so far and waits for nothing.
+    /// Closes a link after sending its queued messages, except those that need durability.
     pub(crate) fn close(&mut self, link: LinkId, reason: CloseReason) {
         for frame in self.free.take(link) {
-            // Before the boot is durable not even a Hello may leave: it names a store that may never be.
+            // Before the boot is durable not even a Hello may be sent: it names a store that may never exist.
             if self.open {
                 self.outputs.push_back(Output::Send { link, frame });
             }
         }
-        self.bound.take(link);
+        self.awaiting_batch.take(link);
         self.outputs.push_back(Output::Close { link, reason });
     }
 
-    /// Drops all that waits for a batch, which has failed.
+    /// Drops all messages that need durability, after a batch has failed.
     pub(crate) fn discard(&mut self) {
-        self.under_way = None;
-        self.bound = Frames::default();
+        self.in_progress = None;
+        self.awaiting_batch = Frames::default();
         self.waiting_to_self.clear();
     }
 
-    /// Whether anything may leave: this boot is durable.
+    /// Whether this boot is durable, so that messages may be sent.
     pub(crate) fn is_open(&self) -> bool {
         self.open
     }
 
     pub(crate) fn is_persisting(&self) -> bool {
-        self.under_way.is_some()
+        self.in_progress.is_some()
     }
 
-    /// Whether anything waits to be covered by a batch.
+    /// Whether any message waits for the next batch.
     pub(crate) fn has_waiting(&self) -> bool {
-        !self.bound.is_empty() || !self.waiting_to_self.is_empty()
+        !self.awaiting_batch.is_empty() || !self.waiting_to_self.is_empty()
     }
 
-    /// Starts a batch. All words so far wait for it.
+    /// Starts a batch. All messages held so far are released when it is durable.
     pub(crate) fn persist(&mut self, batch: Batch) {
-        debug_assert!(self.under_way.is_none(), "one batch is under way at a time");
+        debug_assert!(self.in_progress.is_none(), "only one batch is in progress at a time");
         self.outputs.push_back(Output::Persist(batch));
         let mut frames = Vec::new();
         if !self.open {
             self.free.drain_into(&mut frames);
         }
-        self.bound.drain_into(&mut frames);
-        self.under_way = Some(Held { frames, to_self: mem::take(&mut self.waiting_to_self) });
+        self.awaiting_batch.drain_into(&mut frames);
+        self.in_progress = Some(Held { frames, to_self: mem::take(&mut self.waiting_to_self) });
     }
 
-    /// The batch that was under way is durable: the words that waited for it leave. Returns those to this node itself.
+    /// Releases the messages that waited for the batch, which is now durable. Returns those from this seat to itself.
     pub(crate) fn persisted(&mut self) -> Vec<Message> {
         self.open = true;
-        let held = self.under_way.take().unwrap_or_default();
+        let held = self.in_progress.take().unwrap_or_default();
         self.outputs.extend(held.frames);
         held.to_self
     }
 
-    /// Lets out messages that wait for nothing but the end of the turn.
+    /// Releases the messages that need no durability, and then the replies to local clients.
     pub(crate) fn flush_free(&mut self) {
         if self.open {
             self.free.drain_into(&mut self.outputs);
@@ -287,29 +289,29 @@ impl Outbox {
         }
     }
 
-    /// Lets out what waits for nothing: all of it where no batch is under way, since then all is durable. Returns this seat's
-    /// words to this node itself.
+    /// Like [`flush_free`](Self::flush_free), but also releases the held messages if no batch is in progress, because
+    /// their state is then durable. Returns those from this seat to itself.
     pub(crate) fn flush(&mut self) -> Vec<Message> {
         self.flush_free();
-        if !self.open || self.under_way.is_some() {
+        if !self.open || self.in_progress.is_some() {
             return Vec::new();
         }
-        self.bound.drain_into(&mut self.outputs);
+        self.awaiting_batch.drain_into(&mut self.outputs);
         mem::take(&mut self.waiting_to_self)
     }
 
-    /// This seat's messages to itself that wait for the batch under way.
+    /// This seat's messages to itself that wait for the batch in progress.
     #[cfg(feature = "broken-rules")]
     pub(crate) fn held_for_self(&self) -> &[Message] {
-        self.under_way.as_ref().map_or(&[], |held| &held.to_self)
+        self.in_progress.as_ref().map_or(&[], |held| &held.to_self)
     }
 
-    /// Takes in all that is held back.
+    /// Hashes the messages that wait for durability.
     pub(crate) fn digest(&self, hasher: &mut impl Hasher) {
         self.open.hash(hasher);
-        self.under_way.is_some().hash(hasher);
-        self.bound.hash(hasher);
-        if let Some(held) = &self.under_way {
+        self.in_progress.is_some().hash(hasher);
+        self.awaiting_batch.hash(hasher);
+        if let Some(held) = &self.in_progress {
             for output in &held.frames {
                 if let Output::Send { link, frame } = output {
                     (link, frame).hash(hasher);

@@ -1,7 +1,7 @@
 //! Size limit of one page of a long transfer: a listing, a backup, catch-up or a state transfer.
 //!
-//! A page must fit in the receiver's frame limit and in the queues on the way. One that does not is dropped every time it
-//! is sent, so the transfer would never finish.
+//! A page must fit in the receiver's frame limit and in the queues on the way. One that does not is dropped every time
+//! it is sent, so the transfer would never finish.
 
 use crate::settings::Settings;
 use crate::types::Entry;
@@ -20,19 +20,19 @@ pub(crate) fn leases_per_query(settings: &Settings) -> usize {
     settings.max_frame.saturating_sub(settings.max_key + settings.max_value + 2_048) / PER_LEASE
 }
 
-/// The room that is left on a page.
+/// The remaining capacity of a page.
 pub(crate) struct Page {
     /// In bytes.
-    room: usize,
+    remaining: usize,
     is_empty: bool,
 }
 
 impl Page {
     pub(crate) fn new(settings: &Settings) -> Self {
-        Self { room: PAGE_BYTES.min(settings.max_frame / 4), is_empty: true }
+        Self { remaining: PAGE_BYTES.min(settings.max_frame / 4), is_empty: true }
     }
 
-    /// Takes room for a key and its entry, or returns false if they belong on the next page.
+    /// Reserves space for a key and its entry, or returns false if they belong on the next page.
     pub(crate) fn add(&mut self, key: &[u8], entry: Option<&Entry>) -> bool {
         let entry = entry.map_or(0, |entry| entry.value.cbor().len() + PER_LEASE * entry.leases.len());
         self.add_bytes(key.len() + entry + PER_ITEM)
@@ -40,9 +40,9 @@ impl Page {
 
     /// The first item always fits, because the settings guarantee that a frame holds the largest key and value.
     pub(crate) fn add_bytes(&mut self, bytes: usize) -> bool {
-        let fits = std::mem::take(&mut self.is_empty) || bytes <= self.room;
+        let fits = std::mem::take(&mut self.is_empty) || bytes <= self.remaining;
         if fits {
-            self.room = self.room.saturating_sub(bytes);
+            self.remaining = self.remaining.saturating_sub(bytes);
         }
         fits
     }
@@ -60,15 +60,15 @@ mod tests {
     #[test]
     fn the_estimate_covers_the_largest_encoding() {
         let id = KeyId::new(Bucket::default(), Key::new("key").unwrap());
-        let (most, seat) = (u64::MAX, Seat::new(Seat::MAX).unwrap());
-        let leases = vec![Lease::Session { node: NodeId([1; 16]), boot: most, n: most }; 16];
+        let (max, seat) = (u64::MAX, Seat::new(Seat::MAX).unwrap());
+        let leases = vec![Lease::Session { node: NodeId([1; 16]), boot: max, n: max }; 16];
         let item = Undecided {
-            register: Register { id: id.clone(), generation: Generation(most) },
-            ballot: Ballot { epoch: Epoch(most), round: Round(most), seat, opening: Opening(most) },
+            register: Register { id: id.clone(), generation: Generation(max) },
+            ballot: Ballot { epoch: Epoch(max), round: Round(max), seat, opening: Opening(max) },
             entry: Entry { leases, ..Entry::of_end() },
         };
         let mut page = Page::new(&Settings::default());
         assert!(page.add(id.bytes(), Some(&item.entry)));
-        assert!(PAGE_BYTES - page.room >= encode(&item).len());
+        assert!(PAGE_BYTES - page.remaining >= encode(&item).len());
     }
 }

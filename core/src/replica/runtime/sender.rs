@@ -5,7 +5,7 @@ use crate::transport::LinkId;
 use crate::types::Seat;
 use crate::wire::Message;
 
-/// A seat that has sent a message, and the way back to it.
+/// A seat that has sent a message, and the link to reply on.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sender {
     pub(crate) seat: Seat,

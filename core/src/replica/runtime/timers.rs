@@ -1,7 +1,7 @@
-//! What is due when. The attempts at keys have times of their own.
+//! The replica's timers. Attempts on keys have their own, in `registers::attempts`.
 //!
-//! Each timer has one time at most: setting it again replaces the earlier time, and what is over is cancelled. So the
-//! heap holds nothing that nobody waits for, however long the times are that callers choose.
+//! Each timer has at most one deadline: setting it again replaces the earlier one, and finished work cancels it. So no
+//! obsolete timers accumulate, however long the timeouts that clients choose.
 
 use std::time::Duration;
 
@@ -9,59 +9,59 @@ use crate::sorted::{Map, Set};
 use crate::transport::LinkId;
 use crate::types::CallId;
 
-/// A thing that falls due.
+/// Identifies a timer. Timers with the same deadline fire in this order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Timer {
     /// All links are pinged.
     Ping,
     /// Components do their slow background work. It is due together with `Ping`, and runs after it.
     Housekeeping,
-    /// A call of the own handle has run out of time.
+    /// A local call has timed out.
     Call(CallId),
-    /// An observer's request has run out of time.
+    /// An observer's request has timed out.
     ObserverRequest(LinkId, u64),
-    /// A seat has had a call of this node for long enough: another seat is asked.
+    /// A seat has not answered a call of this node in time, so another seat is tried.
     TryAnotherSeat(CallId),
     /// Leases are checked.
     CheckLeases,
     /// The next heartbeat of this node's sessions.
     Heartbeat,
-    /// The sessions have gone unanswered for too long.
+    /// No quorum has acknowledged a heartbeat in time, so the sessions are suspended.
     Suspend,
-    /// The opening of a session has run out of time.
+    /// Opening the session with this number has timed out.
     OpenSession(u64),
-    /// A call that the node makes for itself failed, and is made again.
+    /// An internal call that failed is retried.
     Again(CallId),
 }
 
-/// Timers, in the order of their times.
+/// The pending timers. Both fields hold the same pairs of timer and deadline.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers {
     by_time: Set<(Duration, Timer)>,
-    times: Map<Timer, Duration>,
+    deadlines: Map<Timer, Duration>,
 }
 
 impl Timers {
-    /// Sets a timer, in place of the time that it had.
+    /// Sets a timer, replacing its previous deadline.
     pub(crate) fn set(&mut self, at: Duration, timer: Timer) {
-        if let Some(before) = self.times.insert(timer.clone(), at) {
+        if let Some(before) = self.deadlines.insert(timer.clone(), at) {
             self.by_time.remove(&(before, timer.clone()));
         }
         self.by_time.insert((at, timer));
     }
 
     pub(crate) fn cancel(&mut self, timer: Timer) {
-        if let Some(at) = self.times.remove(&timer) {
+        if let Some(at) = self.deadlines.remove(&timer) {
             self.by_time.remove(&(at, timer));
         }
     }
 
-    /// The time of the next timer.
+    /// The earliest deadline.
     pub(crate) fn next(&self) -> Option<Duration> {
         self.by_time.first().map(|(at, _)| *at)
     }
 
-    /// Takes the next timer out whose time has come.
+    /// Removes and returns the earliest timer, if it has expired.
     pub(crate) fn take_due(&mut self, now: Duration) -> Option<Timer> {
         let (at, timer) = self.by_time.first()?;
         if *at > now {
@@ -72,10 +72,9 @@ impl Timers {
         Some(timer)
     }
 
-    /// How many timers are set.
     #[cfg(test)]
     pub(crate) fn len(&self) -> usize {
-        self.times.len()
+        self.deadlines.len()
     }
 }
 
@@ -84,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timer_has_one_time_and_nothing_is_left_of_what_was_cancelled() {
+    fn a_timer_has_one_deadline_and_cancelling_frees_it() {
         let mut timers = Timers::default();
         let secs = Duration::from_secs;
         for n in 0..1_000 {
