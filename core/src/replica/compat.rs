@@ -7,7 +7,7 @@ use crate::wire::PROTOCOL;
 /// The first protocol version with `Message::Removed`. Older peers refuse a removed store with `Message::Refuse`.
 pub(crate) const HAS_REMOVED: u32 = 7;
 
-/// The first protocol version with `Message::Copying`. Older peers wait for a seat that is catching up until they time out.
+/// The first protocol version with `Message::Copying`. Older peers time out waiting for a seat that is catching up.
 pub(crate) const HAS_COPYING: u32 = 7;
 
 /// The first protocol version that can read a roster with a floor. An older node would take a seat and never vote.

@@ -32,7 +32,7 @@ fn an_observer_takes_answers_of_one_of_two_clusters_only() {
     let found = (0..6).map(|n| world.put_number(OBSERVER, "key", n).unwrap());
     assert_eq!(found.collect::<Vec<_>>(), (0..6).map(|n| (0, n == 0)).collect::<Vec<_>>());
     let refused = |closed: &&(u8, CloseReason)| match closed {
-        (OBSERVER, CloseReason::Refused(why)) => why.starts_with("two clusters of one name"),
+        (OBSERVER, CloseReason::Refused(why)) => why.starts_with("two clusters with the same name"),
         _ => false,
     };
     assert_eq!(world.closed.iter().filter(refused).count(), 2);

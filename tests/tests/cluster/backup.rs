@@ -72,7 +72,7 @@ fn a_backup_becomes_a_new_cluster_which_the_old_one_s_members_do_not_join() {
     assert!(token >= 1 << 40, "none that was given since is given again");
 
     let old = cluster.arguments(2).start();
-    old.logs("two clusters of one name");
+    old.logs("two clusters with the same name");
     drop(old);
     for seat in 2..=3 {
         let data = cluster.folder().join(format!("new-{seat}")).display().to_string();

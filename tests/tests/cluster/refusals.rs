@@ -69,7 +69,7 @@ fn an_older_copy_of_a_seats_folder() {
     // The store has been opened twice since, its copy once: only the later opening counts.
     let copied =
         cluster.arguments(2).with("--data", copy.display()).elsewhere().with("--join", all(&cluster)).start();
-    copied.logs("its data folder was copied");
+    copied.logs("its data directory was copied");
     copied.seats(false, 1);
     cluster.unharmed();
     // It was a member once, so it goes on trying.

@@ -1,8 +1,8 @@
-//! Where seats can be reached: each says it of itself, and all others pass it on.
+//! Gossip of the seats' addresses: each seat announces its own, and all other nodes forward them.
 //!
-//! A seat numbers what it says, and with it goes which opening of which store says so. Only what is newer replaces what
-//! is known, as a whole, and is passed on. So news goes around once. A seat that is somewhere else each time it starts,
-//! as a tab is, leaves nothing behind.
+//! An announcement is versioned by the store's opening and a revision. Only a newer one replaces the known list, as a
+//! whole, and is forwarded, so each announcement circulates once. A seat whose addresses change with each start, such
+//! as a tab, leaves no stale ones behind.
 
 use super::Peers;
 use super::membership::Membership;
@@ -12,20 +12,20 @@ use crate::transport::LinkId;
 use crate::types::{Opening, StoreId};
 use crate::wire::{Claim, Message};
 
-/// How many addresses of one store are remembered.
-const ADDRESSES: usize = 32;
+/// The maximum number of addresses kept for one store.
+const MAX_ADDRESSES: usize = 32;
 
-/// The longest address that is remembered, in bytes.
-const ADDRESS: usize = 512;
+/// In bytes. Longer addresses are dropped.
+const MAX_ADDRESS_LEN: usize = 512;
 
-/// How many stores' addresses are remembered. Until a seat is held, several stores may claim it.
-const STORES: usize = 64;
+/// The maximum number of stores whose addresses are kept. Several stores may claim a seat until it is held.
+const MAX_STORES: usize = 64;
 
-/// Where stores can be reached, this one's among them.
+/// The latest announcement of each store, including this one.
 #[derive(Clone, Default)]
 pub(super) struct Addresses(Map<StoreId, SeatAddresses>);
 
-/// The last that one store has said.
+/// One store's announcement of its addresses.
 #[derive(Clone)]
 pub(crate) struct SeatAddresses {
     pub(crate) claim: Claim,
@@ -44,16 +44,15 @@ impl SeatAddresses {
     }
 }
 
-/// As much of a list as is remembered.
-fn usable(mut addresses: Vec<String>) -> Vec<String> {
-    addresses.retain(|address| address.len() <= ADDRESS);
-    addresses.truncate(ADDRESSES);
-    // What a peer sends may have had room for millions.
+fn within_limits(mut addresses: Vec<String>) -> Vec<String> {
+    addresses.retain(|address| address.len() <= MAX_ADDRESS_LEN);
+    addresses.truncate(MAX_ADDRESSES);
+    // A peer's list may have had capacity for millions of items.
     addresses.shrink_to_fit();
     addresses
 }
 
-/// Whether that store sits there, or may yet.
+/// Whether the store holds the seat that it claims, or may still get it.
 fn may_hold(membership: &Membership, claim: &Claim) -> bool {
     let roster = membership.roster();
     let is_gone = roster.has_removed(claim.store) && !membership.held_previously(claim.seat, claim.store);
@@ -61,11 +60,11 @@ fn may_hold(membership: &Membership, claim: &Claim) -> bool {
 }
 
 impl Peers {
-    /// Tells all peers where this seat can be reached, if some of that is new. Where it was before comes last, since what
-    /// a transport knows of itself comes and goes with its links.
+    /// Announces this seat's addresses if any is new. The earlier ones are kept, at the end of the list, because the
+    /// addresses that a transport knows for itself come and go with its links.
     pub(super) fn announce(&mut self, cx: &mut Context, addresses: Vec<String>) {
         let Some(claim) = cx.me.claim() else { return };
-        let mut addresses = usable(addresses);
+        let mut addresses = within_limits(addresses);
         let known = self.addresses.0.get(&claim.store);
         let before = known.map_or(&[][..], |known| &known.addresses);
         if addresses.iter().all(|address| before.contains(address)) {
@@ -75,10 +74,14 @@ impl Peers {
             before.iter().filter(|address| !addresses.contains(address)).cloned().gather();
         addresses.extend(others);
         let revision = known.map_or(0, |known| known.revision) + 1;
-        self.pass_on(cx, None, SeatAddresses { claim, revision, addresses: usable(addresses) });
+        self.record_and_forward(
+            cx,
+            None,
+            SeatAddresses { claim, revision, addresses: within_limits(addresses) },
+        );
     }
 
-    /// Records where a seat can be reached, and passes it on if it is new.
+    /// Records and dials a seat's addresses, and forwards the announcement if it is new.
     pub(crate) fn record_addresses(
         &mut self,
         cx: &mut Context,
@@ -89,36 +92,36 @@ impl Peers {
         if claim.store == cx.me.store || !may_hold(membership, &claim) {
             return;
         }
-        let latest = SeatAddresses { claim, revision, addresses: usable(addresses) };
+        let latest = SeatAddresses { claim, revision, addresses: within_limits(addresses) };
         let known = self.addresses.0.get(&claim.store).map(SeatAddresses::version);
         if known.is_some_and(|known| known > latest.version()) {
             return;
         }
-        if known.is_none() && self.addresses.0.len() >= STORES {
+        if known.is_none() && self.addresses.0.len() >= MAX_STORES {
             self.addresses.0.retain(|_, latest| may_hold(membership, &latest.claim));
-            if self.addresses.0.len() >= STORES {
+            if self.addresses.0.len() >= MAX_STORES {
                 return;
             }
         }
-        // Also an address that is known is dialed, for the transport may have given it up.
+        // Known addresses are dialled too, because the transport may have given up on them.
         cx.outbox.output(Output::Dial(latest.addresses.clone()));
         if known != Some(latest.version()) {
-            self.pass_on(cx, Some(from), latest);
+            self.record_and_forward(cx, Some(from), latest);
         }
     }
 
-    fn pass_on(&mut self, cx: &mut Context, from: Option<LinkId>, latest: SeatAddresses) {
+    fn record_and_forward(&mut self, cx: &mut Context, from: Option<LinkId>, latest: SeatAddresses) {
         let links: Vec<LinkId> = self.greeted_links().into_iter().filter(|link| Some(*link) != from).gather();
         cx.outbox.send(&links, &latest.message());
         self.addresses.0.insert(latest.claim.store, latest);
     }
 
-    /// Where a store was said to be last.
+    /// The addresses that a store last announced.
     pub(crate) fn addresses_of(&self, store: StoreId) -> Vec<String> {
         self.addresses.0.get(&store).map(|latest| latest.addresses.clone()).unwrap_or_default()
     }
 
-    /// Tells one peer all that is known.
+    /// Sends a new peer the announcements of all stores that hold a seat or may get one.
     pub(super) fn send_addresses(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
         for latest in self.addresses.0.values().filter(|latest| may_hold(membership, &latest.claim)) {
             cx.outbox.send(&[link], &latest.message());

@@ -1,7 +1,7 @@
-//! Who counts at this moment: which seats are linked, whose votes make a quorum, and whether that is there.
+//! Which seats are linked, whose votes count, and whether they make a quorum.
 //!
-//! It is derived from the links and the roster, and made anew whenever one of them changes. Whatever needs to know whom
-//! to ask, or how many replies are enough, is handed this and nothing else.
+//! The electorate is derived from the links and the roster, and is rebuilt whenever either changes. A component that
+//! needs to know whom to query, or how many replies are enough, borrows only this.
 
 use crate::rules::Rules;
 use crate::settings::millis;
@@ -31,7 +31,8 @@ pub(crate) struct Electorate {
 }
 
 impl Electorate {
-    /// `voters` are the links to the seats' holders, `claimants` those to whoever says to sit in a seat.
+    /// `voters` are the links to the seats' holders, and `claimants` those to the peers that hold or may get a seat.
+    /// Both are sorted by seat, with one link for each.
     pub(super) fn new(
         rules: Rules,
         me: &Identity,
@@ -43,7 +44,7 @@ impl Electorate {
         let may_vote = membership.may_vote(rules, me);
         let up = match me.seat {
             None => claimants.len(),
-            // A change of the roster takes a moment, in which this seat is up all the same.
+            // This seat still counts as up during a reconfiguration, which is brief.
             Some(_) => voters.len() + usize::from(may_vote || membership.is_member(me)),
         };
         let quorum = if rules.quorum_of_size() { membership.roster().quorum() } else { up / 2 + 1 };
@@ -64,27 +65,27 @@ impl Electorate {
         }
     }
 
-    /// This node's seat.
+    /// This node's seat, or `None` for an observer.
     pub(crate) fn own(&self) -> Option<Seat> {
         self.own
     }
 
-    /// Whether this store's word counts: it has learned the bootstrap, and that it holds its seat.
+    /// See [`Membership::may_vote`].
     pub(crate) fn may_vote(&self) -> bool {
         self.may_vote
     }
 
-    /// Whether the cluster has been bootstrapped, as far as is known here.
+    /// Whether this node knows that the cluster is bootstrapped.
     pub(crate) fn is_bootstrapped(&self) -> bool {
         self.is_bootstrapped
     }
 
-    /// Whether peers may be told in which cluster this seat is. Until then they drop what it says.
+    /// Whether the cluster ID may be sent to peers. Until they have it, they drop this seat's messages.
     pub(crate) fn is_cluster_id_durable(&self) -> bool {
         self.is_cluster_id_durable
     }
 
-    /// Whether this store votes on a key: before the bootstrap on that alone.
+    /// Whether this store votes on a key. Before the bootstrap, it votes only on the bootstrap register.
     pub(crate) fn votes_on(&self, id: &KeyId) -> bool {
         self.may_vote || Bootstrap::decides(id) && self.may_bootstrap
     }
@@ -93,7 +94,7 @@ impl Electorate {
         self.epoch
     }
 
-    /// How this seat counts whether sessions live.
+    /// The parameters by which this seat judges whether sessions are alive.
     pub(crate) fn terms(&self, cx: &Context) -> Terms {
         let suspend_after = millis(cx.settings.suspend_after);
         Terms { epoch: self.epoch, quorum: self.quorum as u64, suspend_after }
@@ -104,40 +105,40 @@ impl Electorate {
         Seat::all(self.seats)
     }
 
-    /// How many seats decide.
+    /// The number of seats in a quorum.
     pub(crate) fn quorum(&self) -> usize {
         self.quorum
     }
 
-    /// Whether more than half of the cluster's seats are up: linked, and known to be held by those that are there.
+    /// Whether a majority of the seats is up. For a node with a seat, only the known holders count.
     pub(crate) fn has_quorum(&self) -> bool {
         self.up >= self.quorum
     }
 
-    /// Whether all seats are up, and this is the first.
     pub(crate) fn is_seat_1_with_all_up(&self) -> bool {
         self.up == usize::from(self.seats) && self.own == Seat::new(1)
     }
 
-    /// The error of a call whose time ran out.
+    /// The error for a call that has timed out.
     pub(crate) fn timed_out(&self) -> Error {
-        // Before the bootstrap no seat is held, but those that are there are up. They are no quorum, however many.
-        let there = self.claimants.len() + usize::from(self.own.is_some());
-        let connected = if self.is_bootstrapped { self.up } else { there.min(self.quorum.saturating_sub(1)) };
+        // Before the bootstrap no seat is held, so the claimants count as connected, but never as a quorum.
+        let present = self.claimants.len() + usize::from(self.own.is_some());
+        let connected =
+            if self.is_bootstrapped { self.up } else { present.min(self.quorum.saturating_sub(1)) };
         Error::timed_out(connected as u64, self.quorum as u64, u64::from(self.seats))
     }
 
-    /// The link to a seat whose holder is at the other end.
+    /// The link to a seat's holder.
     pub(crate) fn voter(&self, seat: Seat) -> Option<LinkId> {
         self.voters.iter().find(|(voter, _)| *voter == seat).map(|(_, link)| *link)
     }
 
-    /// The link to whoever says to sit in a seat.
+    /// The link to the peer that claims a seat.
     pub(crate) fn claimant(&self, seat: Seat) -> Option<LinkId> {
         self.claimants.iter().find(|(claimant, _)| *claimant == seat).map(|(_, link)| *link)
     }
 
-    /// The place among the [`claimants`](Self::claimants) of the one in a key's home seat.
+    /// The index of a key's home seat in [`claimants`](Self::claimants).
     pub(crate) fn home_index(&self, id: &KeyId) -> Option<usize> {
         let home = home_of(id.fnv(), self.seats);
         self.claimants.iter().position(|(seat, _)| *seat == home)
@@ -148,23 +149,23 @@ impl Electorate {
         &self.voter_links
     }
 
-    /// The other seats whose holders are linked, and the links there.
+    /// The other seats whose holders are linked, sorted by seat.
     pub(crate) fn voters(&self) -> &[(Seat, LinkId)] {
         &self.voters
     }
 
-    /// Seats that somebody says to sit in, in order, and the links there.
+    /// The seats that linked peers claim, sorted by seat.
     pub(crate) fn claimants(&self) -> &[(Seat, LinkId)] {
         &self.claimants
     }
 
-    /// The links to whoever says to sit in a seat.
+    /// The links of the [`claimants`](Self::claimants), in the same order.
     pub(crate) fn claimant_links(&self) -> &[LinkId] {
         &self.claimant_links
     }
 
-    /// The links to all others who vote on a key. Before there is a roster, stores stand for the seats that they claim,
-    /// and vote on the bootstrap alone.
+    /// The links to the peers that vote on a key. Before there is a roster, stores vote for the seats that they claim,
+    /// and only on the bootstrap.
     pub(crate) fn others(&self, id: &KeyId) -> &[LinkId] {
         let unseated = Bootstrap::decides(id) && !self.is_bootstrapped;
         if unseated { &self.claimant_links } else { &self.voter_links }

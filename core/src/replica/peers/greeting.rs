@@ -1,4 +1,4 @@
-//! Greeting: whether two nodes will talk, and what follows if they will not.
+//! The `Hello` handshake: which peers this node accepts, and what it does when it is refused itself.
 
 use std::time::Duration;
 
@@ -13,16 +13,16 @@ use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Generation, StoreId};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
-/// How long a node that was refused waits for a peer that does not refuse it.
-const REFUSED_AFTER: Duration = Duration::from_secs(1);
+/// How long a refused node waits for a peer that accepts it, before it gives up.
+const REFUSAL_GRACE: Duration = Duration::from_secs(1);
 
-/// Until when after its start a refusal says something about this node, rather than about the one that came later.
-const REFUSED_UNTIL: Duration = Duration::from_secs(3);
+/// For this long after its start, a node takes a refusal as its own fault. Later, it blames the newcomer.
+const STARTUP_PERIOD: Duration = Duration::from_secs(3);
 
-/// Why two nodes will not talk.
+/// The reason for refusing a peer.
 pub(super) struct Refusal {
     pub(super) reason: String,
-    /// The peer's store has lost its seat, and nobody has to take over from it any more.
+    /// Whether the peer's store has lost its seat, and is no longer needed for a state transfer.
     is_removed: bool,
 }
 
@@ -32,15 +32,15 @@ impl From<String> for Refusal {
     }
 }
 
-/// Why a node that has no room turns a peer away.
+/// The reason for refusing a peer at the link limit.
 pub(super) fn is_full(cx: &Context) -> String {
     format!(
-        "this node has as many links as it may have: {}, with those that are kept for seats",
+        "this node has reached its limit of {} links, including those reserved for seats",
         cx.settings.max_links
     )
 }
 
-/// Why two nodes of any stores will not talk. The words are the same on both sides, since both may log them.
+/// The checks that do not depend on seats. Both sides may log the reason, so it has to make sense on either.
 fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), String> {
     if let Some(theirs) = hello.foreign_version(cx.settings.oldest_protocol()) {
         return Err(versions_differ(theirs.into()));
@@ -63,39 +63,40 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
         && ours != theirs
         && cx.rules.one_bootstrap()
     {
-        return Err(format!("two clusters of one name, bootstrapped apart: {theirs} and {ours}"));
+        return Err(format!(
+            "two clusters with the same name were bootstrapped separately: {theirs} and {ours}"
+        ));
     }
     if hello.node == cx.me.node {
-        return Err(format!("node {} runs twice: its data folder was copied", cx.me.node));
+        return Err(format!("node {} is running twice: its data directory was copied", cx.me.node));
     }
     Ok(())
 }
 
 impl Peers {
-    /// Whether the peer on a link speaks this version of the protocol.
+    /// Whether a peer supports this protocol version or a later one.
     pub(super) fn speaks(&self, link: LinkId, version: u32) -> bool {
         self.hello(link).is_some_and(|hello| hello.newest >= version)
     }
 
-    /// Whether state transfers on a link go part by part.
+    /// Whether state transfers on a link are paged.
     pub(crate) fn pages_state(&self, cx: &Context, link: LinkId) -> bool {
         self.speaks(link, HAS_PAGED_STATE) && cx.rules.pull_state_in_pages()
     }
 
-    /// Why this node and a peer will not talk.
     pub(super) fn check(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         check_cluster(cx, membership, hello)?;
         self.check_claim(cx, membership, hello)
     }
 
-    /// Whether a peer knows that it is of this cluster, and is refused since its store cannot sit where it says.
+    /// Whether a peer of this cluster is refused only because of its claim to a seat.
     pub(crate) fn refuses_store(&self, cx: &Context, membership: &Membership, hello: &Hello) -> bool {
         hello.cluster_id.is_some()
             && check_cluster(cx, membership, hello).is_ok()
             && self.check_claim(cx, membership, hello).is_err()
     }
 
-    /// Why a store cannot sit where it says.
+    /// Checks a peer's claim to a seat against the roster.
     fn check_claim(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         let Some(claim) = &hello.claim else { return Ok(()) };
         let Claim { seat, store, .. } = *claim;
@@ -104,27 +105,27 @@ impl Peers {
             && cx.rules.floor_needs_version()
         {
             let reason =
-                format!("the node for {seat} is of a release that knows no forgotten names: update it");
+                format!("the node for {seat} runs a release that does not support compaction: update it");
             return Err(reason.into());
         }
         if cx.me.seat.is_some() && !membership.is_member(&cx.me) {
-            // A node that waits for its seat learns one roster after the other, and may still be behind.
+            // A node that waits for its seat learns the rosters in order, so its own may still be out of date.
             return Ok(());
         }
         if hello.epoch > membership.epoch() || membership.held_previously(seat, store) {
-            // It knows a later roster than this node does, or is needed to hand over from the one before.
+            // The peer knows a later roster, or is needed for the state transfer from the previous one.
             return Ok(());
         }
         if membership.roster().has_removed(store) {
             let reason = format!(
-                "store {store} was taken out of {seat}: the next node there begins with an empty one"
+                "store {store} was taken out of {seat}: a new node for that seat has to start with an empty store"
             );
             return Err(Refusal { reason, is_removed: true });
         }
         match membership.roster().holder(seat).filter(|_| membership.is_held_by_another(cx.rules, claim)) {
             Some(holder) if !self.may_wait(cx, membership, holder) => Err(format!(
-                "{seat} is held by store {holder}, so store {store} cannot sit there: start it with the data folder of \
-                 that seat, or in an empty seat, or take that store out with `paxoskv replace {}`",
+                "{seat} is held by store {holder}, not by store {store}: start the node with that seat's data \
+                 directory, choose an empty seat, or remove the current store with `paxoskv replace {}`",
                 seat.get(),
             )
             .into()),
@@ -132,18 +133,18 @@ impl Peers {
         }
     }
 
-    /// Whether another store may wait for the seat of this one: it is away, and will be taken out.
+    /// Whether another store may wait for `holder`'s seat, because `holder` is down and will be replaced automatically.
     fn may_wait(&self, cx: &Context, membership: &Membership, holder: StoreId) -> bool {
         let mut present = self.claims(membership).chain(cx.me.claim());
         cx.settings.auto_replace.is_some() && !present.any(|claim| claim.store == holder)
     }
 
-    /// Says why this node will not talk to a peer, and closes the link.
+    /// Sends the reason to the peer, and closes the link.
     pub(crate) fn refuse(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, reason: String) {
         self.refuse_in(cx, membership, link, PROTOCOL, reason.into());
     }
 
-    /// The same, to a peer that speaks versions up to `newest`.
+    /// Like [`refuse`](Self::refuse), for a peer that supports protocol versions up to `newest`.
     pub(super) fn refuse_in(
         &mut self,
         cx: &mut Context,
@@ -160,7 +161,8 @@ impl Peers {
         self.close(cx, membership, link, CloseReason::Refused(reason));
     }
 
-    /// A peer speaks no version that this release does, but `theirs`. Returns whether nothing more is to be done.
+    /// Applies `yields_to_newer` to a peer whose protocol version, `theirs`, is unsupported: only the older node stops.
+    /// Returns `false` if the caller has to refuse the peer in the usual way.
     pub(crate) fn yield_to_newer(
         &mut self,
         cx: &mut Context,
@@ -169,7 +171,7 @@ impl Peers {
         theirs: u64,
     ) -> bool {
         let is_newer = theirs > u64::from(PROTOCOL);
-        // An older tab ends by itself. An older server does not, so this node is refused.
+        // An older tab stops by itself. An older server does not, so this node counts as refused.
         if !cx.settings.yields_to_newer
             || !is_newer && !self.links.get(&link).is_some_and(|link| link.attested)
         {
@@ -182,7 +184,7 @@ impl Peers {
         true
     }
 
-    /// A peer has said Hello.
+    /// Handles a `Hello`: accepts the peer, or closes the link.
     pub(crate) fn greet(
         &mut self,
         cx: &mut Context,
@@ -201,7 +203,7 @@ impl Peers {
         membership.meet(&hello);
         if let Err(refusal) = self.check(cx, membership, &hello) {
             if !cx.outbox.is_open() {
-                return; // The reason could not leave yet. The peer will say Hello again.
+                return; // The reason cannot be sent yet. The peer will repeat its `Hello`.
             }
             info!(peer = %hello.node, reason = refusal.reason, "refused a peer");
             if hello.claim.is_some() {
@@ -214,7 +216,7 @@ impl Peers {
             Err(CloseReason::Refused(reason)) => return self.refuse(cx, membership, link, reason),
             Err(reason) => return self.close(cx, membership, link, reason),
         }
-        if !self.has_room(cx, membership, &hello) {
+        if !self.has_capacity(cx, membership, &hello) {
             return self.refuse(cx, membership, link, is_full(cx));
         }
         if cx.me.seat.is_none() {
@@ -227,7 +229,7 @@ impl Peers {
             link.heard = cx.now;
         }
         self.review(cx, membership);
-        // What an observer adopts may show that the peer cannot sit where it says.
+        // `review` may have closed the link: what an observer has just adopted can invalidate the peer's claim.
         if self.has(link) {
             cx.emit(Event::Linked(link, hello));
             self.send_abstaining(cx, &[link]);
@@ -235,8 +237,9 @@ impl Peers {
         }
     }
 
-    /// A peer has said Hello once more: it has learned which cluster it is in, did not hear this node's Hello, or does
-    /// not know its seat yet. Or this is a repetition; to answer each of those would never end.
+    /// Handles a further `Hello`. The peer has learned its cluster ID, has missed this node's `Hello`, or does not know
+    /// its seat yet. It may also be a reply, so this node answers at most once per heartbeat, to avoid an endless
+    /// exchange.
     fn greet_again(&mut self, cx: &mut Context, membership: &mut Membership, link: LinkId, hello: &Hello) {
         let Some(Link { hello: Some(known), greeted, .. }) = self.links.get_mut(&link) else { return };
         let due = cx.now >= greeted.saturating_add(cx.settings.heartbeat);
@@ -255,15 +258,17 @@ impl Peers {
         }
     }
 
-    /// Whether there may be one more link. Observers leave a place for each seat, which may be away for a while.
-    fn has_room(&self, cx: &Context, membership: &Membership, hello: &Hello) -> bool {
+    /// Whether the link limit admits this peer. One link is reserved for each seat, so that observers cannot lock out a
+    /// seat that reconnects.
+    fn has_capacity(&self, cx: &Context, membership: &Membership, hello: &Hello) -> bool {
         let limit = cx.settings.max_links;
         let for_observers = limit.saturating_sub(membership.seats().into()).max(1);
         let is_observer = hello.claim.is_none();
         self.greeted().count() < limit && (!is_observer || (self.observers() as usize) < for_observers)
     }
 
-    /// One link a pair of nodes, one start of a node, one opening of a store: the older gives way to the newer.
+    /// Keeps one link for each pair of nodes, one incarnation of each node and one opening of each store. A newer
+    /// incarnation or opening replaces the older one.
     fn check_duplicates(
         &mut self,
         cx: &mut Context,
@@ -275,8 +280,8 @@ impl Peers {
         let mut outdated = Vec::new();
         for (other, known, theirs) in self.greeted() {
             if theirs.node == hello.node && theirs.boot == hello.boot {
-                // The side that dialed the superfluous link closes it, so that both keep the same: the one that the
-                // lower node dialed.
+                // Both sides have to keep the same link: the one that the node with the lower ID dialled. The side that
+                // dialled the redundant link closes it.
                 if dialed && (known.dialed || cx.me.node > hello.node) {
                     return Err(CloseReason::Duplicate { kept: other });
                 }
@@ -291,9 +296,11 @@ impl Peers {
             };
             match same_store.or((theirs.node == hello.node).then_some(hello.boot > theirs.boot)) {
                 None => {}
-                Some(true) => outdated.push((other, CloseReason::Faulty("the node was started anew".into()))),
+                Some(true) => outdated.push((other, CloseReason::Faulty("the node has restarted".into()))),
                 Some(false) => {
-                    return Err(CloseReason::Refused("a later start of this node is linked already".into()));
+                    return Err(CloseReason::Refused(
+                        "a newer instance of this node is already connected".into(),
+                    ));
                 }
             }
         }
@@ -303,8 +310,9 @@ impl Peers {
         Ok(())
     }
 
-    /// Records that a peer will not have this node. That matters only while the node is new, or in no cluster yet while
-    /// the peer is in one (`by_cluster`), and no other seat has it.
+    /// Records a refusal, which stops this node unless other seats accept it in time. It counts only if this node is an
+    /// observer, has just started, has found its seat taken, or is in no cluster while the peer is in one
+    /// (`by_cluster`).
     pub(crate) fn refused_by(
         &mut self,
         cx: &Context,
@@ -314,38 +322,38 @@ impl Peers {
     ) {
         warn!(reason, "refused");
         let age = cx.now.saturating_sub(cx.started.unwrap_or(cx.now));
-        let is_new = age < REFUSED_UNTIL || by_cluster && membership.cluster_id().is_none();
-        let matters = cx.me.seat.is_none() || is_new || self.is_held(cx, membership);
-        // A store that was taken out may still be needed, whatever a single peer says.
+        let is_new = age < STARTUP_PERIOD || by_cluster && membership.cluster_id().is_none();
+        let matters = cx.me.seat.is_none() || is_new || self.is_own_seat_taken(cx, membership);
+        // A removed store may still be needed for a state transfer, whatever a single peer reports.
         let was_member = membership.is_member(&cx.me) || membership.roster().has_removed(cx.me.store);
-        if matters && !was_member && self.is_unwelcome(cx, membership) {
+        if matters && !was_member && self.lacks_acceptance(cx, membership) {
             self.refused.get_or_insert((cx.now, reason));
         }
     }
 
-    /// Whether another store holds this node's seat.
-    fn is_held(&self, cx: &Context, membership: &Membership) -> bool {
+    fn is_own_seat_taken(&self, cx: &Context, membership: &Membership) -> bool {
         cx.me.claim().is_some_and(|own| membership.is_held_by_another(cx.rules, &own))
     }
 
-    /// Whether no seat has this node, or too few to give it the seat that another store holds.
-    fn is_unwelcome(&self, cx: &Context, membership: &Membership) -> bool {
+    /// Whether no seat accepts this node, it is excluded from an existing cluster, or too few seats accept it to give
+    /// it the seat that another store holds.
+    fn lacks_acceptance(&self, cx: &Context, membership: &Membership) -> bool {
         self.seat_links().is_empty()
             || membership.is_left_out()
-            || self.is_held(cx, membership) && !self.electorate.has_quorum()
+            || self.is_own_seat_taken(cx, membership) && !self.electorate.has_quorum()
     }
 
-    /// Tells that every seat that could be reached has refused this node, once others had time to come. Where the store in
-    /// its seat is to be replaced, some may not have noticed yet that it is away.
+    /// Emits `Event::Refused` once other seats have had time to connect and accept this node. The wait is longer if the
+    /// holder of its seat is to be replaced, because some seats may not have noticed yet that the holder is down.
     pub(crate) fn check_refusal(&mut self, cx: &mut Context, membership: &Membership) {
-        if !self.is_unwelcome(cx, membership) {
+        if !self.lacks_acceptance(cx, membership) {
             self.refused = None;
             return;
         }
-        let patience = cx.settings.auto_replace.filter(|_| self.is_held(cx, membership));
-        let patience = patience.map_or(REFUSED_AFTER, |time| time.max(REFUSED_AFTER));
-        let is_over = |(at, _): &mut (Duration, String)| cx.now >= at.saturating_add(patience);
-        if let Some((_, why)) = self.refused.take_if(is_over) {
+        let grace = cx.settings.auto_replace.filter(|_| self.is_own_seat_taken(cx, membership));
+        let grace = grace.map_or(REFUSAL_GRACE, |time| time.max(REFUSAL_GRACE));
+        let has_expired = |(at, _): &mut (Duration, String)| cx.now >= at.saturating_add(grace);
+        if let Some((_, why)) = self.refused.take_if(has_expired) {
             cx.emit(Event::Refused(Error::Refused { why }));
         }
     }

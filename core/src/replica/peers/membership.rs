@@ -1,7 +1,6 @@
-//! Which cluster this node is in, who sits in which seat, and whether this store's word counts.
+//! This node's cluster, its roster, and whether this store may vote.
 //!
-//! How these things come to be decided is the subject of `bootstrap`, and how a store comes to vote under a new roster that of
-//! `takeover`.
+//! `reconfig::bootstrap` decides the first roster. `reconfig::transfer` prepares a store to vote under a new one.
 
 use crate::rules::Rules;
 use crate::types::{
@@ -11,14 +10,14 @@ use crate::wire::{Claim, Hello};
 
 use crate::replica::runtime::Identity;
 
-/// How far a bootstrap that was learned has come to disk. It is told to no peer before it is durable.
+/// Whether a learned bootstrap is on disk. The cluster ID is not sent to peers until it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Durability {
     /// Not in a batch yet.
     InMemory,
-    /// In the batch that is under way.
+    /// In the batch that is being written.
     InFlight,
-    /// On disk; or there is nothing to be there.
+    /// On disk, or there is no bootstrap to write.
     Durable,
 }
 
@@ -26,15 +25,15 @@ enum Durability {
 pub(crate) struct Membership {
     /// The cluster's name. An observer may not know it yet.
     name: Option<String>,
-    /// The size with which this node takes part in founding a cluster. Without one it joins a cluster that is there.
+    /// The number of seats with which this node would bootstrap. With `None`, it only joins an existing cluster.
     configured: Option<u8>,
-    /// Whether a seat was met that is in a cluster of this name: this node must not found another one.
+    /// Whether this node has met a seat of an existing cluster of this name. If so, it must not bootstrap another.
     has_met_cluster: bool,
-    /// The latest roster that is known.
+    /// The latest known roster.
     roster: Roster,
-    /// The one before, until a quorum is known to vote under the latest.
+    /// The previous roster, until a quorum is known to vote under the latest.
     previous: Option<Roster>,
-    /// The last epoch in which this store has had a vote.
+    /// The last epoch in which this store could vote.
     voted_in: Epoch,
     durability: Durability,
 }
@@ -61,7 +60,7 @@ impl Membership {
         if self.cluster_id().is_some() { Some(self.seats()) } else { self.configured }
     }
 
-    /// How many seats there are, as far as is known.
+    /// The number of seats in the latest known roster.
     pub(crate) fn seats(&self) -> u8 {
         self.roster.cluster_size
     }
@@ -79,38 +78,37 @@ impl Membership {
         self.previous.as_ref()
     }
 
-    /// Whether there is a later roster than the one under which this store has voted last.
+    /// Whether the latest roster is newer than the last one under which this store could vote.
     pub(crate) fn is_sealed(&self) -> bool {
         self.voted_in != self.roster.epoch
     }
 
-    /// This store votes under the latest roster.
+    /// Unseals this store, so that it votes under the latest roster.
     pub(crate) fn start_voting(&mut self) {
-        debug_assert!(self.is_sealed(), "a store takes over once in each epoch");
+        debug_assert!(self.is_sealed(), "a store starts voting once in each epoch");
         self.voted_in = self.roster.epoch;
     }
 
-    /// A quorum votes under the latest roster: nobody has to take over from the one before any more.
+    /// Called once a quorum votes under the latest roster, so that no state transfer needs the previous one.
     pub(crate) fn forget_previous(&mut self) {
         self.previous = None;
     }
 
-    /// Whether a store held a seat before the latest roster, and others may have to take over from it.
+    /// Whether a store held a seat in the previous roster, and may still be needed for a state transfer.
     pub(crate) fn held_previously(&self, seat: Seat, store: StoreId) -> bool {
         self.previous.as_ref().is_some_and(|previous| previous.holder(seat) == Some(store))
     }
 
-    /// The cluster's identity, once it is bootstrapped.
+    /// `None` until the cluster is known to be bootstrapped.
     pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
         self.roster.cluster_id
     }
 
-    /// The cluster's identity, once that is durable here and peers may be told.
+    /// The cluster ID, once it is durable here and may be sent to peers.
     pub(crate) fn durable_cluster_id(&self) -> Option<ClusterId> {
         self.roster.cluster_id.filter(|_| self.durability == Durability::Durable)
     }
 
-    /// Whether a store holds a seat.
     pub(crate) fn holds(&self, rules: Rules, seat: Seat, store: StoreId) -> bool {
         match self.roster.holder(seat) {
             Some(holder) => holder == store || !rules.one_store_a_seat(),
@@ -118,27 +116,26 @@ impl Membership {
         }
     }
 
-    /// Whether this store's word counts: it has learned that it holds its seat, and has taken over from the roster before.
+    /// Whether this store has learned that it holds its seat, and has finished any state transfer into this epoch.
     pub(crate) fn may_vote(&self, rules: Rules, me: &Identity) -> bool {
         (!self.is_sealed() || !rules.sealed_seats_are_silent())
             && me.seat.is_some_and(|seat| self.holds(rules, seat, me.store))
     }
 
-    /// Whether this node takes part in founding a cluster.
     pub(crate) fn may_bootstrap(&self) -> bool {
         self.cluster_id().is_none() && self.configured.is_some() && !self.has_met_cluster
     }
 
-    /// A peer has introduced itself, though it may be refused.
+    /// Records whether a `Hello` reveals an existing cluster of this name, even if the peer is then refused.
     pub(crate) fn meet(&mut self, hello: &Hello) {
-        let is_namesake = self.name.is_some() && self.name == hello.cluster;
-        // A seat that is alone founds its cluster in a moment.
+        let has_same_name = self.name.is_some() && self.name == hello.cluster;
+        // A single-seat cluster is about to bootstrap, even if it has no ID yet.
         let is_alone = hello.cluster_size == Some(1) && self.configured != Some(1);
         let has_cluster = hello.cluster_id.is_some() || is_alone;
-        self.has_met_cluster |= is_namesake && hello.claim.is_some() && has_cluster;
+        self.has_met_cluster |= has_same_name && hello.claim.is_some() && has_cluster;
     }
 
-    /// Whether there is a cluster of this name, and this node is not in it.
+    /// Whether a cluster of this name exists, and this node is not in it.
     pub(crate) fn is_left_out(&self) -> bool {
         self.has_met_cluster && self.cluster_id().is_none()
     }
@@ -148,8 +145,8 @@ impl Membership {
         me.claim().is_some_and(|claim| self.waits_for(rules, &claim))
     }
 
-    /// Whether a store waits for a seat: the cluster does not have it yet, another store holds it, or this one was given another
-    /// seat, and its node has yet to start there.
+    /// Whether a store waits for a seat: the seat does not exist yet, another store holds it, or the store was assigned
+    /// a different seat and its node has yet to restart there.
     pub(crate) fn waits_for(&self, rules: Rules, claim: &Claim) -> bool {
         self.cluster_id().is_some()
             && !self.roster.has_removed(claim.store)
@@ -158,18 +155,17 @@ impl Membership {
                 || self.roster.has_elsewhere(claim.seat, claim.store))
     }
 
-    /// Whether this store has got a seat that it did not hold before, and has yet to copy what it needs to vote there.
+    /// Whether this store is new in its seat, and has yet to finish the state transfer that lets it vote.
     pub(crate) fn is_catching_up(&self, me: &Identity) -> bool {
         let held_previously = me.seat.is_some_and(|seat| self.held_previously(seat, me.store));
         self.is_sealed() && self.is_member(me) && !held_previously
     }
 
-    /// Whether another store holds that seat.
     pub(crate) fn is_held_by_another(&self, rules: Rules, claim: &Claim) -> bool {
         self.roster.holder(claim.seat).is_some() && !self.holds(rules, claim.seat, claim.store)
     }
 
-    /// Whether there is such a seat, and the store holds it or may get it.
+    /// Whether the claimed seat exists, and the store holds it or may get it.
     pub(crate) fn may_hold(&self, rules: Rules, claim: &Claim) -> bool {
         claim.seat.get() <= self.seats()
             && !self.roster.has_removed(claim.store)
@@ -177,12 +173,13 @@ impl Membership {
             && !self.roster.has_elsewhere(claim.seat, claim.store)
     }
 
-    /// Whether the roster says that this store holds its seat.
+    /// Whether the latest roster assigns this store its seat. It may not be able to vote yet.
     pub(crate) fn is_member(&self, me: &Identity) -> bool {
         me.seat.is_some_and(|seat| self.roster.holder(seat) == Some(me.store))
     }
 
-    /// An observer that left its cluster open takes it from the first seat that it meets.
+    /// For observers, which have no roster: takes the cluster's name and ID from the first seat that knows them, and
+    /// the size and epoch from the most recent roster that a seat reports.
     pub(crate) fn adopt(&mut self, hello: &Hello) {
         if hello.claim.is_none() {
             return;
@@ -190,22 +187,22 @@ impl Membership {
         if self.name.is_none() {
             self.name = hello.cluster.clone();
         }
-        let knows_more = match (self.roster.cluster_id, hello.cluster_id) {
+        let is_newer = match (self.roster.cluster_id, hello.cluster_id) {
             (None, Some(_)) => true,
             (None, None) => self.configured.is_none(),
             (ours, theirs) => ours == theirs && hello.epoch > self.roster.epoch,
         };
         let size = hello.cluster_size.and_then(|size| u8::try_from(size).ok());
-        if let Some(size) = size.filter(|size| knows_more && Seat::new(*size).is_some()) {
+        if let Some(size) = size.filter(|size| is_newer && Seat::new(*size).is_some()) {
             self.roster = Roster::empty(size);
             (self.roster.cluster_id, self.roster.epoch) = (hello.cluster_id, hello.epoch);
         }
     }
 
-    /// The roster, as the store remembers it. Returns the floor by which it has voted.
+    /// Replays the stored roster decisions. Returns the floor of the last roster under which this store could vote.
     ///
     /// # Errors
-    /// [`Error::Storage`] where what it remembers makes no sense.
+    /// [`Error::Storage`] if a stored decision is invalid.
     pub(crate) fn restore(
         &mut self,
         rules: Rules,
@@ -223,10 +220,10 @@ impl Membership {
         Ok(floor)
     }
 
-    /// Takes in what was decided about the roster.
+    /// Applies a decision about the roster: the bootstrap, a reconfiguration, or the filling of a seat.
     ///
     /// # Errors
-    /// What is wrong with it: a decision of another cluster, or none at all.
+    /// The reason, if the decision is invalid or belongs to another cluster.
     pub(crate) fn apply(&mut self, rules: Rules, register: &Register, entry: &Entry) -> Result<(), String> {
         let name = self.name.clone().unwrap_or_default();
         if Bootstrap::decides(&register.id) {
@@ -235,12 +232,12 @@ impl Membership {
                 self.roster.bootstrap(&bootstrap);
             }
         } else if self.cluster_id().is_none() {
-            // It comes again with the bootstrap, without which it says nothing.
+            // The decision is meaningless without the bootstrap, and arrives again with it.
         } else if let Some(epoch) = Bootstrap::ends_epoch(&register.id) {
             let next = NextRoster::read(&entry.value)?;
             if epoch == self.roster.epoch {
-                // They held the seats of before then, too, though that may not have been learned here. The removed stores come
-                // first: an heir did not hold the seat before.
+                // These stores also held their seats in the old roster, which this node may not have learned. The
+                // removed stores come first, because a replacement did not hold its seat before.
                 let held = next.removed.iter().chain(&next.seats);
                 held.for_each(|held| self.roster.fill(held.seat, held.store));
                 if !rules.floor_never_falls() {
@@ -259,19 +256,19 @@ impl Membership {
         Ok(())
     }
 
-    /// A bootstrap was learned, and waits for a batch.
+    /// Withholds the cluster ID from peers until the next batch is durable.
     pub(crate) fn bootstrap_learned(&mut self) {
         self.durability = Durability::InMemory;
     }
 
-    /// A batch has begun.
+    /// Called when a batch starts.
     pub(crate) fn persisting(&mut self) {
         if self.durability == Durability::InMemory {
             self.durability = Durability::InFlight;
         }
     }
 
-    /// A batch is durable; true if a bootstrap was in it.
+    /// Called when a batch is durable. Returns whether it contained the bootstrap.
     pub(crate) fn persisted(&mut self) -> bool {
         let durable = self.durability == Durability::InFlight;
         if durable {
@@ -315,9 +312,9 @@ mod tests {
     }
 
     #[test]
-    fn the_heir_of_a_seat_did_not_hold_it_before() {
+    fn a_replacement_is_not_the_previous_holder_of_its_seat() {
         let mut membership = Membership::new(Some("test".into()), Some(3));
-        // Nobody has told this store yet that seat 3 was filled.
+        // This store has not learned yet that seat 3 was filled.
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
         membership.apply(Rules::default(), &register, &entry).unwrap();
         let at = |seat, store| Seated { seat: Seat::new(seat).unwrap(), store: StoreId([store; 16]) };
@@ -329,16 +326,16 @@ mod tests {
         };
         let register = Register { id: NextRoster::register(Epoch(0)), generation: Generation(0) };
         membership.apply(Rules::default(), &register, &Entry { value: next.to_value(), ..entry }).unwrap();
-        let [left, heir] = [at(3, 3), at(3, 4)];
-        assert_eq!(membership.roster().holder(heir.seat), Some(heir.store));
+        let [removed, replacement] = [at(3, 3), at(3, 4)];
+        assert_eq!(membership.roster().holder(replacement.seat), Some(replacement.store));
         assert!(
-            membership.held_previously(left.seat, left.store)
-                && !membership.held_previously(heir.seat, heir.store)
+            membership.held_previously(removed.seat, removed.store)
+                && !membership.held_previously(replacement.seat, replacement.store)
         );
     }
 
     #[test]
-    fn a_bootstrap_is_told_once_it_is_durable() {
+    fn the_cluster_id_is_withheld_until_the_bootstrap_is_durable() {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         let (register, entry) = decided(&[(1, 1), (2, 2)]);
         membership.apply(Rules::default(), &register, &entry).unwrap();
@@ -351,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bootstrap_of_a_minority_or_another_cluster_is_none() {
+    fn rejects_a_bootstrap_of_a_minority_or_another_cluster() {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         let (register, entry) = decided(&[(1, 1)]);
         assert!(membership.apply(Rules::default(), &register, &entry).is_err());

@@ -1,7 +1,7 @@
-//! Which nodes are at the other end of links, and whether they live.
+//! The links to other nodes: who is at the other end, and whether it is alive.
 //!
-//! A link counts once both ends have said Hello and neither had a reason to refuse (`greeting`). What a peer says as a
-//! *seat* counts only while the roster says that its store holds that seat (`electorate`).
+//! A link is usable once both ends have sent `Hello` and neither has refused the other (`greeting`). A peer's messages
+//! count as those of a *seat* only while the roster assigns that seat to its store (`electorate`).
 
 mod addresses;
 mod electorate;
@@ -26,9 +26,9 @@ pub(crate) use addresses::SeatAddresses;
 pub(crate) use electorate::Electorate;
 use voting::Voting;
 
-/// How many times as long an attested link may be silent. Such a peer lives, for certain; but one that does nothing for long must not hold
-/// up the others.
-const ATTESTED: u32 = 7;
+/// The timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that stays
+/// unresponsive must not block the others.
+const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
 
 #[derive(Clone, Default)]
 pub(crate) struct Peers {
@@ -36,28 +36,28 @@ pub(crate) struct Peers {
     electorate: Electorate,
     addresses: Addresses,
     voting: Voting,
-    /// When a peer refused this node, and why.
+    /// The time and reason of the first refusal that may still stop this node. See `check_refusal`.
     refused: Option<(Duration, String)>,
-    /// Whether a change happened that may show in the status.
+    /// Whether the status has to be recomputed.
     changed: bool,
 }
 
 #[derive(Clone)]
 struct Link {
     dialed: bool,
-    /// Whether the transport knows by itself whether the peer lives.
+    /// Whether the transport itself detects that the peer has died.
     attested: bool,
-    /// What the peer said of itself; `None` until then.
+    /// The peer's `Hello`, once it has been accepted.
     hello: Option<Hello>,
-    /// When the peer was heard last.
+    /// When the last frame arrived. Frames before the `Hello` do not count.
     heard: Duration,
-    /// How long a ping and its answer took, at most, of late.
+    /// The peak round-trip time of recent pings. It decays by an eighth with each pong.
     round_trip: Duration,
-    /// When Hello was said last.
+    /// When this node last sent `Hello`.
     greeted: Duration,
-    /// A long message that is coming.
+    /// The parts received so far of a message that spans several frames.
     parts: Parts,
-    /// How much of what this node knows was copied at the other end, in percent.
+    /// The peer's progress in catching up from this node, in percent.
     copied: Option<u32>,
 }
 
@@ -69,13 +69,13 @@ pub(crate) struct NewLink {
     pub(crate) addresses: Vec<String>,
 }
 
-/// What a peer that has introduced itself said, as far as each of its messages needs it.
+/// The parts of a peer's `Hello` that are needed to handle each of its messages.
 #[derive(Clone, Copy)]
 pub(crate) struct GreetedAs {
     pub(crate) incarnation: Incarnation,
-    /// Whether it knows its cluster's identity.
+    /// Whether the peer knows its cluster ID.
     pub(crate) is_in_cluster: bool,
-    /// The newest version that it speaks.
+    /// The newest protocol version that the peer supports.
     pub(crate) newest: u32,
 }
 
@@ -84,7 +84,6 @@ impl Peers {
         &self.electorate
     }
 
-    /// All links.
     pub(crate) fn links(&self) -> Vec<LinkId> {
         self.links.keys().copied().gather()
     }
@@ -93,12 +92,11 @@ impl Peers {
         self.links.iter().filter_map(|(name, link)| Some((*name, link, link.hello.as_ref()?)))
     }
 
-    /// The links at whose other end a peer has said Hello.
+    /// The links whose `Hello` has been accepted.
     pub(crate) fn greeted_links(&self) -> Vec<LinkId> {
         self.greeted().map(|(link, ..)| link).gather()
     }
 
-    /// Whether a link is up.
     pub(crate) fn has(&self, link: LinkId) -> bool {
         self.links.contains_key(&link)
     }
@@ -107,7 +105,6 @@ impl Peers {
         self.links.get(&link)?.hello.as_ref()
     }
 
-    /// What the peer at the other end of a link said of itself, if it has introduced itself.
     pub(crate) fn greeted_as(&self, link: LinkId) -> Option<GreetedAs> {
         let hello = self.hello(link)?;
         let is_in_cluster = hello.cluster_id.is_some();
@@ -120,14 +117,13 @@ impl Peers {
             .unwrap_or(u32::MAX)
     }
 
-    /// A peer copies what this node knows, and has got so far, in percent.
+    /// Records how far a peer has caught up from this node.
     pub(crate) fn record_catch_up_percent(&mut self, link: LinkId, percent: u32) {
         if let Some(link) = self.links.get_mut(&link) {
             link.copied = Some(percent);
         }
     }
 
-    /// How far a store has got with that.
     pub(crate) fn catch_up_percent(&self, store: StoreId) -> Option<u32> {
         let of = |hello: &Hello| hello.claim.is_some_and(|claim| claim.store == store);
         self.greeted().filter(|(_, _, hello)| of(hello)).find_map(|(_, link, _)| link.copied)
@@ -138,17 +134,15 @@ impl Peers {
         self.greeted().find_map(|(_, _, hello)| hello.cluster.clone())
     }
 
-    /// The link to one start of a node.
     pub(crate) fn link_of(&self, incarnation: Incarnation) -> Option<LinkId> {
         self.greeted().find(|(_, _, hello)| hello.incarnation() == incarnation).map(|(link, ..)| link)
     }
 
-    /// Has the status computed again.
     pub(crate) fn mark_changed(&mut self) {
         self.changed = true;
     }
 
-    /// Whether links or the roster have changed since this was asked last.
+    /// Whether the status may have changed since the last call.
     pub(crate) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }
@@ -191,7 +185,7 @@ impl Peers {
         }
     }
 
-    /// A link is down. `left` is whether the node at the other end has ended for certain.
+    /// `left` is whether the peer is known to have exited.
     pub(crate) fn link_down(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, left: bool) {
         let Some(old) = self.links.remove(&link) else { return };
         self.lost(cx, membership, link, old.hello.clone());
@@ -219,18 +213,19 @@ impl Peers {
         self.lost(cx, membership, link, old.hello);
     }
 
-    /// Closes all links without a word to other machines: this node has stopped.
+    /// Closes all links when this node has stopped. Sends no message and emits no event.
     pub(crate) fn close_all(&mut self, cx: &mut Context, reason: &CloseReason) {
         for link in std::mem::take(&mut self.links).into_keys() {
             cx.outbox.close(link, reason.clone());
         }
     }
 
-    /// Whether a frame of so many bytes may come on a link, and that it has come. A peer that does not introduce itself
-    /// gets no more time by whatever else it sends, and no frame is taken from it that is longer than any introduction.
+    /// Records the arrival of a frame of `len` bytes. Returns `None` if the link is unknown.
+    ///
+    /// Before a peer's `Hello`, its frames do not extend its timeout, and are limited to a size that fits any `Hello`.
     ///
     /// # Errors
-    /// Why the link has to be closed.
+    /// The reason to close the link, if the frame is too long.
     pub(crate) fn record_frame(
         &mut self,
         cx: &Context,
@@ -252,10 +247,10 @@ impl Peers {
         })
     }
 
-    /// A part of a long message has come. Returns the message's bytes if they are whole.
+    /// Adds a part of a long message. Returns the message once it is complete.
     ///
     /// # Errors
-    /// Why the link has to be closed.
+    /// The reason to close the link.
     pub(crate) fn record_part(
         &mut self,
         cx: &Context,
@@ -268,7 +263,7 @@ impl Peers {
         let message = from.parts.add(header, bytes, cx.settings.max_frame)?;
         let waiting: usize = self.links.values().map(|link| link.parts.len()).sum();
         if waiting > MAX_WAITING.max(2 * cx.settings.max_frame) {
-            // The message that has waited longest for its next part is given up.
+            // To limit memory, drop the message that has waited longest for its next part.
             let stalest = self.links.values_mut().filter(|link| link.parts.len() > 0);
             if let Some(stalest) = stalest.min_by_key(|link| link.parts.since) {
                 stalest.parts = Parts::default();
@@ -277,8 +272,7 @@ impl Peers {
         Ok(message)
     }
 
-    /// Checks all links against the roster as it is now: which peer speaks for which seat, and which has lost the right
-    /// to.
+    /// Rebuilds the electorate from the current roster, and refuses the peers whose claims are no longer valid.
     pub(crate) fn review(&mut self, cx: &mut Context, membership: &Membership) {
         self.changed = true;
         let (mut refused, mut seats) = (Vec::new(), Vec::new());
@@ -293,7 +287,7 @@ impl Peers {
             }
         }
         if cx.me.seat.is_none() {
-            // Seats that are behind may have lost their seats, and not know it.
+            // A peer in an older epoch may have lost its seat without knowing it.
             let is_current = |(_, name): &(Seat, LinkId)| {
                 self.hello(*name).is_some_and(|hello| hello.epoch == membership.epoch())
             };
@@ -313,7 +307,7 @@ impl Peers {
         }
     }
 
-    /// Which seat's vote a peer's word on a key is, if any.
+    /// The seat for which a peer's vote on a key counts, if any.
     pub(crate) fn seat_for_key(
         &self,
         cx: &Context,
@@ -329,14 +323,14 @@ impl Peers {
         if unseated { Some(claim.seat) } else { self.held_seat(cx, membership, link) }
     }
 
-    /// The seat that a peer of this cluster says it sits in. What it has learned of who sits where is believed, whether it is
-    /// known here to hold its seat or not: there may be nobody else who could tell.
+    /// The seat that a peer of this cluster claims. The roster decisions that it has learned are trusted even if it is
+    /// not known to hold that seat, because it may be their only source.
     pub(crate) fn claimed_seat_in_cluster(&self, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link).filter(|hello| hello.cluster_id.is_some())?;
         hello.claim.filter(|_| hello.cluster_id == membership.cluster_id()).map(|claim| claim.seat)
     }
 
-    /// The seat that a peer holds: it says that it is of this cluster, and the roster says that the seat is its.
+    /// The seat that a peer of this cluster holds in the latest roster, or in the previous one if that is still needed.
     pub(crate) fn held_seat(&self, cx: &Context, membership: &Membership, link: LinkId) -> Option<Seat> {
         let hello = self.hello(link)?;
         let claim = hello.claim?;
@@ -346,45 +340,48 @@ impl Peers {
         (same && holds).then_some(claim.seat)
     }
 
-    /// Whether a peer is in the same epoch, as far as it has said.
+    /// Whether the epoch in a peer's latest `Hello` is this node's.
     pub(crate) fn is_in_same_epoch(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         self.hello(link).is_some_and(|hello| hello.epoch == membership.epoch()) || !cx.rules.epochs_match()
     }
 
-    /// Whether the next roster can take the place of this one: it changes what is so, and stores for a quorum of it are there,
-    /// this one included. Those that wait for their seats count once they have copied what is known here, since they could not vote before.
-    /// A larger cluster is proposed only where the old seats can do without them: see `check_size`. But one of these may have accepted the
-    /// roster, and another one been lost since. Then the change can only be finished with the new ones.
+    /// Whether `next` is a valid change to the current roster, and a quorum of its stores is present, counting this
+    /// one.
+    ///
+    /// A spare counts once it has caught up from this node, because it cannot vote earlier. Spares have to count,
+    /// although `check_size` in `api/roster.rs` lets several seats grow only if the old ones alone are a quorum of the
+    /// new size. Suppose that three seats grow to five, and a disk is lost after one seat has accepted the roster. Only
+    /// the new seats can then finish the change. Without them, no further roster or backup would be possible.
     pub(crate) fn is_roster_viable(&self, cx: &Context, membership: &Membership, next: &Value) -> bool {
         let Ok(next) = NextRoster::read(next) else { return false };
         let roster = membership.roster();
         let is_free =
             |seat: Seat| seat.get() > roster.cluster_size || next.removed.iter().any(|of| of.seat == seat);
-        let sits = |of: &Seated| roster.holder(of.seat) == Some(of.store);
-        let comes = |of: &Seated| {
+        let is_holder = |of: &Seated| roster.holder(of.seat) == Some(of.store);
+        let may_join = |of: &Seated| {
             is_free(of.seat) && !roster.has_removed(of.store) && !roster.has_elsewhere(of.seat, of.store)
         };
-        let is_there = |of: &&Seated| {
+        let is_present = |of: &&Seated| {
             let claims = |claim: Claim| claim.store == of.store;
             of.store == cx.me.store
-                || (sits(of) || self.catch_up_percent(of.store) == Some(100))
+                || (is_holder(of) || self.catch_up_percent(of.store) == Some(100))
                     && self.claims(membership).any(claims)
         };
-        next.seats.iter().all(|of| sits(of) || comes(of))
-            && next.removed.iter().all(sits)
-            && (next.seats.iter().filter(is_there).count() >= quorum(next.size())
+        next.seats.iter().all(|of| is_holder(of) || may_join(of))
+            && next.removed.iter().all(is_holder)
+            && (next.seats.iter().filter(is_present).count() >= quorum(next.size())
                 || !cx.rules.roster_needs_quorum())
     }
 
-    /// What peers of this cluster say about where they sit.
+    /// The claims of the peers that have the same cluster ID as this node.
     fn claims(&self, membership: &Membership) -> impl Iterator<Item = Claim> {
         let cluster_id = membership.cluster_id();
         let of_cluster = self.greeted().filter(move |(_, _, hello)| hello.cluster_id == cluster_id);
         of_cluster.filter_map(|(_, _, hello)| hello.claim)
     }
 
-    /// The seats that nodes wait for, in order, and the nodes' stores. Of several for one seat the first that came counts. Where that is a new
-    /// seat, the others are listed at the next numbers that nobody waits for, so that the cluster can grow by all of them.
+    /// The stores that wait for seats. If several claim one seat, the first to arrive gets it. If that is a new seat,
+    /// the others are listed under the next unclaimed numbers, so that the cluster can grow by all of them.
     pub(crate) fn waiting(&self, cx: &Context, membership: &Membership) -> Map<Seat, StoreId> {
         let (mut waiting, mut later) = (Map::new(), Vec::new());
         for claim in cx.me.claim().into_iter().chain(self.claims(membership)) {
@@ -404,21 +401,21 @@ impl Peers {
         waiting
     }
 
-    /// Whether another node is there for the same seat, before the cluster is founded. Either may get it; until then the one with the lower
-    /// store counts as the one that has it.
+    /// Whether a store with a lower ID claims this node's seat before the bootstrap. Either may get the seat; until
+    /// then, the lower one counts as its holder.
     pub(crate) fn is_contested(&self, cx: &Context, membership: &Membership) -> bool {
         let Some(own) = cx.me.claim() else { return false };
         let is_rival = |claim: Claim| claim.seat == own.seat && claim.store < own.store;
         membership.cluster_id().is_none() && self.claims(membership).any(is_rival)
     }
 
-    /// The links to all that say that they sit in a seat.
+    /// The links to all peers that claim a seat, whether or not they hold it.
     pub(crate) fn seat_links(&self) -> Vec<LinkId> {
         self.greeted().filter(|(_, _, hello)| hello.claim.is_some()).map(|(link, ..)| link).gather()
     }
 
-    /// Whether what a peer says as a seat counts here. A node without a seat knows no roster: it takes the word of all
-    /// that say they are of the cluster that it was told of first.
+    /// Whether a peer's messages count as those of a seat. An observer has no roster, so it trusts every claim from the
+    /// first cluster that it met.
     pub(crate) fn is_trusted_seat(&self, cx: &Context, membership: &Membership, link: LinkId) -> bool {
         if cx.me.seat.is_some() {
             return self.held_seat(cx, membership, link).is_some();
@@ -428,7 +425,7 @@ impl Peers {
         seats.is_some_and(|hello| same(hello) || !cx.rules.one_bootstrap())
     }
 
-    /// Pings all links that need it, and closes those that were silent for too long.
+    /// Pings the links that need it, repeats `Hello` where necessary, and closes the links that have timed out.
     pub(crate) fn ping(&mut self, cx: &mut Context, membership: &Membership, durably_learned: u64) {
         let Settings { heartbeat, peer_timeout, .. } = cx.settings;
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
@@ -436,13 +433,13 @@ impl Peers {
         for name in self.links() {
             let is_seated = self.held_seat(cx, membership, name).is_some();
             let Some(link) = self.links.get(&name) else { continue };
-            // TCP sends again what was lost, but only after two round trips or more. Where these take long, silence says less.
-            let patience = match link.attested {
-                true => ATTESTED * peer_timeout,
+            // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout.
+            let timeout = match link.attested {
+                true => ATTESTED_TIMEOUT_FACTOR * peer_timeout,
                 false => peer_timeout + (2 * link.round_trip).min(2 * peer_timeout),
             };
-            if cx.now >= link.heard.saturating_add(patience) {
-                let silence = format!("nothing was heard for {} ms", millis(patience));
+            if cx.now >= link.heard.saturating_add(timeout) {
+                let silence = format!("received nothing for {} ms", millis(timeout));
                 self.close(cx, membership, name, CloseReason::Faulty(silence));
                 continue;
             }
@@ -450,13 +447,13 @@ impl Peers {
                 self.send_hello(cx, membership, name);
                 continue;
             };
-            // An observer pings the seats, and is heard by that; unless it is a hidden tab whose timers hardly run,
-            // which answers all the same.
+            // Observers ping the seats, so a seat pings one only when it falls silent. A hidden tab, whose timers are
+            // throttled, still replies.
             let silent = cx.after(heartbeat) >= link.heard.saturating_add(peer_timeout / 2);
             if hello.claim.is_some() || cx.me.seat.is_none() || silent {
                 pinged.push(name);
             }
-            // The answer is a Hello, should the one with the cluster's identity be lost, and what the peer knows of the seats.
+            // The peer replies with its roster decisions and a `Hello`, in case the one with the cluster ID was lost.
             let unsure = match cx.me.seat {
                 Some(_) => {
                     let same =
@@ -475,12 +472,12 @@ impl Peers {
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });
     }
 
-    /// This node has stood still: peers that live had no chance to be heard.
+    /// Restarts the timeouts of attested links after this process was paused and could not receive anything.
     pub(crate) fn restart_silence(&mut self, cx: &Context) {
         self.links.values_mut().filter(|link| link.attested).for_each(|link| link.heard = cx.now);
     }
 
-    /// A ping that was sent at that moment is answered.
+    /// `sent` is when this node sent the ping.
     pub(crate) fn record_pong(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
         cx.outbox.record_arrival(link, sent);
         if let Some(link) = self.links.get_mut(&link) {
@@ -493,7 +490,7 @@ impl Peers {
     }
 }
 
-/// One link a seat, the latest, in the order of seats.
+/// Keeps the latest link of each seat, sorted by seat.
 fn latest_of_each(seats: Vec<(Seat, LinkId)>) -> Vec<(Seat, LinkId)> {
     seats.into_iter().collect::<Map<_, _>>().into_iter().gather()
 }

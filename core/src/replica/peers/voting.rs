@@ -1,7 +1,7 @@
-//! Which seats can vote at this moment, for the status.
+//! Which seats can currently vote, for the status.
 //!
-//! A seat can be linked and still unable to vote: its state transfer is not finished, or a compaction has frozen it. Such a
-//! seat tells its peers. No decision of the protocol depends on this.
+//! A seat can be linked and still unable to vote: its state transfer is not finished, or a compaction has frozen it.
+//! Such a seat notifies its peers. No decision of the protocol depends on this.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ impl Peers {
         }
     }
 
-    /// Tells these peers that this seat cannot vote, if that is so. Peers assume that a seat can.
+    /// Notifies these peers if this seat cannot vote. By default they assume that it can.
     pub(crate) fn send_abstaining(&self, cx: &mut Context, links: &[LinkId]) {
         if cx.me.seat.is_some() && !self.voting.votes {
             self.send_voting(cx, links);
@@ -56,14 +56,14 @@ impl Peers {
         self.changed |= abstained.is_some() == votes;
     }
 
-    /// Tells a peer that this seat is catching up, if it is, so that the peer does not wait for it.
+    /// Notifies a peer if this seat is catching up, so that the peer does not wait for it.
     pub(crate) fn send_catching_up(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
         if membership.is_catching_up(&cx.me) && self.speaks(link, HAS_COPYING) {
             cx.outbox.send(&[link], &Message::Copying {});
         }
     }
 
-    /// A seat has said that it catches up. In version 7 that is its only way to say that it cannot vote.
+    /// Handles `Message::Copying`, which in protocol version 7 is the only way to report that a seat cannot vote.
     pub(crate) fn record_catching_up(&mut self, cx: &Context, link: LinkId) {
         if !self.speaks(link, HAS_VOTING) {
             self.record_voting(cx, link, false);
@@ -84,7 +84,7 @@ impl Peers {
         let electorate = &self.electorate;
         let others =
             if cx.me.seat.is_some() { electorate.voter_links() } else { electorate.claimant_links() };
-        // Until the boot is durable no Hello has left, so no peer has had a reason to say that it cannot vote.
+        // No `Hello` is sent until the boot is durable, so no peer has yet reported that it cannot vote.
         let votes = |link: &&LinkId| cx.outbox.is_open() && !self.voting.abstaining.contains_key(link);
         let others = others.iter().filter(votes).count();
         others + usize::from(self.voting.votes && membership.is_member(&cx.me)) >= electorate.quorum()
