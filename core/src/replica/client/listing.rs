@@ -1,4 +1,4 @@
-//! What one seat has learned, told without asking any other.
+//! Reads that one seat answers from what it has learned, without a quorum.
 
 use super::watches::has_prefix;
 use crate::replica::registers::Records;
@@ -6,8 +6,8 @@ use crate::replica::runtime::{Page, Slot};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Value};
 use crate::wire::{Listed, Outcome};
 
-/// The most keys on a page of a listing.
-const PAGE: usize = 1_000;
+/// The maximum number of keys on a page of a listing.
+const MAX_PAGE_KEYS: usize = 1_000;
 
 /// The entry that this seat has learned for a key and does not know to have ended.
 fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
@@ -32,7 +32,7 @@ pub(super) fn peek(records: &Records, id: &KeyId, vacant: usize) -> Outcome {
     }
 }
 
-/// A page of a bucket's keys that begin with a prefix, after a key.
+/// One page of the bucket's keys that start with `prefix` and sort after `after`.
 pub(super) fn list(
     mut page: Page,
     records: &Records,
@@ -51,7 +51,7 @@ pub(super) fn list(
             continue;
         }
         let Some((entry, generation)) = known_entry(records, slot) else { continue };
-        if items.len() == PAGE || !page.add(id.key(), Some(entry)) {
+        if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {
             return Outcome::Keys { items, more: true };
         }
         items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });

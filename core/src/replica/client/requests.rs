@@ -1,4 +1,4 @@
-//! Requests of the own handle and of observers: checked, answered, timed out, cancelled.
+//! Requests that this seat executes, for its own handle and for observers: validation, timeouts and cancellation.
 
 use std::time::Duration;
 
@@ -13,8 +13,8 @@ use crate::transport::LinkId;
 use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Key, KeyId, Lease};
 use crate::wire::{Cursor, Message, Op, Outcome, Version};
 
-/// How many leases one entry may have.
-const LEASES: usize = 16;
+/// The maximum number of leases on one entry.
+const MAX_LEASES: usize = 16;
 
 /// A request of this node's own handle, or of an observer.
 pub(crate) struct Request {
@@ -23,15 +23,11 @@ pub(crate) struct Request {
     pub(crate) timeout: Option<Duration>,
 }
 
-/// What has to be done for an operation.
+/// The work that an operation needs before it can be answered.
 enum Action {
-    /// Something has to be decided.
     Decide(KeyId, Goal),
-    /// A key has to change.
     Watch(KeyId, Version),
-    /// A bucket has to change.
-    WatchMany(Bucket, String, Option<Cursor>),
-    /// All keys have to be copied.
+    WatchBucket(Bucket, String, Option<Cursor>),
     Backup,
 }
 
@@ -39,7 +35,7 @@ enum Action {
 #[derive(Clone, Default)]
 pub(crate) struct Requests {
     waiting: Map<Origin, Waiting>,
-    /// The own calls among them that are from before this node knew of a cluster, with their deadlines.
+    /// The waiting calls that this node's handle made before the node knew of a cluster, with their deadlines.
     early: Map<CallId, (Op, Option<Duration>)>,
 }
 
@@ -62,12 +58,12 @@ impl Requests {
         Request { origin, op, timeout }: Request,
     ) {
         if self.waiting.contains_key(&origin) {
-            return; // a repetition of what is being done
+            return; // A duplicate of a request in progress.
         }
         cx.counters.requests += 1;
         cx.counters.gets += u64::from(matches!(op, Op::Get { .. }));
         cx.counters.local_gets += u64::from(matches!(op, Op::Peek { .. }));
-        let action = match self.examine(cx, electorate, registers, op) {
+        let action = match self.validate(cx, electorate, registers, op) {
             Ok(action) => action,
             Err(outcome) => return respond(cx, origin, *outcome),
         };
@@ -83,7 +79,7 @@ impl Requests {
                 self.waiting.insert(origin, Waiting::Key(id.clone()));
                 watches.watch(cx, &mut registers.table.records, origin, &id, after);
             }
-            Action::WatchMany(bucket, prefix, after) => {
+            Action::WatchBucket(bucket, prefix, after) => {
                 self.waiting.insert(origin, Waiting::Bucket(bucket.clone()));
                 watches.watch_many(cx, registers, origin, &bucket, prefix, after);
             }
@@ -94,8 +90,8 @@ impl Requests {
         }
     }
 
-    /// What has to be done for an operation, or its outcome if that is known.
-    fn examine(
+    /// Validates an operation. `Err` is an outcome that is known at once, which need not be a failure.
+    fn validate(
         &self,
         cx: &mut Context,
         electorate: &Electorate,
@@ -104,7 +100,7 @@ impl Requests {
     ) -> Result<Action, Box<Outcome>> {
         let failed = |error| Box::new(Outcome::Failed { error });
         if electorate.own().is_none() {
-            let why = "this node has no seat, so it cannot answer requests: ask a seat".into();
+            let why = "this node has no seat, so it cannot answer requests: connect to a seat".into();
             return Err(failed(Error::Refused { why }));
         }
         if self.waiting.len() >= cx.settings.max_requests {
@@ -119,10 +115,12 @@ impl Requests {
                     return Err(failed(Error::TooLarge { what: "value".into(), size, limit }));
                 }
                 if !Bootstrap::permits("", &id, &entry.value) {
-                    return Err(failed(Error::invalid("that is no roster")));
+                    return Err(failed(Error::invalid("the value is not a valid roster")));
                 }
-                if entry.leases.len() > LEASES {
-                    return Err(failed(Error::invalid(format!("an entry has at most {LEASES} leases"))));
+                if entry.leases.len() > MAX_LEASES {
+                    return Err(failed(Error::invalid(format!(
+                        "an entry can have at most {MAX_LEASES} leases"
+                    ))));
                 }
                 Ok(Action::Decide(id, Goal::Put { entry, within, turn }))
             }
@@ -141,7 +139,7 @@ impl Requests {
             Op::Changes { bucket, prefix, after } => {
                 let key = Key::new(&prefix).map_err(failed)?;
                 check_size(cx, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
-                Ok(Action::WatchMany(bucket, prefix, after))
+                Ok(Action::WatchBucket(bucket, prefix, after))
             }
             Op::Peek { id } => {
                 Err(Box::new(listing::peek(registers.records(), &id, registers.sweep.vacant())))
@@ -155,19 +153,19 @@ impl Requests {
             ))),
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
-            // The router answers some of them, and others are for the own node alone.
+            // `dispatch` answers some of these, and the others are only for this node's own handle.
             Op::Status {} | Op::Backup { .. } | Op::Send { .. } | Op::Receive { .. } | Op::Answer { .. } => {
-                Err(failed(Error::invalid("a seat does not do this for others")))
+                Err(failed(Error::invalid("a seat does not execute this operation for other nodes")))
             }
         }
     }
 
-    /// How many wait for their outcomes.
+    /// The number of requests in progress.
     pub(crate) fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Whether a request waits for its outcome.
+    /// Whether a request is in progress.
     pub(crate) fn has(&self, origin: Origin) -> bool {
         self.waiting.contains_key(&origin)
     }
@@ -179,19 +177,19 @@ impl Requests {
         self.waiting.remove(&origin)
     }
 
-    /// It is not known yet whether this node is to do a call that waits, or others.
+    /// Keeps a copy of a waiting call while it is unknown whether this node will execute it or has to forward it.
     pub(crate) fn record_early(&mut self, cx: &Context, call: CallId, op: Op, timeout: Option<Duration>) {
         if self.has(Origin::Own(call)) {
             self.early.insert(call, (op, timeout.map(|timeout| cx.after(timeout))));
         }
     }
 
-    /// It is known now: the calls, and until when they are wanted.
+    /// Takes the calls kept by [`record_early`](Self::record_early), with their deadlines.
     pub(crate) fn take_early(&mut self) -> Map<CallId, (Op, Option<Duration>)> {
         std::mem::take(&mut self.early)
     }
 
-    /// A request has its outcome.
+    /// Answers a request, unless it has already been answered, cancelled or timed out.
     pub(crate) fn answer(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
         if self.remove(origin).is_some() {
             if let Some(timer) = timer_of(origin) {
@@ -201,8 +199,8 @@ impl Requests {
         }
     }
 
-    /// Takes a request off the list of those that wait; true if it was there.
-    fn give_up(
+    /// Removes a request with its timer, watch and share in an attempt. Returns whether it was in progress.
+    fn abandon(
         &mut self,
         cx: &mut Context,
         registers: &mut Registers,
@@ -224,7 +222,7 @@ impl Requests {
         true
     }
 
-    /// A request is not wanted any more.
+    /// Removes a request without answering it.
     pub(crate) fn cancel(
         &mut self,
         cx: &mut Context,
@@ -232,10 +230,9 @@ impl Requests {
         watches: &mut Watches,
         origin: Origin,
     ) {
-        self.give_up(cx, registers, watches, origin);
+        self.abandon(cx, registers, watches, origin);
     }
 
-    /// A request has run out of time.
     pub(crate) fn time_out(
         &mut self,
         cx: &mut Context,
@@ -244,12 +241,12 @@ impl Requests {
         watches: &mut Watches,
         origin: Origin,
     ) {
-        if self.give_up(cx, registers, watches, origin) {
+        if self.abandon(cx, registers, watches, origin) {
             respond(cx, origin, Outcome::Failed { error: electorate.timed_out() });
         }
     }
 
-    /// An observer's link is down: nobody waits for the answers.
+    /// Cancels the requests of an observer whose link is down.
     pub(crate) fn drop_observer(
         &mut self,
         cx: &mut Context,
@@ -260,11 +257,11 @@ impl Requests {
         let all = Origin::Observer(link, 0)..=Origin::Observer(link, u64::MAX);
         let dropped: Vec<Origin> = self.waiting.range(all).map(|(origin, _)| *origin).gather();
         for origin in dropped {
-            self.give_up(cx, registers, watches, origin);
+            self.abandon(cx, registers, watches, origin);
         }
     }
 
-    /// All calls of the own handle fail.
+    /// Fails all calls of this node's own handle. Observers' requests are not affected.
     pub(crate) fn fail_all(
         &mut self,
         cx: &mut Context,
@@ -275,13 +272,13 @@ impl Requests {
         let own = |origin: &&Origin| matches!(origin, Origin::Own(_));
         let calls: Vec<Origin> = self.waiting.keys().filter(own).copied().gather();
         for origin in calls {
-            self.give_up(cx, registers, watches, origin);
+            self.abandon(cx, registers, watches, origin);
             respond(cx, origin, Outcome::Failed { error: error.clone() });
         }
     }
 }
 
-/// The timer of whoever made a request.
+/// The timer for a request's timeout. The cluster's own requests have none.
 pub(crate) fn timer_of(origin: Origin) -> Option<Timer> {
     match origin {
         Origin::Own(call) => Some(Timer::Call(call)),
@@ -290,7 +287,7 @@ pub(crate) fn timer_of(origin: Origin) -> Option<Timer> {
     }
 }
 
-/// Tells whoever made a request what came of it.
+/// Sends an outcome to the request's origin.
 pub(crate) fn respond(cx: &mut Context, origin: Origin, outcome: Outcome) {
     match origin {
         Origin::Own(call) => cx.outbox.answer(Output::Reply { call, outcome }),
@@ -301,17 +298,17 @@ pub(crate) fn respond(cx: &mut Context, origin: Origin, outcome: Outcome) {
     }
 }
 
-/// Whether a lease can be ended: a latch or a session by anyone, and a deadline by nobody.
+/// Any client may end a latch or a session, but a deadline can only expire.
 fn check_end(lease: &Lease) -> Result<(), Error> {
     match lease {
-        Lease::Deadline { .. } => Err(Error::invalid("a deadline ends when its time has come")),
+        Lease::Deadline { .. } => Err(Error::invalid("a deadline cannot be ended: it expires by itself")),
         _ => Ok(()),
     }
 }
 
 fn check_id(cx: &Context, id: &KeyId) -> Result<(), Error> {
     if id.is_system() && !id.is_library() && Bootstrap::ends_epoch(id).is_none() {
-        return Err(Error::invalid(format!("bucket {} is the cluster's own", Quoted(id.bucket()))));
+        return Err(Error::invalid(format!("bucket {} is reserved for the cluster", Quoted(id.bucket()))));
     }
     check_size(cx, id)
 }

@@ -1,4 +1,4 @@
-//! How the cluster is, as this node sees it: which seats are up, and whether they are a quorum.
+//! The cluster's status as this node sees it: which seats are up, and whether they form a quorum.
 
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::runtime::{Context, Output};
@@ -20,13 +20,12 @@ impl Published {
     }
 }
 
-/// The status at this moment.
 pub(crate) fn current(cx: &Context, membership: &Membership, peers: &Peers) -> Status {
     let electorate = peers.electorate();
     let waits = membership.waits(cx.rules, &cx.me);
     // Before the bootstrap nobody holds a seat, and a node without a seat does not know who does.
     let is_known = cx.me.seat.is_some() && membership.cluster_id().is_some();
-    // A new store has to copy what there is before it votes, and does not count until then.
+    // A new store does not count until its state transfer is complete and it can vote.
     let votes = |own| !is_known || electorate.may_vote() || membership.held_previously(own, cx.me.store);
     let is_contested = peers.is_contested(cx, membership);
     let state = |seat| match (cx.me.seat, membership.roster().holder(seat)) {

@@ -1,7 +1,8 @@
 //! Watches of keys and prefixes (`docs/internals/protocol.md#watches`).
 //!
-//! A watcher asks with the state it knows, and is answered once this seat has learned of a later one. Then it asks again
-//! with that. So a slow watcher skips states by itself, nothing queues up for it, and it can go on at any other seat.
+//! A watcher sends the version that it knows, and gets a reply once this seat has learned a later one. It then repeats
+//! the request with that version. A slow watcher therefore skips states, nothing queues up for it, and it can continue
+//! at any other seat.
 
 use crate::codec::Reader;
 use crate::replica::registers::{Records, Registers};
@@ -10,30 +11,32 @@ use crate::sorted::{Gather, Map, Set};
 use crate::types::{Bucket, Incarnation, KeyId, Lease};
 use crate::wire::{Change, Cursor, Outcome, Version};
 
-/// The most keys on a page of changes.
-const PAGE: usize = 1_000;
+/// The maximum number of keys on a page of changes.
+const MAX_PAGE_KEYS: usize = 1_000;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Watches {
     /// The watchers of single keys, with the version that each has seen. A watched key is pinned.
     keys: Map<Slot, Vec<(Origin, Version)>>,
-    buckets: Map<Bucket, Map<Origin, Many>>,
-    /// Sessions whose ends are waited for.
+    buckets: Map<Bucket, Map<Origin, BucketWatcher>>,
+    /// The sessions whose end registers are watched, by owner.
     monitored: Map<Incarnation, Set<Lease>>,
 }
 
-/// A watcher of many keys.
+/// A watcher of the keys in one bucket that start with `prefix`.
 #[derive(Clone)]
-struct Many {
+struct BucketWatcher {
     prefix: String,
+    /// The number of the last change that the watcher has seen, or that does not concern it.
     after: u64,
-    /// Who has counted up to there.
-    counted: Incarnation,
+    /// The numbering to which `after` belongs: see [`current_numbering`].
+    numbering: Incarnation,
 }
 
-/// Who counts changes now: this start of this node, until names are forgotten. Cursors from before say nothing from then on.
-fn counts(cx: &Context, registers: &Registers) -> Incarnation {
+/// Identifies the current numbering of changes: this incarnation, with the number of compaction's deletions added to
+/// the top 16 bits of `boot`. That distinguishes a cursor from before a deletion, which may have missed changes.
+fn current_numbering(cx: &Context, registers: &Registers) -> Incarnation {
     let own = cx.me.incarnation();
     Incarnation { boot: own.boot.wrapping_add(registers.sweep.deletions() << 48), ..own }
 }
@@ -45,7 +48,7 @@ fn monitored(id: &KeyId) -> Option<(Incarnation, Lease)> {
 }
 
 impl Watches {
-    /// Nodes whose ends are waited for.
+    /// The incarnations that own a session whose end is watched.
     pub(crate) fn monitored_incarnations(&self) -> impl Iterator<Item = &Incarnation> {
         self.monitored.keys()
     }
@@ -58,7 +61,7 @@ impl Watches {
         self.monitored.get(incarnation).into_iter().flatten().cloned().gather()
     }
 
-    /// A request waits for the first state of a key that comes after this one.
+    /// Answers `origin` as soon as the key has a version later than `after`.
     pub(crate) fn watch(
         &mut self,
         cx: &mut Context,
@@ -79,7 +82,8 @@ impl Watches {
         self.notify(cx, records, slot);
     }
 
-    /// A request waits for changes of a bucket's keys.
+    /// Answers `origin` with the changes after the cursor, as soon as there are any. Without a usable cursor it is
+    /// answered at once, from the beginning.
     pub(crate) fn watch_many(
         &mut self,
         cx: &mut Context,
@@ -89,25 +93,25 @@ impl Watches {
         prefix: String,
         after: Option<Cursor>,
     ) {
-        // What another seat, or an earlier start of this one, has counted says nothing here.
-        let (now, own) = (counts(cx, registers), cx.me.incarnation());
+        // A cursor from another seat, or from an earlier incarnation of this one, is meaningless here.
+        let (now, own) = (current_numbering(cx, registers), cx.me.incarnation());
         let is_own = |of: Incarnation| (of.node, of.boot << 16) == (own.node, own.boot << 16);
         let after = after.filter(|Cursor { incarnation, number }| {
             let has_all =
                 *incarnation == now || is_own(*incarnation) && *number >= registers.sweep.deleted_upto();
             has_all && *number <= registers.table.journal.last_change()
         });
-        let counted = after.map_or(now, |cursor| cursor.incarnation);
+        let numbering = after.map_or(now, |cursor| cursor.incarnation);
         let after = after.map(|cursor| cursor.number);
-        // What was to come in a list may have been forgotten since its last page.
-        let first = after.is_none_or(|number| number < registers.sweep.deleted_upto());
+        // Compaction may have deleted the rest of a listing since its last page.
+        let needs_cursor = after.is_none_or(|number| number < registers.sweep.deleted_upto());
         let after = after.unwrap_or(0);
-        let many = Many { prefix, after, counted };
-        self.buckets.entry(bucket.clone()).or_default().insert(origin, many);
-        self.notify_of_many(cx, registers, bucket, origin, first);
+        let watcher = BucketWatcher { prefix, after, numbering };
+        self.buckets.entry(bucket.clone()).or_default().insert(origin, watcher);
+        self.notify_bucket_watcher(cx, registers, bucket, origin, needs_cursor);
     }
 
-    /// A request for a key does not wait any more.
+    /// Removes a watcher of a key without answering it.
     pub(crate) fn forget(&mut self, records: &mut Records, id: &KeyId, origin: Origin) {
         if let Some(slot) = records.find(id)
             && let Some(watchers) = self.keys.get_mut(&slot)
@@ -134,7 +138,7 @@ impl Watches {
         records.close(slot);
     }
 
-    /// A request for a bucket's changes does not wait any more.
+    /// Removes a watcher of a bucket without answering it.
     pub(crate) fn forget_many(&mut self, bucket: &Bucket, origin: Origin) {
         if let Some(watchers) = self.buckets.get_mut(bucket) {
             watchers.remove(&origin);
@@ -160,13 +164,13 @@ impl Watches {
         for bucket in buckets {
             let watchers = self.buckets.get(&bucket).into_iter().flat_map(Map::keys);
             for origin in watchers.copied().gather() {
-                self.notify_of_many(cx, registers, &bucket, origin, false);
+                self.notify_bucket_watcher(cx, registers, &bucket, origin, false);
             }
         }
         changed.into_iter().for_each(|slot| registers.table.records.close(slot));
     }
 
-    /// Notifies those that wait for a later state of a key.
+    /// Answers and removes the key's watchers that have not seen its current version.
     fn notify(&mut self, cx: &mut Context, records: &mut Records, slot: Slot) {
         let Some(watchers) = self.keys.get_mut(&slot) else { return };
         let (version, entry) = records.state(slot);
@@ -181,40 +185,48 @@ impl Watches {
         self.release_if_unwatched(records, slot);
     }
 
-    /// Answers a watcher of many keys with a page, if there is anything on it, or if it must be told where it is.
-    fn notify_of_many(
+    /// Answers a bucket watcher with a page of changes. An empty page is sent only if the watcher needs a cursor.
+    fn notify_bucket_watcher(
         &mut self,
         cx: &mut Context,
         registers: &Registers,
         bucket: &Bucket,
         origin: Origin,
-        first: bool,
+        needs_cursor: bool,
     ) {
-        let Some(many) = self.buckets.get(bucket).and_then(|watchers| watchers.get(&origin)) else { return };
-        let (items, number, more) = page(cx, registers, bucket, many);
-        if items.is_empty() && !first {
-            // So that what was looked at is not looked at again.
-            if let Some(many) = self.buckets.get_mut(bucket).and_then(|watchers| watchers.get_mut(&origin)) {
-                many.after = number;
+        let Some(watcher) = self.buckets.get(bucket).and_then(|watchers| watchers.get(&origin)) else {
+            return;
+        };
+        let (items, number, more) = page(cx, registers, bucket, watcher);
+        if items.is_empty() && !needs_cursor {
+            // Avoids scanning the same changes again.
+            if let Some(watcher) = self.buckets.get_mut(bucket).and_then(|watchers| watchers.get_mut(&origin))
+            {
+                watcher.after = number;
             }
             return;
         }
-        let cursor = Cursor { incarnation: many.counted, number };
+        let cursor = Cursor { incarnation: watcher.numbering, number };
         self.forget_many(bucket, origin);
         cx.emit(Event::Answer(origin, Outcome::Changes { cursor, items, more }));
     }
 }
 
-/// Changes that a watcher of many keys has not seen, up to which number they go, and whether there are more.
-fn page(cx: &Context, registers: &Registers, bucket: &Bucket, many: &Many) -> (Vec<Change>, u64, bool) {
-    let (mut items, mut page, mut upto) = (Vec::new(), Page::new(&cx.settings), many.after);
-    for record in registers.table.journal.changed_after(registers.records(), many.after) {
+/// The next changes that a bucket watcher has not seen, the change number that they reach, and whether more follow.
+fn page(
+    cx: &Context,
+    registers: &Registers,
+    bucket: &Bucket,
+    watcher: &BucketWatcher,
+) -> (Vec<Change>, u64, bool) {
+    let (mut items, mut page, mut upto) = (Vec::new(), Page::new(&cx.settings), watcher.after);
+    for record in registers.table.journal.changed_after(registers.records(), watcher.after) {
         let id = record.id();
-        if !id.is_in(bucket.name()) || !has_prefix(id.key(), &many.prefix) {
+        if !id.is_in(bucket.name()) || !has_prefix(id.key(), &watcher.prefix) {
             continue;
         }
         let (version, entry) = registers.records().state_of(record);
-        if items.len() == PAGE || !page.add(id.key(), entry) {
+        if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), entry) {
             return (items, upto, true);
         }
         upto = record.last_change();
@@ -223,7 +235,7 @@ fn page(cx: &Context, registers: &Registers, bucket: &Bucket, many: &Many) -> (V
     (items, registers.table.journal.last_change(), false)
 }
 
-/// Whether a key is a text that begins so.
+/// Whether an encoded key is a string that starts with `prefix`. The empty prefix matches keys of any type.
 pub(crate) fn has_prefix(key: &[u8], prefix: &str) -> bool {
     prefix.is_empty() || Reader::new(key).text().is_ok_and(|text| text.starts_with(prefix))
 }
