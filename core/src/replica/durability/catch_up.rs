@@ -1,9 +1,9 @@
-//! Learning what was missed.
+//! Learning the decisions that this seat has missed.
 //!
-//! Each seat numbers what it learns, and its pings say how far it is. A seat that has not seen as much pulls a list of
-//! what came since, in pages, and fetches what it does not have. All of it happens in the background. Safety depends on it
-//! in one case: a home seat that has started anew has to have caught up before it uses round 0 (`round_zero`). Otherwise
-//! what a seat has not learned it asks a quorum for.
+//! Each seat numbers its changes, and its pings carry the latest number. A seat that is behind pulls the list of later
+//! changes, page by page, and fetches the entries that it lacks. All of this runs in the background. Safety depends on
+//! it in one case: a restarted home seat must catch up before it uses round 0 (`round_zero`). In all other cases a seat
+//! asks a quorum for what it has not learned.
 
 use std::time::Duration;
 
@@ -18,10 +18,10 @@ use crate::wire::{Claim, Decision, Message};
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct CatchUp {
-    /// The pull that is under way on each link.
+    /// The pull in progress on each link.
     pulls: Map<LinkId, Pull>,
-    /// Up to which number this seat has caught up with other stores since it started. Only the end of a list counts: before
-    /// that, a key may have moved on to a later page.
+    /// For each other store, the change number that this seat has caught up to since it started. Only the last page of
+    /// a list counts: before that, a key may have changed again and moved to a later page.
     caught_up: Map<StoreId, u64>,
 }
 
@@ -43,39 +43,41 @@ pub(crate) struct DecisionPage {
 
 #[derive(Clone)]
 struct Pull {
-    /// When something came of it last.
+    /// When the pull started or last made progress.
     since: Duration,
     store: StoreId,
+    /// The change number that the current page reaches.
     upto: u64,
+    /// Whether another page follows.
     more: bool,
-    /// Registers of the page that are not known here, and the lengths of their values.
+    /// The page's unknown registers that are not requested yet, with the sizes of their values in bytes.
     wanted: Map<Register, u32>,
-    /// Those that are being fetched.
-    fetched: Set<Register>,
+    /// The registers that are requested and have not arrived. Empty only if `wanted` is empty too.
+    in_flight: Set<Register>,
 }
 
 impl Pull {
-    /// Fetches some of what is wanted, so that what comes does not hold up other messages for long.
+    /// Requests at most one page of `wanted`, so that the replies do not delay other messages for long.
     fn fetch(&mut self, cx: &mut Context, link: LinkId) {
         let mut page = Page::new(&cx.settings);
-        while let Some((register, more)) =
-            self.wanted.first_key_value().map(|(name, more)| (name.clone(), *more))
+        while let Some((register, size)) =
+            self.wanted.first_key_value().map(|(register, size)| (register.clone(), *size))
         {
-            if !page.add_bytes(register.id.bytes().len().saturating_add(more as usize)) {
+            if !page.add_bytes(register.id.bytes().len().saturating_add(size as usize)) {
                 break;
             }
             self.wanted.remove(&register);
-            self.fetched.insert(register);
+            self.in_flight.insert(register);
         }
-        if !self.fetched.is_empty() {
-            let registers = self.fetched.iter().cloned().gather();
+        if !self.in_flight.is_empty() {
+            let registers = self.in_flight.iter().cloned().gather();
             cx.outbox.send(&[link], &Message::Fetch { registers });
         }
     }
 }
 
 impl CatchUp {
-    /// A seat has said how much it has learned.
+    /// Starts a pull if this seat has not caught up to a peer's last change, `learned`. Restarts a stalled pull.
     pub(crate) fn pull_if_behind(
         &mut self,
         cx: &mut Context,
@@ -85,42 +87,42 @@ impl CatchUp {
         learned: u64,
     ) {
         let seen = store.seen(claim.store);
-        let patience = cx.settings.retry_after.saturating_mul(4);
-        // On a slow link an answer may take longer than that, and to ask again would make it slower.
+        let timeout = cx.settings.retry_after.saturating_mul(4);
+        // On a slow link a reply can outlast the timeout, and repeating the request would delay it further.
         let busy = |pull: &Pull| {
-            let waits = cx.now < pull.since.saturating_add(patience);
+            let waits = cx.now < pull.since.saturating_add(timeout);
             waits || !cx.outbox.has_arrived(link, pull.since)
         };
         if !self.has_caught_up(claim.store, learned) && !self.pulls.get(&link).is_some_and(busy) {
-            let (since, wanted, fetched) = (cx.now, Map::new(), Set::new());
-            let pull = Pull { since, store: claim.store, upto: seen, more: false, wanted, fetched };
+            let (since, wanted, in_flight) = (cx.now, Map::new(), Set::new());
+            let pull = Pull { since, store: claim.store, upto: seen, more: false, wanted, in_flight };
             self.pulls.insert(link, pull);
             cx.outbox.send(&[link], &Message::Pull { after: seen });
         }
     }
 
-    /// Whether this seat knows all that another store had learned up to a number.
+    /// Whether this seat knows everything that another store had learned by change number `learned`.
     pub(crate) fn has_caught_up(&self, store: StoreId, learned: u64) -> bool {
         learned == 0 || self.caught_up.get(&store).is_some_and(|upto| *upto >= learned)
     }
 
-    /// Like [`has_caught_up`](Self::has_caught_up), where the store may be this one.
+    /// Like [`has_caught_up`](Self::has_caught_up), but always true for this seat's own store.
     pub(crate) fn knows(&self, cx: &Context, Progress { store, learned }: Progress) -> bool {
         store == cx.me.store || self.has_caught_up(store, learned)
     }
 
-    /// Whether anything is being pulled.
+    /// Whether a pull is in progress.
     pub(crate) fn is_busy(&self) -> bool {
         !self.pulls.is_empty()
     }
 
-    /// How many registers are wanted from others.
+    /// The number of registers on the current pages that have not arrived yet.
     pub(crate) fn missed(&self) -> usize {
-        self.pulls.values().map(|pull| pull.wanted.len() + pull.fetched.len()).sum()
+        self.pulls.values().map(|pull| pull.wanted.len() + pull.in_flight.len()).sum()
     }
 
-    /// A link is down. On the next one to that store this seat asks again, though it may be sent nothing new: by that the other
-    /// side knows who has copied all.
+    /// Makes this seat pull again on its next link to that store, even if there is nothing new: the pull is how the
+    /// peer learns that this seat has caught up.
     pub(crate) fn link_lost(&mut self, link: LinkId, store: Option<StoreId>) {
         self.pulls.remove(&link);
         if let Some(store) = store {
@@ -128,7 +130,7 @@ impl CatchUp {
         }
     }
 
-    /// A seat lists what it has learned: what is not known here is fetched.
+    /// Fetches the registers on a peer's page that this seat does not know.
     pub(crate) fn handle_page(
         &mut self,
         cx: &mut Context,
@@ -139,7 +141,7 @@ impl CatchUp {
     ) {
         let Some(pull) = self.pulls.get_mut(&link) else { return };
         // A late or repeated page is the reply to an earlier pull.
-        if pull.upto != after || !pull.fetched.is_empty() {
+        if pull.upto != after || !pull.in_flight.is_empty() {
             return;
         }
         pull.since = cx.now;
@@ -148,29 +150,29 @@ impl CatchUp {
         let unknown = items.into_iter().filter(|item| !records.knows(&item.register));
         pull.wanted = unknown.map(|item| (item.register, item.bytes)).collect();
         pull.fetch(cx, link);
-        self.go_on(cx, store, link);
+        self.finish_page(cx, store, link);
     }
 
-    /// A register that may have been wanted is known now, or its generation is over.
+    /// Advances the pulls that wait for a register, which has now been learned or whose generation has ended.
     pub(crate) fn record_known(&mut self, cx: &mut Context, store: &mut Store, register: &Register) {
         let mut done = Vec::new();
         for (link, pull) in &mut self.pulls {
-            if pull.fetched.remove(register) {
+            if pull.in_flight.remove(register) {
                 pull.since = cx.now;
-                if pull.fetched.is_empty() {
+                if pull.in_flight.is_empty() {
                     pull.fetch(cx, *link);
                 }
                 done.push(*link);
             }
         }
         for link in done {
-            self.go_on(cx, store, link);
+            self.finish_page(cx, store, link);
         }
     }
 
-    /// Goes on to the next page, once all of this one is here.
-    fn go_on(&mut self, cx: &mut Context, store: &mut Store, link: LinkId) {
-        let Some(pull) = self.pulls.get(&link).filter(|pull| pull.fetched.is_empty()) else { return };
+    /// Requests the next page, or ends the pull, once all registers of the current page are known.
+    fn finish_page(&mut self, cx: &mut Context, store: &mut Store, link: LinkId) {
+        let Some(pull) = self.pulls.get(&link).filter(|pull| pull.in_flight.is_empty()) else { return };
         debug_assert!(pull.wanted.is_empty(), "a page counts as seen only once all of it is known");
         store.see(cx.now, pull.store, pull.upto);
         if pull.more {
@@ -182,17 +184,17 @@ impl CatchUp {
     }
 }
 
-/// A seat asks what was learned here after a number. Returns how much of it that seat has got then, in percent.
+/// Sends a peer a page of the changes after number `after`. Returns that peer's progress in percent.
 pub(crate) fn handle_pull(cx: &mut Context, table: &mut Table, link: LinkId, after: u64) -> u32 {
     let last = table.journal.flush_changes();
     let page = table.journal.learned_page(&table.records, after, Page::new(&cx.settings));
     let more = matches!(page, Message::LearnedPage { more: true, .. });
     cx.outbox.send(&[link], &page);
-    let part = after.saturating_mul(100) / last.max(1);
-    if more { u32::try_from(part).unwrap_or(99).min(99) } else { 100 }
+    let percent = after.saturating_mul(100) / last.max(1);
+    if more { u32::try_from(percent).unwrap_or(99).min(99) } else { 100 }
 }
 
-/// A seat asks for what was chosen in some registers.
+/// Sends a peer the chosen entry of each register, or the key's generation if that is later.
 pub(crate) fn handle_fetch(cx: &mut Context, records: &Records, link: LinkId, wanted: Vec<Register>) {
     for register in wanted {
         let slot = records.find(&register.id);
@@ -219,7 +221,7 @@ mod tests {
     use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, Opening, RequestId, Seat, Value};
 
     #[test]
-    fn a_page_is_left_once_all_of_it_is_known() {
+    fn a_page_counts_as_seen_once_all_its_registers_are_known() {
         let mut cx = Context::for_tests();
         let mut store = Store::observer(&mut Random::new([1; 32], 0));
         let mut registers = Registers::new("test".into(), 3);
@@ -251,17 +253,17 @@ mod tests {
         assert!(catch_up.pulls.is_empty());
     }
 
-    /// A seat that learns, forgets in crashes what it has not written, and is caught up with by another.
+    /// A seat that learns entries and loses unwritten ones in crashes, and another seat that catches up with it.
     struct World {
         cx: Context,
         seat: Registers,
         disk: Map<Vec<u8>, Vec<u8>>,
-        /// The generation and the lease that each key was learned with last.
+        /// The generation and lease of each key's latest entry.
         last: Map<u8, (Generation, Lease)>,
         other: (CatchUp, Store, Registers),
-        /// Numbers of last changes, with what was decided by then.
+        /// Change numbers, each with the registers that were decided by then.
         fences: Vec<(u64, Vec<Register>)>,
-        names: u128,
+        last_id: u128,
     }
 
     const STORE: StoreId = StoreId([2; 16]);
@@ -277,23 +279,23 @@ mod tests {
             let other = (CatchUp::default(), Store::observer(&mut Random::new([1; 32], 0)), registers());
             let (seat, disk, last) = (registers(), Map::new(), Map::new());
             let mut cx = Context::for_tests();
-            // A page has two registers then, or three.
+            // Limits a page to two or three registers.
             cx.settings.max_frame = 400;
-            Self { cx, seat, disk, last, other, fences: vec![], names: 0 }
+            Self { cx, seat, disk, last, other, fences: vec![], last_id: 0 }
         }
 
         fn learn(&mut self, id: &KeyId, generation: Generation, leases: Vec<Lease>) {
-            self.names += 1;
+            self.last_id += 1;
             let entry = Entry {
-                value: Value::new(&self.names).unwrap(),
+                value: Value::new(&self.last_id).unwrap(),
                 leases,
-                request: RequestId(self.names.to_be_bytes()),
+                request: RequestId(self.last_id.to_be_bytes()),
             };
             let slot = self.seat.table.records.open(id);
             self.seat.learner(&mut self.cx).learn(slot, generation, entry);
         }
 
-        /// A key is put if it is vacant, and otherwise erased.
+        /// Puts the key if it is vacant, and otherwise erases it.
         fn change(&mut self, n: u8) {
             match self.last.get(&n).cloned() {
                 Some((_, lease)) if !self.seat.records().has_ended(&lease) => {
@@ -301,8 +303,8 @@ mod tests {
                     self.seat.learner(&mut self.cx).learn(end, Generation(0), Entry::of_end());
                 }
                 last => {
-                    self.names += 1;
-                    let lease = Lease::own_latch(RequestId(self.names.to_be_bytes()));
+                    self.last_id += 1;
+                    let lease = Lease::own_latch(RequestId(self.last_id.to_be_bytes()));
                     let generation = last.map_or(Generation(0), |(generation, _)| generation.next());
                     self.learn(&key(n), generation, vec![lease.clone()]);
                     self.last.insert(n, (generation, lease));
@@ -322,7 +324,7 @@ mod tests {
                 self.seat.table.load(decode(id).unwrap(), decode(row).unwrap());
             }
             self.seat.finish_loading();
-            // What nobody remembers was not decided by a quorum: it is as if it had never been.
+            // An entry that neither seat remembers was not chosen by a quorum, so it counts as never written.
             let (seat, other) = (&self.seat, &self.other.2);
             self.last.retain(|n, (generation, _)| {
                 let register = Register { id: key(*n), generation: *generation };
@@ -340,7 +342,7 @@ mod tests {
             self.write();
         }
 
-        /// The other seat hears of the number of the last change, and gets one reply more.
+        /// The other seat receives the number of the last change, and pulls one page.
         fn exchange(&mut self) {
             let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
             let (cx, (catch_up, store, registers)) = (&mut self.cx, &mut self.other);
@@ -351,7 +353,7 @@ mod tests {
             handle_pull(cx, &mut self.seat.table, LINK, after);
             let page = cx.take_sent().pop();
             let Some((_, Message::LearnedPage { after, upto, more, items, ended })) = page else { panic!() };
-            // The page waits for this.
+            // The outbox would hold the page until this write is durable.
             if self.seat.table.journal.is_urgent() {
                 let Writes { puts, removes } = self.seat.take_writes(cx.rules);
                 self.disk.extend(puts.into_iter().map(|record| (record.key, record.value)));
@@ -392,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_and_what_is_fetched_at_a_time_are_short() {
+    fn pages_and_fetches_are_limited_in_size() {
         let mut cx = Context::for_tests();
         let mut registers = Registers::new("test".into(), 3);
         for n in 0..256_u32 {
@@ -408,15 +410,15 @@ mod tests {
             let id = KeyId::new(Bucket::default(), Key::new(&n).unwrap());
             (Register { id, generation: Generation(0) }, 100_000)
         });
-        let (store, wanted, fetched) = (STORE, many.collect(), Set::new());
-        let mut pull = Pull { since: cx.now, store, upto: 1, more: false, wanted, fetched };
+        let (store, wanted, in_flight) = (STORE, many.collect(), Set::new());
+        let mut pull = Pull { since: cx.now, store, upto: 1, more: false, wanted, in_flight };
         pull.fetch(&mut cx, LINK);
-        assert_eq!((pull.fetched.len(), pull.wanted.len()), (2, 998));
+        assert_eq!((pull.in_flight.len(), pull.wanted.len()), (2, 998));
     }
 
     proptest! {
         #[test]
-        fn who_has_caught_up_with_a_number_knows_all_that_was_decided_by_then(
+        fn a_seat_that_has_caught_up_knows_all_earlier_decisions(
             steps in prop::collection::vec((0..12_u8, 0..4_u8), 0..60),
         ) {
             let mut world = World::new();

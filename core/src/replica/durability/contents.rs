@@ -1,5 +1,5 @@
-//! Stores, looked at from outside while no node has them open: for tools, for backups, and for a cluster that has lost its quorum.
-//! And a store that is made of saved keys.
+//! Reading stores that no node has open, for tools, backups and recovery from a lost quorum, and creating a store from
+//! saved keys.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::types::{
     RequestId, Roster, SavedKey, Seat, Seated, StoreId, Value, is_page, page_of,
 };
 
-/// The contents of one store, or of several of one cluster together.
+/// The contents of one store, or the merged contents of several stores of one cluster.
 ///
 /// ```
 /// use std::time::UNIX_EPOCH;
@@ -44,14 +44,14 @@ use crate::types::{
 pub struct Contents {
     /// The cluster's name.
     pub cluster: String,
-    /// The cluster's identity; `None` where the store was in no cluster yet.
+    /// The cluster's ID, or `None` if the store had not joined a cluster yet.
     pub cluster_id: Option<ClusterId>,
-    /// The latest roster that is known.
+    /// The latest roster that any of the stores knows.
     pub roster: Roster,
-    /// The stores whose contents these are.
+    /// The stores that were read.
     pub stores: Vec<StoreId>,
     rows: Map<KeyId, Acceptor>,
-    /// The floor by which any of these stores has voted.
+    /// The highest floor under which any of these stores has voted.
     floor: Generation,
 }
 
@@ -59,12 +59,12 @@ impl Contents {
     /// Reads the records of one store.
     ///
     /// # Errors
-    /// [`Error::Storage`] where they are damaged, or of a program that is newer than this one.
+    /// [`Error::Storage`] if the store is empty, damaged, belongs to no seat, or was written in a newer format.
     pub fn read(records: Vec<Record>) -> Result<Self, Error> {
         let meta = Meta::find(Rules::default(), &records)?;
         let Some(meta) = meta else { return Err(Error::Storage { why: "the store is empty".into() }) };
         let Some(seat) = meta.seat else {
-            return Err(Error::Storage { why: "the store is of no seat".into() });
+            return Err(Error::Storage { why: "the store belongs to no seat".into() });
         };
         let rows = records.iter().filter_map(stored_acceptor).collect();
         let loaded = Loaded { records, ..Loaded::default() };
@@ -87,13 +87,13 @@ impl Contents {
         })
     }
 
-    /// Adds what another store of the same cluster holds.
+    /// Merges in another store of the same cluster, keeping the later state of each key.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] where it is of another cluster.
+    /// [`Error::InvalidArgument`] if the store belongs to another cluster.
     pub fn add(&mut self, other: Self) -> Result<(), Error> {
         if other.cluster_id != self.cluster_id {
-            return Err(Error::invalid("the stores are of different clusters"));
+            return Err(Error::invalid("the stores belong to different clusters"));
         }
         if other.roster.epoch > self.roster.epoch {
             self.roster = other.roster;
@@ -104,19 +104,19 @@ impl Contents {
             let is_page = is_page(&id);
             let known = self.rows.entry(id).or_default();
             if is_page {
-                *known = joined(known, &acceptor);
-            } else if age(&acceptor) > age(known) {
+                *known = merge_pages(known, &acceptor);
+            } else if recency(&acceptor) > recency(known) {
                 *known = acceptor;
             }
         }
         Ok(())
     }
 
-    /// How many of the seats have their stores among these, and how many there are.
+    /// Returns the number of seats whose stores were read, and the cluster's size.
     pub fn seats(&self) -> (usize, usize) {
-        let is_here =
+        let is_included =
             |seat: &Seat| self.roster.holder(*seat).is_some_and(|store| self.stores.contains(&store));
-        (Seat::all(self.roster.cluster_size).filter(is_here).count(), self.roster.cluster_size.into())
+        (Seat::all(self.roster.cluster_size).filter(is_included).count(), self.roster.cluster_size.into())
     }
 
     /// Whether the end of a lease was accepted or learned.
@@ -126,26 +126,27 @@ impl Contents {
         entry(&page).is_some_and(|entry| Ended::has(&entry.value, place)) || entry(&lease.end()).is_some()
     }
 
-    /// How many leases are known to have ended.
+    /// Returns the number of leases that are known to have ended.
     pub fn ended_leases(&self) -> usize {
         self.rows.iter().filter(|(id, _)| is_page(id)).map(|(_, acceptor)| ended_on(acceptor).count()).sum()
     }
 
-    /// How many keys have an entry that was accepted and is not known to be chosen. It may never have been.
+    /// Returns the number of keys whose entry was accepted but is not known to be chosen. Such an entry may never have
+    /// been chosen.
     pub fn undecided(&self) -> usize {
         let is_undecided = |acceptor: &&Acceptor| matches!(acceptor.state, AcceptorState::Accepted { .. });
         self.rows.values().filter(is_undecided).count()
     }
 
-    /// All keys in the order of listings, with what was accepted or learned last, if that has not ended.
+    /// Returns the keys in listing order, each with its last accepted or learned entry unless that has ended.
     pub fn keys(&self) -> impl Iterator<Item = SavedKey> {
         self.rows.iter().filter_map(|(id, acceptor)| {
             if *id == SavedKey::floor_id() {
-                // This store may have learned of a floor, and not have voted since.
+                // The store may have learned a floor without having voted under it yet.
                 return SavedKey::floor(self.floor.max(self.roster.floor));
             }
             let generation = acceptor.generation;
-            // All stores that have voted by the floor know every entry that was chosen below it.
+            // A store that has voted under a floor has learned every entry that was chosen below it.
             let is_learned = matches!(acceptor.state, AcceptorState::Learned { .. });
             if !is_learned && generation < self.floor && id.is_forgettable() {
                 return None;
@@ -160,21 +161,21 @@ impl Contents {
     }
 }
 
-/// The ended leases that a page names.
+/// The ended leases that a page records.
 fn ended_on(page: &Acceptor) -> Ended {
     page.state.entry().and_then(|entry| Ended::read(&entry.value)).unwrap_or_default()
 }
 
-/// The pages of two stores together.
-fn joined(one: &Acceptor, other: &Acceptor) -> Acceptor {
+/// The union of two stores' copies of a page of ended leases.
+fn merge_pages(one: &Acceptor, other: &Acceptor) -> Acceptor {
     let mut ended = ended_on(one);
     ended.add(&ended_on(other));
     let entry = Entry { value: ended.to_value(), ..Entry::of_end() };
     Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() }
 }
 
-/// Orders what stores hold of one key: the greater came later.
-fn age(acceptor: &Acceptor) -> impl Ord + use<> {
+/// Orders the states that different stores have for one key: greater is later.
+fn recency(acceptor: &Acceptor) -> impl Ord + use<> {
     let state = match &acceptor.state {
         AcceptorState::Empty {} => (0, None),
         AcceptorState::Accepted { ballot, .. } => (1, Some(*ballot)),
@@ -200,6 +201,9 @@ const WRONG_CLOCK: &str = "the clock is wrong or behind the saved fencing tokens
 ///
 /// Tokens grow by less than one a microsecond, so the clock is ahead of every token that any cluster has handed out,
 /// including clusters restored earlier. Adding to the clock would break that for the next restore.
+///
+/// The backup's tokens alone are not enough: one busy lock can raise the floor by millions after the backup, and with
+/// it the tokens of all other keys. A cluster restored from that backup would issue lower tokens for those keys.
 fn first_token(unix: Duration, highest: u64) -> Generation {
     Generation(clock_above(unix, highest).unwrap_or(highest.saturating_add(SKIPPED)))
 }
@@ -272,8 +276,8 @@ pub fn new_store_at(
         let next = NextRoster { cluster_size: 1, seats, removed: Vec::new(), floor };
         Some(learned(NextRoster::register(Epoch(0)), Generation(0), next.to_value(), change))
     });
-    let about = [epoch_record(Epoch(1)), Meta::of_new(cluster, store, node).to_record()];
-    [first].into_iter().chain(rows).chain(about)
+    let metadata = [epoch_record(Epoch(1)), Meta::of_new(cluster, store, node).to_record()];
+    [first].into_iter().chain(rows).chain(metadata)
 }
 
 /// The row of a key that was saved.

@@ -1,7 +1,7 @@
 //! When this seat may use round 0 for the keys whose home it is (`docs/internals/protocol.md#the-fast-path`).
 //!
-//! In the first opening of its store it may from the start. Later it has to wait until a quorum, itself included, has fenced
-//! off its earlier openings, and until it has caught up with each seat of that quorum.
+//! In its store's first opening it may do so at once. In a later one it waits until a quorum, itself included, has
+//! fenced off its earlier openings, and until it has caught up with each seat of that quorum.
 
 use std::hash::{Hash, Hasher};
 
@@ -17,7 +17,7 @@ use crate::wire::Message;
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct RoundZero {
-    /// Seats that have fenced off the earlier openings: their stores, and up to where this seat has to catch up with them.
+    /// The seats that have fenced off the earlier openings, each with the progress that this seat has to catch up to.
     fenced: Map<Seat, Progress>,
     /// The number of the last query before this epoch. Fences hold for one epoch, so replies up to it do not count.
     last_stale_query: u64,
@@ -25,18 +25,18 @@ pub(crate) struct RoundZero {
 }
 
 impl RoundZero {
-    /// Takes in what makes a difference to this machine: see `digest`.
+    /// Hashes the state that affects behaviour, for `Replica::digest`.
     pub(crate) fn digest(&self, hasher: &mut impl Hasher) {
         (&self.fenced, self.is_allowed).hash(hasher);
     }
 
-    /// The roster has changed: who fenced what off before is of no use any more.
+    /// Discards the fences of the previous epoch, which do not count under the new roster.
     pub(crate) fn start_epoch(&mut self, cx: &Context) {
         self.last_stale_query = cx.query;
         self.fenced = Map::new();
     }
 
-    /// Asks the other seats that have not replied yet.
+    /// Requests a fence from each voter that has not replied yet.
     pub(crate) fn request_fences(&self, cx: &mut Context, electorate: &Electorate) {
         if self.is_allowed || !electorate.may_vote() {
             return;
@@ -48,14 +48,14 @@ impl RoundZero {
         }
     }
 
-    /// A seat has fenced off the openings before that.
+    /// Records a seat's fence, unless it replies to a query of an earlier opening or epoch.
     pub(crate) fn record(&mut self, cx: &Context, seat: Seat, query: QueryId, progress: Progress) {
         if query.opening == cx.me.opening && query.number > self.last_stale_query {
             self.fenced.insert(seat, progress);
         }
     }
 
-    /// Whether round 0 may be used from now on; true once.
+    /// Returns true exactly once: when round 0 becomes allowed.
     pub(crate) fn check(&mut self, cx: &Context, electorate: &Electorate, catch_up: &CatchUp) -> bool {
         if self.is_allowed || cx.me.seat.is_none() {
             return false;
@@ -80,7 +80,7 @@ mod tests {
     use crate::types::StoreId;
 
     #[test]
-    fn after_a_restart_round_0_takes_a_quorum_of_fences_and_catching_up_with_it() {
+    fn round_0_after_a_restart_needs_a_quorum_of_fences_and_catching_up() {
         let allowed = |rules, fence: Option<u64>| {
             let (mut cx, mut round_zero) = (Context::for_tests(), RoundZero::default());
             (cx.me.opening, cx.rules) = (Opening(2), rules);

@@ -1,6 +1,6 @@
-//! Whose store this is, and the batches that make durable what it remembers.
+//! A store's identity, and the batches that make its state durable.
 //!
-//! All of a store's rows are in memory, in [`Registers`]; what changed in a turn goes to disk in one batch.
+//! All rows are kept in memory, in [`Registers`]. The changes of one turn are written in one batch.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -14,26 +14,27 @@ use crate::sorted::Map;
 use crate::storage::{Batch, Loaded, Record};
 use crate::types::{Bootstrap, Epoch, Error, Generation, KeyId, NodeId, Opening, Roster, Seat, StoreId};
 
-/// The version of the disk format. Version 1 had no fences, version 2 one roster only, and up to version 3 each lease that had
-/// ended had a row.
+/// The version of the disk format. Older stores are still read: version 1 has no fences, version 2 has only one roster,
+/// and versions up to 3 have a row for each ended lease.
 const FORMAT: u32 = 4;
 
-/// The version of a store of a cluster that forgets names. Programs that know versions up to 4 would take forgotten keys for new ones.
+/// The format version once the cluster uses compaction. Releases that support only versions up to 4 must refuse such a
+/// store, because they would treat compacted keys as never used.
 const FORMAT_WITH_FLOOR: u32 = 5;
 
-/// The head of an array of two: a key id begins with it.
+/// The first byte of an encoded key ID: the CBOR header of an array of two items.
 const KEY_ID: u8 = 0x82;
 
-/// The head of a string of 16 bytes: a store id begins with it.
+/// The first byte of an encoded store ID: the CBOR header of a 16-byte string.
 const STORE_ID: u8 = 0x50;
 
-/// Whose store this is: the record under the key `"meta"`.
+/// The store's identity: the record under the key `"meta"`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meta {
     format: u32,
     pub(crate) cluster: String,
     cluster_size: u32,
-    /// The seat that it was made for.
+    /// The seat that the store was created for.
     pub(crate) seat: Option<Seat>,
     pub(crate) store: StoreId,
     node: NodeId,
@@ -54,23 +55,23 @@ pub(crate) struct Expected<'a> {
 #[derive(Clone)]
 pub(crate) struct Store {
     meta: Meta,
-    /// Where it sits, or waits to.
+    /// The seat that the store holds or is waiting for.
     seat: Option<Seat>,
     opening: Opening,
     meta_is_dirty: bool,
-    /// The last epoch in which this store has had a vote.
+    /// The last epoch in which this store was a voter.
     voted_in: Epoch,
-    /// The last epoch in which this store was bound.
+    /// The last epoch in which this store was frozen for compaction.
     frozen_in: Option<Epoch>,
-    /// Up to which number this store knows what others have learned.
+    /// For each other store, the change number up to which this one has pulled its decisions.
     seen: Map<StoreId, u64>,
     dirty_seen: Vec<StoreId>,
-    /// Since when something of that waits for a batch to go with.
+    /// When the oldest unwritten change to `seen` was made. It joins the next write, or causes one after `lazy_write`.
     lazy_since: Option<Duration>,
 }
 
 impl Store {
-    /// What a node without a seat has: a name, and nothing to remember.
+    /// An observer's store: a random identity that is never written.
     pub(crate) fn observer(random: &mut Random) -> Self {
         let name = random.name();
         let (format, cluster, cluster_size, seat, boot) = (FORMAT, String::new(), 0, None, 1);
@@ -95,10 +96,11 @@ impl Store {
         }
     }
 
-    /// A seat's store and its rows, from what is on disk; a new one where there is nothing.
+    /// Loads a seat's store and its rows, or creates a new store if there are no records.
     ///
     /// # Errors
-    /// [`Error::Storage`] where a record is damaged, or the store is another one's.
+    /// [`Error::Storage`] if a record is damaged, or the store has a newer format or does not match [`Expected`].
+    /// [`Error::InvalidArgument`] if the seat is beyond the size of a new cluster.
     pub(crate) fn load(
         rules: Rules,
         Expected { cluster, cluster_size, seat }: Expected<'_>,
@@ -126,7 +128,8 @@ impl Store {
                 Some(&KEY_ID) => {
                     let id: KeyId = decode(&record.key).map_err(damaged)?;
                     let row: Row = decode(&record.value).map_err(damaged)?;
-                    // Also what was only accepted, or says nothing before the bootstrap is known: it may come to count.
+                    // Also checks entries that are only accepted, or have no effect until the bootstrap is known: they
+                    // may take effect later.
                     if let Some(entry) = row.acceptor.state.entry() {
                         let checked = Bootstrap::check(cluster, &id, &entry.value);
                         checked.map_err(damaged)?;
@@ -155,7 +158,7 @@ impl Store {
         registers.finish_loading();
         store.seat =
             store.meta.find_seat(seat, rosters::seat_given_to(registers.records(), store.meta.store))?;
-        // Later the rosters say how many seats there are.
+        // After the bootstrap the rosters determine the number of seats.
         if let Some(size) =
             cluster_size.filter(|_| rosters::first_decisions(registers.records(), Epoch(0), 1).is_empty())
         {
@@ -164,18 +167,17 @@ impl Store {
         Ok((store, registers))
     }
 
-    /// Which node this is, by this store.
     pub(crate) fn identity(&self) -> Identity {
         let Meta { node, boot, store, .. } = self.meta;
         Identity { seat: self.seat, node, boot, store, opening: self.opening }
     }
 
-    /// The last epoch in which this store has had a vote.
+    /// The last epoch in which this store was a voter.
     pub(crate) fn voted_in(&self) -> Epoch {
         self.voted_in
     }
 
-    /// This store votes under a new roster.
+    /// Records that this store votes under a new roster.
     pub(crate) fn vote_in(&mut self, rules: Rules, roster: &Roster) {
         self.voted_in = roster.epoch;
         if roster.floor > Generation(0) && rules.format_follows_floor() {
@@ -191,17 +193,16 @@ impl Store {
         self.meta_is_dirty = true;
     }
 
-    /// Whether it was bound in an epoch.
     pub(crate) fn was_frozen(&self, epoch: Epoch) -> bool {
         self.frozen_in == Some(epoch)
     }
 
-    /// Up to which number this store knows what another has learned.
+    /// The change number up to which this store has pulled another's decisions.
     pub(crate) fn seen(&self, store: StoreId) -> u64 {
         self.seen.get(&store).copied().unwrap_or(0)
     }
 
-    /// This store knows what another has learned up to that number.
+    /// Sets [`seen`](Self::seen). It is written lazily, because losing it only repeats a pull.
     pub(crate) fn see(&mut self, now: Duration, store: StoreId, upto: u64) {
         self.seen.insert(store, upto);
         if !self.dirty_seen.contains(&store) {
@@ -210,19 +211,20 @@ impl Store {
         self.lazy_since.get_or_insert(now);
     }
 
-    /// Since when something waits for a batch to go with.
+    /// When the oldest change that is waiting for a lazy write was made.
     pub(crate) fn lazy_since(&self, journal: &Journal) -> Option<Duration> {
         [self.lazy_since, journal.lazy_since()].into_iter().flatten().min()
     }
 
-    /// Whether all is in a batch.
+    /// Whether every change has been put in a batch.
     pub(crate) fn is_clean(&self, journal: &Journal) -> bool {
         journal.is_clean() && self.dirty_seen.is_empty() && !self.meta_is_dirty
     }
 
-    /// What has to become durable now, if anything; all of it where the node stops. With `assert`, a batch is made also
-    /// where there is nothing to write: it asserts that the store is still this opening's, without which an answer from
-    /// memory could be an answer of the past.
+    /// The batch that is due now, if any. With `all`, for a node that is stopping, lazy writes are due too.
+    ///
+    /// With `assert`, a batch is returned even if there is nothing to write. It checks that this opening still owns the
+    /// store, without which a reply from memory could be stale.
     pub(crate) fn batch(
         &mut self,
         cx: &Context,
@@ -243,8 +245,8 @@ impl Store {
                 if self.voted_in > Epoch(0) {
                     puts.push(epoch_record(self.voted_in));
                 }
-                let bound = self.frozen_in.as_ref();
-                puts.extend(bound.map(|epoch| Record { key: frozen_key(), value: encode(epoch) }));
+                let frozen_in = self.frozen_in.as_ref();
+                puts.extend(frozen_in.map(|epoch| Record { key: frozen_key(), value: encode(epoch) }));
             }
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
@@ -261,21 +263,21 @@ impl Store {
 }
 
 impl Meta {
-    /// The record among these that says whose store it is; `None` where there are no records.
+    /// Finds the store's identity. Returns `None` if there are no records.
     ///
     /// # Errors
-    /// [`Error::Storage`] where there are others without it, or it is damaged.
+    /// [`Error::Storage`] if the identity is damaged, has a newer format, or is missing from a store that has records.
     pub(crate) fn find(rules: Rules, records: &[Record]) -> Result<Option<Self>, Error> {
         let key = meta_key();
-        // It changes at each start, and what has changed mostly comes last.
+        // The record is rewritten at each start, and recently written records tend to come last.
         match records.iter().rev().find(|record| record.key == key) {
-            Some(record) => Self::read_known(rules, &record.value).map(Some),
+            Some(record) => Self::decode_supported(rules, &record.value).map(Some),
             None if records.is_empty() => Ok(None),
-            None => Err(Error::Storage { why: "the store has lost the record that says whose it is".into() }),
+            None => Err(Error::Storage { why: "the store's identity record is missing".into() }),
         }
     }
 
-    /// Of a store in the first seat of a cluster of one.
+    /// The identity of a restored store: seat 1 of a one-seat cluster.
     pub(crate) fn of_new(cluster: &str, store: StoreId, node: NodeId) -> Self {
         let (cluster, seat) = (cluster.to_owned(), Seat::new(1));
         Self { format: FORMAT_WITH_FLOOR, cluster, cluster_size: 1, seat, store, node, boot: 0 }
@@ -285,13 +287,14 @@ impl Meta {
         Record { key: meta_key(), value: encode(self) }
     }
 
-    /// Reads the record, if it is of the format that this program knows; another format may have other fields.
-    fn read_known(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
+    /// Checks the format version before decoding, because another format may have other fields.
+    fn decode_supported(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
         let mut r = Reader::new(bytes);
         let format = r.array().and_then(|_| r.uint()).map_err(damaged)?;
         if !(1..=u64::from(FORMAT_WITH_FLOOR)).contains(&format) && rules.refuse_newer_stores() {
             let why = format!(
-                "the store has format {format}, of a newer release, and this one knows formats 1 to {FORMAT_WITH_FLOOR}: use the program that wrote it"
+                "the store has format {format}, from a newer release, but this release supports formats 1 to \
+                 {FORMAT_WITH_FLOOR}: use the release that wrote it"
             );
             return Err(Error::Storage { why });
         }
@@ -302,11 +305,11 @@ impl Meta {
         if self.cluster == cluster {
             return Ok(());
         }
-        Err(another(&format!("belongs to cluster {}, not {}", Quoted(&self.cluster), Quoted(cluster))))
+        Err(mismatch(&format!("belongs to cluster {}, not {}", Quoted(&self.cluster), Quoted(cluster))))
     }
 
-    /// Where the store sits, if its node is started for that seat. A roster may have given it another one. A store that was to join
-    /// whatever is there is bound to no seat before.
+    /// The store's seat, if its node is started for seat `wanted`. A roster may have `given` it a different one. A
+    /// store that was created without a cluster size, to join an existing cluster, is tied to no seat until then.
     fn find_seat(&self, wanted: Seat, given: Option<Seat>) -> Result<Option<Seat>, Error> {
         if self.cluster_size == 0 {
             return Ok(given.or(Some(wanted)));
@@ -316,10 +319,10 @@ impl Meta {
             return Ok(seat);
         }
         let own = seat.map_or_else(|| "no seat".into(), |seat| seat.to_string());
-        Err(another(&format!("belongs to {own}, not {wanted}")))
+        Err(mismatch(&format!("belongs to {own}, not {wanted}")))
     }
 
-    /// Before there is a cluster the store is of one size, unless it was to join whatever is there.
+    /// Until the bootstrap a store is tied to the cluster size that it was created with, if it had one.
     fn check_size(&self, size: u8, seat: Seat) -> Result<(), Error> {
         if seat.get() > size {
             return Err(Error::invalid(format!("there is no seat {} in a cluster of {size}", seat.get())));
@@ -327,13 +330,14 @@ impl Meta {
         match self.cluster_size {
             0 => Ok(()),
             own if own == u32::from(size) => Ok(()),
-            own => Err(another(&format!("belongs to a cluster of {own} seats, not {size}"))),
+            own => Err(mismatch(&format!("belongs to a cluster of {own} seats, not {size}"))),
         }
     }
 }
 
-fn another(what: &str) -> Error {
-    let why = format!("the store {what}: start it as what it is, or choose another data folder");
+fn mismatch(what: &str) -> Error {
+    let why =
+        format!("the store {what}: start it with its original settings, or choose another data directory");
     Error::Storage { why }
 }
 
@@ -355,28 +359,33 @@ fn fences_key() -> Vec<u8> {
 
 fn damaged(what: impl Display) -> Error {
     let why = format!(
-        "a record is damaged ({what}); the other seats go on without this one, whose store must not be used again"
+        "a record is damaged ({what}): do not use this store again; the other seats continue without it"
     );
     Error::Storage { why }
 }
 
-/// The record of a new store that votes in an epoch.
+/// The record of the last epoch in which a store was a voter.
 pub(crate) fn epoch_record(epoch: Epoch) -> Record {
     Record { key: epoch_key(), value: encode(&epoch) }
 }
 
-/// The last epoch in which a store has had a vote, if a record says that: for tools and tests that look at a store from outside.
+/// Decodes the last epoch in which the store was a voter. Returns `None` for any other record.
+///
+/// For tools and tests that inspect a store.
 pub fn stored_epoch(record: &Record) -> Option<Epoch> {
     (record.key == epoch_key()).then(|| decode(&record.value).ok()).flatten()
 }
 
-/// The key that a record is about which is stored under these bytes, if it is about one: for tools and tests that look at a store
-/// from outside.
+/// Decodes a record's storage key. Returns `None` if the record is not the row of a key.
+///
+/// For tools and tests that inspect a store.
 pub fn stored_key(key: &[u8]) -> Option<KeyId> {
     decode(key).ok()
 }
 
-/// What a record says of a key, if it is about one: for tools and tests that look at a store from outside.
+/// Decodes a key and its acceptor state. Returns `None` if the record is not the row of a key, or is damaged.
+///
+/// For tools and tests that inspect a store.
 pub fn stored_acceptor(record: &Record) -> Option<(KeyId, crate::paxos::Acceptor)> {
     let row: Row = decode(&record.value).ok()?;
     Some((stored_key(&record.key)?, row.acceptor))
@@ -389,7 +398,7 @@ mod tests {
     use crate::types::{Entry, RequestId, Value};
 
     #[test]
-    fn a_store_of_a_newer_program_is_left_alone() {
+    fn refuses_a_store_of_a_newer_release() {
         let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
         meta.format = FORMAT_WITH_FLOOR + 1;
         let load = |rules| {
@@ -401,13 +410,13 @@ mod tests {
                 &mut Random::new([0; 32], 0),
             )
         };
-        assert!(load(Rules::default()).err().unwrap().to_string().contains("use the program that wrote it"));
+        assert!(load(Rules::default()).err().unwrap().to_string().contains("use the release that wrote it"));
         #[cfg(feature = "broken-rules")]
         assert!(load(Rules::without(crate::rules::Rule::RefuseNewerStores)).is_ok());
     }
 
     #[test]
-    fn a_store_that_holds_nonsense_about_seats_does_not_open_before_its_cluster_is_known_either() {
+    fn refuses_a_damaged_seat_register_even_before_the_bootstrap() {
         let seat = Seat::new(1).unwrap();
         let meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
         let id = Bootstrap::seat_register(Epoch(0), seat);
