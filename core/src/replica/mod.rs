@@ -1,8 +1,8 @@
 //! One node's state machine: inputs in, outputs out, and no I/O.
 //!
-//! A [`Replica`] has no clock, entropy, disk or network. The time comes with each input, randomness comes from a seed, and
-//! everything else goes through [`Input`] and [`Output`]. Equal inputs produce equal outputs, so a failing schedule of the
-//! simulation can be replayed.
+//! A [`Replica`] has no clock, entropy, disk or network. The time comes with each input, randomness comes from a seed,
+//! and everything else goes through [`Input`] and [`Output`]. Equal inputs produce equal outputs, so a failing schedule
+//! of the simulation can be replayed.
 //!
 //! # Driving a replica
 //!
@@ -13,15 +13,15 @@
 //!
 //! # The invariant
 //!
-//! **An acceptor's reply counts, for other nodes and for this one, only once the state behind it is durable.** The outbox
-//! holds promises, votes and all other statements about the store until [`Input::Persisted`] confirms their batch. One
-//! batch is in progress at a time, and later changes join the next.
+//! **An acceptor's reply counts, for other nodes and for this one, only once the state behind it is durable.** The
+//! outbox holds promises, votes and all other statements about the store until [`Input::Persisted`] confirms their
+//! batch. One batch is in progress at a time, and later changes join the next.
 //!
 //! # Structure
 //!
 //! A replica is a set of components, each of which owns its state. A method or handler borrows the `Context` (time,
-//! settings, timers, outbox) and the other components that it needs, so its signature shows what it can change. To reach
-//! any other component it emits an `Event`, which is dispatched before the next input.
+//! settings, timers, outbox) and the other components that it needs, so its signature shows what it can change. To
+//! reach any other component it emits an `Event`, which is dispatched before the next input.
 //!
 //! A directory does not import those above it in this table.
 //!
@@ -73,7 +73,7 @@ pub(crate) use runtime::Liveness;
 use runtime::{Context, Outbox, Timers};
 pub use runtime::{Input, Output, Setup};
 
-/// One node: see the [module](self).
+/// The state machine of one node. See the [module documentation](self) for how to drive it.
 #[derive(Clone)]
 pub struct Replica {
     cx: Context,
@@ -97,25 +97,26 @@ pub struct Replica {
     backups: Backups,
     compaction: Compaction,
     status: Published,
-    /// Why it does nothing any more.
+    /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
 }
 
 impl Replica {
-    /// A node that starts, with what its storage holds. Its first output is the batch that counts this boot; nothing is
-    /// sent before that is durable.
+    /// Creates a replica from its setup and the contents of its storage.
+    ///
+    /// A seat's first output is the batch that records this boot. It sends nothing until that batch is durable.
     ///
     /// # Errors
-    /// [`Error::Storage`] where the records are damaged or belong to another seat or cluster,
-    /// [`Error::InvalidArgument`] where the setup makes no sense.
+    /// [`Error::Storage`] if the records are corrupt or belong to another seat or cluster, and
+    /// [`Error::InvalidArgument`] if the setup is invalid.
     pub fn new(setup: Setup, loaded: Loaded) -> Result<Self, Error> {
         Self::start(setup, loaded, Rules::default())
     }
 
-    /// Like [`new`](Self::new), with a rule taken out.
+    /// Like [`new`](Self::new), but with a protocol rule disabled, for mutation tests.
     ///
     /// # Errors
-    /// As [`new`](Self::new).
+    /// The same as for [`new`](Self::new).
     #[cfg(feature = "broken-rules")]
     pub fn with_rules(setup: Setup, loaded: Loaded, rules: Rules) -> Result<Self, Error> {
         Self::start(setup, loaded, rules)
@@ -133,7 +134,7 @@ impl Replica {
             (Some(seat), Some(cluster)) => {
                 Store::load(rules, Expected { cluster, cluster_size, seat }, loaded, &mut random)?
             }
-            (Some(_), None) => return Err(Error::invalid("a node with a seat needs the cluster's name")),
+            (Some(_), None) => return Err(Error::invalid("a node with a seat needs a cluster name")),
         };
         let mut membership = Membership::new(cluster, cluster_size);
         let floor =
@@ -142,8 +143,8 @@ impl Replica {
         registers.table.raise_floor(rules, floor);
         let round = match membership.cluster_id() {
             Some(_) => Round(0),
-            // Before there is a roster several stores may claim one seat, each in its first opening: their ballots for the
-            // bootstrap must not be the same.
+            // Before the bootstrap, several stores may claim the same seat, each in its first opening. A random round
+            // keeps their ballots distinct.
             None => Round(random.number() >> 32),
         };
         let cx = Context {
@@ -194,7 +195,10 @@ impl Replica {
         Ok(replica)
     }
 
-    /// Takes in what happened at that moment; the steady clock never goes back.
+    /// Processes one input that occurred at `now`.
+    ///
+    /// A steady time earlier than that of the previous input is treated as equal to it. Call
+    /// [`end_turn`](Self::end_turn) after the last available input.
     pub fn handle(&mut self, now: Moment, input: Input) {
         let before = self.cx.now;
         self.cx.now = now.steady.max(before);
@@ -205,7 +209,7 @@ impl Replica {
         self.check_clock(before);
         self.dispatch(input);
         if self.stopped.is_some() {
-            return; // From here on it sends no query, and no reply that would need another batch.
+            return; // A stopped node sends no query, and no reply that would need another batch.
         }
         self.process_events();
         self.hand_over_calls();
@@ -220,7 +224,10 @@ impl Replica {
         debug_assert!(self.cx.events.is_empty(), "events never outlive the input that caused them");
     }
 
-    /// Ends a turn: what was caused since the last one is now in the outputs, as far as it may leave.
+    /// Turns the effects of the inputs since the previous call into outputs.
+    ///
+    /// Starts a batch if one is needed and none is in progress. Messages that depend on state which is not yet durable
+    /// stay in the outbox.
     pub fn end_turn(&mut self) {
         loop {
             let works = self.cx.me.seat.is_some() && !matches!(self.stopped, Some(Error::Storage { .. }));
@@ -241,17 +248,18 @@ impl Replica {
         }
     }
 
-    /// The next thing to be done, in order.
+    /// Returns the next output, if any. Outputs must be executed in order.
     pub fn next_output(&mut self) -> Option<Output> {
         self.cx.outbox.next()
     }
 
-    /// When the node wants to be woken, at the latest.
+    /// Returns the steady time by which the replica needs an [`Input::Tick`], or `None` if it has no timer or has
+    /// stopped.
     pub fn wake_at(&self) -> Option<Duration> {
         if self.stopped.is_some() {
             return None;
         }
-        // While a batch is under way, its end is what to wait for.
+        // A lazy write cannot start during a batch, and the end of that batch is an input anyway.
         let lazy =
             self.store.lazy_since(&self.registers.table.journal).filter(|_| !self.cx.outbox.is_persisting());
         let lazy = lazy.map(|since| since.saturating_add(self.cx.settings.lazy_write));
@@ -259,20 +267,20 @@ impl Replica {
         registers.into_iter().chain([self.cx.timers.next(), lazy]).flatten().min()
     }
 
-    /// Whether the node has left, and all that it held is durable.
+    /// Returns whether the node has stopped and all its state is durable.
     pub fn has_left(&self) -> bool {
         self.stopped.is_some()
             && !self.cx.outbox.is_persisting()
             && self.store.is_clean(&self.registers.table.journal)
     }
 
-    /// Until when this node's sessions are not suspended, if nothing more is heard: a quorum has acknowledged a heartbeat
-    /// lately.
+    /// Returns the steady time at which this node's sessions become suspended, unless a quorum acknowledges a later
+    /// heartbeat. Returns `None` if no acknowledged heartbeat is on record.
     pub fn answered_until(&self) -> Option<Duration> {
         self.sessions.answered_until()
     }
 
-    /// Where the node of a store has said that it can be reached.
+    /// Returns the addresses that the node with this store has advertised.
     pub fn addresses(&self, store: StoreId) -> Vec<String> {
         self.peers.addresses_of(store)
     }

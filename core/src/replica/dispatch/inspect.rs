@@ -1,9 +1,9 @@
-//! What a model check has to know of a replica: whether two replicas are the same, and what one waits for.
+//! Introspection for the model checker, the simulation and tools.
 //!
-//! Two replicas of one digest do the same from there on, in a cluster that is bootstrapped and linked, of which nobody
-//! watches anything, and whose nodes tell the time by nothing but their attempts. So whatever makes a difference there
-//! must be in the digest: [`digest`](Replica::digest) names every field of the replica and of its context, so that a new
-//! one has to be put on one side or the other.
+//! Two replicas with the same digest behave identically from then on, provided that the cluster is bootstrapped and
+//! linked, nothing is watched, and only attempts depend on time. The digest must cover all state that matters under
+//! those conditions. [`digest`](Replica::digest) destructures the replica and its context exhaustively, so a new field
+//! must be either hashed or explicitly ignored.
 
 use std::hash::{Hash, Hasher};
 
@@ -15,38 +15,38 @@ use crate::transport::LinkId;
 use crate::types::{ClusterId, Counters, Generation, Incarnation, KeyId};
 use crate::wire::Hello;
 
-/// For checks from outside: the model check, the simulation, tools.
+/// Introspection for the model checker, the simulation and tools.
 impl Replica {
-    /// Hashes all that can make a difference to what this replica will do.
+    /// Hashes the state that determines this replica's future behaviour in a model check.
     pub fn digest(&self, hasher: &mut impl Hasher) {
         let Self {
-            // What differs, or comes to differ.
+            // State that varies.
             cx,
             peers,
             registers,
             round_zero,
             detector,
             stopped,
-            // The same for ever in one world.
+            // Constant within one model.
             membership: _,
             bootstrapper: _,
             spare: _,
             store: _,
-            // Heartbeats, sessions of its own and messages to them: no time passes for them.
+            // Heartbeats, local sessions and their messages: time does not advance for them.
             sessions: _,
             mailboxes: _,
             catch_up: _,
             transfer: _,
             snapshots: _,
-            // Nobody makes backups, and few names are vacant.
+            // Models make no backups, and have too few vacant keys for compaction.
             pause: _,
             backups: _,
             compaction: _,
-            // It follows from the rest.
+            // Derived from the other fields.
             status: _,
-            // They follow the attempts, which name their requests.
+            // Derived from the attempts, which identify their requests.
             requests: _,
-            // Nobody watches, and observers have worlds of their own.
+            // Models have no watches, and observers are modelled separately.
             watches: _,
             remote: _,
         } = self;
@@ -55,21 +55,21 @@ impl Replica {
             round,
             query,
             now,
-            // The same for ever in one world.
+            // Constant within one model.
             me: _,
             settings: _,
             rules: _,
             started: _,
             unix: _,
-            // No seat copies in these worlds.
+            // No seat is catching up in a model.
             copying: _,
             // Empty between inputs.
             events: _,
-            // What is due of attempts is with them, and nothing else is.
+            // Only attempts have timers that fire in a model, and they store their own.
             timers: _,
-            // Randomness comes anew with each input.
+            // Reseeded for each input.
             random: _,
-            // Nothing depends on them.
+            // They do not affect behaviour.
             counters: _,
         } = cx;
         registers.digest(*now, hasher);
@@ -80,7 +80,7 @@ impl Replica {
         (round, query, stopped.is_some(), detector.has_quorum()).hash(hasher);
     }
 
-    /// Counts of the work of this node, but for its batches.
+    /// Returns this node's counters, except those for storage batches.
     pub fn counters(&self) -> Counters {
         Counters {
             waiting: self.requests.waiting() as u64,
@@ -96,48 +96,49 @@ impl Replica {
         self.sessions.liveness()
     }
 
-    /// From here on randomness comes from this.
+    /// Reseeds the replica's random number generator.
     pub fn reseed(&mut self, entropy: [u8; 32]) {
         self.cx.random = Random::new(entropy, 0);
     }
 
-    /// This start of this node.
+    /// Returns the incarnation that identifies this run of the node.
     pub fn incarnation(&self) -> Incarnation {
         self.cx.me.incarnation()
     }
 
-    /// Whether this store holds its seat, so that its word counts.
+    /// Returns whether this store holds its seat and may vote.
     pub fn votes(&self) -> bool {
         self.peers.electorate().may_vote()
     }
 
-    /// The identity of the cluster that it is in, as far as it knows.
+    /// Returns the cluster's ID, if this node knows it.
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.membership.cluster_id()
     }
 
-    /// The Hello that this node accepted on a link, if any.
+    /// Returns the `Hello` that this node accepted on `link`, if any.
     pub fn accepted_hello(&self, link: LinkId) -> Option<&Hello> {
         self.peers.hello(link)
     }
 
-    /// What this seat's acceptor holds of a key, if anything.
+    /// Returns this seat's acceptor state for a key, if it has any.
     pub fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
         self.registers.records().acceptor(id)
     }
 
-    /// In which generation of a key something is attempted.
+    /// Returns the generation of the key's current attempt, if there is one.
     pub fn attempts(&self, id: &KeyId) -> Option<Generation> {
         Some(self.registers.attempts.get(self.registers.records().find(id)?)?.generation)
     }
 
-    /// The replies of this seat's acceptor to its own proposer that wait for the batch under way. No link carries them.
+    /// Returns the replies from this seat's acceptor to its own proposer that are waiting for the current batch. They
+    /// never appear on a link.
     #[cfg(feature = "broken-rules")]
     pub fn own_replies(&self) -> Vec<crate::wire::Message> {
         self.cx.outbox.held_for_self().iter().filter(|held| held.replies_to().is_some()).cloned().collect()
     }
 
-    /// Whether an attempt waits for replies to this query.
+    /// Returns whether an attempt is waiting for replies to this query.
     pub fn awaits_reply(&self, query: u64) -> bool {
         self.registers.attempts.queried(query).is_some()
     }

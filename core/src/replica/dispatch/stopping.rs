@@ -1,4 +1,4 @@
-//! How a node stops, and what it still answers afterwards.
+//! Stopping a node, and handling the inputs that arrive afterwards.
 
 use crate::replica::Replica;
 use crate::replica::runtime::{Input, Output};
@@ -7,7 +7,7 @@ use crate::types::Error;
 use crate::wire::Outcome;
 
 impl Replica {
-    /// All calls of the own handle fail.
+    /// Fails all pending local calls.
     pub(super) fn fail_all(&mut self, error: &Error) {
         let (cx, registers, watches) = (&mut self.cx, &mut self.registers, &mut self.watches);
         self.requests.fail_all(cx, registers, watches, error);
@@ -15,10 +15,11 @@ impl Replica {
         self.mailboxes.fail_all(cx, error);
     }
 
-    /// Stops for good: calls fail, links close.
+    /// Stops the node permanently: ends its sessions, fails its calls and closes its links.
     pub(super) fn stop(&mut self, error: Error) {
         let leaving = error == Error::Closed;
-        // Before any other node is told: whoever holds something must stop before another can start.
+        // Local handles must be notified before the links close. Peers end the sessions of a node as soon as it leaves,
+        // so in the opposite order another node could acquire a lock while its old holder still relies on it.
         self.sessions.end_all(&mut self.cx);
         self.fail_all(&error);
         let reason = match leaving {

@@ -1,11 +1,10 @@
-//! Messages from member to member: to one session, at most once
-//! (`docs/internals/protocol.md#messages-between-members`).
+//! At-most-once messages to sessions (`docs/internals/protocol.md#messages-between-members`).
 //!
-//! A message goes to the node whose session it is for: over the link there, or else by way of a seat that has one. Whoever cannot
-//! pass it on says so, and another is tried. What may have got there is never sent again.
+//! A message travels to the session's node over a direct link, or else through a seat that has one. A seat that cannot
+//! forward it replies `Unreachable`, and the sender tries another. A message that may have arrived is never resent.
 //!
-//! There it waits in the session's mailbox until somebody receives it. A request that nobody has received when the session ends
-//! was not taken, for certain.
+//! The message then waits in the session's mailbox until it is received. A request that is still in the mailbox when
+//! the session ends has certainly not been processed.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -21,28 +20,28 @@ use crate::transport::LinkId;
 use crate::types::{CallId, Effect, Error, SessionId, Value};
 use crate::wire::{Mail, Message, Op, Outcome};
 
-/// A mailbox is full with so many messages.
-const MESSAGES: usize = 1_000;
+/// The capacity of one mailbox, in messages.
+const MAILBOX_CAPACITY: usize = 1_000;
 
-/// All mailboxes of a node together are full with so many bytes.
-const BYTES: usize = 16 << 20;
+/// The combined capacity of a node's mailboxes, in bytes.
+const MAX_TOTAL_BYTES: usize = 16 << 20;
 
-/// The most bytes of answers that wait for room on one link. The sender of a further one is told that its outcome is unknown.
-const HELD_ANSWERS: usize = 64 << 20;
+/// The limit on answers queued for one link, in bytes. Further requests fail with an unknown effect.
+const MAX_QUEUED_ANSWER_BYTES: usize = 64 << 20;
 
-/// The most bytes that a message takes beside its value.
+/// An upper bound on a message's size without its value, in bytes.
 const OVERHEAD: usize = 128;
 
-/// See the [module](self).
+/// This node's mailboxes, and the messages that it is sending or forwarding.
 #[derive(Clone, Default)]
 pub(crate) struct Mailboxes {
-    /// Those of this node's sessions that have messages, or are asked for some.
+    /// The mailboxes that have messages or waiting receivers, by session number.
     open: Map<u64, Mailbox>,
-    /// How many bytes the messages in them take.
+    /// The total size of the messages in `open`.
     bytes: usize,
-    /// Messages whose senders wait to hear of them.
+    /// Messages whose outcome is pending, by sender.
     sent: Map<Origin, Sent>,
-    /// The senders, by the number that their messages were passed on or received with.
+    /// The keys of `sent`, by the number under which each message was forwarded or delivered.
     by_number: Map<u64, Origin>,
     pub(crate) pacing: Pacing,
 }
@@ -57,13 +56,13 @@ pub(crate) struct Outgoing {
 #[derive(Clone, Default)]
 struct Mailbox {
     messages: VecDeque<Received>,
-    /// Calls that wait for a message.
+    /// Calls waiting for a message, oldest first.
     receivers: VecDeque<Origin>,
 }
 
 #[derive(Clone)]
 struct Received {
-    /// A request's.
+    /// The number with which to answer, or `None` if no answer is expected.
     number: Option<u64>,
     from: SessionId,
     value: Value,
@@ -73,10 +72,10 @@ struct Received {
 struct Sent {
     mail: Mail,
     number: u64,
-    /// Where it was passed on to; none where it is in a mailbox here, or where nobody has a link to its node.
+    /// The link on which it was forwarded. `None` if it was delivered locally, or if there is currently no route.
     link: Option<LinkId>,
     tried: Vec<LinkId>,
-    /// The call that it was given to.
+    /// The local call that received it.
     receiver: Option<Origin>,
 }
 
@@ -91,11 +90,11 @@ fn failed(error: Error) -> Outcome {
 }
 
 fn unanswered() -> Outcome {
-    failed(Error::Refused { why: "the member has received this, and does not answer".into() })
+    failed(Error::Refused { why: "the member received the request but did not answer it".into() })
 }
 
 impl Mailboxes {
-    /// Validates a message, and delivers it here or passes it on.
+    /// Validates a message, then delivers it locally or forwards it.
     pub(crate) fn send(
         &mut self,
         cx: &mut Context,
@@ -105,7 +104,7 @@ impl Mailboxes {
         Outgoing { origin, mail, timeout }: Outgoing,
     ) {
         if self.sent.contains_key(&origin) {
-            return; // a repetition
+            return; // A duplicate.
         }
         let (size, limit) = (mail.value.cbor().len(), cx.settings.max_value);
         if records.has_ended(&mail.to.lease()) {
@@ -122,7 +121,7 @@ impl Mailboxes {
         }
         let is_own = mail.to.incarnation == cx.me.incarnation();
         self.sent.insert(origin, Sent { mail, number: 0, link: None, tried: Vec::new(), receiver: None });
-        if is_own { self.deliver(cx, sessions, origin) } else { self.pass_on(cx, peers, origin) }
+        if is_own { self.deliver(cx, sessions, origin) } else { self.forward(cx, peers, origin) }
     }
 
     /// Puts a message into the mailbox of a session of this node.
@@ -133,8 +132,8 @@ impl Mailboxes {
             return self.finish(cx, origin, failed(Error::LeaseEnded));
         }
         let mailbox = self.open.entry(to.n).or_default();
-        if mailbox.messages.len() >= MESSAGES || self.bytes >= BYTES {
-            return self.finish(cx, origin, failed(Error::Overloaded { limit: MESSAGES as u64 }));
+        if mailbox.messages.len() >= MAILBOX_CAPACITY || self.bytes >= MAX_TOTAL_BYTES {
+            return self.finish(cx, origin, failed(Error::Overloaded { limit: MAILBOX_CAPACITY as u64 }));
         }
         let number = asks.then(|| cx.next_query().number);
         let received = Received { number, from, value };
@@ -150,8 +149,8 @@ impl Mailboxes {
         self.hand_out(cx, to.n);
     }
 
-    /// Passes a message on to its node, or to a seat that may have a link there.
-    fn pass_on(&mut self, cx: &mut Context, peers: &Peers, origin: Origin) {
+    /// Forwards a message on the next untried link: to its node, or else to a seat that may be linked to that node.
+    fn forward(&mut self, cx: &mut Context, peers: &Peers, origin: Origin) {
         let Some(sent) = self.sent.get_mut(&origin) else { return };
         let direct = peers.link_of(sent.mail.to.incarnation);
         let seats = if sent.mail.relay { peers.electorate().claimant_links() } else { &[] };
@@ -162,13 +161,13 @@ impl Mailboxes {
                 sent.tried.push(link);
                 sent.number = cx.next_query().number;
                 self.by_number.insert(sent.number, origin);
-                // A seat that is asked by a node without one may ask the others in its turn.
+                // Only a seat that relays for an observer may relay through further seats.
                 let relay = direct != Some(link) && sent.mail.relay && cx.me.seat.is_none();
                 let op = Op::Send { mail: Mail { relay, ..sent.mail.clone() } };
                 let request = Message::Request { number: sent.number, op, patience: None };
                 self.pacing.send(cx, link, sent.mail.value.cbor().len() + OVERHEAD, request);
             }
-            // Its node may be on its way back, or the cluster on its way to agree that it is gone.
+            // Retry later: the node may reconnect, or the cluster may end the session.
             (None, Origin::Own(call)) => {
                 sent.tried.clear();
                 cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(call));
@@ -177,12 +176,12 @@ impl Mailboxes {
         }
     }
 
-    /// Nobody had a link to a message's node a while ago.
+    /// Retries a message for which there was no route.
     pub(crate) fn try_again(&mut self, cx: &mut Context, peers: &Peers, call: CallId) {
-        self.pass_on(cx, peers, Origin::Own(call));
+        self.forward(cx, peers, Origin::Own(call));
     }
 
-    /// Hears what came of a message that was passed on.
+    /// Handles the outcome of a forwarded message.
     pub(crate) fn handle_response(
         &mut self,
         cx: &mut Context,
@@ -198,13 +197,13 @@ impl Mailboxes {
         match outcome {
             Outcome::Unreachable {} => {
                 self.by_number.remove(&number);
-                self.pass_on(cx, peers, origin);
+                self.forward(cx, peers, origin);
             }
             outcome => self.finish(cx, origin, outcome.clone()),
         }
     }
 
-    /// Gives messages to those that wait for them.
+    /// Hands a mailbox's messages to its waiting receivers.
     fn hand_out(&mut self, cx: &mut Context, n: u64) {
         let Some(mailbox) = self.open.get_mut(&n) else { return };
         while !mailbox.receivers.is_empty()
@@ -226,7 +225,7 @@ impl Mailboxes {
         }
     }
 
-    /// This node waits for a message to one of its sessions.
+    /// Registers a call that waits for the next message to the local session `n`.
     pub(crate) fn receive(&mut self, cx: &mut Context, sessions: &Sessions, receiver: Origin, n: u64) {
         if !sessions.is_open(n) {
             return respond(cx, receiver, failed(Error::LeaseEnded));
@@ -235,7 +234,7 @@ impl Mailboxes {
         self.hand_out(cx, n);
     }
 
-    /// This node answers a request that it has received, or never will where there is no value.
+    /// Answers a received request, or declines to if `value` is `None`.
     pub(crate) fn answer(&mut self, cx: &mut Context, receiver: Origin, number: u64, value: Option<Value>) {
         let origin = self.by_number.get(&number).copied();
         if let Some(origin) =
@@ -247,14 +246,14 @@ impl Mailboxes {
         respond(cx, receiver, Outcome::Answered { value: None });
     }
 
-    /// A sender hears what came of its message.
+    /// Reports a message's outcome to its sender.
     fn finish(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
         if self.forget(cx, origin).is_none() {
             return;
         }
         match (origin, &outcome) {
             (Origin::Observer(link, _), Outcome::Answered { value: Some(_) })
-                if self.pacing.held(link) >= HELD_ANSWERS =>
+                if self.pacing.held(link) >= MAX_QUEUED_ANSWER_BYTES =>
             {
                 respond(cx, origin, failed(Error::Timeout { effect: Effect::Unknown }));
             }
@@ -278,12 +277,12 @@ impl Mailboxes {
         Some(sent)
     }
 
-    /// Nobody wants to hear of a message any more, or to receive one; true if it was a message.
+    /// Cancels a send or a receive. Returns whether it was a send.
     pub(crate) fn cancel(&mut self, cx: &mut Context, origin: Origin) -> bool {
         for mailbox in self.open.values_mut() {
             mailbox.receivers.retain(|receiver| *receiver != origin);
         }
-        // A call that is cancelled when it was given a request has not looked at that.
+        // A receiver that is cancelled after being handed a request has not read it, and will never answer.
         let unread =
             self.sent.iter().find(|(_, sent)| sent.receiver == Some(origin)).map(|(sender, _)| *sender);
         if let Some(sender) = unread {
@@ -294,23 +293,22 @@ impl Mailboxes {
             self.pacing.cancel(link, sent.number);
             cx.outbox.send(&[link], &Message::Cancel { number: sent.number });
         } else if let Some(mailbox) = self.open.get_mut(&sent.mail.to.n) {
-            // An answer would find nobody.
-            let is_it = |received: &Received| received.number == Some(sent.number);
-            let place = mailbox.messages.iter().position(is_it);
-            let received = place.and_then(|place| mailbox.messages.remove(place));
+            // Withdraw the request, because nobody waits for its answer.
+            let is_cancelled = |received: &Received| received.number == Some(sent.number);
+            let index = mailbox.messages.iter().position(is_cancelled);
+            let received = index.and_then(|index| mailbox.messages.remove(index));
             self.bytes -= received.map_or(0, |received| received.bytes());
         }
         true
     }
 
-    /// A sender has waited for long enough.
     pub(crate) fn time_out(&mut self, cx: &mut Context, origin: Origin) {
         if self.cancel(cx, origin) {
             respond(cx, origin, failed(Error::Timeout { effect: Effect::Unknown }));
         }
     }
 
-    /// A link is down: what was passed on there may have been taken.
+    /// Cancels the messages that came from a lost link, and fails those forwarded on it, which may have been delivered.
     pub(crate) fn link_lost(&mut self, cx: &mut Context, link: LinkId) {
         self.pacing.link_lost(link);
         let origins: Vec<Origin> = self.sent.keys().copied().gather();
@@ -323,7 +321,7 @@ impl Mailboxes {
         }
     }
 
-    /// Sessions of this node may have ended.
+    /// Closes the mailboxes of ended sessions, failing their receivers and unread requests.
     pub(crate) fn close_ended(&mut self, cx: &mut Context, sessions: &Sessions) {
         let ended: Vec<u64> = self.open.keys().filter(|n| !sessions.is_open(**n)).copied().gather();
         for mailbox in ended.into_iter().filter_map(|n| self.open.remove(&n)).gather() {
@@ -340,7 +338,7 @@ impl Mailboxes {
         }
     }
 
-    /// This node has stopped: its own calls fail.
+    /// Fails the pending sends of local callers when the node stops.
     pub(crate) fn fail_all(&mut self, cx: &mut Context, error: &Error) {
         let origins: Vec<Origin> = self.sent.keys().copied().gather();
         for origin in origins.into_iter().filter(|origin| matches!(origin, Origin::Own(_))) {

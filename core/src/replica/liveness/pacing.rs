@@ -1,7 +1,7 @@
 //! Flow control for messages between members and their answers.
 //!
-//! A full queue drops frames. Every other message is repeated then, but these are sent at most once. So they wait here until
-//! the peer has answered a ping, which shows that the earlier ones have left the queues.
+//! A full link queue drops frames. Other messages are retransmitted, but these are sent at most once. So they wait here
+//! until the peer has answered a ping, which shows that the earlier ones have left the queues.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::wire::Message;
 
-/// The most bytes on one link that are not known to have arrived: half of the link's queue.
-const IN_FLIGHT: usize = 8 << 20;
+/// The limit on unconfirmed bytes per link: half of the link's queue.
+const MAX_IN_FLIGHT: usize = 8 << 20;
 
 #[derive(Clone, Default)]
 pub(crate) struct Pacing(Map<LinkId, Window>);
@@ -22,18 +22,19 @@ pub(crate) struct Pacing(Map<LinkId, Window>);
 struct Window {
     /// Bytes that were sent and are not known to have arrived.
     in_flight: usize,
-    /// When the last of them were sent, in whole milliseconds like the number of a ping.
+    /// The time of the last send, in whole milliseconds like the number of a ping.
     sent: u64,
-    /// Messages that wait for room, in order, with their lengths.
+    /// Messages waiting for capacity, in order, with their sizes in bytes.
     held: VecDeque<(usize, Message)>,
 }
 
 impl Window {
-    /// Sends the messages for which there is room. Returns whether there were any.
+    /// Sends the queued messages that fit in the window. Returns whether it sent any.
     fn flush(&mut self, cx: &mut Context, link: LinkId) -> bool {
         let before = self.held.len();
-        while let Some((bytes, message)) =
-            self.held.pop_front_if(|(bytes, _)| self.in_flight == 0 || self.in_flight + *bytes <= IN_FLIGHT)
+        while let Some((bytes, message)) = self
+            .held
+            .pop_front_if(|(bytes, _)| self.in_flight == 0 || self.in_flight + *bytes <= MAX_IN_FLIGHT)
         {
             (self.in_flight, self.sent) = (self.in_flight + bytes, millis(cx.now));
             cx.outbox.send(&[link], &message);
@@ -49,7 +50,7 @@ impl Window {
 }
 
 impl Pacing {
-    /// Sends a message of about `bytes`, now or when the link has room.
+    /// Sends a message of about `bytes`, or queues it until the window has capacity.
     pub(crate) fn send(&mut self, cx: &mut Context, link: LinkId, bytes: usize, message: Message) {
         let window = self.0.entry(link).or_default();
         window.held.push_back((bytes, message));
@@ -59,7 +60,7 @@ impl Pacing {
         }
     }
 
-    /// The peer has answered a ping.
+    /// Reopens the window if the pong confirms the last send.
     pub(crate) fn handle_pong(&mut self, cx: &mut Context, link: LinkId) {
         let Some(window) = self.0.get_mut(&link) else { return };
         if cx.outbox.has_arrived(link, Duration::from_millis(window.sent)) {
@@ -75,7 +76,7 @@ impl Pacing {
         self.0.iter().for_each(|(link, window)| window.ping_if_blocked(cx, *link));
     }
 
-    /// Bytes that wait for room on a link.
+    /// The number of bytes queued for a link.
     pub(crate) fn held(&self, link: LinkId) -> usize {
         self.0.get(&link).map_or(0, |window| window.held.iter().map(|(bytes, _)| bytes).sum())
     }

@@ -1,10 +1,9 @@
-//! A node's own sessions: opened, kept alive, suspended, closed (`docs/internals/protocol.md#leases`).
+//! This node's sessions and their heartbeats (`docs/internals/protocol.md#leases`).
 //!
-//! While any session is open the node sends a heartbeat to all seats, several times in the time that a session may go
-//! unanswered, and counts which seats have acknowledged it. A session is *suspended* while no heartbeat that was sent
-//! within that time has been acknowledged by a quorum: from then on the seats may come to agree that it is over, and not
-//! before. So a holder that stops at that moment has stopped before any other node can start, as long as clocks run at
-//! about one rate.
+//! While any session is open, the node sends heartbeats to all seats, several per `suspend_after`, and counts the
+//! acknowledgements. Its sessions are *suspended* unless a quorum has acknowledged a heartbeat sent within the last
+//! `suspend_after`. The seats cannot agree to end a session before that point. So a holder that stops on suspension
+//! stops before another node can take over, provided that clocks run at about the same rate.
 //!
 //! A steady clock may stop while the machine sleeps, so the age of a heartbeat is measured on the wall clock too, and
 //! the greater age counts.
@@ -19,30 +18,31 @@ use crate::timer::Moment;
 use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
 use crate::wire::{Message, Terms};
 
-/// How many heartbeats there are in the time after which a session is suspended.
-const HEARTBEATS: u32 = 3;
+/// The number of heartbeats per `suspend_after`.
+const HEARTBEATS_PER_TIMEOUT: u32 = 3;
 
-/// There is one at least so often. Where that time is long, as among tabs, an owner may so be busy for almost all of it.
-const OFTEN: Duration = Duration::from_secs(5);
+/// Caps the heartbeat interval. If `suspend_after` is long, as among tabs, an owner can then be busy for almost all of
+/// it without being suspended.
+const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Only where a rule is taken out: how long heartbeats are kept whose acknowledgements come too late to count.
-const REMEMBERED: Duration = Duration::from_secs(5);
+/// For mutation tests only: how much longer than `suspend_after` heartbeats are kept.
+const LATE_ACK_RETENTION: Duration = Duration::from_secs(5);
 
-/// See the [module](self).
+/// This node's sessions. They share one heartbeat, so they are suspended together.
 #[derive(Clone)]
 pub(crate) struct Sessions {
     open: Map<u64, Open>,
-    /// The sessions that calls have opened.
+    /// Session numbers, by the call that opened them.
     by_call: Map<CallId, u64>,
-    /// Those whose calls wait for a quorum to have heard of this node.
+    /// Sessions whose opening call waits for a quorum to acknowledge a heartbeat.
     opening: Set<u64>,
-    /// Those whose owners are to be told of a change.
+    /// Sessions whose state may have changed since it was last published.
     changed: Set<u64>,
     next: u64,
     /// The number of the last heartbeat.
     number: u64,
     heartbeats: Vec<(u64, Heartbeat)>,
-    /// When the last heartbeat was sent that a quorum has acknowledged.
+    /// The send time of the latest heartbeat that a quorum has acknowledged.
     acknowledged: Option<Moment>,
     suspend_after: Duration,
     suspended: bool,
@@ -59,8 +59,8 @@ struct Open {
 #[derive(Clone)]
 struct Heartbeat {
     sent: Moment,
-    /// Those that have acknowledged it, in the latest epoch that any of them votes in: a quorum is one of seats under one
-    /// roster.
+    /// The seats that acknowledged it in `epoch`, the latest epoch that any of them reported. Seats of different
+    /// rosters do not form a quorum.
     seats: Seats,
     epoch: Epoch,
 }
@@ -82,7 +82,7 @@ impl Sessions {
         }
     }
 
-    /// Opens a session; the call is answered once a quorum of seats has heard of this node.
+    /// Opens a session. The call is answered once a quorum has acknowledged a heartbeat.
     pub(crate) fn open(
         &mut self,
         cx: &mut Context,
@@ -109,36 +109,35 @@ impl Sessions {
         self.by_call.insert(call, n);
         self.opening.insert(n);
         if first {
-            self.begin(cx, electorate);
+            self.start_heartbeats(cx, electorate);
         }
         self.answer_openers(cx);
     }
 
-    /// There are sessions again. What a quorum has heard lately counts for them, too, unless the next heartbeat is overdue: the
-    /// sessions could be suspended before that is answered.
-    fn begin(&mut self, cx: &mut Context, electorate: &Electorate) {
-        let due = self.acknowledged.map(|sent| sent.after(self.every()));
+    /// Starts heartbeats for the first open session. An earlier acknowledgement still counts, unless the next heartbeat
+    /// is overdue: the session could then be suspended before that heartbeat is acknowledged.
+    fn start_heartbeats(&mut self, cx: &mut Context, electorate: &Electorate) {
+        let due = self.acknowledged.map(|sent| sent.after(self.heartbeat_interval()));
         if let Some(due) = due.filter(|due| moment(cx).is_before(*due)) {
             cx.timers.set(due.steady, Timer::Heartbeat);
-            return self.plan_suspension(cx);
+            return self.schedule_suspension(cx);
         }
         (self.acknowledged, self.suspended) = (None, true);
         self.heartbeats.clear();
         self.send_heartbeat(cx, electorate);
     }
 
-    /// The time from one heartbeat to the next.
-    fn every(&self) -> Duration {
-        (self.suspend_after / HEARTBEATS).min(OFTEN)
+    fn heartbeat_interval(&self) -> Duration {
+        (self.suspend_after / HEARTBEATS_PER_TIMEOUT).min(MAX_HEARTBEAT_INTERVAL)
     }
 
-    fn plan_suspension(&self, cx: &mut Context) {
+    fn schedule_suspension(&self, cx: &mut Context) {
         if let Some(until) = self.answered_until().filter(|_| !self.open.is_empty()) {
             cx.timers.set(until, Timer::Suspend);
         }
     }
 
-    /// Openings that waited for a quorum to hear of this node are answered, unless the sessions are suspended.
+    /// Answers the pending opening calls, unless the sessions are suspended.
     fn answer_openers(&mut self, cx: &mut Context) {
         if self.suspended {
             return;
@@ -147,7 +146,7 @@ impl Sessions {
         let calls: Vec<(u64, CallId)> =
             opening.iter().filter_map(|n| Some((*n, self.open.get(n)?.call))).gather();
         self.changed.extend(opening);
-        // The state comes first, so that nobody takes it for what it is not.
+        // Publish the state first, so that an owner never sees a session without its actual state.
         self.publish(cx);
         let incarnation = cx.me.incarnation();
         for (n, call) in calls {
@@ -158,7 +157,7 @@ impl Sessions {
         }
     }
 
-    /// Whatever is held by virtue of a session of this node is lost: the node has stopped.
+    /// Notifies the owners that all sessions have ended, because the node has stopped.
     pub(crate) fn end_all(&mut self, cx: &mut Context) {
         for (n, open) in &mut self.open {
             open.ended = true;
@@ -175,7 +174,7 @@ impl Sessions {
         self.open.get(&n).is_some_and(|open| !open.ended)
     }
 
-    /// A session is of no use any more: its end is decided, whatever becomes of its node.
+    /// Closes a session. The event has its end proposed, so it ends even though this node stays alive.
     pub(crate) fn close(&mut self, cx: &mut Context, n: u64) {
         if let Some(open) = self.open.remove(&n) {
             self.by_call.remove(&open.call);
@@ -191,7 +190,7 @@ impl Sessions {
         }
     }
 
-    /// The opening of a session has run out of time.
+    /// Fails the opening call of session `n`, if it is still pending.
     pub(crate) fn time_out(&mut self, cx: &mut Context, electorate: &Electorate, n: u64) {
         if !self.opening.remove(&n) {
             return;
@@ -203,26 +202,26 @@ impl Sessions {
         self.close(cx, n);
     }
 
-    /// The opening of a session is not wanted any more.
+    /// Closes the session of a cancelled opening call.
     pub(crate) fn cancel(&mut self, cx: &mut Context, call: CallId) {
         if let Some(n) = self.by_call.get(&call) {
             self.close(cx, *n);
         }
     }
 
-    /// Tells all seats that this node's sessions live.
     fn send_heartbeat(&mut self, cx: &mut Context, electorate: &Electorate) {
         self.number += 1;
         let number = self.number;
         let oldest = cx.now.saturating_sub(self.suspend_after);
         let kept = match cx.rules.heartbeats_from_sending() {
             true => oldest,
-            false => oldest.saturating_sub(REMEMBERED),
+            false => oldest.saturating_sub(LATE_ACK_RETENTION),
         };
         self.heartbeats.retain(|(_, heartbeat)| heartbeat.sent.steady >= kept);
         self.heartbeats
             .push((number, Heartbeat { sent: moment(cx), seats: Seats::default(), epoch: Epoch(0) }));
-        // Seats without a link, or with one that is dead and does not say so, are told by the others.
+        // Request relaying to seats that have no link, or that missed the previous heartbeat: their link may be dead
+        // without having closed.
         let before =
             self.heartbeats.iter().find(|(of, _)| *of == number - 1).map(|(_, heartbeat)| heartbeat.seats);
         let silent = |seat: &Seat| {
@@ -234,29 +233,31 @@ impl Sessions {
         if let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) {
             cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
         }
-        // A node that waits to be heard of does not leave it at that: there may have been no seat that could reply.
-        let every = if self.suspended { self.every().min(cx.settings.heartbeat) } else { self.every() };
-        cx.timers.set(cx.after(every), Timer::Heartbeat);
+        // Retry sooner while suspended, because there may have been no seat that could reply.
+        let interval = if self.suspended {
+            self.heartbeat_interval().min(cx.settings.heartbeat)
+        } else {
+            self.heartbeat_interval()
+        };
+        cx.timers.set(cx.after(interval), Timer::Heartbeat);
     }
 
-    /// The next heartbeat is due.
     pub(crate) fn heartbeat_due(&mut self, cx: &mut Context, electorate: &Electorate) {
         if !self.open.is_empty() {
             self.send_heartbeat(cx, electorate);
         }
     }
 
-    /// A seat has come: it hears at once of a node that waits to be heard of.
+    /// Sends a heartbeat at once if the sessions are suspended, because the new seat may complete a quorum.
     pub(crate) fn seat_linked(&mut self, cx: &mut Context, electorate: &Electorate) {
         if !self.open.is_empty() && self.suspended {
             self.send_heartbeat(cx, electorate);
         }
     }
 
-    /// A seat acknowledges a heartbeat.
     pub(crate) fn handle_ack(&mut self, cx: &mut Context, number: u64, seat: Seat, terms: Terms) {
         let Terms { epoch, quorum, suspend_after } = terms;
-        // A seat that ends sessions sooner than this node thinks has to be heeded.
+        // Adopt a seat's shorter timeout, or it could end a session that is not yet suspended here.
         let theirs = Duration::from_millis(suspend_after.max(10));
         self.suspend_after = self.suspend_after.min(theirs);
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else { return };
@@ -278,10 +279,10 @@ impl Sessions {
             self.set_suspended(false);
             self.answer_openers(cx);
         }
-        self.plan_suspension(cx);
+        self.schedule_suspension(cx);
     }
 
-    /// Until when the sessions are not suspended, if nothing more is heard: a quorum has acknowledged a heartbeat lately.
+    /// The steady time at which the sessions become suspended, unless a quorum acknowledges a later heartbeat.
     pub(crate) fn answered_until(&self) -> Option<Duration> {
         self.deadline().map(|deadline| deadline.steady)
     }
@@ -294,7 +295,7 @@ impl Sessions {
         self.deadline().is_some_and(|deadline| moment(cx).is_before(deadline))
     }
 
-    /// Suspends the sessions, if it is time to. Comes before all else that a node does at a moment.
+    /// Suspends the sessions if their deadline has passed. Must run before anything else at a new time.
     pub(crate) fn check_suspension(&mut self, cx: &mut Context) {
         if !self.suspended && !self.is_answered(cx) {
             self.set_suspended(true);
@@ -305,7 +306,6 @@ impl Sessions {
         }
     }
 
-    /// All sessions are suspended, or none is any more.
     fn set_suspended(&mut self, suspended: bool) {
         if self.suspended != suspended {
             self.suspended = suspended;
@@ -313,7 +313,7 @@ impl Sessions {
         }
     }
 
-    /// Leases have ended: they may be sessions of this node.
+    /// Marks the open sessions whose end has been learned.
     pub(crate) fn check_ends(&mut self, cx: &Context, records: &Records) {
         let incarnation = cx.me.incarnation();
         let has_ended = |n: &u64| records.has_ended(&SessionId { incarnation, n: *n }.lease());
@@ -321,7 +321,6 @@ impl Sessions {
         ended.into_iter().for_each(|n| self.record_end(n));
     }
 
-    /// A session of this node has ended.
     pub(crate) fn record_end(&mut self, n: u64) {
         if let Some(open) = self.open.get_mut(&n) {
             open.ended = true;
@@ -329,11 +328,11 @@ impl Sessions {
         }
     }
 
-    /// Tells the owners of sessions of changes of their states.
+    /// Notifies owners of state changes, and removes the sessions that have ended.
     pub(crate) fn publish(&mut self, cx: &mut Context) {
         let (suspended, suspensions) = (self.suspended, self.suspensions);
         for n in std::mem::take(&mut self.changed) {
-            // A session that is not open yet has no owner who could be told.
+            // A session that is still opening has no owner to notify.
             let Some(open) = self.open.get_mut(&n).filter(|_| !self.opening.contains(&n)) else { continue };
             let state = SessionState { suspended, suspensions, ended: open.ended };
             if open.published != Some(state) {
@@ -347,7 +346,7 @@ impl Sessions {
         }
     }
 
-    /// What handles need in order to tell from the clock whether this node's sessions are suspended.
+    /// The state from which a handle can detect suspension using only its clock.
     pub(crate) fn liveness(&self) -> Liveness {
         Liveness { deadline: self.deadline().filter(|_| !self.suspended), suspensions: self.suspensions }
     }
@@ -382,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_is_open_once_a_quorum_has_heard_and_suspended_from_the_time_of_sending() {
+    fn session_opens_on_quorum_and_suspension_counts_from_send_time() {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
         let registers = Registers::new("test".into(), 3);
         let mut sessions = Sessions::new(cx.settings.suspend_after);
@@ -402,7 +401,7 @@ mod tests {
         assert!(matches!(states(&mut cx)[..], [SessionState { suspended: true, suspensions: 1, .. }]));
     }
 
-    /// Whether a session is open once the seats 2 and 3 have answered on these terms.
+    /// Whether a session opens after seats 2 and 3 acknowledge with these terms.
     fn opens(rules: Rules, terms: [Terms; 2]) -> bool {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
         cx.rules = rules;
@@ -416,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_is_one_of_seats_under_one_roster() {
+    fn acks_from_different_epochs_form_no_quorum() {
         let two_epochs = [of_three(0), of_three(1)];
         assert!(!opens(Rules::default(), two_epochs));
         #[cfg(feature = "broken-rules")]
@@ -424,14 +423,14 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_is_what_the_seats_take_for_one() {
+    fn quorum_size_comes_from_the_acks() {
         assert!(opens(Rules::default(), [of_three(1); 2]));
-        // They vote in a cluster of five, of which this node has not heard.
+        // The cluster has grown to five seats, which this node does not know yet.
         assert!(!opens(Rules::default(), [Terms { quorum: 3, ..of_three(1) }; 2]));
     }
 
     #[test]
-    fn the_next_session_need_not_wait_where_a_quorum_has_heard_lately() {
+    fn session_opens_at_once_after_a_recent_ack() {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
         let registers = Registers::new("test".into(), 3);
         let mut sessions = Sessions::new(cx.settings.suspend_after);
@@ -451,7 +450,7 @@ mod tests {
         assert_eq!(open(&mut sessions, &mut cx, 3), (false, 2), "that was too long ago");
     }
 
-    /// As among tabs, where a page that computes, or shows a dialog, does nothing else for a while.
+    /// A tab sends no heartbeats while its page computes or shows a dialog.
     #[test]
     fn an_owner_may_be_busy_for_a_minute_at_any_time() {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());

@@ -1,7 +1,7 @@
-//! An attempt: what is done for a key until every pending request for it has its answer.
+//! An attempt: the work on one key until all its pending requests are answered.
 //!
-//! There is one attempt a key at a time, which all requests for that key join. It queries the acceptors, proposes,
-//! forwards to the home seat, or waits.
+//! A key has at most one attempt, which all its requests join. The attempt reads from the acceptors, proposes, forwards
+//! to the home seat, or waits.
 
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
@@ -14,28 +14,28 @@ use crate::transport::LinkId;
 use crate::types::{Entry, Generation, KeyId, Lease, Register, RequestId, Round, Value};
 use crate::wire::{Message, Turn};
 
-/// What a request wants of a key.
+/// The operation that a request performs on a key.
 #[derive(Clone, Debug, Hash)]
 pub(crate) enum Goal {
-    /// To put an entry.
+    /// Put an entry.
     Put {
         entry: Entry,
-        /// The one generation to put it in. Requests of the own handle, and those that wait, put in whichever is newest.
+        /// The only generation in which to put it. `None` for local and waiting requests, which use the newest.
         within: Option<Generation>,
-        /// Whether not to be answered with another's entry, but to wait until that has ended.
+        /// If set, the request waits for another entry to end instead of returning that entry.
         turn: Option<Turn>,
     },
-    /// To end a latch, by putting this into its end register.
+    /// End a latch by putting this entry into its end register.
     End(Entry),
-    /// To know what is there.
+    /// Read the current entry.
     Get,
-    /// To have it decided what was begun in this generation.
+    /// Drive a proposal that was started in this generation to a decision.
     Finish(Generation),
 }
 
 impl Goal {
-    /// Whether both ask for the same thing in the same generation.
-    fn is(&self, other: &Self) -> bool {
+    /// Whether both are the same operation in the same generation.
+    fn is_same_as(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Put { entry, within, .. }, Self::Put { entry: theirs, within: their_generation, .. }) => {
                 (entry.request, within) == (theirs.request, their_generation)
@@ -52,12 +52,12 @@ impl Goal {
 pub(crate) struct Pending {
     pub(crate) origin: Origin,
     pub(crate) goal: Goal,
-    /// The number of the last query that was sent before the request came: replies to it are too old for it.
+    /// The number of the last query sent before the request arrived. Replies up to that query are too old to answer it.
     pub(super) joined: u64,
 }
 
 impl Pending {
-    /// What it wants to put.
+    /// The entry that it puts, if any.
     pub(crate) fn entry(&self) -> Option<&Entry> {
         match &self.goal {
             Goal::Put { entry, .. } | Goal::End(entry) => Some(entry),
@@ -65,12 +65,12 @@ impl Pending {
         }
     }
 
-    /// Whether it wants nothing else than to have this put.
+    /// Whether it puts this value, or puts nothing.
     pub(crate) fn wants(&self, value: &Value) -> bool {
         self.entry().is_none_or(|entry| entry.value == *value)
     }
 
-    /// What it wants to put in this generation.
+    /// The entry that it may propose in this generation.
     pub(super) fn candidate(&self, generation: Generation) -> Option<&Entry> {
         match &self.goal {
             Goal::Put { entry, within, .. } => {
@@ -81,12 +81,12 @@ impl Pending {
         }
     }
 
-    /// Whether it waits for the end of another's entry.
+    /// Whether it waits for another entry to end.
     pub(super) fn waits(&self) -> bool {
         matches!(self.goal, Goal::Put { turn: Some(_), .. })
     }
 
-    /// Whether it goes before those that have come earlier.
+    /// Whether it takes priority over earlier requests.
     fn goes_first(&self) -> bool {
         matches!(self.goal, Goal::Put { turn: Some(Turn::First), .. })
     }
@@ -95,42 +95,43 @@ impl Pending {
         matches!(self.goal, Goal::Finish(_))
     }
 
-    /// Whether this is the cluster's own request, and the cluster has the same one pending. A client's request cannot stand
-    /// in for it, because that may time out or be cancelled.
+    /// Whether this is the cluster's own request, and the cluster has the same one pending. A client's request cannot
+    /// stand in for it, because that may time out or be cancelled.
     pub(super) fn repeats(&self, rules: Rules, others: &[Self]) -> bool {
         let stays = |other: &&Self| other.origin == Origin::Cluster || !rules.own_ends_are_separate();
-        self.origin == Origin::Cluster && others.iter().filter(stays).any(|other| self.goal.is(&other.goal))
+        self.origin == Origin::Cluster
+            && others.iter().filter(stays).any(|other| self.goal.is_same_as(&other.goal))
     }
 }
 
-/// See the [module](self).
+/// The state of one key's attempt.
 #[derive(Clone)]
 pub(crate) struct Attempt {
     pub(crate) generation: Generation,
     pub(super) stage: Stage,
-    /// The number of the query whose replies it waits for: a read, or a ballot.
+    /// The number of the current query, which is a read or a ballot.
     pub(super) query: u64,
-    /// When it began with that, or asked the last time.
+    /// When the current stage started, or its query was last resent.
     pub(super) since: Duration,
-    /// When it is tried again.
+    /// When its timer fires.
     pub(crate) due: Option<Duration>,
     /// Its index in the list of keys that have an attempt.
     pub(super) position: usize,
     pub(crate) pending: Vec<Pending>,
-    /// Puts that wait in turn behind one that is pending. Nobody is asked about them, so that however many wait for a lock,
-    /// one more costs no more.
+    /// Puts queued behind a pending one. Queries do not name their leases, so the cost of one more waiter does not
+    /// depend on the length of the queue.
     pub(super) queued: Vec<Pending>,
-    /// How often a try came to nothing.
+    /// The number of tries that timed out or were outbid. It lengthens timeouts and backoff.
     pub(super) tries: u32,
-    /// The highest round that acceptors promised against this attempt.
+    /// The highest promised round reported in a rejection.
     pub(super) seen: Round,
-    /// Whether the home seat was asked and did not come back in time.
+    /// Whether the put has been forwarded to the home seat. If that times out, this seat proposes it itself.
     pub(super) forwarded: bool,
-    /// How many reads were unsure.
+    /// The number of inconclusive reads. From two on, the attempt runs a ballot instead.
     pub(super) unsure: u32,
     /// The request whose entry was in force when a quorum accepted it.
     pub(super) won_in_force: Option<RequestId>,
-    /// The number of the last query by which a quorum said that the entry is in force.
+    /// The number of the last query in which a quorum confirmed that the entry is in force, or 0.
     pub(super) in_force: u64,
     /// The end registers that the attempt waits for.
     pub(super) ends: Vec<Slot>,
@@ -139,15 +140,15 @@ pub(crate) struct Attempt {
 /// What an attempt is doing.
 #[derive(Clone, Hash)]
 pub(super) enum Stage {
-    /// Nothing: the next try comes as soon as there is a quorum.
+    /// The next try starts as soon as there is a quorum.
     Idle,
     /// It was outbid, and backs off for a random time.
     BackingOff,
-    /// The key's home seat was asked to propose an entry, whose value is so long.
+    /// A put was forwarded to the key's home seat. `length` is the size of its value in bytes.
     Forwarded { home: LinkId, length: usize },
-    /// A quorum is asked what it has accepted.
+    /// Reading what a quorum has accepted.
     Reading { reader: Reader, asked: Vec<Lease> },
-    /// A ballot is under way.
+    /// A ballot is in progress.
     Proposing { proposer: Proposer, asked: Vec<Lease> },
     /// The end of some lease is being decided.
     Ending,
@@ -156,7 +157,7 @@ pub(super) enum Stage {
 }
 
 impl Hash for Attempt {
-    /// For the model check. The ends that it waits for are hashed with their keys, as dependents.
+    /// For the model checker. The awaited end registers are hashed with their keys, as dependents.
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         let Self {
             generation,
@@ -170,9 +171,9 @@ impl Hash for Attempt {
             unsure,
             won_in_force,
             in_force,
-            // How much time is left is hashed with the replica's clock.
+            // The remaining time is hashed separately, relative to the replica's clock.
             due: _,
-            // Only long messages make a difference by that, and a model has none.
+            // It matters only for large messages, which models do not have.
             since: _,
             position: _,
             ends: _,
@@ -203,7 +204,7 @@ impl Attempt {
         }
     }
 
-    /// Goes on in a newer generation.
+    /// Restarts the attempt in a newer generation.
     pub(super) fn move_to(&mut self, generation: Generation) {
         debug_assert!(generation >= self.generation, "an attempt never returns to an earlier generation");
         self.generation = generation;
@@ -214,23 +215,23 @@ impl Attempt {
         self.in_force = 0;
     }
 
-    /// All that are pending wait for the end of the entry in force: the first goes on waiting, and the others queue behind.
+    /// Moves all pending puts but the first to the queue. All must be waiting for the current entry to end.
     pub(super) fn queue(&mut self) {
         debug_assert!(self.pending.iter().all(Pending::waits), "only puts that wait their turn are queued");
         let others: Vec<Pending> = self.pending.drain(1..).gather();
         for pending in others {
-            let place = if pending.goes_first() { self.first() } else { self.queued.len() };
-            self.queued.insert(place, pending);
+            let index = if pending.goes_first() { self.priority_end() } else { self.queued.len() };
+            self.queued.insert(index, pending);
         }
     }
 
-    /// The place in the queue behind those that go first.
-    fn first(&self) -> usize {
+    /// The index in the queue after the last put that has priority.
+    fn priority_end(&self) -> usize {
         self.queued.iter().take_while(|pending| pending.goes_first()).count()
     }
 
-    /// Takes the next in turn out of the queue, if it comes before all that are pending. So whoever has held a lock and wants it
-    /// again comes last.
+    /// Makes the head of the queue pending, if it precedes all pending requests. A holder that requests a lock again
+    /// therefore goes last.
     pub(super) fn take_next(&mut self) {
         let is_next = |next: &Pending| match self.pending.first() {
             Some(first) => !first.goes_first() && (next.goes_first() || next.joined < first.joined),
@@ -243,26 +244,26 @@ impl Attempt {
         if self.pending.is_empty() {
             self.stage = Stage::Idle;
         } else if next.goes_first() && self.pending[0].waits() {
-            // The one that was the next makes way for it, and keeps its turn.
-            let place = self.first();
-            self.queued.insert(place, self.pending.remove(0));
+            // The displaced put returns to the queue, ahead of all others without priority.
+            let index = self.priority_end();
+            self.queued.insert(index, self.pending.remove(0));
         }
         self.pending.insert(0, next);
     }
 
-    /// Takes those out of the queue for whom something has changed.
+    /// Makes the queued puts whose entries match `is_concerned` pending.
     pub(super) fn take_queued(&mut self, is_concerned: impl Fn(&Entry) -> bool) {
         let concerned = |pending: &mut Pending| pending.entry().is_some_and(&is_concerned);
         self.pending.extend(self.queued.extract_if(.., concerned));
     }
 
-    /// Whether it has told the acceptors what it proposes.
+    /// Whether its ballot has reached phase 2.
     pub(crate) fn has_proposed(&self) -> bool {
         matches!(&self.stage, Stage::Proposing { proposer, .. } if proposer.proposed().is_some())
     }
 
-    /// Has another entry proposed from the next ballot on. A ballot in phase 1 is given up for that. One in phase 2 has
-    /// told the acceptors what it proposes, and a ballot proposes one thing only.
+    /// Replaces the entry of all pending puts. A ballot in phase 1 is abandoned. One in phase 2 continues, because a
+    /// ballot must propose only one entry.
     pub(crate) fn propose_instead(&mut self, other: &Entry) {
         for pending in &mut self.pending {
             if let Goal::Put { entry, .. } = &mut pending.goal {
@@ -312,12 +313,13 @@ impl Attempt {
         entries.flat_map(|entry| entry.leases.iter().cloned()).collect()
     }
 
-    /// The leases that the current query names: those of `entry`, and those of pending puts until there are `limit`. The
-    /// replies say nothing about a put that is left out, so it waits for the next query.
+    /// The leases that the current query names: those of `entry`, and those of pending puts until there are `limit`.
+    /// The replies say nothing about a put that is left out, so it waits for the next query.
     pub(super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
         let mut leases: Set<Lease> =
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
-        // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve others.
+        // Puts that an earlier query has told to wait need no answer from this one. They go last, or they would starve
+        // others.
         let in_force = if entry.is_some_and(|entry| !entry.is_permanent()) { self.in_force } else { 0 };
         for is_waiting in [false, true] {
             for pending in &mut self.pending {
@@ -336,7 +338,7 @@ impl Attempt {
     }
 }
 
-/// Keeps those requests for which `keep` says so. The code is there once for all who ask.
+/// `Vec::retain` behind `dyn`, so that all callers share one copy of the code.
 pub(crate) fn retain(pending: &mut Vec<Pending>, keep: &mut dyn FnMut(&Pending) -> bool) {
     pending.retain(keep);
 }

@@ -1,4 +1,4 @@
-//! Which deadlines are over: those that the clocks of a quorum are past, so that no clock decides alone.
+//! Expiry of deadlines. A deadline expires once a quorum's clocks have passed it, so no single clock decides.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::replica::runtime::Context;
 use crate::types::{Seat, Seats};
 use crate::wire::Message;
 
-/// The clocks of some seats, as they replied to one query.
+/// The latest clock query, with the times reported so far.
 #[derive(Clone, Default)]
 pub(super) struct Clocks(Option<Query>);
 
@@ -22,7 +22,7 @@ struct Query {
 }
 
 impl Clocks {
-    /// Asks all seats for the time, if by this seat's own clock a deadline has passed.
+    /// Queries the seats' clocks if a deadline has passed on the local clock.
     pub(super) fn check(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
         let unix_ms = cx.unix_ms();
         if registers.table.leases.next_deadline().is_none_or(|next| next > unix_ms) {
@@ -58,7 +58,7 @@ impl Clocks {
         }
     }
 
-    /// Has the end of every deadline decided that a quorum's clocks are past.
+    /// Proposes the end of every deadline that a quorum's clocks have passed.
     fn end_deadlines(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
         let needed = if cx.rules.suspicion_of_quorum() { electorate.quorum() } else { 1 };
         let Some(asked) = &self.0 else { return };

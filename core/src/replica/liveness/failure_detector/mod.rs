@@ -1,10 +1,10 @@
-//! The failure detector: how sessions of nodes that are gone come to end, and deadlines
+//! The failure detector, which ends the sessions of failed nodes and expired deadlines
 //! (`docs/internals/protocol.md#leases`).
 //!
-//! A seat that suspects a node to whose session a key is bound asks the other seats whether they suspect it as well. When
-//! a quorum, itself included, suspects the node in reply to one query within a short time, the session's end is proposed
-//! in its end register, and from there on it is plain Paxos. The seat asks again until the session has ended or the node
-//! is back, so no end gets lost; and one bad link or one isolated seat ends nothing.
+//! A seat that suspects the owner of a session with attached keys queries the other seats. If a quorum, including
+//! itself, confirms the suspicion in timely replies to one query, the seat proposes the session's end in its end
+//! register, and ordinary Paxos decides it. The query is repeated until the session has ended or the node is back, so
+//! no end is lost. One bad link or one isolated seat cannot end a session.
 
 mod clocks;
 mod incarnations;
@@ -26,31 +26,31 @@ use crate::wire::{Message, Terms};
 use clocks::Clocks;
 use incarnations::Incarnations;
 
-/// See the [module](self).
+/// One seat's suspicions, and its queries to confirm them.
 #[derive(Clone, Default)]
 pub(crate) struct FailureDetector {
     incarnations: Incarnations,
     queries: Map<Incarnation, SuspicionQuery>,
     by_number: Map<u64, Incarnation>,
     clocks: Clocks,
-    /// Only where a rule is taken out: nodes whose sessions nobody ends.
+    /// For mutation tests only: incarnations whose sessions are never ended.
     overlooked: Set<Incarnation>,
 }
 
-/// A query about one node, and which seats suspect it.
+/// A query about one incarnation, with the seats that have confirmed the suspicion.
 #[derive(Clone)]
 struct SuspicionQuery {
     number: u64,
     at: Duration,
-    /// What was bound to the node when the query was sent: its owner was suspended by that time. What it opens later,
-    /// when it is back, is another matter.
+    /// The sessions known when the query was sent, by which time their owner was suspended. Sessions that it opens
+    /// after returning must not be ended.
     leases: Vec<Lease>,
-    /// Until when each reply counts: for longer than that the owner may have been back.
+    /// Each reply with its expiry time, after which the owner may have recovered.
     replies: Vec<(Seat, Duration)>,
 }
 
 impl FailureDetector {
-    /// From now on this seat counts how long others are silent.
+    /// Discards the silence measured so far.
     pub(crate) fn restart_grace(&mut self, cx: &Context) {
         self.incarnations.restart_grace(cx);
     }
@@ -64,26 +64,25 @@ impl FailureDetector {
         self.incarnations.set_quorum(has_quorum);
     }
 
-    /// The roster has changed: replies to what was asked before count for nothing.
+    /// Drops all queries, because replies under the previous roster must not count.
     pub(crate) fn start_epoch(&mut self) {
         self.queries = Map::new();
         self.by_number = Map::new();
         self.clocks = Clocks::default();
     }
 
-    /// A link to a node is up.
+    /// Records a new link, and reports the node's earlier incarnations as having left.
     pub(crate) fn linked(&mut self, cx: &mut Context, incarnation: Incarnation) {
         for earlier in self.incarnations.linked(cx, incarnation) {
             cx.emit(Event::Left(earlier));
         }
     }
 
-    /// A link to a node is down.
     pub(crate) fn unlinked(&mut self, cx: &Context, incarnation: Incarnation) {
         self.incarnations.unlinked(cx, incarnation);
     }
 
-    /// A node has left, for certain.
+    /// Records that an incarnation has certainly stopped, and starts ending its sessions.
     pub(crate) fn record_left(
         &mut self,
         cx: &mut Context,
@@ -98,7 +97,7 @@ impl FailureDetector {
         }
     }
 
-    /// Checks whether a key is bound here to a node that is suspected, or to a moment that has passed.
+    /// The periodic check for sessions of suspected nodes and for expired deadlines.
     pub(crate) fn check_all(
         &mut self,
         cx: &mut Context,
@@ -113,12 +112,12 @@ impl FailureDetector {
         self.incarnations.forget(cx, |incarnation| registers.table.leases.is_owner(incarnation));
         let mut owners: Set<Incarnation> = registers.table.leases.owners().copied().collect();
         owners.extend(watches.monitored_incarnations());
-        // A node that is back is suspected anew next time. And if no key is bound to it any more, another seat's query was
-        // answered first, and this one may never be.
-        let over = |of: &&Incarnation| !owners.contains(of) || !self.incarnations.suspects(cx, of);
-        let over: Vec<Incarnation> = self.queries.keys().filter(over).copied().gather();
+        // Drop obsolete queries. A node that is back must be suspected from scratch. If it has no attached keys left,
+        // another seat's query succeeded first, and this one may never be answered.
+        let is_obsolete = |of: &&Incarnation| !owners.contains(of) || !self.incarnations.suspects(cx, of);
+        let obsolete: Vec<Incarnation> = self.queries.keys().filter(is_obsolete).copied().gather();
         if cx.rules.suspicion_is_fresh() {
-            over.iter().for_each(|of| drop(self.drop_query(cx, of)));
+            obsolete.iter().for_each(|of| drop(self.drop_query(cx, of)));
         }
         for owner in owners {
             self.check(cx, electorate, registers, watches, owner);
@@ -126,7 +125,7 @@ impl FailureDetector {
         self.clocks.check(cx, electorate, registers);
     }
 
-    /// Asks the other seats whether they suspect a node as well, if this seat does and a key is bound to the node here.
+    /// Queries the other seats if this seat suspects an incarnation whose sessions have attached keys or are monitored.
     fn check(
         &mut self,
         cx: &mut Context,
@@ -139,8 +138,8 @@ impl FailureDetector {
         if !matters || !self.incarnations.suspects(cx, &incarnation) || !electorate.may_vote() {
             return;
         }
-        let patience = cx.settings.session_grace.max(cx.settings.retry_after);
-        let recent = |query: &SuspicionQuery| cx.now < query.at.saturating_add(patience);
+        let retry_interval = cx.settings.session_grace.max(cx.settings.retry_after);
+        let recent = |query: &SuspicionQuery| cx.now < query.at.saturating_add(retry_interval);
         if self.overlooked.contains(&incarnation) || self.queries.get(&incarnation).is_some_and(recent) {
             return;
         }
@@ -164,7 +163,7 @@ impl FailureDetector {
         Some(query)
     }
 
-    /// An entry was accepted here: its owner may have been gone for long.
+    /// Checks the owners of a newly accepted entry, which may have failed long ago.
     pub(crate) fn check_owners(
         &mut self,
         cx: &mut Context,
@@ -182,7 +181,7 @@ impl FailureDetector {
         }
     }
 
-    /// A seat asks whether this one suspects a node.
+    /// Replies only if this seat also suspects the incarnation.
     pub(crate) fn handle_query(
         &self,
         cx: &mut Context,
@@ -202,7 +201,7 @@ impl FailureDetector {
         }
     }
 
-    /// A seat suspects a node as well, which it has not heard of for so many milliseconds.
+    /// Records that `seat` also suspects the queried incarnation, after `silent_ms` milliseconds of silence.
     pub(crate) fn handle_reply(
         &mut self,
         cx: &mut Context,
@@ -217,9 +216,9 @@ impl FailureDetector {
         }
         let Some(incarnation) = self.by_number.get(&query.number).copied() else { return };
         let Some(asked) = self.queries.get_mut(&incarnation) else { return };
-        // When the node was heard of last, which was before it was suspended for the query.
+        // The reply is valid for as long as the owner had already been suspended, counted from the query.
         let silent = Duration::from_millis(silent_ms).saturating_sub(cx.settings.suspend_after);
-        // Without a grace nothing is known beforehand, and only the fencing token protects.
+        // With no grace period the owner gets no advance warning, and only fencing tokens protect.
         let counts = cx.rules.suspicion_is_fresh() && !cx.settings.session_grace.is_zero();
         let until = if counts { asked.at.saturating_add(silent) } else { Duration::MAX };
         asked.replies.retain(|(replied, _)| *replied != seat);
@@ -227,7 +226,7 @@ impl FailureDetector {
         self.tally(cx, electorate, registers, incarnation);
     }
 
-    /// Ends a node's sessions, if a quorum suspects it, and this seat still does.
+    /// Proposes the end of the queried sessions if a quorum suspects their owner and this seat still does.
     fn tally(
         &mut self,
         cx: &mut Context,
@@ -237,7 +236,7 @@ impl FailureDetector {
     ) {
         let Some(query) = self.queries.get(&incarnation) else { return };
         let needed = if cx.rules.suspicion_of_quorum() { electorate.quorum() } else { 1 };
-        // This seat itself, and those whose replies still count.
+        // This seat, plus the replies that have not expired.
         let suspect = 1 + query.replies.iter().filter(|(_, until)| cx.now <= *until).count();
         let still = self.incarnations.suspects(cx, &incarnation) || !cx.rules.suspicion_is_fresh();
         if suspect < needed || !still {
@@ -252,7 +251,6 @@ impl FailureDetector {
         }
     }
 
-    /// A seat replied to a query about the time.
     pub(crate) fn handle_clock_reply(
         &mut self,
         cx: &mut Context,
@@ -265,7 +263,7 @@ impl FailureDetector {
         self.clocks.handle_reply(cx, electorate, registers, seat, query, unix_ms);
     }
 
-    /// A node's sessions live, and it asks to have that relayed to seats that it has no link to.
+    /// Acknowledges a heartbeat, and relays it to the seats in `relay`, which its sender cannot reach.
     pub(crate) fn handle_heartbeat(
         &self,
         cx: &mut Context,
@@ -286,7 +284,7 @@ impl FailureDetector {
         cx.outbox.send(&links, &Message::RelayedHeartbeat { incarnation, number });
     }
 
-    /// Another seat has heard a node to which this one has no link.
+    /// Records and acknowledges a heartbeat that another seat has relayed.
     pub(crate) fn handle_relayed(
         &mut self,
         cx: &mut Context,
@@ -304,7 +302,7 @@ impl FailureDetector {
         cx.outbox.send(&[link], &Message::RelayedHeartbeatAck { incarnation, number, terms });
     }
 
-    /// Takes in what makes a difference to this machine: see `digest`.
+    /// Hashes this component's part of `Replica::digest`.
     pub(crate) fn digest(&self, hasher: &mut impl Hasher) {
         for (incarnation, known) in self.incarnations.iter() {
             (incarnation, known.links, known.left).hash(hasher);
@@ -316,7 +314,7 @@ impl FailureDetector {
     }
 }
 
-/// Another seat has heard of a node what this one told it: the node is told.
+/// Passes a seat's acknowledgement of a relayed heartbeat back to the heartbeat's sender.
 pub(crate) fn handle_relayed_ack(
     cx: &mut Context,
     peers: &Peers,
@@ -335,7 +333,7 @@ mod tests {
     use super::*;
     use crate::types::{Bucket, Entry, Generation, Key, KeyId, NodeId, RequestId, Value};
 
-    /// A key is bound to a node that has been silent for longer than the grace; the electorate is three seats.
+    /// Three seats, and a key attached to a session whose node has been silent for `session_grace`.
     fn suspected() -> (FailureDetector, Context, Electorate, Registers, Incarnation) {
         let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
         let mut registers = Registers::new("test".into(), 3);
@@ -373,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_heard_of_is_not_suspected() {
+    fn a_relayed_heartbeat_prevents_suspicion() {
         let (mut detector, mut cx, electorate, mut registers, owner) = suspected();
         let link = LinkId(2);
         detector.handle_relayed(&mut cx, &electorate, link, owner, 1);

@@ -1,17 +1,17 @@
-//! An acceptor's state for a key, in as little room as it takes. For nearly all keys that is an entry which is learned, and
-//! for which no ballot matters any more.
+//! A compact representation of an acceptor's state for one key. Nearly all keys have a learned entry, for which ballots
+//! no longer matter.
 
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::rules::Rules;
 use crate::types::{Ballot, Entry, Generation};
 
-/// An [`Acceptor`].
+/// An [`Acceptor`], stored inline in the common cases.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Held {
-    /// It has heard of nothing.
+    /// The initial state.
     #[default]
     Nothing,
-    /// All generations before this one are over, and it has heard of nothing in this one.
+    /// All earlier generations have ended, and this one has no promise or vote.
     Vacant(Generation),
     Learned {
         generation: Generation,
@@ -23,7 +23,7 @@ pub(crate) enum Held {
 impl From<Acceptor> for Held {
     fn from(acceptor: Acceptor) -> Self {
         match acceptor {
-            // In stores of version 1 there is a promise beside it, which nobody asks for any more.
+            // Stores of version 1 keep a promise beside a learned entry. It is no longer needed.
             Acceptor { generation, state: AcceptorState::Learned { entry }, .. } => {
                 Self::Learned { generation, entry }
             }
@@ -50,7 +50,7 @@ impl Held {
         }
     }
 
-    /// Lets the acceptor do something.
+    /// Applies `act` to the acceptor, and stores the result compactly.
     pub(crate) fn change<R>(&mut self, act: impl FnOnce(&mut Acceptor) -> R) -> R {
         if let Self::Other(acceptor) = self {
             let result = act(acceptor);
@@ -65,7 +65,7 @@ impl Held {
         result
     }
 
-    /// Whether this says no more than that the key is vacant, in that generation at most.
+    /// Whether the only state is that the key is vacant, in a generation no higher than `floor`.
     pub(crate) fn is_vacant_at(&self, floor: Generation) -> bool {
         match self {
             Self::Nothing => true,
@@ -91,7 +91,7 @@ impl Held {
         }
     }
 
-    /// The entry that is accepted and not known to be chosen, and at which ballot.
+    /// The entry that is accepted but not known to be chosen, with its ballot.
     pub(crate) fn accepted(&self) -> Option<(Ballot, &Entry)> {
         match self {
             Self::Other(acceptor) => match &acceptor.state {
@@ -145,7 +145,7 @@ mod tests {
     use crate::types::{Epoch, Opening, RequestId, Round, Seat, Value};
 
     #[test]
-    fn it_is_the_acceptor_in_less_room() {
+    fn behaves_like_an_acceptor_and_fits_in_64_bytes() {
         let entry =
             |n: u8| Entry { value: Value::new(&n).unwrap(), leases: vec![], request: RequestId([n; 16]) };
         let ballot = |round| Ballot {

@@ -1,4 +1,4 @@
-//! Where the record of a key is: by the key's hash, and in the order of listings.
+//! Finds a key's slot by hash, and iterates over keys in listing order.
 
 use hashbrown::HashTable;
 
@@ -12,7 +12,7 @@ pub(super) struct Index {
     by_key: Map<Ordered, Slot>,
 }
 
-/// A key, after the number that its first bytes make: keys mostly differ there, and numbers are compared sooner.
+/// A key, preceded by its first 8 bytes as an integer. Most keys differ there, and integers compare faster.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Ordered(u64, KeyId);
 
@@ -24,9 +24,9 @@ impl Ordered {
 }
 
 impl Index {
-    /// The slot that has this hash and is the one looked for.
-    pub(super) fn find(&self, hash: u64, is_it: impl Fn(Slot) -> bool) -> Option<Slot> {
-        self.by_hash.find(hash as u32, is_it)
+    /// The slot with this hash for which `is_match` returns true.
+    pub(super) fn find(&self, hash: u64, is_match: impl Fn(Slot) -> bool) -> Option<Slot> {
+        self.by_hash.find(hash as u32, is_match)
     }
 
     pub(super) fn insert(&mut self, hash: u64, id: &KeyId, slot: Slot) {
@@ -34,17 +34,16 @@ impl Index {
         self.by_key.insert(Ordered::new(id), slot);
     }
 
-    /// So many keys are about to be taken in.
     pub(super) fn reserve(&mut self, keys: usize) {
         self.by_hash.reserve(keys);
     }
 
-    /// Takes in a key that is not in the order of listings before [`order`](Self::order).
+    /// Inserts a key by hash only. It is missing from listings until [`order`](Self::order) is called.
     pub(super) fn load(&mut self, hash: u64, slot: Slot) {
         self.by_hash.insert(hash as u32, slot);
     }
 
-    /// Puts all keys into the order of listings: much faster than to find each one's place there.
+    /// Builds the listing order in bulk, which is much faster than inserting each key.
     pub(super) fn order<'a>(&mut self, all: impl Iterator<Item = (&'a KeyId, Slot)>) {
         self.by_key = all.map(|(id, slot)| (Ordered::new(id), slot)).collect();
     }
@@ -54,29 +53,29 @@ impl Index {
         self.by_key.remove(&Ordered::new(id));
     }
 
-    /// All keys, in the order of listings.
+    /// All keys, in listing order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&KeyId, Slot)> {
         self.by_key.iter().map(|(ordered, slot)| (&ordered.1, *slot))
     }
 
-    /// Keys from one on, in the order of listings.
+    /// The keys from `id` onwards, in listing order.
     pub(super) fn from(&self, id: &KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
         self.by_key.range(Ordered::new(id)..).map(|(ordered, slot)| (&ordered.1, *slot))
     }
 }
 
-/// Slots by half of a hash, which spares looking at their keys when the table grows.
+/// Slots with 32 bits of their keys' hashes, so that growing the table does not read the keys.
 #[derive(Clone, Default)]
 struct ByHash(HashTable<(u32, Slot)>);
 
-/// The table wants 64 bits, and uses the first and the last.
+/// Expands a hash to 64 bits, because the table uses both the highest and the lowest bits.
 fn spread(hash: u32) -> u64 {
     u64::from(hash).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
 impl ByHash {
-    fn find(&self, hash: u32, is_it: impl Fn(Slot) -> bool) -> Option<Slot> {
-        let found = self.0.find(spread(hash), |(at, slot)| *at == hash && is_it(*slot));
+    fn find(&self, hash: u32, is_match: impl Fn(Slot) -> bool) -> Option<Slot> {
+        let found = self.0.find(spread(hash), |(at, slot)| *at == hash && is_match(*slot));
         found.map(|(_, slot)| *slot)
     }
 

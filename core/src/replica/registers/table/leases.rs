@@ -1,5 +1,4 @@
-//! Which keys are bound to which lease, and which leases may have to end: by their owners' incarnations, and by their
-//! moments.
+//! The keys attached to each lease, and the leases that the failure detector must monitor.
 
 use std::ops::RangeInclusive;
 
@@ -9,21 +8,21 @@ use crate::types::{Incarnation, Lease};
 
 #[derive(Clone, Default)]
 pub(crate) struct Leases {
-    /// Keys whose entry, accepted or learned, names a lease.
+    /// For each lease, the keys whose accepted or learned entry names it. No set is empty.
     attached: Map<Lease, Set<Slot>>,
-    /// The sessions among these that are not known to have ended, by their owners.
+    /// The sessions in `attached` that are not known to have ended, by owner.
     sessions: Map<Incarnation, Set<Lease>>,
-    /// The deadlines among these that are not known to have ended, by their moments.
+    /// The deadlines in `attached` that are not known to have ended, by Unix time in milliseconds.
     deadlines: Set<(u64, Lease)>,
 }
 
 impl Leases {
-    /// How many leases there are that keys are bound to.
+    /// The number of leases with attached keys.
     pub(crate) fn len(&self) -> usize {
         self.attached.len()
     }
 
-    /// A key is bound to a lease.
+    /// Attaches a key to a lease, and monitors the lease unless it has ended.
     pub(super) fn attach(&mut self, lease: &Lease, key: Slot, has_ended: bool) {
         if !has_ended {
             match *lease {
@@ -39,7 +38,6 @@ impl Leases {
         self.attached.entry(lease.clone()).or_default().insert(key);
     }
 
-    /// A key is not bound to a lease any more.
     pub(super) fn detach(&mut self, lease: &Lease, key: Slot) {
         let Some(keys) = self.attached.get_mut(lease) else { return };
         keys.remove(&key);
@@ -49,7 +47,7 @@ impl Leases {
         }
     }
 
-    /// A lease has ended, or nothing is bound to it any more: nobody need check whether it is over.
+    /// Hides a lease from the failure detector, once it has ended or has no attached keys.
     pub(super) fn stop_monitoring(&mut self, lease: &Lease) {
         match *lease {
             Lease::Session { node, boot, .. } => {
@@ -68,12 +66,12 @@ impl Leases {
         }
     }
 
-    /// The keys that are bound to a lease.
+    /// The keys attached to a lease.
     pub(crate) fn keys(&self, lease: &Lease) -> Vec<Slot> {
         self.attached.get(lease).into_iter().flatten().copied().gather()
     }
 
-    /// The leases in a range that keys are bound to.
+    /// The leases in a range that have attached keys.
     pub(crate) fn among(&self, leases: &RangeInclusive<Lease>) -> impl Iterator<Item = &Lease> {
         self.attached.range(leases.clone()).map(|(lease, _)| lease)
     }
@@ -106,7 +104,7 @@ mod tests {
     use crate::types::NodeId;
 
     #[test]
-    fn a_session_is_watched_as_long_as_a_key_is_bound_to_it_and_it_has_not_ended() {
+    fn a_session_is_monitored_while_attached_and_not_ended() {
         let owner = Incarnation { node: NodeId([1; 16]), boot: 2 };
         let lease = Lease::Session { node: owner.node, boot: owner.boot, n: 3 };
         let mut leases = Leases::default();

@@ -2,12 +2,12 @@
 
 use super::*;
 
-/// Starts a ballot with nothing of its own in generation 0, which this seat promises. Returns the empty promise of another.
+/// Starts a ballot without an entry in generation 0, which this seat promises. Returns another seat's empty promise.
 fn prepare_nothing(bench: &mut Bench, id: &KeyId) -> Message {
     bench.registers.submit(&bench.cx, id, Origin::Cluster, Goal::Finish(Generation(0)));
     let (state, ended) = (AcceptorState::Empty {}, Vec::new());
     let Some(Message::Read { query, .. }) = last_sent(bench) else { panic!("no read") };
-    bench.say(3, Message::ReadReply { query, state: state.clone(), ended: ended.clone() });
+    bench.receive(3, Message::ReadReply { query, state: state.clone(), ended: ended.clone() });
     let Some(Message::Prepare { query, .. }) = last_sent(bench) else { panic!("no prepare") };
     Message::Promise { query, state, ended }
 }
@@ -31,7 +31,7 @@ fn an_empty_promise_for_one_generation_keeps_the_fence_of_the_next() {
         bench.handle(Sender { seat: seat(2), link: Some(LinkId(2)) }, proposed_by_2(&next, 1));
         assert_eq!(bench.registers.records().generation(slot), Generation(1));
         assert_eq!(fenced(&mut bench, 2, 2), None);
-        bench.say(3, promise);
+        bench.receive(3, promise);
         fenced(&mut bench, 2, 2)
     };
     assert_eq!(reply(Rules::default()), None);
@@ -46,10 +46,10 @@ fn an_empty_promise_does_not_drop_a_vote_for_a_higher_ballot() {
     let register = Register { id: key_of(2), generation: Generation(0) };
     let ballot = Ballot { epoch: Epoch(0), round: Round(9), seat: seat(2), opening: Opening(1) };
     let query = QueryId { opening: Opening(1), number: 5 };
-    bench.say(2, Message::Accept { query, register, ballot, entry: entry(1) });
+    bench.receive(2, Message::Accept { query, register, ballot, entry: entry(1) });
     bench.cx.now += bench.cx.settings.finish_after;
     bench.registers.finish_undecided(&bench.cx, &bench.electorate);
-    bench.say(3, promise);
+    bench.receive(3, promise);
     assert_eq!(
         bench.registers.undecided.list(bench.registers.records(), &bench.registers.attempts).len(),
         1,
@@ -60,7 +60,7 @@ fn an_empty_promise_does_not_drop_a_vote_for_a_higher_ballot() {
 #[test]
 fn a_lone_vote_is_finished_while_gets_keep_its_key_busy() {
     let mut bench = Bench::new();
-    bench.say(2, proposed_by_2(&Register { id: key_of(2), generation: Generation(0) }, 1));
+    bench.receive(2, proposed_by_2(&Register { id: key_of(2), generation: Generation(0) }, 1));
     let get = |bench: &mut Bench, n| {
         bench.registers.submit(&bench.cx, &key_of(2), Origin::Own(CallId(n)), Goal::Get)
     };
@@ -72,7 +72,7 @@ fn a_lone_vote_is_finished_while_gets_keep_its_key_busy() {
         let Some((_, Message::Read { query, .. })) = bench.cx.free_outputs().pop() else { return true };
         get(&mut bench, n);
         for other in [2, 3] {
-            bench.say(other, Message::ReadReply { query, state: AcceptorState::Empty {}, ended: vec![] });
+            bench.receive(other, Message::ReadReply { query, state: AcceptorState::Empty {}, ended: vec![] });
         }
         false
     });

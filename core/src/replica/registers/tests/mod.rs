@@ -1,4 +1,4 @@
-//! Registers alone, with an electorate of three seats: no links, no disk, no other machine.
+//! Tests of the registers in isolation: three seats, and no links, disk or other components.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ fn put(entry: Entry) -> Goal {
     Goal::Put { entry, within: None, turn: None }
 }
 
-/// The registers of seat 1, and all that they were handed.
+/// The registers of seat 1, with the state that they borrow.
 struct Bench {
     registers: Registers,
     cx: Context,
@@ -53,7 +53,7 @@ impl Bench {
         Self { registers, cx: Context::for_tests(), electorate: Electorate::of_three() }
     }
 
-    /// Moves all keys on that have news, and says to this seat what it sent to itself.
+    /// Advances all woken attempts and delivers this seat's messages to itself, until none are left.
     fn settle(&mut self) {
         loop {
             let own = self.cx.events.iter().position(|event| matches!(event, Event::ToSelf(_)));
@@ -125,19 +125,19 @@ impl Bench {
         }
     }
 
-    /// Another seat says something.
-    fn say(&mut self, n: u8, message: Message) {
+    /// Delivers a message from seat `n`, then settles.
+    fn receive(&mut self, n: u8, message: Message) {
         self.handle(Sender { seat: seat(n), link: Some(LinkId(u64::from(n))) }, message);
         self.settle();
     }
 }
 
-/// Has this seat put an entry into a key whose home it is. Returns the query of its proposal.
+/// Submits a put for a key whose home is this seat. Returns the query of its proposal.
 fn propose(bench: &mut Bench, id: &KeyId, origin: Origin) -> QueryId {
     bench.registers.submit(&bench.cx, id, origin, put(entry(1)));
     bench.settle();
     let mut accepts = Vec::new();
-    // Its own vote is on its way to the disk all the while.
+    // This seat's own vote is not durable yet.
     for output in bench.cx.free_outputs() {
         match output {
             (link, Message::Accept { query, .. }) => accepts.push((link.0, query)),
@@ -149,11 +149,11 @@ fn propose(bench: &mut Bench, id: &KeyId, origin: Origin) -> QueryId {
 }
 
 #[test]
-fn a_put_at_home_is_decided_by_its_own_durable_vote_and_one_of_another_seat() {
+fn a_put_at_home_needs_its_own_durable_vote_and_one_other() {
     let mut bench = Bench::new();
     let (id, origin) = (key_of(1), Origin::Own(CallId(1)));
     let query = propose(&mut bench, &id, origin);
-    bench.say(2, Message::Accepted { query, flagged: false });
+    bench.receive(2, Message::Accepted { query, flagged: false });
     assert_eq!(bench.cx.take_answers(), [], "its own vote is not durable, and one alone decides nothing");
 
     let sent = bench.cx.take_sent();
@@ -176,20 +176,20 @@ fn two_other_seats_decide_before_the_own_vote_is_durable() {
     let mut bench = Bench::new();
     let (id, origin) = (key_of(1), Origin::Own(CallId(1)));
     let query = propose(&mut bench, &id, origin);
-    bench.say(2, Message::Accepted { query, flagged: false });
-    bench.say(3, Message::Accepted { query, flagged: false });
+    bench.receive(2, Message::Accepted { query, flagged: false });
+    bench.receive(3, Message::Accepted { query, flagged: false });
     assert_eq!(bench.cx.take_answers().len(), 1);
 }
 
 #[test]
-fn a_ballot_of_which_acceptors_have_heard_is_waited_for_though_nobody_asks_any_more() {
+fn a_ballot_in_phase_2_completes_after_its_request_is_cancelled() {
     let mut bench = Bench::new();
     let (id, origin) = (key_of(1), Origin::Own(CallId(1)));
     let query = propose(&mut bench, &id, origin);
     bench.registers.cancel(&id, origin);
     bench.settle();
-    bench.say(2, Message::Accepted { query, flagged: false });
-    bench.say(3, Message::Accepted { query, flagged: false });
+    bench.receive(2, Message::Accepted { query, flagged: false });
+    bench.receive(3, Message::Accepted { query, flagged: false });
     let slot = bench.registers.records().find(&id).unwrap();
     assert_eq!(bench.registers.records().learned(slot, Generation(0)), Some(&entry(1)));
     assert_eq!(bench.registers.attempts.slots().len(), 0);
@@ -206,7 +206,7 @@ fn after_a_restart_home_uses_both_phases_until_it_may_skip_one() {
     assert!(sent.iter().all(|(_, message)| matches!(message, Message::Prepare { .. })), "{sent:?}");
 }
 
-/// The reply of seat 1 to a seat that has started anew, if it has one.
+/// Sends a fence request from a restarted seat. Returns `learned` from seat 1's reply, if it replies.
 fn fenced(bench: &mut Bench, home: u8, opening: u64) -> Option<u64> {
     let from = Sender { seat: seat(home), link: Some(LinkId(u64::from(home))) };
     let query = QueryId { opening: Opening(opening), number: 1 };
@@ -217,7 +217,7 @@ fn fenced(bench: &mut Bench, home: u8, opening: u64) -> Option<u64> {
     })
 }
 
-/// Seat 2 proposes in round 0, in that opening of its store.
+/// A round 0 proposal from seat 2, in this opening of its store.
 fn proposed_by_2(register: &Register, opening: u64) -> Message {
     Message::Accept {
         query: QueryId { opening: Opening(opening), number: 5 },
@@ -228,30 +228,30 @@ fn proposed_by_2(register: &Register, opening: u64) -> Message {
 }
 
 #[test]
-fn a_seat_is_fenced_off_once_all_that_was_accepted_for_its_keys_is_decided() {
+fn a_fence_waits_until_the_seats_accepted_keys_are_decided() {
     let replies = |rules| {
         let mut bench = Bench::new();
         bench.cx.rules = rules;
         let register = Register { id: key_of(2), generation: Generation(0) };
-        bench.say(2, proposed_by_2(&register, 1));
+        bench.receive(2, proposed_by_2(&register, 1));
         let others = fenced(&mut bench, 3, 2);
         let undecided = fenced(&mut bench, 2, 2);
         let slot = bench.registers.records().find(&register.id).unwrap();
         bench.registers.learner(&mut bench.cx).learn(slot, Generation(0), entry(1));
         [others, undecided, fenced(&mut bench, 2, 2), fenced(&mut bench, 2, 1)]
     };
-    // Another seat's keys are another matter, and an earlier opening asks in vain.
+    // The undecided key does not delay seat 3, and an earlier opening gets no reply.
     assert_eq!(replies(Rules::default()), [Some(0), None, Some(1), None]);
     #[cfg(feature = "broken-rules")]
     assert_eq!(replies(Rules::without(Rule::FenceWhatIsDecided)), [Some(0), Some(0), Some(1), None]);
 }
 
-/// The other two seats promise that nothing comes of it, before this seat's own promise is durable.
+/// The other two seats send empty promises before this seat's own promise is durable.
 #[test]
 fn a_seat_is_fenced_off_though_there_was_nothing_to_finish() {
     let mut bench = Bench::new();
     let register = Register { id: key_of(2), generation: Generation(0) };
-    bench.say(2, proposed_by_2(&register, 1));
+    bench.receive(2, proposed_by_2(&register, 1));
     assert_eq!(fenced(&mut bench, 2, 2), None);
     for _ in 0..10 {
         bench.cx.now += Duration::from_secs(10);
@@ -264,7 +264,7 @@ fn a_seat_is_fenced_off_though_there_was_nothing_to_finish() {
                 Message::Prepare { query, .. } => Message::Promise { query, state, ended },
                 other => panic!("not expected: {other:?}"),
             };
-            bench.say(link.0 as u8, reply);
+            bench.receive(link.0 as u8, reply);
         }
     }
     bench.cx.take_sent();
@@ -273,14 +273,14 @@ fn a_seat_is_fenced_off_though_there_was_nothing_to_finish() {
 }
 
 #[test]
-fn a_seat_that_is_fenced_off_proposes_in_vain_with_what_it_has_left_on_the_way() {
+fn delayed_proposals_from_a_fenced_opening_are_ignored() {
     let accepts = |rules| {
         let mut bench = Bench::new();
         bench.cx.rules = rules;
         let register = Register { id: key_of(2), generation: Generation(0) };
         assert_eq!(fenced(&mut bench, 2, 2), Some(0));
         [1, 2].map(|opening| {
-            bench.say(2, proposed_by_2(&register, opening));
+            bench.receive(2, proposed_by_2(&register, opening));
             bench.registers.records().find(&register.id).is_some()
         })
     };
@@ -299,7 +299,7 @@ fn a_put_away_from_home_is_forwarded() {
 }
 
 #[test]
-fn a_key_that_is_only_asked_about_leaves_nothing_behind() {
+fn reading_a_vacant_key_leaves_no_record() {
     let mut bench = Bench::new();
     for n in 0..100_u64 {
         let id = KeyId::new(Bucket::default(), Key::new(&n).unwrap());
@@ -309,7 +309,7 @@ fn a_key_that_is_only_asked_about_leaves_nothing_behind() {
         let reads = bench.cx.take_sent();
         let Some((_, Message::Read { query, .. })) = reads.into_iter().next() else { panic!() };
         let empty = AcceptorState::Empty {};
-        bench.say(3, Message::ReadReply { query, state: empty, ended: vec![] });
+        bench.receive(3, Message::ReadReply { query, state: empty, ended: vec![] });
         assert_eq!(bench.cx.take_answers(), [(origin, Outcome::Absent { generation: Generation(0) })]);
         assert!(bench.registers.records().find(&id).is_none());
     }
@@ -319,7 +319,7 @@ fn a_key_that_is_only_asked_about_leaves_nothing_behind() {
 }
 
 #[test]
-fn a_cancelled_request_does_not_wait_at_the_ends_that_it_waited_for() {
+fn a_cancelled_request_releases_its_end_registers() {
     let mut bench = Bench::new();
     let latch = Lease::own_latch(RequestId([1; 16]));
     let leased = Entry { leases: vec![latch.clone()], ..entry(1) };
@@ -337,7 +337,7 @@ fn a_cancelled_request_does_not_wait_at_the_ends_that_it_waited_for() {
     let reads = bench.cx.take_sent();
     let Some((_, Message::Read { query, .. })) = reads.into_iter().next() else { panic!() };
     let state = AcceptorState::Learned { entry: leased };
-    bench.say(2, Message::ReadReply { query, state, ended: vec![] });
+    bench.receive(2, Message::ReadReply { query, state, ended: vec![] });
     assert!(
         bench.registers.records().find(&latch.end()).is_some(),
         "it waits for the end of what is in force"
@@ -353,16 +353,16 @@ fn one_refusal_does_not_end_a_ballot_that_the_others_may_accept() {
     let mut bench = Bench::new();
     let query = propose(&mut bench, &key_of(1), Origin::Own(CallId(1)));
     let promised = Ballot { epoch: Epoch(0), round: Round(7), seat: seat(3), opening: Opening(1) };
-    bench.say(3, Message::Rejected { query, promised });
-    bench.say(2, Message::Accepted { query, flagged: false });
+    bench.receive(3, Message::Rejected { query, promised });
+    bench.receive(2, Message::Accepted { query, flagged: false });
     bench.cx.take_sent();
     bench.settle();
     assert_eq!(bench.cx.take_answers().len(), 1);
 
     let mut bench = Bench::new();
     let query = propose(&mut bench, &key_of(1), Origin::Own(CallId(1)));
-    bench.say(3, Message::Rejected { query, promised });
-    bench.say(2, Message::Rejected { query, promised });
+    bench.receive(3, Message::Rejected { query, promised });
+    bench.receive(2, Message::Rejected { query, promised });
     bench.cx.now += Duration::from_millis(100);
     bench.registers.proposer(&mut bench.cx, &bench.electorate).retry_due();
     bench.settle();
@@ -371,7 +371,7 @@ fn one_refusal_does_not_end_a_ballot_that_the_others_may_accept() {
 }
 
 #[test]
-fn a_decision_about_seats_that_makes_no_sense_is_neither_accepted_nor_learned() {
+fn a_malformed_membership_entry_is_neither_accepted_nor_learned() {
     let mut bench = Bench::new();
     for id in [Bootstrap::register(), Bootstrap::seat_register(Epoch(0), seat(2))] {
         let slot = bench.registers.table.records.open(&id);
@@ -392,7 +392,7 @@ fn a_decision_about_seats_that_makes_no_sense_is_neither_accepted_nor_learned() 
     assert!(bench.registers.table.journal.is_clean());
 }
 
-/// The first message about the first register that belongs to seat 1.
+/// The first message sent for a put to the first of `registers` whose home is seat 1.
 fn first_message(registers: impl Iterator<Item = KeyId>) -> Message {
     let mut bench = Bench::new();
     let id = registers.into_iter().find(|id| home_of(id.fnv(), 3) == seat(1)).unwrap();
@@ -409,9 +409,9 @@ fn a_roster_is_never_proposed_in_round_0() {
     assert!(matches!(first_message(rosters), Message::Prepare { .. }));
 }
 
-/// What one store has accepted below the floor, and has not learned by the time when it votes there, was not chosen.
+/// An entry accepted below the floor was not chosen if the store has not learned it by the time it votes at that floor.
 #[test]
-fn what_is_not_learned_below_the_floor_counts_for_nothing() {
+fn unlearned_entries_below_the_floor_are_discarded() {
     let accepted = |rules: Rules| {
         let mut bench = Bench::new();
         bench.cx.rules = rules;
@@ -448,7 +448,7 @@ fn a_key_moves_on_to_the_floor_at_least() {
     );
     bench.registers.table.raise_floor(rules, Generation(5));
     assert_eq!(bench.registers.records().state(slot).0.generation, Generation(1));
-    // Whoever says that it is in generation 2 has not heard of the floor.
+    // A peer that refers to generation 2 does not know the floor yet.
     assert_eq!(bench.registers.records().lifted(slot, Generation(2)), Generation(5));
     let end = bench.registers.table.records.open(&latch.end());
     bench.registers.learner(&mut bench.cx).learn(end, Generation(0), Entry::of_end());

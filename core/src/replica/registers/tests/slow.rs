@@ -1,9 +1,9 @@
-//! Long messages on slow links.
+//! Large messages on slow links.
 
 use super::*;
 
-/// Lets time pass, in which these links answer pings that were sent so long ago.
-fn pass(bench: &mut Bench, time: Duration, answered: &[(u64, Duration)]) {
+/// Advances the clock. Each link in `answered` confirms a ping of the given age.
+fn advance_time(bench: &mut Bench, time: Duration, answered: &[(u64, Duration)]) {
     bench.cx.now += time;
     for (link, ago) in answered {
         bench.cx.outbox.record_arrival(LinkId(*link), bench.cx.now.saturating_sub(*ago));
@@ -32,9 +32,9 @@ fn a_long_value_is_sent_once_and_not_forwarded_first() {
 }
 
 #[test]
-fn a_long_message_is_sent_again_only_where_it_must_have_arrived() {
+fn a_large_message_is_resent_only_after_it_should_have_arrived() {
     let mut bench = Bench::new();
-    pass(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::ZERO)]);
+    advance_time(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::ZERO)]);
     bench.cx.now += STEP;
     bench.registers.submit(&bench.cx, &key_of(1), Origin::Own(CallId(1)), put(of_length(50_000)));
     bench.settle();
@@ -42,7 +42,7 @@ fn a_long_message_is_sent_again_only_where_it_must_have_arrived() {
     // Seat 2 answers pings at once, and seat 3 after a while.
     let mut again = [0, 0];
     for _ in 0..600 {
-        pass(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::from_secs(8))]);
+        advance_time(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::from_secs(8))]);
         for (link, message) in bench.cx.free_outputs() {
             assert!(matches!(message, Message::Accept { .. }));
             again[link.0 as usize - 2] += 1;
@@ -52,14 +52,14 @@ fn a_long_message_is_sent_again_only_where_it_must_have_arrived() {
 }
 
 #[test]
-fn a_home_seat_that_stands_still_is_not_waited_for_however_long_the_value() {
+fn forwarding_a_large_value_to_a_paused_home_seat_times_out() {
     let mut bench = Bench::new();
-    pass(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::ZERO)]);
+    advance_time(&mut bench, STEP, &[(2, Duration::ZERO), (3, Duration::ZERO)]);
     bench.cx.now += STEP;
     bench.registers.submit(&bench.cx, &key_of(2), Origin::Own(CallId(1)), put(of_length(30_000)));
     bench.settle();
     let both_phases = (1..100).find(|_| {
-        pass(&mut bench, STEP, &[(3, Duration::ZERO)]);
+        advance_time(&mut bench, STEP, &[(3, Duration::ZERO)]);
         bench.cx.free_outputs().iter().any(|(_, message)| matches!(message, Message::Prepare { .. }))
     });
     assert!(both_phases.is_some_and(|steps| steps > 20), "after {both_phases:?} steps");

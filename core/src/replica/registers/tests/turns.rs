@@ -2,14 +2,14 @@
 
 use super::*;
 
-/// A put with a lease of its own that waits for its turn, and how it is called here.
+/// The origin, entry and goal of a waiting put with its own lease.
 fn waiting(n: u8) -> (Origin, Entry, Goal) {
     let entry = Entry { leases: vec![Lease::own_latch(RequestId([n; 16]))], ..entry(n) };
     (Origin::Own(CallId(n.into())), entry.clone(), Goal::Put { entry, within: None, turn: Some(Turn::Last) })
 }
 
-/// Another seat answers the reads that are under way: this entry was chosen, and is in force. Returns how many leases each
-/// read has named.
+/// Answers the pending reads from seat 2: `entry` is chosen and in force. Returns the number of leases that each read
+/// named.
 fn in_force(bench: &mut Bench, entry: &Entry) -> Vec<usize> {
     let mut named = Vec::new();
     for (link, message) in bench.cx.take_sent() {
@@ -17,14 +17,14 @@ fn in_force(bench: &mut Bench, entry: &Entry) -> Vec<usize> {
         if link.0 == 2 {
             named.push(asked.len());
             let state = AcceptorState::Learned { entry: entry.clone() };
-            bench.say(2, Message::ReadReply { query, state, ended: vec![] });
+            bench.receive(2, Message::ReadReply { query, state, ended: vec![] });
         }
     }
     bench.settle();
     named
 }
 
-/// Several puts wait at a key that is held: all that come later queue behind the first.
+/// Queues several puts at a key that `held` occupies.
 fn queue_of(bench: &mut Bench, id: &KeyId, held: &Entry, pending: std::ops::Range<u8>) {
     let slot = bench.registers.table.records.open(id);
     bench.registers.learner(&mut bench.cx).learn(slot, Generation(0), held.clone());
@@ -33,12 +33,12 @@ fn queue_of(bench: &mut Bench, id: &KeyId, held: &Entry, pending: std::ops::Rang
         bench.registers.submit(&bench.cx, id, origin, goal);
         bench.settle();
         for named in in_force(bench, held) {
-            assert!(named <= 3, "{n} has had {named} leases asked about");
+            assert!(named <= 3, "the read for put {n} named {named} leases");
         }
     }
 }
 
-/// The holder's lease ends: it is the turn of another, which is granted the key in this generation.
+/// Ends the holder's lease, and asserts that put `n` wins the key in `generation`.
 #[track_caller]
 fn passes_on(bench: &mut Bench, generation: u64, holder: &Entry, n: u8) {
     let end = bench.registers.table.records.open(&holder.leases[0].end());
@@ -52,7 +52,7 @@ fn passes_on(bench: &mut Bench, generation: u64, holder: &Entry, n: u8) {
     });
     let Some(query) = accept else { panic!("it is {n}'s turn: {sent:?}") };
     for from in [2, 3] {
-        bench.say(from, Message::Accepted { query, flagged: false });
+        bench.receive(from, Message::Accepted { query, flagged: false });
     }
     let won = Outcome::Value { entry: entry.clone(), generation: Generation(generation), won: true };
     assert_eq!(bench.cx.take_answers(), [(origin, won)]);
@@ -60,11 +60,11 @@ fn passes_on(bench: &mut Bench, generation: u64, holder: &Entry, n: u8) {
 }
 
 #[test]
-fn those_who_wait_for_a_lock_get_it_in_turn_and_one_more_asks_no_more() {
+fn waiters_acquire_in_order_and_reads_do_not_grow_with_the_queue() {
     let mut bench = Bench::new();
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..100);
-    // One of them does not wait any more, and the lease of another has ended.
+    // One waiter cancels, and the lease of another ends.
     bench.registers.cancel(&id, waiting(3).0);
     for lease in waiting(4).1.leases {
         let end = bench.registers.table.records.open(&lease.end());
@@ -79,7 +79,7 @@ fn those_who_wait_for_a_lock_get_it_in_turn_and_one_more_asks_no_more() {
 }
 
 #[test]
-fn who_goes_first_is_the_next_and_nobody_loses_a_turn() {
+fn a_priority_put_goes_next_and_the_others_keep_their_order() {
     let mut bench = Bench::new();
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..5);
@@ -94,8 +94,8 @@ fn who_goes_first_is_the_next_and_nobody_loses_a_turn() {
 }
 
 #[test]
-fn those_who_queue_are_told_what_concerns_them() {
-    // What can never end is there, so nobody's turn will come.
+fn queued_puts_are_answered_when_a_decision_settles_them() {
+    // A permanent entry is chosen, so no waiter can ever win.
     let mut bench = Bench::new();
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..9);
@@ -105,7 +105,7 @@ fn those_who_queue_are_told_what_concerns_them() {
     in_force(&mut bench, &entry(50));
     assert_eq!(bench.cx.take_answers().len(), 7);
 
-    // Another seat was asked for the same, and has put it: it is held, and its holder would wait for itself.
+    // A queued put wins through another seat. Unless it is answered, it waits for its own entry to end.
     let mut bench = Bench::new();
     queue_of(&mut bench, &id, &held, 2..9);
     let slot = bench.registers.table.records.open(&id);
@@ -117,10 +117,10 @@ fn those_who_queue_are_told_what_concerns_them() {
     assert_eq!(bench.cx.take_answers(), [(origin, won)]);
 }
 
-/// A node ends while it waits for a lock that somebody waits for all the time. Nobody decides the end of its session, since
-/// no key was ever bound to that.
+/// A node stops while waiting for a lock that always has waiters. The end of its session is never decided, because no
+/// key was ever attached to it.
 #[test]
-fn nothing_is_left_of_those_who_have_waited_in_vain() {
+fn cancelled_waiters_leave_no_state() {
     let mut bench = Bench::new();
     let (id, held) = (key_of(1), waiting(1).1);
     queue_of(&mut bench, &id, &held, 2..4);
