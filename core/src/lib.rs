@@ -81,7 +81,7 @@ pub mod wire;
 #[cfg(test)]
 extern crate self as paxoskv_core;
 #[cfg(test)]
-#[path = "../tests/virtual_time/mod.rs"]
+#[path = "../tests/support/virtual_time.rs"]
 mod virtual_time;
 
 use paxoskv_sorted as sorted;

@@ -2,7 +2,7 @@
 #![cfg(not(target_family = "wasm"))] // it counts what the allocator gives
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
-#[path = "replicas/stepped/mod.rs"]
+#[path = "support/stepped.rs"]
 mod stepped;
 
 use std::sync::Mutex;

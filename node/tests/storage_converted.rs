@@ -2,8 +2,8 @@
 
 #![allow(clippy::unwrap_used)] // also in helpers: a test that cannot go on has failed
 
-mod storage_help;
-use storage_help::*;
+mod support;
+use support::*;
 
 use std::path::Path;
 

@@ -1,7 +1,7 @@
 //! What was applied is there when the store is opened again, and only that.
 
-mod storage_help;
-use storage_help::*;
+mod support;
+use support::*;
 
 use paxoskv::storage::LogStorage;
 use paxoskv_core::Opening;

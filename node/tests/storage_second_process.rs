@@ -1,7 +1,7 @@
 //! A second process that opens a store in use gets a clear error; once the first has ended, it does not.
 
-mod storage_help;
-use storage_help::*;
+mod support;
+use support::*;
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 #![cfg(target_os = "linux")]
 
-#[path = "../../core/tests/virtual_time/mod.rs"]
+#[path = "../../core/tests/support/virtual_time.rs"]
 mod virtual_time;
 
 use std::cell::RefCell;

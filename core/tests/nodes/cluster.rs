@@ -8,7 +8,7 @@ use paxoskv_core::memory::Network;
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
 use paxoskv_core::{Cluster, Effect, Error, Opening, SeatState, Status, Storage, Timer};
 
-use crate::harness::{Clock, Harness, test};
+use crate::support::{Clock, Harness, test};
 
 #[test]
 async fn three_seats_agree_and_a_key_is_written_once() {

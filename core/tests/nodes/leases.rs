@@ -6,7 +6,7 @@ use futures::StreamExt;
 use futures::future::join;
 use paxoskv_core::{BucketKind, Cluster, Generation, Key, Lease, State, Timer};
 
-use crate::harness::{Clock, Harness, now, test};
+use crate::support::{Clock, Harness, now, test};
 
 fn value(state: Option<Result<State, paxoskv_core::Error>>) -> (u64, Option<String>) {
     let state = state.unwrap().unwrap();

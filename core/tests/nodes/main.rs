@@ -3,8 +3,8 @@
 //! They are one program, since each program would compile what is generic in the core anew.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
-mod harness;
-#[path = "../virtual_time/mod.rs"]
+mod support;
+#[path = "../support/virtual_time.rs"]
 mod virtual_time;
 
 mod cancellation;

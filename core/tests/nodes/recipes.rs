@@ -10,7 +10,7 @@ use futures::{StreamExt, poll};
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::{Cluster, Error, Generation, Loss, Settings};
 
-use crate::harness::{Clock, Harness, block, test};
+use crate::support::{Clock, Harness, block, test};
 
 #[test]
 async fn a_lock_has_one_holder_and_everybody_gets_a_turn() {

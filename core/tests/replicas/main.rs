@@ -3,8 +3,9 @@
 //! They are one program, since each program would compile what is generic in the core anew.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
+#[path = "../support/stepped.rs"]
 mod stepped;
-#[path = "../virtual_time/mod.rs"]
+#[path = "../support/virtual_time.rs"]
 mod virtual_time;
 
 mod addresses;
