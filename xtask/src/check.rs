@@ -75,7 +75,8 @@ pub fn advisories() -> Result<(), String> {
     run(command(CARGO_DENY.need()?).args(["--locked", "check", "advisories"]))
 }
 
-/// The lints with many dependencies of their own: the benchmark clients of other systems, and libp2p for browsers.
+/// The lints with many dependencies of their own: the benchmark clients of other systems, libp2p for browsers, and
+/// the build of `cargo demo`.
 pub(crate) fn more_lints() -> Result<(), String> {
     let others = "--features=paxoskv-bench/others";
     let libp2p = [
@@ -88,7 +89,8 @@ pub(crate) fn more_lints() -> Result<(), String> {
         "--features=libp2p",
         "--lib",
     ];
-    all_errors([clippy(&[ALL_TARGETS, &[others]].concat()), documentation(&[others]), clippy(&libp2p)])
+    let demo = ["-p", "paxoskv", "--no-default-features", "--features", "cli"];
+    all_errors([clippy(&[ALL_TARGETS, &[others]].concat()), documentation(&[others]), clippy(&libp2p), clippy(&demo)])
 }
 
 fn formatting() -> Result<(), String> {
@@ -105,9 +107,12 @@ fn clippy(what: &[&str]) -> Result<(), String> {
     cargo(&[&["clippy", "--locked", "--keep-going"], what, &["--", "-D", "warnings"]].concat())
 }
 
-/// The binary as `cargo demo` builds it.
+/// The binary with the features of `cargo demo`. The rest of the workspace and the examples give the dependencies the
+/// same features as in the `clippy` check, so they are not checked again. The long tier checks the binary on its own.
 fn clippy_demo() -> Result<(), String> {
-    clippy(&["-p", "paxoskv", "--no-default-features", "--features", "cli"])
+    let features = ["--no-default-features", "--features", "paxoskv/cli,paxoskv-web/ws"];
+    let targets = ["--workspace", "--exclude", "paxoskv-bench", "--bin", "paxoskv", "--example", "echo"];
+    clippy(&[&features[..], &targets].concat())
 }
 
 fn clippy_wasm() -> Result<(), String> {
