@@ -3,7 +3,7 @@
 //! Mutation tests disable one rule at a time, with the feature `broken-rules`, and check that a test then fails. In any
 //! other build each rule is the constant `true`.
 
-/// Which rules a replica keeps: all of them, but for one that a test takes out.
+/// The rules that a replica enforces: all of them, unless a mutation test disables one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(not(feature = "broken-rules"), allow(unreachable_pub))]
 pub struct Rules {
@@ -55,7 +55,7 @@ macro_rules! rules {
 
 #[cfg(feature = "broken-rules")]
 impl Rules {
-    /// All rules but this one.
+    /// Enables every rule except `rule`.
     pub fn without(rule: Rule) -> Self {
         Self { without: Some(rule), max_waiting: None }
     }
@@ -80,7 +80,7 @@ impl Rules {
 rules! {
     /// An acceptor persists before it answers.
     persist_before_answer: PersistBeforeAnswer,
-    /// A read's reply waits until all that it shows is durable.
+    /// A read's reply waits until the state that it reports is durable.
     ///
     /// Counterexample: a read is answered from a vote that is not yet written. A crash loses the vote, and a later read
     /// finds the key absent.
@@ -96,7 +96,7 @@ rules! {
     keep_promises: KeepPromises,
     /// A proposer adopts the entry of the highest ballot that its quorum accepted.
     highest_accepted_wins: HighestAcceptedWins,
-    /// The opening goes up at each start, so that no ballot is used twice.
+    /// The opening increases at each start, so that no ballot is used twice.
     ///
     /// Counterexample: two processes run in one seat with the same boot number, and use one ballot for different
     /// entries.
@@ -114,7 +114,7 @@ rules! {
     /// * Such a process also counts its own suspicion of a node, whose heartbeats the new process in its seat is
     ///   acknowledging.
     assert_with_answers: AssertWithAnswers,
-    /// The home seat uses round 0 once, and not where it has promised or accepted.
+    /// The home seat uses round 0 once per register, and only if it has neither promised nor accepted there.
     ///
     /// Counterexamples:
     /// * The home seat's own acceptor refuses a roster that the seat proposed in round 0. The round looks unused, and
@@ -127,7 +127,7 @@ rules! {
     fence_before_round_zero: FenceBeforeRoundZero,
     /// A seat accepts no ballot of round 0 that it has fenced off.
     keep_fences: KeepFences,
-    /// A seat takes a fence only from the store that holds the sender's seat in the current roster.
+    /// A seat accepts a fence only from the store that holds the sender's seat in the current roster.
     ///
     /// Counterexample: a restarted store's Fence is delayed until the store has been replaced. It then fences off the
     /// first opening of the seat's next holder, whose round-0 proposals are ignored for the rest of the epoch.
@@ -149,9 +149,9 @@ rules! {
     /// * A page leaves out keys whose last change is not yet written.
     /// * The list names keys by a short hash. A client picks two keys that collide, and one is never fetched.
     catch_up_with_fence: CatchUpWithFence,
-    /// A seat replies to queries of its own epoch alone.
+    /// A seat replies only to queries of its own epoch.
     epochs_match: EpochsMatch,
-    /// Replies to the queries of an epoch count for nothing in the next one.
+    /// Replies to the queries of an epoch are ignored in the next one.
     queries_end_with_epoch: QueriesEndWithEpoch,
     /// A seat that has learned the next roster does not vote until its state transfer is complete.
     ///
@@ -160,39 +160,39 @@ rules! {
     sealed_seats_are_silent: SealedSeatsAreSilent,
     /// A seat sends its state only once its seal is durable.
     seal_before_state: SealBeforeState,
-    /// A seat votes in a new epoch only once it is durable that its store has learned of it.
+    /// A seat votes in a new epoch only once its store has durably recorded that epoch.
     ///
     /// Counterexample: a process whose store was opened by another counts itself as sealed before that is durable. The
     /// other process still votes in the old epoch, and two entries are chosen for one key.
     seal_before_take_over: SealBeforeTakeOver,
-    /// A seat votes in a new epoch only once it knows what a quorum of the one before has accepted.
+    /// A seat votes in a new epoch only once it knows what a quorum of the previous epoch has accepted.
     take_over_from_quorum: TakeOverFromQuorum,
-    /// What a seat takes over includes what was accepted and is not known to be chosen.
+    /// A state transfer includes entries that are accepted but not known to be chosen.
     take_over_undecided: TakeOverUndecided,
-    /// A seat has caught up with the stores that it takes over from.
+    /// A state transfer includes catching up with its source stores.
     take_over_learned: TakeOverLearned,
-    /// A seat takes over only from stores that have learned of the same roster.
+    /// A state transfer counts only source stores that have learned the same roster.
     take_over_from_sealed: TakeOverFromSealed,
-    /// One store that votes in an epoch stands for a sealed quorum of the epoch before.
+    /// One store that votes in an epoch can replace a sealed quorum of the previous epoch as the source.
     take_over_from_voter: TakeOverFromVoter,
-    /// A state transfer goes one part at a time, so that it fits in every queue.
+    /// A state transfer is sent one part at a time, so that it fits in every queue.
     pull_state_in_pages: PullStateInPages,
     /// A seat counts its own vote in an epoch only once the write for that epoch is durable.
     own_state_by_epoch: OwnStateByEpoch,
-    /// A read does not count an entry that was taken over as a vote.
+    /// A read does not count an entry adopted in a state transfer as a vote.
     taken_over_is_no_vote: TakenOverIsNoVote,
     /// A heartbeat counts once a quorum of one roster has acknowledged it.
     ///
     /// Counterexample: an observer counts two seats of different rosters as a quorum, and keeps a lock that another
     /// node has acquired.
     heartbeats_of_one_roster: HeartbeatsOfOneRoster,
-    /// A seat counts every silence from when it began to vote in its epoch.
+    /// A seat measures missed heartbeats only from when it began to vote in its epoch.
     grace_from_take_over: GraceFromTakeOver,
     /// The decision about an empty seat holds for the epoch in which it was made.
     fill_seats_by_epoch: FillSeatsByEpoch,
-    /// A seat accepts a roster only while a quorum of it is linked, and has copied what is known.
+    /// A seat accepts a roster only while a quorum of it is linked and has caught up.
     roster_needs_quorum: RosterNeedsQuorum,
-    /// A store is told the rosters that it has missed before it is refused.
+    /// A store is sent the rosters that it has missed before it is refused.
     rosters_before_refusals: RostersBeforeRefusals,
     /// A backup is copied while a quorum is paused.
     pause_for_backup: PauseForBackup,
@@ -200,10 +200,10 @@ rules! {
     bound_seats_are_silent: BoundSeatsAreSilent,
     /// A frozen seat stays frozen across a restart.
     persist_bound: PersistBound,
-    /// What is below the floor and not known to be in force counts for nothing.
+    /// State below the floor is ignored, unless it is an entry known to be in force.
     ///
     /// Counterexamples:
-    /// * A seat that has not heard of the floor reports a key in generation 1, and the others follow it below the
+    /// * A seat that has not learned the floor reports a key in generation 1, and the others follow it below the
     ///   floor.
     /// * A spare that was away during the compaction brings back an erased key.
     raise_to_floor: RaiseToFloor,
@@ -233,28 +233,28 @@ rules! {
     /// Counterexample: two seats are asked for the same page of ended leases, and the older reply counts for both. An
     /// erased key returns once the other seat is gone. A page therefore travels with the list that names it.
     catch_up_with_ends: CatchUpWithEnds,
-    /// A peer is addressed in the newest version that both sides speak.
+    /// A peer is addressed in the newest version that both sides support.
     speak_common_version: SpeakCommonVersion,
-    /// A release that knows no floor gets no seat in a cluster that has one.
+    /// A release that does not support floors gets no seat in a cluster that has one.
     floor_needs_version: FloorNeedsVersion,
     /// A store's format rises with the first floor, so that older releases refuse it.
     format_follows_floor: FormatFollowsFloor,
     /// A store of a newer format is refused.
     refuse_newer_stores: RefuseNewerStores,
-    /// A read finishes what only a minority accepted.
+    /// A read finishes the round for an entry that only a minority accepted.
     finish_minority: FinishMinority,
-    /// Replies to older queries count for nothing.
+    /// Replies to older queries are ignored.
     match_queries: MatchQueries,
     /// Votes count for one ballot only.
     count_by_ballot: CountByBallot,
-    /// A quorum is of the cluster's size, not of those that are connected.
+    /// A quorum is computed from the cluster's size, not from the number of connected seats.
     quorum_of_size: QuorumOfSize,
     /// Only one store counts for each seat, also during bootstrap.
     one_store_a_seat: OneStoreASeat,
     /// A store votes in one bootstrapped cluster only, and not before it has learned in which.
     ///
     /// Counterexamples:
-    /// * A peer says Hello before any bootstrap and then joins another cluster. Its votes there are counted here.
+    /// * A peer sends Hello before any bootstrap and then joins another cluster. Its votes there are counted here.
     /// * An observer is linked to seats of two clusters of one name, and gets answers from each in turn.
     one_bootstrap: OneBootstrap,
     /// Messages for an older generation are answered Stale.
@@ -296,11 +296,11 @@ rules! {
     bind_to_generation: BindToGeneration,
     /// A put reports success only if its entry, with its leases, was in force when a quorum accepted it.
     win_must_be_in_force: WinMustBeInForce,
-    /// A generation is opened only once the end of the one before is decided.
+    /// A generation is opened only once the end of the previous one is decided.
     finish_ends: FinishEnds,
     /// A session ends only when a quorum suspects its node.
     suspicion_of_quorum: SuspicionOfQuorum,
-    /// A suspicion counts for a short time, and the seat that asks must still suspect the node itself.
+    /// A suspicion expires after a short time, and the querying seat must still suspect the node itself.
     ///
     /// Counterexample: a suspicion query ends sessions that were opened after it was sent.
     suspicion_is_fresh: SuspicionIsFresh,
@@ -310,13 +310,13 @@ rules! {
     later_boot_ends: LaterBootEnds,
     /// A seat that accepts an entry whose owner has left has its session ended.
     check_owner_of_accepted: CheckOwnerOfAccepted,
-    /// A seat that has just started, or was paused, measures every silence from then on.
+    /// A seat that has just started, or was paused, measures missed heartbeats only from then on.
     ///
-    /// Counterexample: a seat confirms a suspicion before it has listened for long enough to hear a heartbeat.
+    /// Counterexample: a seat confirms a suspicion before it has listened for long enough to receive a heartbeat.
     grace_from_quorum: GraceFromQuorum,
-    /// An end that a node wants for itself does not depend on a client's request, which may be cancelled.
+    /// An end that a node proposes for itself does not depend on a client's request, which may be cancelled.
     own_ends_are_separate: OwnEndsAreSeparate,
-    /// A lock's holder gives it up for good when its session is suspended.
+    /// A lock's holder loses it permanently when its session is suspended.
     suspended_is_final: SuspendedIsFinal,
     /// An erase ends the latch that it first saw, even when it is retried.
     ///

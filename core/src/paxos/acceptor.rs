@@ -1,39 +1,39 @@
-//! The acceptor: promises, votes, and remembers. *Paxos Made Simple* §2.2, phases 1b and 2b.
+//! The acceptor. *Paxos Made Simple* §2.2, phases 1b and 2b.
 
 use crate::codec::wire_struct;
 use crate::paxos::AcceptorState;
 use crate::rules::Rules;
 use crate::types::{Ballot, Entry, Generation, Round};
 
-/// What one store remembers of one key: of its newest generation, and of no other.
+/// One store's acceptor state for one key. Only the newest generation is kept.
 ///
-/// This is what goes to disk, and it must be there before an [`Answer`] leaves the node.
+/// This state must be durable before an [`Answer`] leaves the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Acceptor {
-    /// The newest generation that a message named. It never falls.
+    /// The newest generation that any message has named. It never decreases.
     pub generation: Generation,
-    /// The highest ballot promised, by either phase. Round 0 counts as promised to the home seat from the start.
+    /// The highest ballot promised, in either phase. Round 0 is implicitly promised to the home seat.
     pub promised: Option<Ballot>,
-    /// What is accepted in that generation.
+    /// The accepted or learned entry of that generation, if any.
     pub state: AcceptorState,
 }
 
 wire_struct!(Acceptor { generation, promised, state });
 
-/// What an acceptor says to a message.
+/// An acceptor's reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Phase 1b, with what was accepted before.
+    /// Phase 1b: a promise, with the state accepted so far.
     Promise(AcceptorState),
-    /// Phase 2b.
+    /// Phase 2b: a vote.
     Accepted,
     /// A higher ballot was promised.
     Rejected(Ballot),
-    /// The register was decided long ago, and this is known to be its entry.
+    /// The register is already decided, with this entry.
     Known(Entry),
-    /// The key has moved on to this generation.
+    /// The key has advanced to this generation.
     Stale(Generation),
-    /// No acceptor may take this: round 0 from a seat that is not the key's home.
+    /// The ballot uses round 0, but its seat is not the key's home seat.
     Invalid,
 }
 
@@ -44,10 +44,10 @@ impl Default for Acceptor {
 }
 
 impl Acceptor {
-    /// Moves to a newer generation, or says which one this is.
+    /// Advances to `generation` if it is newer, and fails with [`Answer::Stale`] if it is older.
     ///
-    /// A sender that names a newer generation has learned that the older one's entry was chosen and has ended. So
-    /// nothing in the older one can still matter.
+    /// A sender that names a newer generation has learned that the older one's entry was chosen and has ended, so the
+    /// older state can be discarded.
     fn enter(&mut self, rules: Rules, generation: Generation) -> Result<(), Answer> {
         if generation < self.generation && rules.stale_generations() {
             return Err(Answer::Stale(self.generation));
@@ -58,7 +58,7 @@ impl Acceptor {
         Ok(())
     }
 
-    /// Phase 1: promise to accept nothing below `ballot`.
+    /// Phase 1: promises to accept no ballot below `ballot`, unless a higher one was already promised.
     pub fn prepare(&mut self, rules: Rules, generation: Generation, ballot: Ballot) -> Answer {
         if let Err(stale) = self.enter(rules, generation) {
             return stale;
@@ -76,9 +76,9 @@ impl Acceptor {
         }
     }
 
-    /// Phase 2: accept, unless something higher was promised.
+    /// Phase 2: accepts `entry`, unless a higher ballot was promised.
     ///
-    /// `from_home` says whether the ballot's seat is the key's home, which alone may use round 0.
+    /// `from_home` is whether the ballot's seat is the key's home seat. Only that seat may use round 0.
     pub fn accept(
         &mut self,
         rules: Rules,
@@ -108,10 +108,10 @@ impl Acceptor {
         }
     }
 
-    /// Takes in what another acceptor had accepted in an earlier epoch, in which neither votes any more. True if that was
-    /// not known here.
+    /// Merges an entry that another acceptor accepted in an earlier epoch, in which neither votes any more. Returns
+    /// whether the entry was adopted.
     ///
-    /// Of what both have accepted the highest ballot counts, as in phase 1 of a proposer.
+    /// The entry with the higher ballot wins, as in a proposer's phase 1.
     pub fn take_over(&mut self, rules: Rules, generation: Generation, ballot: Ballot, entry: Entry) -> bool {
         let known = |state: &AcceptorState| match state {
             AcceptorState::Empty {} => false,
@@ -126,35 +126,38 @@ impl Acceptor {
         true
     }
 
-    /// Whether the home seat may still use round 0 here: once, and only where its own acceptor, which accepts
-    /// first, has neither promised nor accepted anything.
+    /// Returns whether the home seat may still use round 0 in `generation`.
+    ///
+    /// It may do so once, and only if its own acceptor, which accepts first, has neither promised nor accepted
+    /// anything.
     pub fn is_untouched(&self, rules: Rules, generation: Generation) -> bool {
         let untouched = self.promised.is_none() && self.state == AcceptorState::Empty {};
         generation > self.generation || generation == self.generation && (untouched || !rules.home_once())
     }
 
-    /// What is accepted in a generation, or which generation this is.
+    /// Returns the state in `generation`, first advancing to that generation if it is newer.
     ///
     /// # Errors
-    /// [`Answer::Stale`].
+    /// [`Answer::Stale`] if the acceptor is in a newer generation.
     pub fn read(&mut self, rules: Rules, generation: Generation) -> Result<AcceptorState, Answer> {
         self.enter(rules, generation)?;
         Ok(self.state.clone())
     }
 
-    /// Records that `entry` was chosen; it replaces whatever else was accepted. True if that was not known.
+    /// Records that `entry` was chosen, replacing any accepted entry. Returns `false` if the register was already
+    /// learned or the generation is stale.
     pub fn learn(&mut self, rules: Rules, generation: Generation, entry: Entry) -> bool {
         if self.enter(rules, generation).is_err() || matches!(self.state, AcceptorState::Learned { .. }) {
             return false;
         }
         debug_assert!(self.generation == generation || !rules.stale_generations());
         self.state = AcceptorState::Learned { entry };
-        // Nobody is promised anything any more where the outcome is known.
+        // A decided register needs no promise.
         self.promised = None;
         true
     }
 
-    /// The entry that is known to be chosen in a generation.
+    /// Returns the entry that is known to be chosen in `generation`, if any.
     pub fn learned(&self, generation: Generation) -> Option<&Entry> {
         match &self.state {
             AcceptorState::Learned { entry } if self.generation == generation => Some(entry),
@@ -162,7 +165,7 @@ impl Acceptor {
         }
     }
 
-    /// Whether something is accepted here that is not known to be chosen.
+    /// Returns whether an entry is accepted but not known to be chosen.
     pub fn is_unlearned(&self) -> bool {
         matches!(self.state, AcceptorState::Accepted { .. })
     }
@@ -186,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_stands_against_lower_ballots() {
+    fn a_promise_rejects_lower_ballots() {
         let mut acceptor = Acceptor::default();
         assert_eq!(
             acceptor.prepare(Rules::default(), G0, ballot(2, 1)),
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn round_zero_is_for_home_alone() {
+    fn only_the_home_seat_may_use_round_zero() {
         let mut acceptor = Acceptor::default();
         assert_eq!(acceptor.accept(Rules::default(), G0, ballot(0, 2), entry(1), false), Answer::Invalid);
         assert_eq!(acceptor, Acceptor::default());
@@ -228,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_learned_stays() {
+    fn a_learned_entry_is_never_replaced() {
         let mut acceptor = Acceptor::default();
         acceptor.accept(Rules::default(), G0, ballot(1, 1), entry(1), false);
         assert!(acceptor.learn(Rules::default(), G0, entry(2)));

@@ -1,5 +1,5 @@
-//! The learner: counts the votes for one ballot. *Paxos Made Simple* §2.3: acceptors answer one distinguished learner, the
-//! ballot's proposer, which tells the others what was chosen.
+//! The learner, which counts the votes for one ballot. *Paxos Made Simple* §2.3: acceptors reply to one distinguished
+//! learner, the ballot's proposer, which notifies the other seats of the decision.
 
 use crate::types::{Seat, Seats};
 
@@ -7,25 +7,25 @@ use crate::types::{Seat, Seats};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Learner {
     seats: Seats,
-    /// Those of them that saw none of the entry's leases ended when they voted.
+    /// The subset of `seats` at which none of the entry's leases had ended when they voted.
     unflagged: Seats,
 }
 
-/// What a vote makes of a ballot.
+/// The result of the votes so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tally {
-    /// Not chosen, as far as is known here.
+    /// Fewer than a quorum of votes have been counted.
     Open,
-    /// Chosen.
+    /// A quorum has voted, so the entry is chosen.
     Chosen {
-        /// Whether a quorum voted none of which saw a lease of the entry ended: so none had ended when the first of them
-        /// did, and the entry was in force.
+        /// Whether a quorum voted without flagging a lease. If so, no lease had ended at the first of those votes, and
+        /// the entry was in force.
         in_force: bool,
     },
 }
 
 impl Learner {
-    /// Counts a vote. `flagged` is whether the voter saw a lease of the entry ended.
+    /// Counts a vote, once per seat. `flagged` is whether a lease of the entry had ended at the voter.
     pub fn vote(&mut self, quorum: usize, seat: Seat, flagged: bool) -> Tally {
         self.seats.insert(seat);
         if !flagged {

@@ -1,18 +1,18 @@
-//! The algorithm: one register, decided by Basic Paxos.
+//! Basic Paxos for a single register.
 //!
-//! Three roles, as in Lamport, *Paxos Made Simple* (2001), §2, and one that the paper leaves to the reader:
+//! There are the three roles of Lamport's *Paxos Made Simple* (2001), §2, and a fourth for reads:
 //!
 //! * an [`Acceptor`] votes (§2.2, phases 1b and 2b),
 //! * a [`Proposer`] drives a proposal through both phases (1a and 2a),
 //! * a [`Learner`] counts votes (§2.3),
-//! * a [`Reader`] asks a quorum what it has accepted, and says when that is enough to know.
+//! * a [`Reader`] collects a quorum's accepted states, and determines whether they prove a result.
 //!
-//! All four are plain state: messages go in, answers come out, and nothing here knows of links, disks or clocks. The
-//! replica above makes what an acceptor did durable before it lets an answer out.
+//! All four are state machines without I/O or clocks. The replica makes an acceptor's state durable before it sends the
+//! acceptor's reply.
 //!
-//! Where this differs from the paper: a key's **home** seat owns round 0 and starts it at phase 2, which is the
-//! paper's phase 1 done in advance for all registers at once (§3 does it for a leader); and an acceptor keeps only a
-//! key's newest **generation** (`docs/internals/protocol.md#generations`).
+//! There are two differences from the paper. A key's **home** seat owns round 0 and starts it at phase 2, which amounts
+//! to running phase 1 in advance for all registers, as §3 does for a leader. And an acceptor keeps only a key's newest
+//! **generation** (`docs/internals/protocol.md#generations`).
 
 mod acceptor;
 mod learner;

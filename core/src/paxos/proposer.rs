@@ -5,12 +5,12 @@ use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::types::{Ballot, Entry, Lease, Round, Seat, Seats};
 
-/// One ballot for one register. A new try is a new proposer with a higher ballot.
+/// Drives one ballot for one register. A retry needs a new proposer with a higher ballot.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Proposer {
     ballot: Ballot,
     quorum: usize,
-    /// What to propose if no acceptor has accepted anything; a get that finishes a round has nothing of its own.
+    /// The entry to propose if no acceptor reports one. `None` for a get that only finishes a round.
     own: Option<Entry>,
     phase: Phase,
     /// Acceptors that have promised a higher ballot.
@@ -19,48 +19,48 @@ pub struct Proposer {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Phase {
-    /// Phase 1: gathering promises.
+    /// Phase 1: collecting promises.
     Preparing { promised: Seats, highest: Option<(Ballot, Entry)>, ended: Vec<Lease> },
     /// Phase 2: this entry is proposed, and votes are counted.
     Accepting { entry: Entry, learner: Learner },
 }
 
-/// What a promise leads to.
+/// The proposer's next action after a promise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Nothing yet.
+    /// Wait for more replies.
     Wait,
     /// Phase 2a: ask all acceptors to accept this.
     Accept(Entry),
-    /// An acceptor knows that this was chosen.
+    /// An acceptor has learned that this entry was chosen.
     Chosen(Entry),
-    /// A quorum has promised and accepted nothing, and there is nothing to propose: nothing was chosen when the first
-    /// of them promised.
+    /// A quorum has promised without reporting an entry, and the proposer has none of its own. Nothing was chosen at
+    /// the time of the first promise.
     Nothing,
-    /// Leases of the own entry have ended: it must not be proposed.
+    /// These leases of the proposer's own entry have ended, so it must not be proposed.
     OwnEnded(Vec<Lease>),
 }
 
 impl Proposer {
-    /// Starts at phase 1, with a ballot never used before.
+    /// Creates a proposer in phase 1. The ballot must never have been used before.
     pub fn new(ballot: Ballot, quorum: usize, own: Option<Entry>) -> Self {
         debug_assert!(quorum > 0 && ballot.round > Round(0), "round 0 has no phase 1");
         let phase = Phase::Preparing { promised: Seats::default(), highest: None, ended: Vec::new() };
         Self { ballot, quorum, own, phase, refused: Seats::default() }
     }
 
-    /// Starts at phase 2, as the home seat may in round 0.
+    /// Creates a proposer in phase 2, which only the home seat may do, in round 0.
     pub fn home(ballot: Ballot, quorum: usize, entry: Entry) -> Self {
         debug_assert!(quorum > 0 && ballot.round == Round(0), "only round 0 may skip phase 1");
         Self { ballot, quorum, own: None, phase: Phase::accepting(entry), refused: Seats::default() }
     }
 
-    /// The ballot that this proposer drives.
+    /// Returns the proposer's ballot.
     pub fn ballot(&self) -> Ballot {
         self.ballot
     }
 
-    /// The entry that phase 2 proposes.
+    /// Returns the entry proposed in phase 2, or `None` during phase 1.
     pub fn proposed(&self) -> Option<&Entry> {
         match &self.phase {
             Phase::Accepting { entry, .. } => Some(entry),
@@ -68,9 +68,9 @@ impl Proposer {
         }
     }
 
-    /// Counts a promise. One that comes when phase 1 is over counts for nothing.
+    /// Counts a promise. Promises that arrive after phase 1 are ignored.
     ///
-    /// `ended` are the leases that have ended at that acceptor, of those that the Prepare named.
+    /// `ended` lists the leases that have ended at that acceptor, among those that the Prepare named.
     pub fn promise(&mut self, rules: Rules, seat: Seat, state: AcceptorState, ended: Vec<Lease>) -> Step {
         let Phase::Preparing { promised, highest, ended: all_ended } = &mut self.phase else {
             return Step::Wait;
@@ -93,7 +93,7 @@ impl Proposer {
         if promised.count() < self.quorum {
             return Step::Wait;
         }
-        // The heart of Paxos: what may have been chosen already is proposed again, and nothing else.
+        // Safety: an entry that may already be chosen must be proposed again, in place of the proposer's own.
         if let Some((_, entry)) = highest.take() {
             self.phase = Phase::accepting(entry.clone());
             return Step::Accept(entry);
@@ -108,19 +108,20 @@ impl Proposer {
         Step::Accept(own)
     }
 
-    /// Counts a refusal: an acceptor has promised a higher ballot. Returns whether the ballot is lost, since too few of the
-    /// acceptors that are `up` are left for a quorum.
+    /// Counts a rejection by an acceptor that has promised a higher ballot.
+    ///
+    /// Returns whether the ballot is lost: too few of the `up` reachable acceptors remain to form a quorum.
     pub fn refuse(&mut self, seat: Seat, up: usize) -> bool {
         self.refused.insert(seat);
         up.saturating_sub(self.refused.count()) < self.quorum
     }
 
-    /// Whether an acceptor has promised a higher ballot.
+    /// Returns whether any acceptor has rejected the ballot.
     pub fn is_refused(&self) -> bool {
         self.refused.count() > 0
     }
 
-    /// Counts a vote. `flagged` is whether the voter saw a lease of the entry ended.
+    /// Counts a vote. `flagged` is whether a lease of the entry had ended at the voter.
     pub fn vote(&mut self, seat: Seat, flagged: bool) -> Tally {
         match &mut self.phase {
             Phase::Accepting { learner, .. } => learner.vote(self.quorum, seat, flagged),
@@ -176,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_of_votes_decides_and_one_seat_has_one() {
+    fn a_quorum_of_distinct_votes_decides() {
         let mut proposer = Proposer::home(ballot(0), 2, entry(1));
         assert_eq!(proposer.vote(seat(1), false), Tally::Open);
         assert_eq!(proposer.vote(seat(1), false), Tally::Open);

@@ -1,66 +1,67 @@
-//! The reader: asks a quorum what it has accepted.
+//! Quorum reads.
 //!
-//! A read must not return what only a minority accepted: it may never be chosen, and the next reader would not see it.
-//! So a reader knows from the replies that an entry is chosen, or it knows that nothing was chosen when the first reply
-//! was given, or it is unsure. In the last case a proposer has to finish the round.
+//! A read must not return an entry that only a minority accepted: it may never be chosen, and the next read could miss
+//! it. The replies prove that an entry is chosen, prove that nothing was chosen at the time of the first reply, or are
+//! inconclusive. In the last case a proposer has to finish the round.
 
 use crate::paxos::AcceptorState;
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::types::{Ballot, Entry, Epoch, Lease, Seat};
 
-/// One query to all acceptors, and their replies.
+/// Collects the acceptors' replies to one read.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Reader {
     quorum: usize,
     epoch: Epoch,
     /// The entry that was known to be chosen when the query was sent.
     known: Option<Entry>,
+    /// At most one reply per seat: its state, and the leases that it flagged as ended.
     answers: Vec<(Seat, AcceptorState, Vec<Lease>)>,
 }
 
-/// What the replies so far mean.
+/// The result of the replies so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Less than a quorum has replied.
+    /// Fewer than a quorum have replied.
     Wait,
     /// This entry is chosen.
     Chosen(Entry),
-    /// Nothing was chosen when the first of a quorum replied.
+    /// Nothing was chosen at the time of the quorum's first reply.
     Absent,
-    /// An entry may be chosen, or may become so. Another reply may tell; else the round has to be finished.
+    /// An entry may be chosen, now or later. Unless a further reply settles it, the round has to be finished.
     Unsure,
 }
 
 /// Whether a chosen entry with leases is in force.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaseCheck {
-    /// No lease had ended when the first of a quorum replied.
+    /// No lease had ended at the time of the quorum's first reply.
     InForce,
-    /// These leases have ended somewhere, or are about to: finish their end registers.
+    /// An acceptor has accepted the end of these leases. Their end registers have to be finished.
     Flagged(Vec<Lease>),
-    /// Too few acceptors could say: ask again, now that the entry is known to be chosen.
+    /// Too few acceptors knew the entry. Repeat the read, now that the entry is known to be chosen.
     Unknown,
 }
 
 impl Reader {
-    /// A new query. `known` is what is known to be chosen already; the query then names its leases.
+    /// Starts a read. `known` is the entry already known to be chosen, if any; the query must then name its leases.
     pub fn new(quorum: usize, epoch: Epoch, known: Option<Entry>) -> Self {
         debug_assert!(quorum > 0);
         Self { quorum, epoch, known, answers: Vec::new() }
     }
 
-    /// The epoch of the seats that are asked.
+    /// Returns the epoch of the queried seats.
     pub fn epoch(&self) -> Epoch {
         self.epoch
     }
 
-    /// How many acceptors have replied.
+    /// Returns the number of acceptors that have replied.
     pub fn answered(&self) -> usize {
         self.answers.len()
     }
 
-    /// Counts a reply.
+    /// Counts a reply. Further replies from the same seat are ignored.
     pub fn answer(&mut self, rules: Rules, seat: Seat, state: AcceptorState, ended: Vec<Lease>) -> Verdict {
         if self.answers.iter().all(|(of, ..)| *of != seat) {
             self.answers.push((seat, state, ended));
@@ -87,8 +88,8 @@ impl Reader {
                 return Verdict::Chosen(entry.clone());
             }
         }
-        let nothing = self.answers.iter().filter(|(_, state, _)| *state == AcceptorState::Empty {}).count();
-        if nothing >= self.quorum { Verdict::Absent } else { Verdict::Unsure }
+        let empty = self.answers.iter().filter(|(_, state, _)| *state == AcceptorState::Empty {}).count();
+        if empty >= self.quorum { Verdict::Absent } else { Verdict::Unsure }
     }
 
     fn votes(&self, at: Ballot) -> usize {
@@ -97,15 +98,17 @@ impl Reader {
         self.answers.iter().filter(|(_, state, _)| votes(state)).count()
     }
 
-    /// Which of these leases are flagged in a reply.
+    /// Returns those of `leases` that any reply flagged as ended.
     pub fn flagged<'a>(&self, leases: impl IntoIterator<Item = &'a Lease>) -> Vec<Lease> {
         let flagged = |lease: &&Lease| self.answers.iter().any(|(_, _, ended)| ended.contains(lease));
         leases.into_iter().filter(flagged).cloned().gather()
     }
 
-    /// Whether a chosen entry is in force: a quorum of acceptors flagged none of its leases, each of which held the
-    /// entry when it replied, or was asked for the leases by name after the entry was known to be chosen. An acceptor
-    /// that does not know the entry says nothing about its leases.
+    /// Checks whether a chosen entry is in force.
+    ///
+    /// It is if no reply flags any of its leases, and a quorum was able to report on them. An acceptor can report on
+    /// them if it held the entry when it replied, or if the query named the leases after the entry was known to be
+    /// chosen.
     pub fn check_leases(&self, rules: Rules, entry: &Entry) -> LeaseCheck {
         debug_assert!(self.answers.len() >= self.quorum, "leases are checked by a quorum");
         let flagged = self.flagged(&entry.leases);
@@ -114,12 +117,12 @@ impl Reader {
         }
         let asked = self.known.as_ref().is_some_and(|known| known.request == entry.request);
         let knows = |state: &AcceptorState| state.entry().is_some_and(|state| state.request == entry.request);
-        let knowers = self
+        let informed = self
             .answers
             .iter()
             .filter(|(_, state, _)| asked || knows(state) || !rules.flags_from_knowers())
             .count();
-        if knowers >= self.quorum { LeaseCheck::InForce } else { LeaseCheck::Unknown }
+        if informed >= self.quorum { LeaseCheck::InForce } else { LeaseCheck::Unknown }
     }
 }
 
@@ -158,7 +161,7 @@ mod tests {
         assert_eq!(verdict(&[accepted(1, 0, 1), accepted(1, 0, 1)]), chosen);
         assert_eq!(verdict(&[accepted(1, 0, 1), AcceptorState::Empty {}, accepted(1, 0, 1)]), chosen);
         assert_eq!(verdict(&[accepted(1, 1, 1), accepted(1, 2, 1)]), Verdict::Unsure);
-        assert_eq!(verdict(&[accepted(0, 0, 1), accepted(0, 0, 1)]), Verdict::Unsure); // absorbed, not votes
+        assert_eq!(verdict(&[accepted(0, 0, 1), accepted(0, 0, 1)]), Verdict::Unsure); // transferred, not votes
         assert_eq!(
             verdict(&[AcceptorState::Empty {}, AcceptorState::Learned { entry: entry(1, vec![]) }]),
             chosen
@@ -173,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn only_those_who_know_the_entry_speak_of_its_leases() {
+    fn lease_check_counts_only_acceptors_that_know_the_entry() {
         let rules = Rules::default();
         let latch = Lease::Latch { nonce: [1; 16] };
         let leased = entry(1, vec![latch.clone()]);

@@ -1,20 +1,20 @@
-//! The words that acceptors, proposers and readers share.
+//! Types shared by acceptors, proposers and readers.
 
 use crate::codec::{wire_enum, wire_struct};
 use crate::types::{Ballot, Entry, Opening};
 
-/// Which query a reply belongs to, so that late replies count for nothing.
+/// Matches a reply to its query, so that late replies are ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QueryId {
-    /// The opening of the store that asks.
+    /// The opening of the querying store.
     pub opening: Opening,
-    /// Counted by the seat that asks.
+    /// A sequence number within that opening.
     pub number: u64,
 }
 
 wire_struct!(QueryId { opening, number });
 
-/// What an acceptor holds in a register.
+/// An acceptor's state in one register.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum AcceptorState {
     /// Nothing was accepted.
@@ -23,24 +23,24 @@ pub enum AcceptorState {
     Accepted {
         /// The ballot at which it was accepted.
         ballot: Ballot,
-        /// What was accepted.
+        /// The accepted entry.
         entry: Entry,
     },
     /// An entry is known to be chosen.
     Learned {
-        /// What was chosen.
+        /// The chosen entry.
         entry: Entry,
     },
 }
 
-wire_enum!(AcceptorState, "what an acceptor holds" {
+wire_enum!(AcceptorState, "an acceptor's state" {
     0 => Empty {},
     1 => Accepted { ballot, entry },
     2 => Learned { entry },
 });
 
 impl AcceptorState {
-    /// The entry, if there is one.
+    /// Returns the accepted or learned entry, if any.
     pub fn entry(&self) -> Option<&Entry> {
         match self {
             Self::Empty {} => None,

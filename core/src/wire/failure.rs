@@ -1,7 +1,7 @@
-//! Why something was not done, as nodes say it to one another.
+//! The wire format of errors.
 //!
-//! This is a type of its own, so that [`Error`] can change without a change of the format. Whether a call may have
-//! changed something is not on the wire: the node that asked knows what it asked for.
+//! A separate type lets [`Error`] change without changing the format. [`Effect`] is not sent: the requesting node
+//! derives it from the operation.
 
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_enum};
 use crate::types::{Effect, Error};
@@ -42,7 +42,7 @@ impl From<Error> for Failure {
             Error::Closed => Self::Closed {},
             Error::Storage { why } => Self::Storage { why },
             Error::Refused { why } => Self::Refused { why },
-            // No seat says these of another node.
+            // These describe the local node, so a seat never returns them for another node's request.
             Error::Removed { why } => Self::Refused { why },
             outdated @ Error::Outdated { .. } => Self::Refused { why: outdated.to_string() },
             Error::InvalidArgument { why } => Self::InvalidArgument { why },

@@ -1,24 +1,25 @@
-//! Frames: one array of messages each.
+//! Encoding and decoding of frames. A frame is one array of messages.
 
 use super::Message;
 use crate::codec::{Malformed, Reader, Wire, Writer, encode, skip};
 
-/// The messages of a frame, read one by one: a frame of many short messages takes no more memory than one of them.
+/// Decodes a frame's messages one at a time, so that many short messages take no more memory than one.
 pub(crate) struct Messages<'a> {
     reader: Reader<'a>,
-    /// How many messages are still to come; unknown before the first was asked for.
-    left: Option<usize>,
-    /// Where the last message begins, if the frame has one so far.
+    /// The number of unread messages. `None` until the array's header has been read.
+    remaining: Option<usize>,
+    /// A reader at the start of the most recent message, for `skip_unknown`.
     last: Option<Reader<'a>>,
     done: bool,
 }
 
 impl<'a> Messages<'a> {
     pub(crate) fn new(frame: &'a [u8]) -> Self {
-        Self { reader: Reader::new(frame), left: None, last: None, done: false }
+        Self { reader: Reader::new(frame), remaining: None, last: None, done: false }
     }
 
-    /// Goes on behind a message that could not be read. Returns whether that was CBOR, so that it has an end.
+    /// Resumes after a message that could not be decoded. Returns `false` if it is not valid CBOR, so that its end
+    /// cannot be found.
     pub(crate) fn skip_unknown(&mut self) -> bool {
         let Some(last) = self.last.take() else { return false };
         self.reader = last;
@@ -27,13 +28,13 @@ impl<'a> Messages<'a> {
     }
 
     fn read(&mut self) -> Result<Option<Message>, Malformed> {
-        let left = match self.left {
-            Some(left) => left,
+        let remaining = match self.remaining {
+            Some(remaining) => remaining,
             None => self.reader.array()?,
         };
-        self.left = Some(left.saturating_sub(1));
-        self.last = (left > 0).then(|| self.reader.clone());
-        if left == 0 {
+        self.remaining = Some(remaining.saturating_sub(1));
+        self.last = (remaining > 0).then(|| self.reader.clone());
+        if remaining == 0 {
             self.done = true;
             return self.reader.end().map(|()| None);
         }
@@ -54,15 +55,15 @@ impl Iterator for Messages<'_> {
     }
 }
 
-/// The messages of a frame.
+/// Decodes the messages of a frame.
 ///
 /// # Errors
-/// Where the bytes are not exactly one array of messages.
+/// [`Malformed`] if the bytes are not exactly one array of messages.
 pub fn read_frame(bytes: &[u8]) -> Result<Vec<Message>, Malformed> {
     Messages::new(bytes).collect()
 }
 
-/// The frame that carries these messages.
+/// Encodes messages as one frame.
 pub fn write_frame(messages: &[Message]) -> Vec<u8> {
     let mut w = Writer::new();
     w.array(messages.len());
@@ -72,8 +73,8 @@ pub fn write_frame(messages: &[Message]) -> Vec<u8> {
     w.finish()
 }
 
-/// The protocol version in a frame that begins with a Hello, whatever follows it there: so that another version is
-/// refused for what it is, and not for being malformed.
+/// Reads only the protocol version of a frame that starts with a Hello. A peer with an unsupported version can then be
+/// refused for that reason, even if the rest of its Hello cannot be decoded.
 pub(crate) fn protocol_of(bytes: &[u8]) -> Option<u64> {
     let mut r = Reader::new(bytes);
     r.array().ok()?;
@@ -96,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_has_as_many_messages_as_it_says() {
+    fn rejects_trailing_bytes_and_truncated_frames() {
         let all = [Message::Goodbye {}, Message::Pong { number: 1 }];
         let mut bytes = write_frame(&all);
         assert_eq!(read_frame(&bytes).unwrap(), all);

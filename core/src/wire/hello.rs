@@ -1,4 +1,4 @@
-//! How nodes introduce themselves.
+//! The handshake of a link.
 
 use super::PROTOCOL;
 use crate::codec::wire_struct;
@@ -7,49 +7,49 @@ use crate::types::{ClusterId, Epoch, Incarnation, NodeId, Opening, Seat, StoreId
 /// The first message of a link, in both directions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// The oldest version that the sender speaks, in which this is written.
+    /// The oldest protocol version that the sender supports. The Hello itself is encoded in this version.
     pub protocol: u32,
-    /// The newest version that the sender speaks. A link speaks the newest that both sides do.
+    /// The newest protocol version that the sender supports. A link uses the newest that both sides support.
     pub newest: u32,
-    /// The cluster's name; an observer may leave it open.
+    /// The cluster's name. An observer may omit it.
     pub cluster: Option<String>,
-    /// The cluster's size; an observer may leave it open.
+    /// The number of seats. An observer may omit it.
     pub cluster_size: Option<u32>,
-    /// The cluster's identity, once the sender knows it.
+    /// The cluster's ID, once the sender knows it.
     pub cluster_id: Option<ClusterId>,
     /// The sender.
     pub node: NodeId,
-    /// Which start of that node this is.
+    /// The sender's boot number, which distinguishes its incarnations.
     pub boot: u64,
     /// The sender's seat; an observer has none.
     pub claim: Option<Claim>,
-    /// The sender's roster.
+    /// The epoch of the sender's roster.
     pub epoch: Epoch,
 }
 
 wire_struct!(Hello { protocol, newest, cluster, cluster_size, cluster_id, node, boot, claim, epoch });
 
 impl Hello {
-    /// A version that the sender speaks, if it speaks none from `oldest` up to that of this release.
+    /// The sender's nearest version, if it supports none in `oldest..=PROTOCOL`.
     pub(crate) fn foreign_version(&self, oldest: u32) -> Option<u32> {
         let newer = Some(self.protocol).filter(|first| *first > PROTOCOL);
         newer.or(Some(self.newest).filter(|newest| *newest < oldest))
     }
 
-    /// Which start of which node the sender is.
+    /// Returns the sender's incarnation.
     pub fn incarnation(&self) -> Incarnation {
         Incarnation { node: self.node, boot: self.boot }
     }
 }
 
-/// A seat that a node says it sits in, with the store that it has there.
+/// A node's claim to hold a seat with a particular store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// The seat.
     pub seat: Seat,
     /// The store.
     pub store: StoreId,
-    /// How often the store was opened.
+    /// The number of times that the store has been opened.
     pub opening: Opening,
 }
 

@@ -1,4 +1,4 @@
-//! Messages, by what they are about: links, Paxos, catching up, failure detection, requests.
+//! The protocol's messages: link management, Paxos, catch-up, failure detection and client requests.
 
 use super::{Claim, Hello, Op, Outcome};
 use crate::codec::{wire_enum, wire_struct};
@@ -7,62 +7,62 @@ use crate::types::{
     Ballot, Ended, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, Value, page_of,
 };
 
-/// A register that is decided, in a list.
+/// A decided register, as listed in a [`Message::LearnedPage`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
     /// The register.
     pub register: Register,
-    /// How many bytes its value has.
+    /// The size of its value, in bytes.
     pub bytes: u32,
 }
 
 wire_struct!(Decision { register, bytes });
 
-/// Which leases of a page have ended: see `docs/internals/protocol.md#ended-leases`.
+/// One page of the bitmap of ended leases (`docs/internals/protocol.md#ended-leases`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndedLeases {
     /// The key of the page.
     pub page: KeyId,
-    /// A byte string with a bit for each place on the page.
+    /// A byte string with one bit for each position on the page.
     pub places: Value,
 }
 
 wire_struct!(EndedLeases { page, places });
 
 impl EndedLeases {
-    /// Whether a lease is among them.
+    /// Returns whether this page marks `lease` as ended.
     pub fn has(&self, lease: &Lease) -> bool {
         let (page, place) = page_of(lease);
         page == self.page && Ended::has(&self.places, place)
     }
 
-    /// How many they are.
+    /// Returns the number of ended leases on this page.
     pub fn count(&self) -> usize {
         Ended::read(&self.places).unwrap_or_default().count()
     }
 }
 
-/// An entry that an acceptor has accepted, and that is not known there to be chosen.
+/// An entry that an acceptor has accepted but does not know to be chosen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undecided {
-    /// Where it was accepted.
+    /// The register in which it was accepted.
     pub register: Register,
-    /// At which ballot.
+    /// The ballot at which it was accepted.
     pub ballot: Ballot,
-    /// What was accepted.
+    /// The accepted entry.
     pub entry: Entry,
 }
 
 wire_struct!(Undecided { register, ballot, entry });
 
-/// How a seat counts whether sessions live.
+/// The conditions under which a seat considers a session alive. Sent with each heartbeat acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
     /// The epoch in which the seat votes.
     pub epoch: Epoch,
-    /// So many seats of that epoch have to acknowledge a heartbeat.
+    /// The number of that epoch's seats that must acknowledge a heartbeat.
     pub quorum: u64,
-    /// After so many milliseconds without that a session has to be taken for suspended.
+    /// The time without such a quorum after which a session is suspended, in milliseconds.
     pub suspend_after: u64,
 }
 
@@ -71,34 +71,34 @@ wire_struct!(Terms { epoch, quorum, suspend_after });
 /// One message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// The sender introduces itself.
+    /// Opens a link.
     Hello {
-        /// What the sender says of itself.
+        /// The sender's identity and protocol versions.
         hello: Hello,
     },
-    /// The sender will not talk to the receiver.
+    /// Refuses the link.
     Refuse {
-        /// Why, for people.
+        /// A human-readable reason.
         reason: String,
     },
-    /// The sender will not talk to the receiver, whose store was taken out of its seat: nobody has to take over from it any more. Since
-    /// version 7; older nodes get a [`Refuse`](Self::Refuse).
+    /// Refuses the link because the receiver's store was removed from its seat and is no longer needed for a state
+    /// transfer. Since version 7; older nodes get a [`Refuse`](Self::Refuse).
     Removed {
-        /// Why, for people.
+        /// A human-readable reason.
         reason: String,
     },
-    /// Whether the sender's seat can vote. A seat that cannot repeats this with every ping. Since version 8.
+    /// Announces whether the sender's seat can vote. A seat that cannot repeats this with every ping. Since version 8.
     Voting {
         /// False while it waits for a state transfer, or is frozen for a compaction.
         votes: bool,
     },
-    /// The sender leaves.
+    /// The sender is leaving.
     Goodbye {},
-    /// Asks whether the receiver is there.
+    /// Checks that the receiver is reachable.
     Ping {
-        /// Repeated in the answer.
+        /// Echoed in the [`Pong`](Self::Pong).
         number: u64,
-        /// The number of what the sender learned last.
+        /// The sender's latest change number.
         learned: u64,
     },
     /// Answers a ping.
@@ -106,35 +106,35 @@ pub enum Message {
         /// The ping's number.
         number: u64,
     },
-    /// A part of a message that is too long for one frame.
+    /// A fragment of a message that is too long for one frame.
     Part {
-        /// Tells the sender's long messages apart.
+        /// Identifies the fragmented message among those of the sender.
         of: u64,
-        /// How many bytes the message has.
+        /// The length of the whole message, in bytes.
         length: u64,
-        /// How many of them come before these.
+        /// The offset of this fragment, in bytes.
         at: u64,
-        /// Some bytes of the message.
+        /// The fragment.
         bytes: Box<[u8]>,
     },
-    /// Where a seat can be reached: the seat says so, and all others pass it on.
+    /// A seat's addresses. The seat announces them, and other nodes relay them.
     Addresses {
-        /// The seat, and the opening of its store in which it said so.
+        /// The seat, and the opening of its store that made the announcement.
         claim: Claim,
-        /// Counts what it has said of itself in that opening.
+        /// Orders the announcements of one opening.
         revision: u64,
         /// All of its addresses.
         addresses: Vec<String>,
     },
-    /// Phase 1a: asks for a promise.
+    /// Phase 1a: requests a promise.
     Prepare {
-        /// Repeated in the reply.
+        /// Echoed in the reply.
         query: QueryId,
-        /// The register that is proposed for.
+        /// The register of the proposal.
         register: Register,
         /// The proposal number.
         ballot: Ballot,
-        /// Leases of which the proposer wants to know whether they have ended.
+        /// Leases that the acceptor should report if they have ended.
         asked: Vec<Lease>,
     },
     /// Phase 1b: promises to accept no lower ballot.
@@ -143,50 +143,50 @@ pub enum Message {
         query: QueryId,
         /// What the acceptor has accepted.
         state: AcceptorState,
-        /// Which leases have ended at the acceptor, of those that were asked for and of those of what it has accepted.
+        /// The leases that have ended at the acceptor, among those requested and those of its accepted entry.
         ended: Vec<Lease>,
     },
-    /// Phase 2a: asks to accept an entry.
+    /// Phase 2a: requests a vote for an entry.
     Accept {
-        /// Repeated in the reply.
+        /// Echoed in the reply.
         query: QueryId,
-        /// The register that is proposed for.
+        /// The register of the proposal.
         register: Register,
         /// The proposal number.
         ballot: Ballot,
-        /// The proposal's value.
+        /// The proposed entry.
         entry: Entry,
     },
     /// Phase 2b: a vote.
     Accepted {
         /// The query of the Accept.
         query: QueryId,
-        /// Whether a lease of the entry had ended at the acceptor by then.
+        /// Whether a lease of the entry had ended at the acceptor when it voted.
         flagged: bool,
     },
-    /// A higher ballot was promised to another proposer.
+    /// Rejects a ballot because the acceptor has promised a higher one.
     Rejected {
-        /// The query of the ballot that came too late.
+        /// The query of the rejected ballot.
         query: QueryId,
         /// The ballot that was promised.
         promised: Ballot,
     },
-    /// The generation of a message is over.
+    /// Rejects a message that named an outdated generation.
     Stale {
         /// The register that the message named.
         register: Register,
-        /// The generation that the sender is in.
+        /// The key's generation at the sender.
         generation: Generation,
     },
-    /// Asks an acceptor what it has accepted.
+    /// Requests an acceptor's state.
     Read {
-        /// Repeated in the reply.
+        /// Echoed in the reply.
         query: QueryId,
-        /// The epoch in which the sender votes: only seats of that reply.
+        /// The epoch in which the sender votes. Only seats of that epoch reply.
         epoch: Epoch,
-        /// The register that is read.
+        /// The register to read.
         register: Register,
-        /// Leases of which the reader wants to know whether they have ended.
+        /// Leases that the acceptor should report if they have ended.
         asked: Vec<Lease>,
     },
     /// Answers a read.
@@ -195,23 +195,23 @@ pub enum Message {
         query: QueryId,
         /// What the acceptor has accepted.
         state: AcceptorState,
-        /// Which leases have ended at the acceptor, of those that were asked for and of those of what it has accepted.
+        /// The leases that have ended at the acceptor, among those requested and those of its accepted entry.
         ended: Vec<Lease>,
     },
-    /// What a quorum has accepted at a ballot is chosen.
+    /// Announces that the entry proposed at a ballot is chosen, without repeating the entry.
     Decided {
-        /// The register that is decided.
+        /// The decided register.
         register: Register,
-        /// The ballot.
+        /// The ballot that a quorum accepted.
         ballot: Ballot,
-        /// Whether the entry was in force then.
+        /// Whether the entry was in force when it was chosen.
         in_force: bool,
     },
-    /// An entry was chosen.
+    /// Announces a chosen entry.
     Chosen {
-        /// The register that is decided.
+        /// The decided register.
         register: Register,
-        /// The entry that was chosen.
+        /// The chosen entry.
         entry: Entry,
     },
     /// Asks a key's home seat to propose an entry.
@@ -221,184 +221,185 @@ pub enum Message {
         /// The entry to propose.
         entry: Entry,
     },
-    /// The sender has got its seat, and has yet to copy what the others know: they are quicker to ask. It drops what was forwarded to it.
-    /// Since version 7.
+    /// The sender has a seat but is still catching up, so other seats answer sooner. It drops proposals that were
+    /// forwarded to it. Since version 7.
     Copying {},
-    /// Asks what the receiver has learned.
+    /// Requests a [`LearnedPage`](Self::LearnedPage), to catch up with the receiver.
     Pull {
-        /// The last number that the sender has seen.
+        /// The receiver's last change number that the sender has seen.
         after: u64,
     },
-    /// The sender asks that no ballot of round 0 be accepted any more that it made before this opening of its store.
+    /// Asks the receiver to stop accepting round-0 ballots from earlier openings of the sender's store.
     Fence {
-        /// Repeated in the reply. It names the opening.
+        /// Echoed in the reply. It names the current opening.
         query: QueryId,
     },
-    /// No such ballot is accepted any more, and nothing that was is still undecided here.
+    /// Confirms a [`Fence`](Self::Fence): the sender accepts no more such ballots, and those it did accept are decided.
     Fenced {
         /// The query of the Fence.
         query: QueryId,
-        /// The number of the sender's last change: what was decided of the receiver's keys is among its changes up to there.
+        /// The sender's latest change number. Its changes up to here include the decisions for the receiver's keys.
         learned: u64,
     },
-    /// Lists what the sender has learned.
+    /// One page of the sender's changes, in reply to a [`Pull`](Self::Pull).
     LearnedPage {
-        /// The number in the pull.
+        /// The `after` of the Pull.
         after: u64,
-        /// The list goes up to this number.
+        /// The last change number that this page covers.
         upto: u64,
-        /// Whether there is more after it.
+        /// Whether more pages follow.
         more: bool,
-        /// Registers that are decided.
+        /// Decided registers.
         items: Vec<Decision>,
-        /// Pages on which leases have ended.
+        /// Changed pages of the bitmap of ended leases.
         ended: Vec<EndedLeases>,
     },
-    /// Asks what was chosen in some registers.
+    /// Requests the chosen entries of some registers.
     Fetch {
         /// The registers.
         registers: Vec<Register>,
     },
-    /// The sender takes over from the roster before, and asks for what the receiver's store knows.
+    /// Requests the receiver's [`State`](Self::State), for a state transfer from the previous roster.
     AskState {},
     /// Requests the next part of a [`State`](Self::State). Since version 8.
     AskStatePart {
-        /// The number of that state.
+        /// The `number` of that state.
         number: u64,
-        /// The part that is wanted.
+        /// The index of the requested part.
         part: u32,
     },
-    /// What the sender's store knows: all that it has learned, and what it has accepted besides. It comes in parts: one
-    /// for each request since version 8, and all at once for older receivers.
+    /// One part of a state transfer: how far the sender has learned, and its undecided entries. Since version 8 each
+    /// part is requested separately; older receivers get all parts at once.
     State {
-        /// Tells the sender's answers apart.
+        /// Identifies the state among those that the sender has sent.
         number: u64,
-        /// Which part this is, from 0 on.
+        /// The index of this part, from 0.
         part: u32,
-        /// Whether there are more parts.
+        /// Whether more parts follow.
         more: bool,
-        /// The latest epoch that the sender knows of. It will not vote in an earlier one any more.
+        /// The latest epoch that the sender knows. It no longer votes in earlier ones.
         epoch: Epoch,
-        /// Whether it votes in that epoch already.
+        /// Whether the sender already votes in that epoch.
         votes: bool,
-        /// The number of the sender's last change: what was decided is among its changes up to there.
+        /// The sender's latest change number. Its changes up to here include every decision that it has learned.
         learned: u64,
-        /// What the sender has accepted and not learned.
+        /// Entries that the sender has accepted but not learned.
         undecided: Vec<Undecided>,
     },
-    /// Asks the receiver to take a step of a pause: 1 to propose nothing, 2 to accept nothing, 3 to go on. 4 is the same as 1, if the
-    /// receiver can be bound.
+    /// Requests one step of a pause, for a backup or a compaction.
     Pause {
-        /// Names the pause.
+        /// Identifies the pause.
         query: QueryId,
-        /// The step.
+        /// 1 to stop proposing, 2 to stop accepting, 3 to resume. 4 is like 1, but only seats that support
+        /// [`Bind`](Self::Bind) acknowledge it.
         step: u32,
     },
-    /// The sender has taken a step of a pause, and nothing is undecided there.
+    /// Acknowledges a step of a pause. Except for step 3, the sender has no undecided entries.
     Paused {
         /// The query of the Pause.
         query: QueryId,
-        /// The step.
+        /// The step, or 5 to acknowledge a [`Bind`](Self::Bind).
         step: u32,
-        /// The number of the sender's last change: what was decided is among its changes up to there.
+        /// The sender's latest change number. Its changes up to here include every decision that it has learned.
+        /// It is 0 for step 3.
         learned: u64,
     },
-    /// Asks a receiver that accepts nothing to stay like that, but for the next roster, until this epoch is over. It replies once it
-    /// knows what the sender has learned.
+    /// Freezes a paused seat for compaction: for the rest of the epoch it accepts only the next roster. The receiver
+    /// replies once it has caught up with the sender.
     Bind {
         /// The query of the Pause.
         query: QueryId,
-        /// The number of the sender's last change.
+        /// The sender's latest change number.
         learned: u64,
     },
-    /// The sender's sessions live: sent by a node that has any, to every seat that it is linked to.
+    /// Keeps the sender's sessions alive. A node that has sessions sends it to every seat that it is linked to.
     Heartbeat {
-        /// Repeated in the acknowledgements.
+        /// Echoed in the acknowledgements.
         number: u64,
         /// Seats that the sender has no link to: the receiver relays the heartbeat to them.
         relay: Vec<Seat>,
     },
-    /// A seat has heard a heartbeat.
+    /// Acknowledges a heartbeat.
     HeartbeatAck {
         /// The heartbeat's number.
         number: u64,
-        /// The seat that heard it: the sender, or a seat that the sender relayed it to.
+        /// The seat that received it: the sender, or a seat that the sender relayed it to.
         seat: Seat,
-        /// How that seat counts.
+        /// That seat's conditions for sessions.
         terms: Terms,
     },
-    /// A node to which the receiver has no link has sent a heartbeat to the sender.
+    /// Relays the heartbeat of a node that has no link to the receiver.
     RelayedHeartbeat {
-        /// The node that lives.
+        /// The node that sent the heartbeat.
         incarnation: Incarnation,
         /// The heartbeat's number.
         number: u64,
     },
-    /// Answers a relayed heartbeat.
+    /// Acknowledges a relayed heartbeat.
     RelayedHeartbeatAck {
-        /// The node that lives.
+        /// The node that sent the heartbeat.
         incarnation: Incarnation,
         /// The heartbeat's number.
         number: u64,
-        /// How the sender counts.
+        /// The sender's conditions for sessions.
         terms: Terms,
     },
-    /// A node has ended, for certain: it said goodbye, or was started anew.
+    /// Announces that an incarnation has definitely ended: it sent Goodbye, or its node has restarted.
     Left {
-        /// The node that has ended.
+        /// The incarnation that has ended.
         incarnation: Incarnation,
     },
     /// Asks whether the receiver suspects a node.
     SuspicionQuery {
-        /// Repeated in the reply.
+        /// Echoed in the reply.
         query: QueryId,
         /// The node that the sender suspects.
         incarnation: Incarnation,
     },
-    /// The sender suspects the node.
+    /// Confirms that the sender also suspects the node.
     SuspicionReply {
         /// The query that this answers.
         query: QueryId,
-        /// For how many milliseconds the sender has not heard of it; the largest number if it has left for certain.
+        /// Milliseconds since the sender last had contact with the node, or `u64::MAX` if it has definitely left.
         lost_for: u64,
     },
-    /// Asks for the time.
+    /// Requests the receiver's wall-clock time.
     ClockQuery {
-        /// Repeated in the reply.
+        /// Echoed in the reply.
         query: QueryId,
     },
-    /// Tells the time.
+    /// Answers a [`ClockQuery`](Self::ClockQuery).
     ClockReply {
         /// The query that this answers.
         query: QueryId,
-        /// By the sender's clock, in milliseconds since 1970.
+        /// The sender's time, in milliseconds since the Unix epoch.
         unix_ms: u64,
     },
-    /// An observer's request, or the repetition of one.
+    /// A new or retried operation for the receiver to execute, typically from an observer.
     Request {
-        /// Counted by the observer.
+        /// Identifies the request among those of the sender.
         number: u64,
-        /// What to do.
+        /// The operation.
         op: Op,
-        /// How long the observer waits for the response, in milliseconds; for ever where this is left open.
+        /// How long the sender waits for the response, in milliseconds. `None` means no timeout.
         patience: Option<u64>,
     },
-    /// An observer's request is not wanted any more.
+    /// Cancels a [`Request`](Self::Request).
     Cancel {
         /// The request's number.
         number: u64,
     },
-    /// Answers an observer's request.
+    /// Answers a [`Request`](Self::Request).
     Response {
         /// The request's number.
         number: u64,
-        /// What came of it.
+        /// The result.
         outcome: Outcome,
     },
 }
 
 impl Message {
-    /// The register that a message between seats is about, if it is about one.
+    /// Returns the register that a Paxos message names, if any.
     pub fn register(&self) -> Option<&Register> {
         match self {
             Self::Prepare { register, .. }
@@ -412,7 +413,7 @@ impl Message {
         }
     }
 
-    /// Whether only a seat of the sender's epoch may reply to it.
+    /// Returns whether this is a query, which only a seat of the sender's epoch may answer.
     pub fn is_query(&self) -> bool {
         matches!(
             self,
@@ -427,7 +428,7 @@ impl Message {
         )
     }
 
-    /// The query that an acceptor's reply belongs to, if it is one.
+    /// Returns the query that this message answers, if it is an acceptor's reply.
     pub fn replies_to(&self) -> Option<QueryId> {
         match self {
             Self::Promise { query, .. }

@@ -14,11 +14,11 @@ pub use hello::{Claim, Hello};
 pub use message::{Decision, EndedLeases, Message, Terms, Undecided};
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 
-/// The newest version of the protocol that this release speaks. A link speaks the newest that both sides do.
+/// The newest protocol version that this release supports. A link uses the newest that both sides support.
 pub const PROTOCOL: u32 = 8;
 
-/// The oldest version that this release speaks. Nodes that have no version in common refuse each other.
+/// The oldest protocol version that this release supports. Nodes with no version in common refuse each other.
 pub const OLDEST_PROTOCOL: u32 = 6;
 
-/// The newest version of the previous release. Every node speaks it, so that a cluster can be upgraded node by node.
+/// The newest version of the previous release. Every node supports it, which allows rolling upgrades.
 pub(crate) const PREVIOUS_PROTOCOL: u32 = PROTOCOL - 1;

@@ -1,101 +1,102 @@
-//! What a caller asks of the cluster, and what comes of it.
+//! Client operations and their outcomes.
 
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_enum, wire_struct};
 use crate::types::{
     Bucket, Entry, Error, Generation, Incarnation, Key, KeyId, Lease, SavedKey, SessionId, Status, Value,
 };
 
-/// What a caller asks of the cluster.
+/// An operation that a client requests from the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Op {
-    /// Associates a key with a value.
+    /// Proposes an entry for a key.
     Put {
         /// The key.
         id: KeyId,
-        /// The entry, with its leases and its request id fixed.
+        /// The entry, including its leases and request ID.
         entry: Entry,
-        /// The one generation in which the entry may be proposed. An observer names it: a seat that it has given up on
-        /// may still be at work, and must not put there what another seat has reported as lost.
+        /// The only generation in which the entry may be proposed. An observer sets it because a seat that it has given
+        /// up on may still be running the put, and must not get the entry chosen after another seat has reported that
+        /// it lost.
         within: Option<Generation>,
-        /// Set if the put waits for the end of another entry: its place in the queue.
+        /// The put's position in the queue, if it waits for the current entry to end.
         turn: Option<Turn>,
     },
-    /// Asks for a key's value. May run a round of Paxos.
+    /// Reads a key's value. May run a round of Paxos.
     Get {
         /// The key.
         id: KeyId,
     },
-    /// Asks what one seat has learned of a key.
+    /// Reads what one seat has learned of a key, without consulting a quorum.
     Peek {
         /// The key.
         id: KeyId,
     },
-    /// Ends a latch, or a session of the node that asks.
+    /// Ends a latch, or a session of the requesting node.
     End {
         /// The lease.
         lease: Lease,
     },
-    /// Asks which keys one seat has learned.
+    /// Lists the keys that one seat has learned.
     Keys {
         /// The bucket.
         bucket: Bucket,
-        /// Only text keys that begin so; all keys where it is empty.
+        /// Restricts the listing to text keys with this prefix. Empty for all keys.
         prefix: String,
         /// Only keys after this one.
         after: Option<Key>,
     },
-    /// Asks for the state of the cluster.
+    /// Requests the cluster's status.
     Status {},
-    /// Is answered once a key's state is later than this, as far as the seat has learned.
+    /// Waits until the seat has learned a version of the key later than `after`.
     Watch {
         /// The key.
         id: KeyId,
-        /// The state that is known.
+        /// The version that the caller already knows.
         after: Version,
     },
-    /// Asks for what all keys held at one moment.
+    /// Reads one page of a point-in-time snapshot of all keys.
     Backup {
-        /// Which backup to read on; a new one where this is open.
+        /// The backup to continue, or `None` to start a new one.
         number: Option<u64>,
         /// Only keys after this one.
         after: Option<KeyId>,
     },
-    /// Is answered once keys of a bucket have changed, as far as the seat has learned.
+    /// Waits until the seat has learned of changes to keys in a bucket.
     Changes {
         /// The bucket.
         bucket: Bucket,
-        /// Only text keys that begin so; all keys where it is empty.
+        /// Restricts the changes to text keys with this prefix. Empty for all keys.
         prefix: String,
-        /// Those after what this cursor has seen; all keys where there is none.
+        /// Only changes after this cursor, or `None` for all keys.
         after: Option<Cursor>,
     },
-    /// Asks for the time, since 1970: a key that lasts so long needs a moment by which the seats go.
+    /// Requests the seat's wall-clock time, so that a time to live becomes a deadline on the seats' clocks.
     Clock {},
-    /// Sends a message to a session, of any node.
+    /// Sends a message to a session of any node.
     Send {
         /// The message.
         mail: Mail,
     },
-    /// Is answered with the next message to a session of the own node.
+    /// Waits for the next message to a session of the local node.
     Receive {
-        /// Which of the node's sessions.
+        /// The session's number on this node.
         n: u64,
     },
-    /// Answers a request that the own node has received.
+    /// Answers a request that the local node has received.
     Answer {
         /// The request's number.
         number: u64,
-        /// The answer; nobody will answer where it is left open.
+        /// The answer, or `None` if the request will not be answered.
         value: Option<Value>,
     },
 }
 
-/// When it is the turn of a put that waits.
+/// Where a waiting put joins the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Turn {
-    /// After all that wait at the same seat already.
+    /// Behind all puts that are already waiting at the same seat.
     Last,
-    /// Before them.
+    /// Ahead of all puts that are already waiting at the same seat.
     First,
 }
 
@@ -108,39 +109,39 @@ impl Wire for Turn {
     }
 }
 
-/// A message from one member to another.
+/// A message from one session to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mail {
-    /// The session that it is for.
+    /// The recipient's session.
     pub to: SessionId,
     /// A session of the sender.
     pub from: SessionId,
-    /// Its value.
+    /// The payload.
     pub value: Value,
-    /// Whether its sender waits for an answer.
+    /// Whether the sender waits for an answer.
     pub asks: bool,
-    /// Whether others may be asked to pass it on.
+    /// Whether other nodes may be asked to relay it.
     pub relay: bool,
 }
 
 wire_struct!(Mail { to, from, value, asks, relay });
 
-/// How far a key has come. Its states follow one another: vacant in generation 0, its value in generation 0, vacant in
+/// A key's position in its sequence of states: vacant in generation 0, holding a value in generation 0, vacant in
 /// generation 1, and so on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
     /// The generation.
     pub generation: Generation,
-    /// Whether there is a value in it.
+    /// Whether the key has a value in that generation.
     pub valued: bool,
 }
 
 wire_struct!(Version { generation, valued });
 
-/// How far a watcher of many keys has come: the changes that one start of one seat has counted.
+/// A position in one seat's sequence of changes, from which a watch of many keys resumes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cursor {
-    /// The start of the seat that counted.
+    /// The incarnation of the seat that numbered the changes.
     pub incarnation: Incarnation,
     /// The number of the last change seen.
     pub number: u64,
@@ -164,10 +165,10 @@ wire_enum!(Op, "an operation" {
     12 => Answer { number, value },
 });
 
-/// What came of an [`Op`].
+/// The result of an [`Op`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The key has this value now: of a put or a get.
+    /// The key's current value, in response to a put or a get.
     Value {
         /// The entry in force.
         entry: Entry,
@@ -178,12 +179,12 @@ pub enum Outcome {
     },
     /// The key has no value.
     Absent {
-        /// The generation in which the next one will be.
+        /// The generation of the key's next value.
         generation: Generation,
     },
     /// The lease has ended.
     Ended {},
-    /// Some keys.
+    /// One page of a listing.
     Keys {
         /// The keys, in the order of their encodings.
         items: Vec<Listed>,
@@ -195,53 +196,53 @@ pub enum Outcome {
         /// The cluster as this seat sees it.
         status: Status,
     },
-    /// The generation that the put was for is over; this is the one to put in.
+    /// The put's generation is over. The put must be retried in a newer one.
     Moved {
-        /// The newest that the seat knows.
+        /// The newest generation that the seat knows.
         generation: Generation,
     },
-    /// How some keys have changed.
+    /// One page of changes.
     Changes {
-        /// Where the next request goes on from.
+        /// The cursor for the next request.
         cursor: Cursor,
         /// The states of keys that have changed.
         items: Vec<Change>,
         /// Whether there are more changes after these.
         more: bool,
     },
-    /// A part of a backup.
+    /// One page of a backup.
     Backup {
-        /// The seat's number for it.
+        /// Identifies the backup at this seat.
         number: u64,
-        /// Some keys, in the order of listings.
+        /// The keys, in listing order.
         keys: Vec<SavedKey>,
         /// Whether there are more after the last of these.
         more: bool,
     },
     /// The time by the seat's clock.
     Clock {
-        /// In milliseconds since 1970.
+        /// Milliseconds since the Unix epoch.
         unix_ms: u64,
     },
-    /// A message to a session of the own node.
+    /// A message for a session of the local node.
     Received {
-        /// To answer it by, where its sender waits for that.
+        /// The number to pass to [`Op::Answer`], if the sender waits for an answer.
         number: Option<u64>,
         /// A session of the sender.
         from: SessionId,
-        /// Its value.
+        /// The payload.
         value: Value,
     },
-    /// A message has arrived, or was answered.
+    /// A message was delivered or answered.
     Answered {
-        /// The answer, if one was asked for.
+        /// The answer, if one was requested.
         value: Option<Value>,
     },
-    /// A message was not passed on: the seat has no link to the node that it is for.
+    /// A message was not relayed, because the seat has no link to the recipient's node.
     Unreachable {},
-    /// It was not done.
+    /// The operation failed.
     Failed {
-        /// Why it was not done.
+        /// The cause.
         error: Error,
     },
 }
@@ -282,7 +283,7 @@ pub struct Change {
     pub key: Key,
     /// Its generation.
     pub generation: Generation,
-    /// Its entry in that generation; vacant where there is none.
+    /// Its entry in that generation, or `None` if the key is vacant.
     pub entry: Option<Entry>,
 }
 
