@@ -172,6 +172,9 @@ impl Lock {
 }
 
 /// Writes a permanent marker to the lock's key. Exclusive requests find it there and switch to the shared protocol.
+///
+/// It must not end a lease instead. If the first shared holder ended a lease to which all locks of this name were
+/// attached, that end could still be in flight when another client acquired the lock exclusively.
 async fn make_shareable(put: Put, otherwise: Otherwise) -> Result<Chosen, Error> {
     let chosen = put.clone().await?;
     match chosen.found().leases() {

@@ -51,6 +51,9 @@ impl Shareable<'_> {
 
     /// Acquires the lock in shared mode. Returns `None` if an exclusive request has the gate and `otherwise` is
     /// `GiveUp`.
+    ///
+    /// The gate and the place share one session. With two, a holder that was deposed at the gate would still hold its
+    /// place through the other session, and would never be notified that it had lost the lock.
     pub(super) async fn with_others(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         loop {
             let session = self.call.cluster.open_session().due(self.call.due).await?;
