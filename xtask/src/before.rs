@@ -63,7 +63,8 @@ pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> 
     // Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.
     fs::remove_dir_all(source.join(".cargo")).ok();
     // These packages serve a few short tests, so optimising their own crates would take longer than it saves.
-    let unoptimised = ["core", "web"].map(|name| format!("--config=profile.web.package.paxoskv-{name}.opt-level=0"));
+    let unoptimised =
+        ["core", "web"].map(|name| format!("--config=profile.web.package.paxoskv-{name}.opt-level=0"));
     web::compile_in(source, &["--no-default-features", &unoptimised[0], &unoptimised[1]], &made)?;
     web::copy_all(&source.join("web/js"), package)?;
     web::lay_out_glue(&made, package)

@@ -90,7 +90,12 @@ pub(crate) fn more_lints() -> Result<(), String> {
         "--lib",
     ];
     let demo = ["-p", "paxoskv", "--no-default-features", "--features", "cli"];
-    all_errors([clippy(&[ALL_TARGETS, &[others]].concat()), documentation(&[others]), clippy(&libp2p), clippy(&demo)])
+    all_errors([
+        clippy(&[ALL_TARGETS, &[others]].concat()),
+        documentation(&[others]),
+        clippy(&libp2p),
+        clippy(&demo),
+    ])
 }
 
 fn formatting() -> Result<(), String> {
