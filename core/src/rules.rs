@@ -127,11 +127,14 @@ rules! {
     fence_before_round_zero: FenceBeforeRoundZero,
     /// A seat accepts no ballot of round 0 that it has fenced off.
     keep_fences: KeepFences,
-    /// A seat accepts a fence only from the store that holds the sender's seat in the current roster.
+    /// A seat accepts Fence, Pause and Bind only from the store that holds the sender's seat in the current roster.
     ///
-    /// Counterexample: a restarted store's Fence is delayed until the store has been replaced. It then fences off the
-    /// first opening of the seat's next holder, whose round-0 proposals are ignored for the rest of the epoch.
-    fence_from_holder: FenceFromHolder,
+    /// Counterexamples:
+    /// * A restarted store's Fence is delayed until the store has been replaced. It then fences off the first opening of
+    ///   the seat's next holder, whose round-0 proposals are ignored for the rest of the epoch.
+    /// * A replaced store's Bind has the query number of its successor's pause. A seat freezes without having caught up
+    ///   with the successor.
+    current_holder_only: CurrentHolderOnly,
     /// A seat confirms a fence only once everything that it accepted from the fenced openings is decided.
     ///
     /// Counterexample: two proposers finish a proposal that the restarted home seat has forgotten. One learns from a

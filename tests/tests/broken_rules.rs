@@ -38,7 +38,7 @@ const BY_STEPS: &[&str] = &[
     "fill_seats_by_epoch",
     "roster_needs_quorum",
     "rosters_before_refusals",
-    "fence_from_holder",
+    "current_holder_only",
     "persist_bound",
     "numbers_go_on",
     "speak_common_version",

@@ -35,21 +35,34 @@ fn removed_seats_stay_until_the_vote_in_the_latest_epoch_is_durable() {
     });
 }
 
-#[test]
-fn a_late_fence_of_a_replaced_store_does_not_block_its_successor() {
-    needs!(FenceFromHolder, |world| {
-        let mut world = world.begin();
-        // Seats 1 and 2 vote under the new roster, but keep the removed store linked until they know that of each other.
-        world.arrives = Some(|_, _, message| !matches!(message, Message::State { votes: true, .. }));
-        let next = NextRoster::without(&world.status(1), world.holder(1, 3));
-        assert!(world.change_roster(1, &next));
-        let query = QueryId { opening: Opening(2), number: 1 };
-        for seat in [1, 2] {
-            assert!(world.are_linked(3, seat));
-            world.frame(3, seat, write_frame(&[Message::Fence { query }]));
-        }
+/// Removes the store in seat 3. One of its messages arrives at the other seats once they vote under the new roster.
+fn after_late_message_of_removed_store(world: World, late: fn(QueryId) -> Message) -> World {
+    let mut world = world.begin();
+    // They keep the removed store linked until each knows that the other votes.
+    world.arrives = Some(|_, _, message| !matches!(message, Message::State { votes: true, .. }));
+    let next = NextRoster::without(&world.status(1), world.holder(1, 3));
+    assert!(world.change_roster(1, &next));
+    for seat in [1, 2] {
+        assert!(world.are_linked(3, seat));
+        world.frame(3, seat, write_frame(&[late(QueryId { opening: Opening(2), number: 1 })]));
+    }
+    world.arrives = None;
+    world
+}
 
-        world.arrives = None;
+#[test]
+fn a_removed_store_cannot_pause_the_cluster() {
+    needs!(CurrentHolderOnly, |world| {
+        let mut world = after_late_message_of_removed_store(world, |query| Message::Pause { query, step: 1 });
+        let put = world.call(1, put(&key_at(1), "value", Vec::new()), None);
+        world.has_value(put)
+    });
+}
+
+#[test]
+fn a_removed_store_cannot_fence_off_its_successor() {
+    needs!(CurrentHolderOnly, |world| {
+        let mut world = after_late_message_of_removed_store(world, |query| Message::Fence { query });
         world.kill(3);
         world.forget(3);
         world.start(3);

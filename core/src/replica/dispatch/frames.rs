@@ -10,7 +10,7 @@ use crate::replica::runtime::{Event, Origin, PartHeader, Sender};
 use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Error, Seat};
-use crate::wire::{Hello, Message, Messages, OLDEST_PROTOCOL, PROTOCOL, protocol_of};
+use crate::wire::{Hello, Message, Messages, OLDEST_PROTOCOL, Outcome, PROTOCOL, protocol_of};
 
 impl Replica {
     /// Decodes and handles one message at a time, so that a frame takes no more memory than its largest message.
@@ -154,12 +154,7 @@ impl Replica {
                 self.requests.cancel(cx, &mut self.registers, &mut self.watches, origin);
                 self.mailboxes.cancel(cx, origin);
             }
-            Message::Response { number, outcome } => {
-                self.mailboxes.handle_response(cx, &self.peers, link, number, &outcome);
-                let is_from_cluster = self.peers.is_trusted_seat(cx, &self.membership, link);
-                let response = Response { link, number, outcome, is_from_cluster };
-                self.remote.handle_response(cx, self.peers.electorate(), response);
-            }
+            Message::Response { number, outcome } => self.handle_response(link, number, outcome),
             Message::Part { of, length, at, bytes } => {
                 self.handle_part(link, PartHeader { of, length, at }, &bytes)
             }
@@ -170,6 +165,14 @@ impl Replica {
                 }
             }
         }
+    }
+
+    fn handle_response(&mut self, link: LinkId, number: u64, outcome: Outcome) {
+        let cx = &mut self.cx;
+        self.mailboxes.handle_response(cx, &self.peers, link, number, &outcome);
+        let is_from_cluster = self.peers.is_trusted_seat(cx, &self.membership, link);
+        let response = Response { link, number, outcome, is_from_cluster };
+        self.remote.handle_response(cx, self.peers.electorate(), response);
     }
 
     /// The seat for which a peer may send this message, if any.

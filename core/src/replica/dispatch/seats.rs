@@ -22,6 +22,13 @@ impl Replica {
         {
             return; // One of the two has not learned the latest roster yet.
         }
+        // Fences and pauses are kept by seat, but their openings and query numbers are those of one store.
+        if matches!(message, Message::Fence { .. } | Message::Pause { .. } | Message::Bind { .. })
+            && !self.is_current_holder(from)
+            && self.cx.rules.current_holder_only()
+        {
+            return;
+        }
         let Some(message) = self.pause.admit(&self.cx, from, message) else { return };
         if let Some(id) = message.register().map(|register| &register.id) {
             if is_page(id) {
@@ -54,6 +61,14 @@ impl Replica {
         for Deferred { from, message } in deferred {
             self.handle_seat(from, message);
         }
+    }
+
+    /// False for a store that has lost its seat, and stays linked until the state transfer is over.
+    fn is_current_holder(&self, from: Sender) -> bool {
+        from.link.is_none_or(|link| {
+            let claim = self.peers.hello(link).and_then(|hello| hello.claim);
+            claim.is_some_and(|claim| self.membership.holds(self.cx.rules, claim.seat, claim.store))
+        })
     }
 
     /// Whether a query's ballot is its sender's, and the query belongs to the current epoch.
@@ -228,19 +243,11 @@ impl Replica {
             }
             // That seat drops what is forwarded to it, so this one proposes it itself.
             Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
-            Message::Fence { query } => self.handle_fence(link, from, query),
+            Message::Fence { query } if electorate.may_vote() => {
+                registers.acceptor(cx).handle_fence(from, query)
+            }
             Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
             _ => {}
-        }
-    }
-
-    /// Openings are counted by store, and fences are kept by seat. So the seat's previous holder must not set one.
-    fn handle_fence(&mut self, link: LinkId, from: Sender, query: QueryId) {
-        let claim = self.peers.hello(link).and_then(|hello| hello.claim);
-        let is_holder =
-            claim.is_some_and(|claim| self.membership.holds(self.cx.rules, claim.seat, claim.store));
-        if self.peers.electorate().may_vote() && (is_holder || !self.cx.rules.fence_from_holder()) {
-            self.registers.acceptor(&mut self.cx).handle_fence(from, query);
         }
     }
 

@@ -67,10 +67,7 @@ impl Fences {
         seat: Seat,
         find: impl FnOnce() -> Vec<Register>,
     ) -> &mut Vec<Register> {
-        if !self.blocking.contains_key(&seat) {
-            self.blocking.insert(seat, find());
-        }
-        self.blocking.entry(seat).or_default()
+        self.blocking.entry(seat).or_insert_with(find)
     }
 
     /// A quorum has promised a higher ballot in a register and had accepted nothing, so no round-0 ballot can be chosen
