@@ -112,10 +112,10 @@ fn clippy(what: &[&str]) -> Result<(), String> {
     cargo(&[&["clippy", "--locked", "--keep-going"], what, &["--", "-D", "warnings"]].concat())
 }
 
-/// The binary with the features of `cargo demo`. The rest of the workspace and the examples give the dependencies the
+/// The binary with the features of `cargo demo`. The other packages, features and targets give the dependencies the
 /// same features as in the `clippy` check, so they are not checked again. The long tier checks the binary on its own.
 fn clippy_demo() -> Result<(), String> {
-    let features = ["--no-default-features", "--features", "paxoskv/cli,paxoskv-web/ws"];
+    let features = ["--no-default-features", "--features", "paxoskv/cli,paxoskv-web/ws,tokio/test-util"];
     let targets = ["--workspace", "--exclude", "paxoskv-bench", "--bin", "paxoskv", "--example", "echo"];
     clippy(&[&features[..], &targets].concat())
 }
