@@ -74,7 +74,7 @@ impl LogStorage {
     /// Locks `dir` for a store, creating the directory (mode 0700 on Unix) if necessary.
     ///
     /// The records are loaded, or an empty store is created, when the core calls
-    /// [`Storage::open`](paxoskv_core::Storage::open). That call fails if a file is damaged, missing or in the wrong
+    /// [`Storage::open`]. That call fails if a file is damaged, missing or in the wrong
     /// format. A damaged store is never replaced by an empty one, because a seat that forgets its votes can break
     /// consensus.
     ///

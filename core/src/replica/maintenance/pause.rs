@@ -160,7 +160,8 @@ impl Pause {
         }
         // This seat's proposals can still be chosen while other seats accept.
         let is_proposing = registers.attempts.is_proposing(registers.records());
-        // A frozen seat depends on the next roster, and one that was started earlier may be impossible by now.
+        // A frozen seat depends on the next roster. If one was accepted earlier and one of its stores is lost, it can
+        // neither be finished nor replaced.
         let next = NextRoster::register(epoch);
         let may_freeze = !registers.records().has_entry(&next) && !registers.has_attempt(&next);
         for request in self.requests.iter_mut().filter(|request| !request.is_acknowledged) {

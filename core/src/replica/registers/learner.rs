@@ -115,6 +115,7 @@ impl LearnerHandler<'_> {
     /// Wakes the attempts that wait for the end of a lease, and those of the keys that are attached to it.
     fn handle_end(&mut self, end: Slot, lease: &Lease) {
         self.cx.counters.ended += 1;
+        // The owner is notified now, because the end register's record may be freed before it could look.
         if let Some(n) = own_session(&self.cx.me, lease) {
             self.cx.emit(Event::SessionEnded(n));
         }
