@@ -130,8 +130,8 @@ rules! {
     /// A seat accepts Fence, Pause and Bind only from the store that holds the sender's seat in the current roster.
     ///
     /// Counterexamples:
-    /// * A restarted store's Fence is delayed until the store has been replaced. It then fences off the first opening of
-    ///   the seat's next holder, whose round-0 proposals are ignored for the rest of the epoch.
+    /// * A restarted store's Fence is delayed until the store has been replaced. It then fences off the first opening
+    ///   of the seat's next holder, whose round-0 proposals are ignored for the rest of the epoch.
     /// * A replaced store's Bind has the query number of its successor's pause. A seat freezes without having caught up
     ///   with the successor.
     current_holder_only: CurrentHolderOnly,

@@ -307,8 +307,8 @@ impl Cluster {
 
     /// Streams a consistent snapshot of all keys in all buckets, with their values and fencing tokens.
     ///
-    /// Puts pause for some milliseconds while the snapshot is taken. A seat keeps one snapshot at a time, and discards
-    /// it a minute after the last read.
+    /// Puts pause for some milliseconds while the snapshot is taken. A seat keeps up to four snapshots, and discards
+    /// each a minute after its last read.
     ///
     /// Entries attached to sessions are omitted: their keys are saved as vacant, with a higher next token.
     ///

@@ -1,5 +1,5 @@
-//! A cluster of three seats whose nodes a test steps, on a clock of its own: messages arrive at once and in order, unless
-//! a test has them lost or their link is slow.
+//! A cluster of three seats whose nodes a test steps, on a clock of its own: messages arrive at once and in order,
+//! unless a test has them lost or their link is slow.
 #![allow(clippy::unwrap_used, dead_code, unreachable_pub)] // a test that cannot go on has failed, and none needs all of this
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

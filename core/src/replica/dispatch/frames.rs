@@ -49,8 +49,8 @@ impl Replica {
         }
     }
 
-    /// Whether the peer also speaks a newer version. If it sends a message that cannot be decoded here, the message counts
-    /// as lost and the link stays up.
+    /// Whether the peer also speaks a newer version. If it sends a message that cannot be decoded here, the message
+    /// counts as lost and the link stays up.
     fn is_newer(&self, link: LinkId) -> bool {
         self.peers.greeted_as(link).is_some_and(|peer| peer.newest > PROTOCOL)
     }

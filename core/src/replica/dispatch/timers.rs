@@ -7,7 +7,8 @@ use crate::replica::runtime::{Origin, Timer};
 use crate::settings::Settings;
 
 impl Replica {
-    /// Starts the periodic timers at the first input. At later inputs, notices if the process was paused since `previous`.
+    /// Starts the periodic timers at the first input. At later inputs, notices if the process was paused since
+    /// `previous`.
     pub(in crate::replica) fn check_clock(&mut self, previous: Duration) {
         let cx = &mut self.cx;
         if cx.started.is_none() {

@@ -1,8 +1,8 @@
 //! Backups: a consistent copy of all keys (`docs/internals/protocol.md#backups`).
 //!
-//! The seat that is asked for a backup [pauses](super::pause) all seats. Once a quorum holds and this seat has caught up
-//! with it, this store knows everything that was chosen. It copies its keys and ends the pause. The client then reads the
-//! copy page by page.
+//! The seat that is asked for a backup [pauses](super::pause) all seats. Once a quorum holds and this seat has caught
+//! up with it, this store knows everything that was chosen. It copies its keys and ends the pause. The client then
+//! reads the copy page by page.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! Compaction: the cluster agrees on a floor below which no key is vacant, so that vacant keys can be deleted
 //! (`docs/internals/protocol.md#compaction`).
 //!
-//! Seat 1 starts one when all seats are up and many keys are vacant. All seats [pause](super::pause), as for a backup. Each
-//! then learns what the others have learned, and is *frozen*: for the rest of the epoch it accepts only the next roster.
-//! That roster has the same seats, and the floor.
+//! Seat 1 starts one when all seats are up and many keys are vacant. All seats [pause](super::pause), as for a backup.
+//! Each then learns what the others have learned, and is *frozen*: for the rest of the epoch it accepts only the next
+//! roster. That roster has the same seats, and the floor.
 
 use std::time::Duration;
 

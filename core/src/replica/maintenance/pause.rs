@@ -1,6 +1,7 @@
 //! A seat's part in a pause, during which nothing is decided (`docs/internals/protocol.md#backups`).
 //!
-//! The coordinator of a backup or a compaction sends each [`Step`], and continues once enough seats have acknowledged it.
+//! The coordinator of a backup or a compaction sends each [`Step`], and continues once enough seats have acknowledged
+//! it.
 
 use std::time::Duration;
 

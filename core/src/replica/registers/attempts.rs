@@ -1,7 +1,7 @@
 //! The attempts of all keys, and the indexes by which replies, timers and ended leases find them.
 //!
-//! Every reply, timer and learned entry *wakes* its attempt. The proposer then advances it once, after the input that woke
-//! it has been handled.
+//! Every reply, timer and learned entry *wakes* its attempt. The proposer then advances it once, after the input that
+//! woke it has been handled.
 
 use std::collections::VecDeque;
 use std::time::Duration;

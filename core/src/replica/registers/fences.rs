@@ -1,9 +1,10 @@
 //! Fences against round-0 ballots from before a restart (`docs/internals/protocol.md#the-fast-path`).
 //!
-//! A key's home seat sends Accept while its own vote is still being written. If it crashes then, it no longer knows what
-//! it proposed, and must not propose another entry in round 0. So after a restart it runs both phases until a quorum has
-//! fenced off its earlier openings. A seat confirms a fence once it refuses round 0 from those openings and holds no
-//! undecided vote on the home seat's keys. The confirmation says how far the home seat has to catch up with it.
+//! A key's home seat sends Accept while its own vote is still being written. If it crashes then, it no longer knows
+//! what it proposed, and must not propose another entry in round 0. So after a restart it runs both phases until a
+//! quorum has fenced off its earlier openings. A seat confirms a fence once it refuses round 0 from those openings and
+//! holds no undecided vote on the home seat's keys. The confirmation says how far the home seat has to catch up with
+//! it.
 //!
 //! This is the state of the seats that confirm. `durability::round_zero` is the home seat's side.
 

@@ -214,8 +214,8 @@ impl Registers {
 /// Asserts in debug builds that something exists. A release build skips the step instead, which is as safe as a lost
 /// message.
 ///
-/// A slot from a queue may be stale, and is looked up with `get`. A slot that the caller is working on is looked up with
-/// `opened` or `running`, which call this. No input from a peer may make it fail.
+/// A slot from a queue may be stale, and is looked up with `get`. A slot that the caller is working on is looked up
+/// with `opened` or `running`, which call this. No input from a peer may make it fail.
 #[track_caller]
 fn expected<T>(item: Option<T>) -> Option<T> {
     debug_assert!(item.is_some(), "a record, an attempt or a proposal is missing");

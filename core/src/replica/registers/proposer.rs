@@ -169,8 +169,8 @@ impl ProposerHandler<'_> {
         self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Proposing { proposer, asked });
     }
 
-    /// The home seat's fast path: phase 2a without phase 1. The Accept leaves while this seat's own vote is being written.
-    /// That vote counts, like any other, only once it is durable.
+    /// The home seat's fast path: phase 2a without phase 1. The Accept leaves while this seat's own vote is being
+    /// written. That vote counts, like any other, only once it is durable.
     fn propose_in_round_zero(&mut self, slot: Slot, register: Register, entry: Entry) {
         let Some(seat) = expected(self.electorate.own()) else { return };
         debug_assert!(

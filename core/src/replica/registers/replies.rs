@@ -93,8 +93,8 @@ impl ReplyHandler<'_> {
         self.learn(reply.slot, generation, entry);
     }
 
-    /// An acceptor has promised a higher ballot. The others can still form a quorum, if the rival's Prepare reaches them
-    /// after this ballot's Accept.
+    /// An acceptor has promised a higher ballot. The others can still form a quorum, if the rival's Prepare reaches
+    /// them after this ballot's Accept.
     pub(crate) fn handle_rejected(&mut self, reply: Reply, promised: Ballot) {
         let acceptors = self.acceptors(reply.slot);
         let Some(attempt) = reply.attempt(self.attempts, self.cx.rules.match_queries()) else { return };

@@ -1,8 +1,8 @@
 //! Votes whose outcome this seat has not learned.
 //!
-//! Normally the proposer announces the decision within milliseconds. If it does not, this seat finishes the round in the
-//! background. Fences, pauses and state transfers depend on this list being complete: a vote that may be chosen is in the
-//! queue or has an attempt. Only a quorum of empty promises takes it off both, and then it cannot be chosen.
+//! Normally the proposer announces the decision within milliseconds. If it does not, this seat finishes the round in
+//! the background. Fences, pauses and state transfers depend on this list being complete: a vote that may be chosen is
+//! in the queue or has an attempt. Only a quorum of empty promises takes it off both, and then it cannot be chosen.
 
 use std::collections::VecDeque;
 use std::time::Duration;

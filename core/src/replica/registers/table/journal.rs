@@ -1,7 +1,7 @@
 //! Which records have changed: the list for the next batch, and the numbered list for catch-up and watches.
 //!
-//! Promises and votes are *urgent*: they start a batch at once. Learned entries are *lazy*: they wait a short time for a
-//! batch to join. A crash may lose them, which is harmless because a chosen entry stays chosen and is learned again.
+//! Promises and votes are *urgent*: they start a batch at once. Learned entries are *lazy*: they wait a short time for
+//! a batch to join. A crash may lose them, which is harmless because a chosen entry stays chosen and is learned again.
 
 use std::time::Duration;
 
@@ -119,8 +119,8 @@ impl Journal {
 
     /// One page of the decisions after change number `after`, for a seat that catches up.
     ///
-    /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages that
-    /// are requested after it, up to the first that has no more.
+    /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages
+    /// that are requested after it, up to the first that has no more.
     pub(crate) fn learned_page(&self, records: &Records, after: u64, mut page: Page) -> Message {
         let (mut items, mut ended) = (Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);

@@ -3,9 +3,9 @@
 //! Every change of that state goes through [`Table`], which keeps its three parts consistent: the [`Records`], the
 //! [`Journal`] of changes, and the index of [`Leases`].
 //!
-//! An ended lease is one bit on a *page* (`docs/internals/protocol.md#ended-leases`). Once its end is learned, the row of
-//! the end register is deleted. Only one entry is ever proposed there, so the bit is enough to recreate the record. Pages
-//! are rows that are local to this store, and catch-up merges them.
+//! An ended lease is one bit on a *page* (`docs/internals/protocol.md#ended-leases`). Once its end is learned, the row
+//! of the end register is deleted. Only one entry is ever proposed there, so the bit is enough to recreate the record.
+//! Pages are rows that are local to this store, and catch-up merges them.
 
 mod changes;
 mod held;
@@ -242,7 +242,8 @@ impl Table {
 
     /// Applies the floor of the roster under which this store now votes.
     ///
-    /// The store has learned every entry that was ever chosen below the floor. So below it only entries in force matter.
+    /// The store has learned every entry that was ever chosen below the floor. So below it only entries in force
+    /// matter.
     pub(crate) fn raise_floor(&mut self, rules: Rules, floor: Generation) {
         if floor <= self.records.floor {
             return;
