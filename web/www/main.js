@@ -171,7 +171,7 @@ function draw() {
   if (me) {
     setText($("me"), me);
     $("me").style.setProperty("--hue", hue(me));
-    if (!$("election-value").value) $("election-value").value = me;
+    $("election-value").placeholder = me;
   }
   document.title = [me, own.length && named(own), asked.name].filter(Boolean).join(" · ") + " – PaxosKV";
 }

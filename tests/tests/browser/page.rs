@@ -228,6 +228,8 @@ fn a_lock_and_an_office_pass_from_tab_to_tab(kind: Kind) {
     let second = token(&two);
     assert!(second > Some(1), "{second:?}");
 
+    // The tab's name is only a placeholder. As a value it would come back while the user types.
+    assert_eq!(three.run("return document.querySelector('#election-value').value"), "");
     three.fill("#election-value", "clara");
     three.click("#election-campaign");
     three.shows("#election-state", "This tab is the leader, token 0");
