@@ -129,7 +129,13 @@ fn python() -> Result<(), String> {
     }
     let folder = tools::python();
     run(command("python3").args(["-m", "venv"]).arg(&folder))?;
-    let how =
-        ["install", "--quiet", "--disable-pip-version-check", "--requirement", "tests/requirements.txt"];
+    let how = [
+        "install",
+        "--quiet",
+        "--no-compile",
+        "--disable-pip-version-check",
+        "--requirement",
+        "tests/requirements.txt",
+    ];
     run(command(folder.join("bin/pip")).args(how))
 }
