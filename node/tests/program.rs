@@ -170,24 +170,33 @@ fn pipe(folder: &tempfile::TempDir) -> String {
 #[cfg(unix)]
 #[test]
 fn a_timeout_holds_for_the_whole_command_and_not_for_each_step() {
-    use std::time::{Duration, Instant};
+    use std::time::Duration;
 
     let free = free_address();
     let folder = tempfile::tempdir().unwrap();
-    let secret = pipe(&folder);
-    let begun = Instant::now();
-    let writer = std::thread::spawn({
-        let secret = secret.clone();
-        move || {
-            std::thread::sleep(Duration::from_millis(2500));
-            std::fs::write(secret, "what nobody else knows").unwrap();
-        }
+    let (secret, text) = (pipe(&folder), "what nobody else knows");
+    let file = folder.path().join("copy");
+    std::fs::write(&file, text).unwrap();
+    let mut node = command(env!("CARGO_BIN_EXE_paxoskv"));
+    node.args(["node", "1", "--cluster-size", "1", "--memory", "--listen", &free, "--secret-file"])
+        .arg(&file);
+    std::thread::scope(|scope| {
+        let late_node = scope.spawn(|| {
+            // Opening the pipe waits for the command, whose 3 s have begun by then. They are over when the node starts,
+            // but another 3 s after the secret would not be. A slow machine only makes the node later.
+            let mut writer = std::fs::OpenOptions::new().write(true).open(&secret).unwrap();
+            std::thread::sleep(Duration::from_millis(2_800));
+            writer.write_all(text.as_bytes()).ok();
+            drop(writer);
+            std::thread::sleep(Duration::from_millis(400));
+            node.stderr(Stdio::null()).spawn().unwrap()
+        });
+        let output = paxoskv(&["get", "k", "--at", &free, "--secret-file", &secret, "--timeout", "3s"], "");
+        let mut node = late_node.join().unwrap();
+        node.kill().unwrap();
+        node.wait().unwrap();
+        assert_eq!(output.status.code(), Some(4), "{output:?}");
     });
-    // To read the secret takes most of the time. What is left is for the call, for which there is nobody.
-    error(&["get", "k", "--at", &free, "--secret-file", &secret, "--timeout", "3s"], 4);
-    let took = begun.elapsed();
-    writer.join().unwrap();
-    assert!((Duration::from_secs(3)..Duration::from_secs(5)).contains(&took), "{took:?}");
 }
 
 #[cfg(unix)]

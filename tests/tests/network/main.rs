@@ -141,16 +141,10 @@ fn a_node_that_is_started_again_has_its_address_and_identity() {
     assert_eq!(place(lab.seat(1)), before);
 }
 
-/// Long after the timeout that is tested, and long before any other.
-fn soon(timeout: Duration, since: Instant) {
-    assert!(since.elapsed() < timeout + Duration::from_secs(8), "noticed only after {:?}", since.elapsed());
-}
-
 #[test]
 fn a_pulled_cable_is_noticed_within_the_peer_timeout_and_put_back_it_was_nothing() {
-    let timeout = Duration::from_secs(1);
     let mut lab = Lab::new(ONE_BRIDGE);
-    let options = ["--peer-timeout", "1s", "--session-grace", "10m"];
+    let options = ["--peer-timeout", "1s", "--session-grace", "10m", "--log", "info,paxoskv_core=debug"];
     for seat in 1..=2 {
         let node = Process::start_by(&lab.at_home(seat), &lab.node(seat, &options), b"");
         lab.nodes.push(node);
@@ -160,11 +154,13 @@ fn a_pulled_cable_is_noticed_within_the_peer_timeout_and_put_back_it_was_nothing
     assert_eq!(shell.json("put here me --ephemeral")["won"], true);
     let session = shell.json("session");
 
-    let pulled = Instant::now();
     lab.network.pull(3, 1);
     for seat in 1..=2 {
         lab.seat(seat).seats(true, 2);
-        soon(timeout, pulled);
+        // The replica's own timeout closed the link, not one of TCP or libp2p. Slow round trips can triple it.
+        let line = lab.seat(seat).logs("received nothing for ");
+        let waited = line.rsplit("for ").next().and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok());
+        assert!(waited.is_some_and(|ms| (1_000..=3_000).contains(&ms)), "{line}");
     }
     // Two are a quorum, one is none.
     assert_eq!(lab.json(1, &["put", "meanwhile", "1"])["won"], true);
