@@ -294,6 +294,21 @@ fn every_command_that_uses_a_weak_secret_warns_of_it_once() {
 
 #[cfg(unix)]
 #[test]
+fn a_client_warns_of_a_ticket_that_others_can_read() {
+    let folder = tempfile::tempdir().unwrap();
+    let (cluster, secret) = ("demo".into(), Some(b"what nobody else knows".to_vec()));
+    let ticket =
+        paxoskv::ticket::Ticket { cluster, cluster_size: 3, addresses: vec![free_address()], secret };
+    let file = folder.path().join("ticket");
+    std::fs::write(&file, ticket.to_string()).unwrap();
+    std::fs::set_permissions(&file, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
+    let output =
+        paxoskv(&["get", "k", "--ticket", &format!("@{}", file.display()), "--timeout", "300ms"], "");
+    assert_eq!(text(&output.stderr).matches("chmod 600").count(), 1, "{output:?}");
+}
+
+#[cfg(unix)]
+#[test]
 fn a_check_looks_at_the_port_and_the_secret() {
     let folder = tempfile::tempdir().unwrap();
     let (data, secret) = (folder.path().display().to_string(), weak_secret(&folder));

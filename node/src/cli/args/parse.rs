@@ -34,7 +34,12 @@ impl GivenTicket {
     /// Returns the ticket's secret, and warns if other users can read its file.
     pub(crate) fn secret(&self) -> Option<Secret> {
         if let Some(file) = &self.exposed_file {
-            warn!("the ticket in {} is readable by other users; run chmod 600 on it", file.display());
+            // Client commands hide most warnings, but show those of this target.
+            let file = file.display();
+            warn!(
+                target: "paxoskv::cli::system::secret",
+                "the ticket in {file} is readable by other users; run chmod 600 on it"
+            );
         }
         Secret::new(self.ticket.secret.as_deref()?).ok()
     }

@@ -1,6 +1,7 @@
 //! `ticket`: prints a join ticket or a pass.
 
 use std::io::IsTerminal;
+use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fast_qr::QRBuilder;
@@ -120,6 +121,33 @@ pub(crate) fn shareable(mut addresses: Vec<String>) -> Vec<String> {
 
 /// Whether an address, URL or multiaddr is on the loopback interface.
 pub(crate) fn is_loopback(address: &str) -> bool {
-    let starts = ["127.", "localhost:", "[::1]:", "ws://127.", "ws://localhost", "/ip4/127.", "/ip6/::1/"];
-    starts.iter().any(|start| address.starts_with(start))
+    let host = match address.strip_prefix("/ip4/").or(address.strip_prefix("/ip6/")) {
+        Some(rest) => rest.split('/').next(),
+        None => match address.strip_prefix("ws://").unwrap_or(address) {
+            rest if rest.starts_with('[') => rest[1..].split(']').next(),
+            rest => rest.split([':', '/']).next(),
+        },
+    };
+    host.is_some_and(|host| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_loopback_hosts_are_loopback() {
+        let local = [
+            "127.0.0.2:7401",
+            "localhost:1",
+            "[::1]:1",
+            "ws://localhost/x",
+            "/ip4/127.0.0.1/tcp/1",
+            "/ip6/::1/tcp/1",
+        ];
+        assert_eq!(local.map(is_loopback), [true; 6]);
+        let remote =
+            ["127.example.org:7401", "ws://localhost.example.org", "10.0.0.1:1", "/ip6/::2/tcp/1", ""];
+        assert_eq!(remote.map(is_loopback), [false; 5]);
+    }
 }
