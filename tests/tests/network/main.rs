@@ -4,7 +4,7 @@
 
 mod nemesis;
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use paxoskv_tests::network::Network;
 use paxoskv_tests::processes::{PATIENCE, Printed, Process, Shell, Signal, until, write_secret};
