@@ -5,6 +5,7 @@ use paxoskv_core::wire::Op;
 use paxoskv_core::{Bootstrap, KeyId, Lease};
 
 use super::history::id;
+use super::watchers::MAX_PAUSE;
 use super::{Event, Micros, World};
 use crate::linear::Kind;
 use crate::sim::Report;
@@ -34,8 +35,9 @@ impl World {
         }
         self.last_reads()?;
         self.wait(leases_end.max(self.now + 8 * SECOND), Self::unfinished_work)?;
-        // An observer's watch turns to another seat after 10 s.
-        self.wait(leases_end.max(self.now + 11 * SECOND), |world| {
+        // An observer's watch turns to another seat after 10 s. With large values it then gets one key per page.
+        let pages = if self.plan.swarm.value_bytes > 0 { self.plan.keys } else { 0 };
+        self.wait(leases_end.max(self.now + 11 * SECOND + pages * MAX_PAUSE), |world| {
             world.lingering_lease().or_else(|| world.lagging_watcher()).or_else(|| world.lagging_seat())
         })?;
         self.check_history()?;

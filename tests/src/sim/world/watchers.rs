@@ -7,7 +7,10 @@ use paxoskv_core::wire::{Change, Cursor, Op, Outcome, Version};
 use paxoskv_core::{Bucket, CallId, KeyId};
 
 use super::history::{LOCK, check_state, id};
-use super::{Event, World};
+use super::{Event, Micros, World};
+
+/// The longest time between a response and a watcher's next request.
+pub(super) const MAX_PAUSE: Micros = 50_000;
 
 pub(super) struct Watcher {
     /// `None` for all keys.
@@ -77,7 +80,7 @@ impl World {
         outcome: Outcome,
     ) -> Result<(), String> {
         self.watchers[watcher].call = None;
-        let mut pause = self.dice.below(self.plan.pause.min(50_000));
+        let mut pause = self.dice.below(self.plan.pause.min(MAX_PAUSE));
         match (outcome, self.watchers[watcher].key.clone()) {
             (Outcome::Failed { .. }, _) => {
                 self.watchers[watcher].host = self.dice.index(self.hosts.len());
