@@ -11,7 +11,7 @@ import { outwaitOlderTabs } from "./lock_ways.js";
 import { Rows } from "./queue_rows.js";
 import { Tokens } from "./tokens.js";
 import { firstAborted, onAbort, unlessAborted } from "./waiting.js";
-import { isFree } from "./web_locks.js";
+import { isFree, whenFree } from "./web_locks.js";
 
 /** The outcome of a request that has lost its place before its turn. It is made anew. */
 const INTERRUPTED = Symbol();
@@ -186,10 +186,10 @@ export class Queue {
     if (!this.#monitors.has(session)) {
       const ended = new AbortController();
       this.#monitors.set(session, { ended: ended.signal, since: performance.now() });
-      // Seats that began long after a tab had crashed do not know of it, and would wait for the grace.
-      const end = (isGone) => (core) => (isGone ? core.endSession(session) : core.monitor(session, Infinity));
-      isFree(node)
-        .then((isGone) => this.#tab.call(end(isGone), this.#rows.ended))
+      // Seats that have no link to the tab, or began long after it had crashed, would wait for the grace.
+      const call = (work) => this.#tab.call(work, this.#rows.ended, ended.signal);
+      const gone = new Promise((resolve) => whenFree(node, resolve, ended.signal));
+      Promise.race([call((core) => core.monitor(session, Infinity)), gone.then(() => call((core) => core.endSession(session)))])
         .then(() => this.#rows.removeAllOf(session))
         .catch((error) => error)
         .then((error) => (this.#monitors.delete(session), ended.abort(error)));
