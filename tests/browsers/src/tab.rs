@@ -49,6 +49,15 @@ const PERFORM: &str = r#"
 const READY: &str =
     "for (let n = 0; !window.enter && n < 1000; n++) await new Promise((later) => setTimeout(later, 10));";
 
+/// Describes a page in which a script did not end: its errors, its view of the cluster, and the origin's Web Locks.
+const DESCRIBE: &str = r#"
+    const { held, pending } = await navigator.locks.query();
+    const names = (locks) => locks.map(({ name, mode, clientId }) => `${name} ${mode} ${clientId}`);
+    const ask = (method, ...given) => window.cluster?.[method](...given, { timeout: 5000 }).catch(String);
+    const [status, put] = await Promise.all([ask("status"), ask("put", crypto.randomUUID(), true)]);
+    return { errors: window.errors, status, put, held: names(held), pending: names(pending) };
+"#;
+
 /// Joins a cluster.
 const ENTER: &str = "await enter(given.name, given.options)";
 
@@ -189,9 +198,17 @@ impl Tab {
     #[track_caller]
     pub fn attempt(&self, body: &str, given: Json) -> Result<Json, Thrown> {
         self.browser.switch(&self.window);
-        let arguments = vec![json!(body), given];
-        let ended: Json =
-            self.browser.drive(async |session| session.execute_async(PERFORM, arguments).await?.convert());
+        let perform = |body: &str, given: Json| {
+            let arguments = vec![json!(body), given];
+            self.browser.drive(async |session| Ok(session.execute_async(PERFORM, arguments).await))
+        };
+        let ended = match perform(body, given) {
+            Ok(ended) => ended.json().clone(),
+            Err(error) => {
+                let page = perform(DESCRIBE, Json::Null).map(|page| format!("{:#}", page.json()));
+                panic!("`{body}` did not end: {error}\n{}", page.unwrap_or_else(|error| error.to_string()))
+            }
+        };
         match ended.get("value") {
             Some(value) => Ok(value.clone()),
             None => Err(Thrown {

@@ -70,6 +70,7 @@ fn a_lock_passes_on_with_a_higher_token(kind: Kind) {
             seats[0].run("return cluster.lock('door', { ifAvailable: true }, (held) => held)"),
             json!(null)
         );
+        println!("the holder ends by {end:?}");
         end.of(holder);
         before = next.end().as_i64().unwrap();
         assert!(before > token, "{end:?}: {before} after {token}");
