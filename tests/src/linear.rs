@@ -183,6 +183,10 @@ impl Search<'_> {
             others.into_iter().filter(|at| returned.iter().any(|next| self.matters(state, *at, *next)));
         for at in returned.iter().copied().chain(others.collect::<Vec<_>>()) {
             let Some(next) = self.apply(state, at) else { continue };
+            // An unanswered put need not be placed as a loser, and may have to win many generations later.
+            if self.operations[at].returned.is_none() && next == *state {
+                continue;
+            }
             order.push(at);
             if self.place(&done.with(at), &next, order) {
                 return true;
@@ -378,6 +382,19 @@ mod tests {
         assert!(check(&later).is_err());
         assert!(check(&[put, erase(2, 3, Answer::Absent)]).is_err());
         assert!(check(&[erase(2, 3, Answer::Ended)]).is_err());
+    }
+
+    #[test]
+    fn a_put_without_an_answer_may_win_many_generations_later() {
+        let unanswered = |kind, call| Operation { key: 0, kind, call, returned: None };
+        let mut history = vec![unanswered(Kind::Put(100), 1)];
+        for n in 0..60 {
+            history.push(op(Kind::Put(n), 10 * n, 10 * n, Answer::Entry(n, n)));
+            // Either may have ended it, so there are 2⁶⁰ orders.
+            history.extend([unanswered(Kind::End(n), 10 * n + 2), unanswered(Kind::End(n), 10 * n + 3)]);
+        }
+        history.push(op(Kind::Get, 1000, 1001, Answer::Entry(100, 60)));
+        assert_eq!(check(&history), Ok(()));
     }
 
     #[test]
