@@ -364,3 +364,50 @@ fn a_node_that_waits_for_its_seat_turns_nobody_away() {
     world.pass(3);
     assert_eq!(world.refused, [], "who is turned away by all ends");
 }
+
+fn one_seat() -> World {
+    let mut world = World::default();
+    world.size = Some(1);
+    world.start(1);
+    world.pass(1);
+    world
+}
+
+/// Starts spares for seats 2 and 3 on empty disks, and lets them catch up.
+fn start_two_spares(world: &mut World) {
+    for seat in [2, 3] {
+        world.forget(seat);
+        world.start_spare(seat);
+    }
+    world.link_all(&[1, 2, 3]);
+    world.pass(3);
+}
+
+#[test]
+fn a_late_pull_does_not_make_a_spare_look_behind() {
+    let mut world = one_seat();
+    // These names take several pages.
+    for n in 0..200 {
+        world.call(1, put(&key(&format!("{n:4000}")), "value", Vec::new()), None);
+    }
+    start_two_spares(&mut world);
+    for spare in [2, 3] {
+        world.frame(spare, 1, write_frame(&[Message::Pull { after: 0 }]));
+    }
+    assert!(resize(&mut world, 1, 3));
+}
+
+#[test]
+fn an_abandoned_roster_does_not_hold_up_the_next_one() {
+    let mut world = one_seat();
+    start_two_spares(&mut world);
+    let of_lost_spares = NextRoster::resized(&world.status(1), 3);
+    [2, 3].into_iter().for_each(|spare| world.kill(spare));
+    let abandoned = world.propose_roster(1, &of_lost_spares);
+    start_two_spares(&mut world);
+    let next = NextRoster::resized(&world.status(1), 3);
+    let call = world.propose_roster(1, &next);
+    world.cancel(1, abandoned);
+    world.pass(10);
+    assert!(world.has_value(call));
+}

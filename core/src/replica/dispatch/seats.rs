@@ -228,7 +228,7 @@ impl Replica {
             }
             Message::Pull { after } if electorate.is_bootstrapped() => {
                 let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
-                self.peers.record_catch_up_percent(link, copied);
+                self.peers.record_catch_up_percent(link, after, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {
                 if cx.rules.catch_up_with_ends() {

@@ -59,6 +59,8 @@ struct Link {
     parts: Parts,
     /// The peer's progress in catching up from this node, in percent.
     copied: Option<u32>,
+    /// The change number after which the peer has last pulled.
+    pulled_after: u64,
 }
 
 /// The fields of [`Input::LinkUp`](crate::replica::Input::LinkUp).
@@ -117,10 +119,11 @@ impl Peers {
             .unwrap_or(u32::MAX)
     }
 
-    /// Records how far a peer has caught up from this node.
-    pub(crate) fn record_catch_up_percent(&mut self, link: LinkId, percent: u32) {
-        if let Some(link) = self.links.get_mut(&link) {
-            link.copied = Some(percent);
+    /// Records how far a peer has caught up from this node. A late copy of an earlier pull does not count, because a
+    /// peer that has caught up sends no further one.
+    pub(crate) fn record_catch_up_percent(&mut self, link: LinkId, after: u64, percent: u32) {
+        if let Some(link) = self.links.get_mut(&link).filter(|link| after >= link.pulled_after) {
+            (link.copied, link.pulled_after) = (Some(percent), after);
         }
     }
 
@@ -160,7 +163,17 @@ impl Peers {
         let (heard, greeted) = (cx.now, cx.now);
         let parts = Parts::default();
         let round_trip = Duration::ZERO;
-        let new = Link { dialed, attested, hello: None, heard, round_trip, greeted, parts, copied: None };
+        let new = Link {
+            dialed,
+            attested,
+            hello: None,
+            heard,
+            round_trip,
+            greeted,
+            parts,
+            copied: None,
+            pulled_after: 0,
+        };
         self.links.insert(link, new);
         cx.outbox.record_arrival(link, cx.now);
         self.announce(cx, addresses);

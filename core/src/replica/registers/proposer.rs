@@ -224,7 +224,15 @@ impl ProposerHandler<'_> {
                 attempt.unsure += 1;
                 true
             }
-            Stage::Proposing { proposer, .. } => proposer.is_refused(),
+            Stage::Proposing { proposer, .. } => {
+                // A roster that this seat refuses, and that no request wants any more, would block all later ones.
+                let is_unwanted =
+                    |roster: &Entry| !attempt.pending.iter().any(|pending| pending.wants(&roster.value));
+                proposer.is_refused()
+                    || record.is_roster()
+                        && record.held().accepted().is_none()
+                        && proposer.proposed().is_some_and(is_unwanted)
+            }
             // A long value may still be in transit. That wait is limited, because a paused home seat answers no ping.
             Stage::Forwarded { home, length }
                 if cx.outbox.may_be_in_transit(*home, *length, since)
