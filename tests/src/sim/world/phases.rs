@@ -108,6 +108,7 @@ impl World {
                 return Err(format!("at {}, long after the last fault, {problem}", self.now));
             }
             self.step()?;
+            self.follow_filled_seats();
             let removed: Vec<usize> =
                 (0..self.hosts.len()).filter(|host| self.hosts[*host].removed).collect();
             removed.into_iter().for_each(|host| self.move_watchers(host));

@@ -77,6 +77,11 @@ impl Goal {
     }
 }
 
+fn seated(status: &Status) -> Vec<(Seat, StoreId)> {
+    let seated = status.seats.iter().filter(|seat| seat.state != SeatState::Waiting);
+    seated.filter_map(|of| Some((of.seat, of.store?))).collect()
+}
+
 impl World {
     /// The latest roster, if all seats vote and know it.
     fn agreed(&self) -> Option<Status> {
@@ -229,8 +234,7 @@ impl World {
         }
         // In the epoch that was to end, a node may only have missed who got an empty seat.
         if status.epoch > epoch && goal.is_done(&status) {
-            let seated = status.seats.iter().filter(|seat| seat.state != SeatState::Waiting);
-            self.follow_roster(goal, &seated.filter_map(|of| Some((of.seat, of.store?))).collect::<Vec<_>>());
+            self.follow_roster(goal, &seated(&status));
             self.change = None;
             return Ok(());
         }
@@ -252,6 +256,22 @@ impl World {
         if let Some(next) = next {
             self.follow_roster(goal, &next.seats.iter().map(|of| (of.seat, of.store)).collect::<Vec<_>>());
             self.change = None;
+        }
+    }
+
+    /// A store that was meant to be removed may also claim an empty seat after the cluster has grown.
+    pub(super) fn follow_filled_seats(&mut self) {
+        let is_latest = |status: &&Status| {
+            let following = NextRoster::register(status.epoch);
+            self.oracle.ledgers().all(|(_, ledger)| ledger.newest_of(&following).is_none())
+        };
+        let is_back =
+            |host: &&Host| host.removed && !host.retired && host.node.as_ref().is_some_and(Replica::votes);
+        let status =
+            self.hosts.iter().filter(is_back).filter_map(|host| host.status.as_ref()).find(is_latest);
+        if let Some(status) = status.filter(|_| self.change.is_none() && self.plan.resize > 0) {
+            let size = u8::try_from(status.cluster_size).unwrap_or(Seat::MAX);
+            self.follow_roster(Goal::Resize(size), &seated(status));
         }
     }
 
