@@ -228,10 +228,12 @@ impl ProposerHandler<'_> {
                 // A roster that this seat refuses, and that no request wants any more, would block all later ones.
                 let is_unwanted =
                     |roster: &Entry| !attempt.pending.iter().any(|pending| pending.wants(&roster.value));
-                proposer.is_refused()
-                    || record.is_roster()
-                        && record.held().accepted().is_none()
-                        && proposer.proposed().is_some_and(is_unwanted)
+                let is_abandoned = record.is_roster()
+                    && record.held().accepted().is_none()
+                    && proposer.proposed().is_some_and(is_unwanted);
+                // Other seats may still choose it, so the next ballot waits longer for their votes.
+                attempt.tries += u32::from(is_abandoned);
+                is_abandoned || proposer.is_refused()
             }
             // A long value may still be in transit. That wait is limited, because a paused home seat answers no ping.
             Stage::Forwarded { home, length }
