@@ -18,7 +18,7 @@ use crate::replica::runtime::{Context, Event, FRAME, MAX_WAITING, PartHeader, Pa
 use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Bootstrap, Incarnation, KeyId, Seat, quorum};
+use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 pub(crate) use membership::Membership;
 
