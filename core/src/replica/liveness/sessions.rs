@@ -105,7 +105,8 @@ impl Sessions {
             cx.timers.set(cx.after(timeout), Timer::OpenSession(n));
         }
         let first = self.open.is_empty();
-        self.open.insert(n, Open { call, published: None, ended: false });
+        let previous = self.open.insert(n, Open { call, published: None, ended: false });
+        debug_assert!(previous.is_none(), "a session number is used once");
         self.by_call.insert(call, n);
         self.opening.insert(n);
         if first {
@@ -335,6 +336,10 @@ impl Sessions {
             // A session that is still opening has no owner to notify.
             let Some(open) = self.open.get_mut(&n).filter(|_| !self.opening.contains(&n)) else { continue };
             let state = SessionState { suspended, suspensions, ended: open.ended };
+            debug_assert!(
+                open.published.is_none_or(|last| !last.ended && last.suspensions <= suspensions),
+                "an end or a suspension is never taken back"
+            );
             if open.published != Some(state) {
                 open.published = Some(state);
                 cx.outbox.output(Output::Session { n, state });
