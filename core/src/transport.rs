@@ -138,6 +138,15 @@ pub trait Transport {
     /// Closes a link once its queued frames have been sent, or after a short timeout.
     fn close(&mut self, link: LinkId, closing: CloseReason);
 
+    /// Returns whether a link passes through a third node. It is called after each [`Event::Up`].
+    ///
+    /// Of two links to the same peer, a node keeps the direct one, which does not fail with that third node. If the
+    /// link is already down and its path is forgotten, return `true`, so that it displaces no other. A transport that
+    /// wraps another should forward this call.
+    fn is_relayed(&self, _link: LinkId) -> bool {
+        false
+    }
+
     /// Polls for the next event.
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event>;
 
@@ -222,6 +231,11 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
         } else {
             self.odd.close(inner, closing)
         }
+    }
+
+    fn is_relayed(&self, link: LinkId) -> bool {
+        let inner = LinkId(link.0 / 2);
+        if link.0.is_multiple_of(2) { self.even.is_relayed(inner) } else { self.odd.is_relayed(inner) }
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -82,6 +82,10 @@ impl Transport for Links {
         self.joined.close(link, closing);
     }
 
+    fn is_relayed(&self, link: LinkId) -> bool {
+        self.joined.is_relayed(link)
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         self.joined.poll_event(cx)
     }
@@ -118,6 +122,10 @@ impl<T: Transport> Transport for Part<T> {
         if let Some(transport) = &mut self.transport {
             transport.close(link, closing);
         }
+    }
+
+    fn is_relayed(&self, link: LinkId) -> bool {
+        self.transport.as_ref().is_some_and(|transport| transport.is_relayed(link))
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -178,7 +178,7 @@ async fn meet(secret: Option<&str>, address: &str) {
     let mut behind = WebSockets::new(secret(), Clock).wait_at_relays();
     let mut other = WebSockets::new(secret(), Clock);
     behind.dial(&[address.to_owned()]);
-    up(&mut behind).await;
+    let direct = up(&mut behind).await;
     other.dial(&Transport::addresses(&behind));
     let come = async |sockets: &mut Sockets, wanted: bool| loop {
         match event(sockets).await {
@@ -189,6 +189,7 @@ async fn meet(secret: Option<&str>, address: &str) {
         }
     };
     let (here, there) = futures::join!(come(&mut behind, false), come(&mut other, true));
+    assert!(behind.is_relayed(here) && other.is_relayed(there) && !behind.is_relayed(direct));
     for size in [0, 1, 100_000, 4 << 20] {
         other.send(there, vec![7; size]);
         assert!(event(&mut behind).await == Event::Frame { link: here, bytes: vec![7; size] }, "{size} to");

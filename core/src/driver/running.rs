@@ -130,6 +130,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Event::Up { link, dialed, attested } => {
                 let addresses = self.transport.addresses();
                 self.handle(Input::LinkUp { link, dialed, attested, addresses });
+                if self.transport.is_relayed(link) {
+                    self.replica.mark_relayed(link);
+                }
             }
             Event::Down { link, reason, gone } => {
                 debug!(link = link.0, reason, gone, "link down");

@@ -56,6 +56,7 @@ use crate::random::Random;
 use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::Moment;
+use crate::transport::LinkId;
 use crate::types::{Counters, Epoch, Error, Round, Seat, StoreId};
 
 use client::status::Published;
@@ -193,6 +194,11 @@ impl Replica {
         replica.peers.review(&mut replica.cx, &replica.membership);
         replica.publish_vote();
         Ok(replica)
+    }
+
+    /// Records that a link [is relayed](crate::Transport::is_relayed). Call it right after its [`Input::LinkUp`].
+    pub fn mark_relayed(&mut self, link: LinkId) {
+        self.peers.mark_relayed(link);
     }
 
     /// Processes one input that occurred at `now`.

@@ -13,6 +13,7 @@ mod asking;
 mod backup;
 mod bootstraps;
 mod catch_up;
+mod duplicate_links;
 mod forgetting;
 mod full;
 mod hostile;

@@ -118,6 +118,7 @@ async fn a_relay_cannot_read_what_it_carries() {
     let nowhere = |member: &Member| format!("/ip4/127.0.0.1/tcp/1/p2p/{}", member.transport.peer_id());
     let (to_a, to_b) = (nowhere(&a), nowhere(&b));
     let (at_a, _) = join(a.link(&to_b), b.link(&to_a)).await;
+    assert!(a.transport.is_relayed(at_a) && !a.transport.is_relayed(to_relay));
 
     let private = format!("a says to b alone: {}", cluster.name()).into_bytes();
     for _ in 0..100 {

@@ -118,6 +118,10 @@ impl Transport for Libp2pTransport {
         self.port.close(link, closing);
     }
 
+    fn is_relayed(&self, link: LinkId) -> bool {
+        !self.hub.links.find(|about| !about.relayed).contains(&link)
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         self.port.poll_event(cx)
     }

@@ -26,6 +26,15 @@ pub(super) enum Target {
     Came(u64),
 }
 
+impl Target {
+    pub(super) fn is_relayed(&self) -> bool {
+        match self {
+            Self::At(address) => is_relayed(address),
+            Self::WaitsAt(_) | Self::Came(_) => true,
+        }
+    }
+}
+
 pub(super) struct Connection {
     pub(super) since: Duration,
     /// Consecutive failed attempts.
@@ -119,10 +128,7 @@ impl Connection {
         let state = match next {
             Next::AtOnce => State::Pausing(now),
             Next::Backoff => {
-                let cap = match target {
-                    Target::At(address) if !is_relayed(address) => settings.backoff_cap,
-                    _ => RELAYED_CAP,
-                };
+                let cap = if target.is_relayed() { RELAYED_CAP } else { settings.backoff_cap };
                 let pause = backoff(settings.backoff_start, cap, self.failures);
                 self.failures = self.failures.saturating_add(1);
                 State::Pausing(now + pause)

@@ -243,7 +243,7 @@ impl<C: Timer> WebSockets<C> {
                 }
                 end => {
                     let kept = self.links().find(|up| Some(up.connection) == end.kept_there());
-                    kept.map_or(Next::Refused, |up| Next::After(up.link))
+                    kept.map_or(Next::Backoff, |up| Next::After(up.link))
                 }
             },
             Redial::Refused => Next::Refused,

@@ -186,6 +186,11 @@ impl<C> WebSockets<C> {
         })
     }
 
+    fn target_of(&self, link: LinkId) -> Option<&Target> {
+        let has_link = |connection: &Connection| connection.up().is_some_and(|up| up.link == link);
+        self.connections.iter().find(|(_, connection)| has_link(connection)).map(|(target, _)| target)
+    }
+
     fn is_own(&self, address: &Address) -> bool {
         name_in(address).is_some_and(|name| name.id() == self.name.id())
     }
@@ -257,13 +262,14 @@ impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
         if closing == CloseReason::Leaving {
             self.leaving = true;
         }
-        let of = |connection: &Connection| connection.up().is_some_and(|up| up.link == link);
-        let target =
-            self.connections.iter().find(|(_, connection)| of(connection)).map(|(target, _)| target.clone());
-        if let Some(target) = target {
+        if let Some(target) = self.target_of(link).cloned() {
             self.end(&target, &LinkEnd::ClosedHere(closing));
             self.inbox.borrow_mut().wake();
         }
+    }
+
+    fn is_relayed(&self, link: LinkId) -> bool {
+        self.target_of(link).is_none_or(Target::is_relayed)
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::connect::connect;
-use super::hub::Hub;
+use super::hub::{Hub, Path};
 use super::link::run;
 use super::wait::wait;
 use crate::address::Address;
@@ -100,7 +100,8 @@ impl Dialer {
         let up = Instant::now();
         // Reset the count so that the address is not evicted while its link is up.
         let failures = self.failures.swap(0, Ordering::Relaxed);
-        let end = run(&self.hub, ready).await;
+        let path = if is_relayed(&self.address) { Path::Relayed } else { Path::Direct };
+        let end = run(&self.hub, ready, path).await;
         if up.elapsed() < self.hub.settings().backoff_cap {
             self.failures.store(failures, Ordering::Relaxed);
         }
@@ -116,7 +117,8 @@ impl Dialer {
                     self.failures.store(0, Ordering::Relaxed);
                     Next::After(kept)
                 }
-                None => Next::Refused,
+                // The peer has kept a link that is down here, and will soon notice that.
+                None => Next::Backoff,
             },
             Redial::Refused => Next::Refused,
             Redial::Backoff => Next::Backoff,

@@ -19,7 +19,14 @@ use crate::relay::Name;
 const MAX_LOCAL_IPS: usize = 16;
 
 /// The transport's link table.
-pub(super) type Links = paxoskv_links::Hub<()>;
+pub(super) type Links = paxoskv_links::Hub<Path>;
+
+/// How a link reaches its peer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Path {
+    Direct,
+    Relayed,
+}
 
 pub(super) struct Hub {
     pub(super) config: WsConfig,

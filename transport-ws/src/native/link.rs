@@ -5,7 +5,7 @@ use paxoskv_links::handshake::{Established, MAX_MESSAGE};
 use paxoskv_links::link::{carry, shake_hands};
 use paxoskv_links::{Failure, LinkEnd};
 
-use super::hub::Hub;
+use super::hub::{Hub, Path};
 use super::socket::{Frames, Socket};
 use crate::handshake::{Keys, handshake};
 
@@ -27,9 +27,9 @@ pub(super) async fn establish(mut socket: Socket, hub: &Hub, dialed: bool) -> Re
 }
 
 /// Carries frames until the link is down.
-pub(super) async fn run(hub: &Hub, ready: Ready) -> LinkEnd {
+pub(super) async fn run(hub: &Hub, ready: Ready, path: Path) -> LinkEnd {
     let Ready { socket, established: Established { connection, dialed, outcome: keys } } = ready;
-    let Some(open) = hub.links.enter(connection, ()) else { return LinkEnd::TooMany };
+    let Some(open) = hub.links.enter(connection, path) else { return LinkEnd::TooMany };
     let (sealer, opener) = keys.unzip();
     let max_frame = hub.settings().max_frame;
     let (sink, stream) = socket.split();

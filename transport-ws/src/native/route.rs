@@ -11,7 +11,7 @@ use axum::routing::get;
 use paxoskv_links::Failure;
 use tokio::time::timeout;
 
-use super::hub::Hub;
+use super::hub::{Hub, Path};
 use super::link::{Ready, establish, run};
 use super::relay;
 use super::upgrade::{Denied, Upgraded, admit, denied, sender};
@@ -43,7 +43,7 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
             if let Some(at) = connection {
                 hub.record_local(at.local);
             }
-            let end = run(&hub, ready).await;
+            let end = run(&hub, ready, Path::Direct).await;
             tracing::debug!(?end, "incoming link closed");
         }
     });

@@ -15,7 +15,7 @@ use paxoskv_links::runtime::Runtime;
 use super::config::{SetupError, WsConfig};
 use super::dial::Dialed;
 use super::guard::Guard;
-use super::hub::Hub;
+use super::hub::{Hub, Path};
 use super::route::route;
 use crate::address::Address;
 use crate::relay::is_relayed;
@@ -29,7 +29,7 @@ const MAX_RELAYED: usize = 8;
 /// links and flush first.
 pub struct WsTransport {
     hub: Arc<Hub>,
-    port: Port<()>,
+    port: Port<Path>,
     dialed: HashMap<Address, Dialed>,
 }
 
@@ -111,6 +111,10 @@ impl Transport for WsTransport {
 
     fn close(&mut self, link: LinkId, closing: CloseReason) {
         self.port.close(link, closing);
+    }
+
+    fn is_relayed(&self, link: LinkId) -> bool {
+        !self.hub.links.find(|path| *path == Path::Direct).contains(&link)
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::connect::open;
-use super::hub::Hub;
+use super::hub::{Hub, Path};
 use super::link::{establish, run};
 use super::socket::Socket;
 use crate::address::Address;
@@ -68,7 +68,7 @@ async fn joined(mut socket: Socket, patience: Duration) -> Option<Socket> {
 async fn accept(hub: Arc<Hub>, socket: Socket) {
     match timeout(hub.settings().handshake_timeout, establish(socket, &hub, false)).await {
         Ok(Ok(ready)) => {
-            let end = run(&hub, ready).await;
+            let end = run(&hub, ready, Path::Relayed).await;
             tracing::debug!(?end, "relayed link closed");
         }
         Ok(Err(failure)) => tracing::debug!(reason = failure.reason(), "relayed handshake failed"),

@@ -65,3 +65,15 @@ async fn a_kept_link_that_is_down_already_holds_nothing_up() {
     a.down(to_b).await;
     a.up().await;
 }
+
+#[tokio::test]
+async fn redials_soon_if_the_peer_keeps_a_link_that_is_not_up_here() {
+    let mut a = Node::dialing(limited(|link| link.refused_pause = Duration::from_secs(3600)));
+    let mut b = Node::listening(patient()).await;
+    let mut other = Node::dialing(patient());
+    let (a_dialed, b_accepted) = link(&mut a, &mut b).await;
+    let (_, unknown_to_a) = link(&mut other, &mut b).await;
+    b.transport.close(b_accepted, CloseReason::Duplicate { kept: unknown_to_a });
+    a.down(a_dialed).await;
+    a.up().await;
+}

@@ -51,6 +51,22 @@ async fn frames_of_any_length_come_through_both_ways() {
 }
 
 #[tokio::test]
+async fn both_ends_report_whether_a_link_is_relayed() {
+    let mut middle = Node::listening(WsConfig { secret: secret("s"), ..quick() }).await;
+    let mut behind = Node::dialing(waiting("s"));
+    let (dialed, accepted) = link(&mut behind, &mut middle).await;
+    let mut other = Node::dialing(WsConfig { secret: secret("s"), ..quick() });
+    other.transport.dial(&behind.transport.addresses());
+    let (there, here) = (other.up().await, behind.up().await);
+    assert!(other.transport.is_relayed(there) && behind.transport.is_relayed(here));
+    assert!(!behind.transport.is_relayed(dialed) && !middle.transport.is_relayed(accepted));
+    // The core may handle `Up` only after the link has failed.
+    drop(other);
+    behind.down(here).await;
+    assert!(behind.transport.is_relayed(here));
+}
+
+#[tokio::test]
 async fn several_come_to_one_that_waits() {
     let (_middle, mut behind) = relayed().await;
     let mut others: Vec<Node> = (0..5).map(|_| Node::dialing(waiting("s"))).collect();

@@ -143,6 +143,10 @@ impl<T: Transport> Transport for Maybe<T> {
         }
     }
 
+    fn is_relayed(&self, link: LinkId) -> bool {
+        self.0.as_ref().is_some_and(|transport| transport.is_relayed(link))
+    }
+
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         self.0.as_mut().map_or(Poll::Pending, |transport| transport.poll_event(cx))
     }

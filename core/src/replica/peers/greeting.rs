@@ -73,6 +73,22 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
     Ok(())
 }
 
+/// One of two links to the same peer.
+enum Redundant {
+    Known,
+    New,
+}
+
+/// The link that this node closes, or `None` if the peer chooses.
+///
+/// Only one side chooses, or each could close a different link: the side that dialled both, or else the one with the
+/// higher ID. So the peer need not know which link is relayed. Among equals, it closes the last one that it dialled.
+fn redundant(known: &Link, new: &Link, has_higher_id: bool) -> Option<Redundant> {
+    let chooses = if known.dialed == new.dialed { new.dialed } else { has_higher_id };
+    let closes_new = if known.relayed == new.relayed { new.dialed } else { new.relayed };
+    chooses.then_some(if closes_new { Redundant::New } else { Redundant::Known })
+}
+
 impl Peers {
     /// Whether a peer supports this protocol version or a later one.
     pub(super) fn speaks(&self, link: LinkId, version: u32) -> bool {
@@ -276,17 +292,14 @@ impl Peers {
         link: LinkId,
         hello: &Hello,
     ) -> Result<(), CloseReason> {
-        let dialed = self.links.get(&link).is_some_and(|link| link.dialed);
+        let Some(new) = self.links.get(&link) else { return Ok(()) };
         let mut outdated = Vec::new();
         for (other, known, theirs) in self.greeted() {
             if theirs.node == hello.node && theirs.boot == hello.boot {
-                // Both sides have to keep the same link: the one that the node with the lower ID dialled. The side that
-                // dialled the redundant link closes it.
-                if dialed && (known.dialed || cx.me.node > hello.node) {
-                    return Err(CloseReason::Duplicate { kept: other });
-                }
-                if !dialed && known.dialed && cx.me.node > hello.node {
-                    outdated.push((other, CloseReason::Duplicate { kept: link }));
+                match redundant(known, new, cx.me.node > hello.node) {
+                    Some(Redundant::New) => return Err(CloseReason::Duplicate { kept: other }),
+                    Some(Redundant::Known) => outdated.push((other, CloseReason::Duplicate { kept: link })),
+                    None => {}
                 }
                 continue;
             }

@@ -46,6 +46,8 @@ pub(crate) struct Peers {
 #[derive(Clone)]
 struct Link {
     dialed: bool,
+    /// Whether it passes through a third node.
+    relayed: bool,
     /// Whether the transport itself detects that the peer has died.
     attested: bool,
     /// The peer's `Hello`, once it has been accepted.
@@ -153,6 +155,7 @@ impl Peers {
         let round_trip = Duration::ZERO;
         let new = Link {
             dialed,
+            relayed: false,
             attested,
             hello: None,
             heard,
@@ -166,6 +169,12 @@ impl Peers {
         cx.outbox.record_arrival(link, cx.now);
         self.announce(cx, addresses);
         self.send_hello(cx, membership, link);
+    }
+
+    pub(crate) fn mark_relayed(&mut self, link: LinkId) {
+        if let Some(link) = self.links.get_mut(&link) {
+            link.relayed = true;
+        }
     }
 
     pub(crate) fn send_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
