@@ -9,6 +9,7 @@ mod virtual_time;
 
 mod cancellation;
 mod cluster;
+mod compaction;
 mod contention;
 mod fairness;
 #[cfg(not(target_family = "wasm"))]

@@ -23,10 +23,13 @@ fn a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store(kind: Kind) {
     let spare = json!({ "seat": 4, "spare": true });
     let tab = join(&browser, &site, &cluster, spare.clone());
     tab.run("await new Promise((got) => cluster.lock('door', (held) => new Promise(() => got((window.held = held)))).catch(() => {}))");
-    until("copying", || (tab.run("return (await cluster.status()).seats[3]?.copied") == 100).then_some(()));
+    let has_copied = || (tab.run("return (await cluster.status()).seats[3]?.copied") == 100).then_some(());
+    until("copying", has_copied);
     assert_eq!(tab.seat(), None);
     cluster.kill(3);
     cluster.node(1).seats(true, 2);
+    // Until its direct link is up, seat 3 may have been the spare's relay.
+    until("a link to the spare", has_copied);
     tab.run("await cluster.replace(3, { with: 4, timeout: 30_000 })");
     tab.sits(3);
     cluster.node(1).seats(true, 3);
@@ -38,6 +41,9 @@ fn a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store(kind: Kind) {
     cluster.kill(2);
     assert_eq!(cluster.json(1, &["put", "after", "2", "--timeout", "30s"])["won"], true);
     assert_eq!(next.get("before")["value"], 1);
+    // A backup pauses a quorum, so the tab has to take part.
+    let backup = cluster.folder().join("backup").display().to_string();
+    cluster.run(1, &["backup", &backup, "--timeout", "30s"]).done();
     assert_eq!(next.thrown_by_joining("other", json!({ "spare": true })).as_deref(), Some("InvalidArgument"));
 }
 
