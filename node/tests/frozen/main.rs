@@ -30,6 +30,7 @@ frozen! {
     run calls_c282ff8 = "../../../tests/frozen/c282ff8/calls.rs";
 
     compile readme_32a7b04 = "../../../tests/frozen/32a7b04/readme.rs";
+    compile echo_32a7b04 = "../../../tests/frozen/32a7b04/echo.rs";
     compile exports_32a7b04 = "../../../tests/frozen/32a7b04/exports.rs";
     run crate_doc_32a7b04 = "../../../tests/frozen/32a7b04/crate_doc.rs";
     run cache_32a7b04 = "../../../tests/frozen/32a7b04/cache.rs";
