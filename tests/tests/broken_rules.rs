@@ -87,6 +87,12 @@ fn first_find(rule: &str) -> Option<(u64, String)> {
     Some((seed - kind(rule), what))
 }
 
+#[test]
+fn a_late_promise_is_caught_at_the_fence_before_seats_disagree() {
+    let (_, what) = first_find("nothing_by_generation").expect("the simulation passes without this rule");
+    assert!(what.contains("Fenced leaves"), "{what}");
+}
+
 macro_rules! found {
     ($($rule:ident),* $(,)?) => {
         $(#[test]
