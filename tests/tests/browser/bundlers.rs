@@ -25,7 +25,12 @@ fn bundle(script: &str, arguments: impl FnOnce(&str) -> Vec<String>) -> TempDir 
 
 #[track_caller]
 fn works(url: &str) {
-    let browser = Browser::start(Kind::Chromium);
+    works_in(Kind::Chromium, url);
+}
+
+#[track_caller]
+fn works_in(kind: Kind, url: &str) {
+    let browser = Browser::start(kind);
     browser.open(url).shows("output", "this tab leads");
     browser.open(url).shows("output", "anna leads");
 }
@@ -68,7 +73,9 @@ fn webpack_takes_the_webassembly_along() {
 #[test]
 fn vite_takes_the_webassembly_along() {
     let made = bundle("vite", |folder| vec!["build".into(), format!("--outDir={folder}")]);
-    works(&Site::of(made).url());
+    let site = Site::of(made);
+    works(&site.url());
+    works_in(Kind::Firefox, &site.url());
 }
 
 #[test]
