@@ -264,11 +264,15 @@ fn seats_follow_the_size(kind: Kind) {
     tabs.iter().for_each(|tab| tab.up(3));
     one.run("await cluster.resize(5)");
     tabs.iter().for_each(|tab| tab.up(5));
-    two.run("await cluster.resize(1)");
+    // A seat's Web Lock is released when its node has exited.
+    two.run(
+        "const exits = [2, 3, 4, 5].map((seat) => navigator.locks.request(`paxoskv/demo/seat/${seat}`, () => {}));
+         await cluster.resize(1);
+         await Promise.all(exits)",
+    );
     // One of them has a seat. The other one has lost all that it had, and is there all the same.
     for tab in &tabs {
         tab.run("await until(cluster.statuses(), ({ clusterSize, quorum }) => quorum && clusterSize === 1)");
-        tab.run("await new Promise((later) => setTimeout(later, 2000))");
         assert_eq!(tab.run("return Promise.race([cluster.closed, cluster.get('key')])")["value"], "value");
     }
     let [one, two] = tabs;

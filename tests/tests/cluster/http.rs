@@ -2,7 +2,6 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use paxoskv_tests::http::{Answer, ask, send};
 use paxoskv_tests::processes::{Cluster, Signal, run, until, write_secret};
@@ -129,11 +128,15 @@ fn a_client_without_a_node_holds_a_lock_for_as_long_as_it_renews_it() {
     let first = at(1, "POST /v1/locks/printer?ttl=2s").is(200).json();
     assert_eq!(at(2, "POST /v1/locks/printer?wait=0s").is(409).json()["code"], "Taken");
     let renew = format!("PUT /v1/sessions/{}", first["session"].as_str().unwrap());
-    for _ in 0..6 {
-        std::thread::sleep(Duration::from_millis(500));
-        at(1, &renew).is(200).json();
-    }
-    assert_eq!(at(2, "POST /v1/locks/printer?wait=0s").is(409).status, 409);
+    std::thread::scope(|scope| {
+        // The rival waits for longer than the TTL.
+        let rival = scope.spawn(|| at(2, "POST /v1/locks/printer?wait=3s"));
+        until("the rival's answer", || {
+            at(1, &renew).is(200).json();
+            rival.is_finished().then_some(())
+        });
+        assert_eq!(rival.join().unwrap().is(409).json()["code"], "Taken");
+    });
     // Nobody renews it any more.
     let second = at(2, "POST /v1/locks/printer?wait=30s").is(200).json();
     assert!(second["token"].as_u64() > first["token"].as_u64(), "{first} {second}");
