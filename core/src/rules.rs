@@ -260,6 +260,11 @@ rules! {
     /// * A peer sends Hello before any bootstrap and then joins another cluster. Its votes there are counted here.
     /// * An observer is linked to seats of two clusters of one name, and gets answers from each in turn.
     one_bootstrap: OneBootstrap,
+    /// Two new stores that claim one seat use different ballots, also after they were outbid.
+    ///
+    /// Counterexample: seat 1 has promised round r, and rejects two stores that claim seat 2. Both continue with round
+    /// r + 1. Seat 1 promises that ballot to both and accepts both values, so each store bootstraps its own cluster.
+    distinct_bootstrap_ballots: DistinctBootstrapBallots,
     /// Messages for an older generation are answered Stale.
     stale_generations: StaleGenerations,
     /// A put checks whether a leased entry has ended before it returns it.

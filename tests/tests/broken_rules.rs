@@ -70,7 +70,7 @@ fn kind(rule: &str) -> u64 {
 /// Whether a run has the fault that a rule guards against. Skipping the others saves time.
 fn is_relevant(rule: &str, plan: &Plan) -> bool {
     match rule {
-        "one_bootstrap" => plan.double_seat,
+        "one_bootstrap" | "distinct_bootstrap_ballots" => plan.double_seat,
         "suspicion_of_quorum" => plan.jump > 0 && plan.sessions > 0,
         "grace_from_quorum" => plan.restart > 0,
         "match_requests" => plan.swarm.always_erasable,
@@ -146,6 +146,7 @@ found!(
     quorum_of_size,
     one_store_a_seat,
     one_bootstrap,
+    distinct_bootstrap_ballots,
     stale_generations,
     put_checks_flags,
     get_checks_flags,

@@ -1,9 +1,11 @@
 //! How a cluster begins, where not all goes well.
 
+use crate::rules::{needs, sent_by};
 use crate::stepped::{World, key, peek, put};
-use paxoskv_core::Settings;
+use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::transport::CloseReason;
-use paxoskv_core::wire::{Message, Outcome};
+use paxoskv_core::wire::{Message, Outcome, write_frame};
+use paxoskv_core::{Round, Settings};
 
 /// The other store that seat 2 was given to.
 const DUPLICATE: u8 = 12;
@@ -19,6 +21,48 @@ fn bootstrapped_apart() -> World {
     world.link(1, 2);
     world.link(DUPLICATE, 3);
     world
+}
+
+/// Both rivals need seat 1 for a quorum, so at most one of their values may be chosen.
+#[test]
+fn rivals_for_a_seat_that_are_outbid_together_bootstrap_one_cluster() {
+    const HIGH: Round = Round(1 << 40);
+    needs!(DistinctBootstrapBallots, |mut world| {
+        [1, 2].into_iter().for_each(|name| world.start(name));
+        world.start_duplicate(DUPLICATE, 2);
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Prepare { .. }));
+        [2, DUPLICATE].into_iter().for_each(|rival| world.link(1, rival));
+        let sent = sent_by(&mut world, 2, |world| world.pass(2));
+
+        // Seat 1 promises a high round, and rejects the first ballot of each rival.
+        let mut prepare = sent.into_iter().find(|sent| matches!(sent, Message::Prepare { .. })).unwrap();
+        if let Message::Prepare { query, ballot, .. } = &mut prepare {
+            (query.number, ballot.round) = (u64::MAX, HIGH);
+        }
+        world.frame(2, 1, write_frame(&[prepare]));
+        world.arrives = Some(|from, _, message| match message {
+            Message::Prepare { ballot, .. } => from != 1 && ballot.round < HIGH,
+            _ => true,
+        });
+        world.pass(20);
+
+        // Both finish phase 1 before either Accept arrives.
+        world.arrives = Some(|from, _, message| match message {
+            Message::Prepare { .. } => from != 1,
+            Message::Accept { .. } | Message::Decided { .. } | Message::Chosen { .. } => false,
+            _ => true,
+        });
+        world.log = Some(Vec::new());
+        world.pass(20);
+        for (from, message) in world.log.take().unwrap() {
+            if matches!(message, Message::Accept { .. }) {
+                world.frame(from, 1, write_frame(&[message]));
+            }
+        }
+        let has_won = |rival| matches!(world.stored(rival, "$founding"), Some(AcceptorState::Learned { .. }));
+        assert!(has_won(2) || has_won(DUPLICATE));
+        has_won(2) != has_won(DUPLICATE)
+    });
 }
 
 /// It has greeted all of them when they were of no cluster yet, and need not greet them again.

@@ -156,8 +156,11 @@ impl ProposerHandler<'_> {
             return;
         };
         self.cx.counters.ballots += 1;
-        let (epoch, round) = (self.electorate.epoch(), self.cx.next_round(attempt.seen));
-        let ballot = Ballot { epoch, round, seat, opening: self.cx.me.opening };
+        let round = match !self.electorate.is_bootstrapped() && self.cx.rules.distinct_bootstrap_ballots() {
+            true => self.cx.next_bootstrap_round(attempt.seen),
+            false => self.cx.next_round(attempt.seen),
+        };
+        let ballot = Ballot { epoch: self.electorate.epoch(), round, seat, opening: self.cx.me.opening };
         let query = self.attempts.next_query(self.cx, slot);
         let asked = self.leases_to_ask(slot, own.as_ref());
         broadcast(

@@ -137,6 +137,14 @@ impl Context {
         self.round
     }
 
+    /// Like [`next_round`](Self::next_round), before the bootstrap, when only the random low 32 bits of the round tell
+    /// two stores in one seat apart. It passes `seen` in steps that leave those bits alone.
+    pub(crate) fn next_bootstrap_round(&mut self, seen: Round) -> Round {
+        let behind = seen.0.saturating_sub(self.round.0);
+        let step = behind.checked_next_multiple_of(1 << 32).unwrap_or(u64::MAX);
+        self.next_round(Round(self.round.0.saturating_add(step)))
+    }
+
     /// A random duration up to and including `max`.
     pub(crate) fn jitter(&mut self, max: Duration) -> Duration {
         let micros = u64::try_from(max.as_micros()).unwrap_or(u64::MAX).saturating_add(1);

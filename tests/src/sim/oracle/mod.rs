@@ -51,6 +51,8 @@ pub struct Route {
 pub struct Oracle {
     /// One for each bootstrap. A seat that is given to two stores can lead to two.
     ledgers: BTreeMap<ClusterId, Ledger>,
+    /// The disk of the store that has used each ballot of the bootstrap, which no ledger covers.
+    bootstrap_ballots: BTreeMap<Ballot, usize>,
     /// By the disk of the store that asked.
     questions: BTreeMap<(usize, QueryId), Question>,
     /// A seat's replies to its own queries that no link has carried yet.
@@ -175,6 +177,11 @@ impl Oracle {
             Message::Read { query, register, epoch, .. } => (*query, register, *epoch, None),
             _ => return Ok(()),
         };
+        if let Some(ballot) = ballot.filter(|_| is_bootstrap(&register.id))
+            && *self.bootstrap_ballots.entry(ballot).or_insert(from) != from
+        {
+            return Err(format!("two stores use the ballot {ballot} for the bootstrap"));
+        }
         let question = self.questions.entry((from, query)).or_insert_with(|| {
             let openings = disks.iter().map(|disk| disk.opening).collect();
             Question { register: register.clone(), epoch, ballot, is_accept: false, openings }
