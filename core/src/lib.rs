@@ -1,9 +1,10 @@
-//! The core of PaxosKV, a replicated key-value store for locks, leader election and unique names.
+//! The core of PaxosKV, a replicated key-value store for locks, leader election and configuration.
 //!
-//! Keys are write-once: the first put wins, and later puts return the winner's value until that entry ends. Each
-//! generation of a key is a register, decided by one instance of single-decree Paxos. A cluster makes progress while a
-//! majority of its *seats* (voting members' slots) are up. Crashes, restarts, partitions and duplicated messages can
-//! delay a call, but do not affect safety.
+//! Keys are write-once by default: the first put wins, and later puts return the winner's value until that entry ends.
+//! A [mutable](Put::mutable) key changes by [compare-and-swap](Cluster::swap). Each version of a key is a register,
+//! decided by one instance of single-decree Paxos. A cluster makes progress while a majority of its *seats* (voting
+//! members' slots) are up. Crashes, restarts, partitions and duplicated messages can delay a call, but do not affect
+//! safety.
 //!
 //! This crate performs no network or disk I/O, and runs on any executor, natively or on wasm32.
 //!
@@ -15,8 +16,8 @@
 //!
 //! # Guarantees
 //!
-//! * **Agreement.** Within one generation of a key, every put and get that returns a value returns the same value.
-//! * **Linearizability.** Puts, gets and erases form one linearizable history (Herlihy and Wing, 1990).
+//! * **Agreement.** All calls that return the same version of a key return the same value.
+//! * **Linearizability.** Puts, swaps, gets and erases form one linearizable history (Herlihy and Wing, 1990).
 //! * **Durability.** No reply is sent until the state behind it is durable.
 //! * **Consistency under partition.** A put waits for a quorum, indefinitely unless it has a timeout. A put that times
 //!   out may still take effect.
@@ -89,7 +90,8 @@ use paxoskv_sorted as sorted;
 pub use api::{
     Backup, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Erase,
     Found, Get, IntoKey, IntoValue, Keys, Listed, Messages, Monitor, NoTimer, OpenSession, Owner, Put,
-    Received, SendMessage, Session, State, StatusCall, Statuses, Watch, WatchPrefix,
+    Received, SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, Watch,
+    WatchPrefix,
 };
 pub use codec::Malformed;
 pub use deprecated::root::*;
@@ -101,7 +103,7 @@ pub use timer::{Moment, Timer, WallClock};
 pub use transport::Transport;
 pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,
-    Incarnation, Key, KeyId, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId, Roster, Round,
-    SavedKey, Seat, SeatState, SeatStatus, Seated, Seats, SessionId, SessionState, Status, StoreId, Value,
-    quorum,
+    Incarnation, Key, KeyId, KeyVersion, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId,
+    Roster, Round, SavedKey, Seat, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
+    SessionState, Stamp, Status, StoreId, Value, quorum,
 };

@@ -333,4 +333,70 @@ rules! {
     erase_what_was_seen: EraseWhatWasSeen,
     /// A heartbeat's age is measured from when it was sent, not from when it was acknowledged.
     heartbeats_from_sending: HeartbeatsFromSending,
+    /// An acceptor votes for a revision only after it has learned the one before.
+    ///
+    /// Counterexample: a quorum skips a revision, and so lacks its receipt. The retry of that swap is told that it
+    /// lost.
+    learn_before_next_vote: LearnBeforeNextVote,
+    /// A read does not return a revision while a vote shows that the next one may be chosen.
+    votes_flag_reads: VotesFlagReads,
+    /// A read never returns a revision that only a minority accepted.
+    finish_minority_revision: FinishMinorityRevision,
+    /// Any revision that was chosen after a request arrived can answer it, so that a busy key does not starve reads.
+    later_revisions_answer: LaterRevisionsAnswer,
+    /// A lease check counts only acceptors that held the revision, or were asked after it was chosen.
+    ///
+    /// Counterexample: one acceptor replies, the lease ends, and a later swap is chosen. A second acceptor, which
+    /// missed the end, reports that swap, and the read returns a value that was never in force.
+    leases_by_revision: LeasesByRevision,
+    /// A swap reports success only if a quorum saw no ended lease.
+    swap_must_be_in_force: SwapMustBeInForce,
+    /// A swap, and every copy of it, is proposed for one revision only.
+    bind_to_revision: BindToRevision,
+    /// The home seat uses round 0 once per revision, and only if it has neither promised nor accepted there.
+    home_once_per_revision: HomeOncePerRevision,
+    /// Learning a revision sets the receipt of its swap.
+    keep_receipts: KeepReceipts,
+    /// A missing receipt counts only if the query was sent after a later revision was known to be chosen.
+    receipts_after_next: ReceiptsAfterNext,
+    /// A seat can tell the first try of a swap from a retry and from a repeated frame.
+    retries_are_marked: RetriesAreMarked,
+    /// A vote for a revision counts as undecided in fences, pauses and state transfers.
+    revision_votes_are_undecided: RevisionVotesAreUndecided,
+    /// A seat that catches up compares revisions.
+    catch_up_with_revisions: CatchUpWithRevisions,
+    /// The announcement of a decision names its revision.
+    ///
+    /// Counterexample: the home seat uses the same ballot in every revision, so a late announcement passes for that of
+    /// the next vote.
+    decided_by_revision: DecidedByRevision,
+    /// A seat that has not learned the version that a swap expects reads the key before it answers.
+    read_when_behind: ReadWhenBehind,
+    /// A watcher is notified of each later revision.
+    watch_revisions: WatchRevisions,
+    /// Only a tombstone can follow a write-once entry, and only if that is erasable.
+    write_once_stays: WriteOnceStays,
+    /// A store that has enabled swaps refuses seats whose release does not support them.
+    swaps_need_version: SwapsNeedVersion,
+    /// A store's format rises when it enables swaps, so that it remembers this and older releases refuse it.
+    format_follows_swaps: FormatFollowsSwaps,
+    /// A tombstone's lease is ended only after a quorum has durably learned the tombstone.
+    ///
+    /// Counterexample: only the eraser's seat has the receipt, and fails. The retry is told that it lost, so nobody
+    /// wins.
+    tombstone_before_end: TombstoneBeforeEnd,
+    /// A seat that learns a tombstone ends its lease, in case the eraser has failed.
+    finish_tombstones: FinishTombstones,
+    /// A backup treats a tombstone's lease as ended.
+    backups_apply_tombstones: BackupsApplyTombstones,
+    /// The failure detector leaves TTL sessions alone.
+    ttl_sessions_are_not_suspected: TtlSessionsAreNotSuspected,
+    /// Renewals of TTL sessions leave no receipts.
+    renewals_without_receipts: RenewalsWithoutReceipts,
+    /// A TTL session expires through a swap, which competes with its renewal for one register.
+    ///
+    /// Counterexample: a seat that has missed a renewal ends the session, while its client relies on it.
+    expire_by_swap: ExpireBySwap,
+    /// A seat that regains its quorum, or was paused, gives every TTL session a full TTL.
+    restart_ttl_timers: RestartTtlTimers,
 }

@@ -8,9 +8,9 @@ use futures::channel::oneshot;
 use tracing::{Instrument, Span, debug, debug_span};
 
 use super::Cluster;
-use super::found::{Found, State};
+use super::found::{Chosen, Found, State};
 use crate::driver::{Command, Deadline};
-use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease};
+use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, RequestId, Value};
 use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
@@ -133,7 +133,7 @@ impl Call {
             _ => None,
         };
         let effect = match &op {
-            Op::Put { .. } | Op::End { .. } => Effect::Unknown,
+            Op::Put { .. } | Op::Swap { .. } | Op::End { .. } => Effect::Unknown,
             Op::Send { .. } => Effect::Once,
             _ => Effect::None,
         };
@@ -153,6 +153,34 @@ impl Call {
                 }
                 Ok(outcome)
             }
+        }
+    }
+
+    /// Replaces one version of a key with a value, or with a tombstone.
+    pub(super) async fn replace(
+        &self,
+        id: KeyId,
+        expected: KeyVersion,
+        value: Option<Value>,
+    ) -> Result<Outcome, Error> {
+        // Consecutive IDs keep receipts compact. A renewal has none, so its ID would leave a gap.
+        let request =
+            RequestId(if id.is_system() { self.cluster.random() } else { self.cluster.name_of_lease() });
+        self.run(Op::Swap { id, expected, value, request, is_retry: false }).await
+    }
+
+    /// Returns `None` if the key is vacant.
+    pub(super) async fn swap(
+        &self,
+        id: KeyId,
+        expected: KeyVersion,
+        value: Value,
+    ) -> Result<Option<Chosen>, Error> {
+        check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
+        match self.replace(id, expected, Some(value)).await? {
+            Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(entry, generation, won))),
+            Outcome::Absent { .. } => Ok(None),
+            other => Err(unexpected(&other)),
         }
     }
 
@@ -206,7 +234,8 @@ fn span_of(op: &Op) -> Span {
     let (name, id) = match op {
         Op::Put { id, .. } => ("put", id),
         Op::Get { id } | Op::Peek { id } => ("get", id),
-        Op::Watch { id, .. } => ("watch", id),
+        Op::Swap { id, .. } => ("swap", id),
+        Op::Watch { id, .. } | Op::WatchRevision { id, .. } => ("watch", id),
         _ => return debug_span!("call"),
     };
     debug_span!("call", op = name, key = format_args!("{:016x}", id.fnv()))
@@ -235,6 +264,24 @@ impl super::Shared {
 
     pub(super) fn send(&self, command: Command) -> Result<(), Error> {
         self.commands.unbounded_send(command).map_err(|_| Error::Closed)
+    }
+
+    /// Waits for a deadline, and returns the error of a call that times out then.
+    pub(super) async fn time_out(&self, due: Deadline) -> Error {
+        let (call, (reply, mut answer)) = (self.next_call(), oneshot::channel());
+        self.send(Command::Wait { call, due, reply }).ok();
+        match self.answer(call, &mut answer).await {
+            Ok(Outcome::Failed { error }) => error,
+            _ => Error::Closed,
+        }
+    }
+
+    /// Waits for a time on the node's steady clock. Fails if the node stops.
+    pub(super) async fn sleep_until(&self, at: Duration) -> Result<(), Error> {
+        match self.time_out(Deadline::after(at, Duration::ZERO)).await {
+            Error::Closed => Err(Error::Closed),
+            _ => Ok(()),
+        }
     }
 
     /// Waits for a call's reply. Dropping the future cancels the call.

@@ -2,9 +2,10 @@
 
 use std::future::IntoFuture;
 
-use super::call::{BoxFuture, Call, Caller, Target, bucket_method, timeout_method};
-use super::get::Get;
-use crate::types::{Error, Generation, Lease};
+use super::call::{BoxFuture, Caller, Target, bucket_method, timeout_method, unexpected};
+use super::found::Found;
+use crate::types::{Error, Generation, KeyVersion, Lease};
+use crate::wire::{Op, Outcome};
 
 /// An erase and its options. Created by [`Cluster::erase`](crate::Cluster::erase).
 #[must_use = "an erase does nothing until it is awaited"]
@@ -12,6 +13,7 @@ pub struct Erase {
     pub(super) caller: Caller,
     pub(super) target: Target,
     pub(super) generation: Option<Generation>,
+    pub(super) revision: Option<u64>,
 }
 
 impl Erase {
@@ -20,25 +22,51 @@ impl Erase {
 
     /// Erases the entry only if it has this generation, and otherwise resolves to `false`.
     ///
-    /// This makes it safe to retry an erase whose outcome is unknown.
+    /// Of all conditional erases of an entry, only one resolves to `true`, provided that all seats support
+    /// [swaps](crate::Cluster::swap). It is safe to retry one whose outcome is unknown.
     pub fn only(mut self, generation: Generation) -> Self {
         self.generation = Some(generation);
         self
     }
 
-    /// Reads the entry, then ends its latch. Only the second step is retried, with the same latch, because retrying
-    /// both could erase a newer entry.
+    /// Like [`only`](Self::only), but the entry must also have this revision. Either the erase or a swap of that
+    /// version wins, never both.
+    pub fn if_version(mut self, version: KeyVersion) -> Self {
+        self.revision = Some(version.revision);
+        self.only(version.generation)
+    }
+
+    /// Reads the entry, then ends it. Only the second step is retried, because retrying both could erase a newer entry.
     async fn run(self) -> Result<bool, Error> {
-        let call: Call = self.caller.clone().begin();
-        let get = Get::new(self.caller, self.target).due(call.due);
-        let found = get.await?.filter(|found| self.generation.is_none_or(|only| found.generation() == only));
-        let Some(found) = found else { return Ok(false) };
-        // Only the entry's own latch: one inherited from a parent key or bucket would end other entries too.
-        let latch = Lease::own_latch(found.entry().request);
-        if !found.leases().contains(&latch) {
-            return Err(Error::invalid("this entry is not erasable: it was put without the erasable option"));
+        let call = self.caller.begin();
+        let id = call.key_id(self.target)?;
+        let is_meant = |found: &Found| {
+            self.generation.is_none_or(|only| found.generation() == only)
+                && self.revision.is_none_or(|only| found.version().revision == only)
+        };
+        let mut current = call.state(Op::Get { id: id.clone() }).await?.found;
+        while let Some(found) = current.filter(is_meant) {
+            if !found.entry().is_erasable() {
+                return Err(Error::invalid(
+                    "this entry is not erasable: it was put without the erasable option",
+                ));
+            }
+            let latch = Lease::own_latch(found.entry().request);
+            if self.generation.is_none() {
+                return call.end(latch).await.map(|()| true);
+            }
+            current = match call.replace(id.clone(), found.version(), None).await {
+                Ok(Outcome::Ended {}) => return Ok(true),
+                Ok(Outcome::Value { entry, generation, .. }) => Some(Found::new(entry, generation)),
+                Ok(Outcome::Absent { .. }) => None,
+                Ok(other) => return Err(unexpected(&other)),
+                Err(Error::Unsupported { .. }) if found.revision().is_none() => {
+                    return call.end(latch).await.map(|()| true);
+                }
+                Err(error) => return Err(error),
+            };
         }
-        call.end(latch).await.map(|()| true)
+        Ok(false)
     }
 }
 

@@ -1,10 +1,10 @@
-//! The results of reads.
+//! The results of reads and writes.
 
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
-use crate::types::{Entry, Error, Generation, Lease, SessionId, Value};
+use crate::types::{Entry, Error, Generation, KeyVersion, Lease, SessionId, Value};
 use crate::wire::Version;
 
 /// A key's value, with its generation and leases.
@@ -51,6 +51,17 @@ impl Found {
         self.generation
     }
 
+    /// Returns the revision of a [mutable](crate::Put::mutable) entry, and `None` for a write-once entry.
+    pub fn revision(&self) -> Option<u64> {
+        self.entry.stamp().map(|stamp| stamp.revision)
+    }
+
+    /// Returns the version to name in a [swap](crate::Cluster::swap) or a conditional erase. A write-once entry has
+    /// revision 0.
+    pub fn version(&self) -> KeyVersion {
+        self.entry.version_in(self.generation)
+    }
+
     /// Returns the entry's leases. The entry lasts until the first of them ends, and is permanent if there are none.
     pub fn leases(&self) -> &[Lease] {
         &self.entry.leases
@@ -63,10 +74,17 @@ impl Found {
 
     /// Returns when the entry was put, as time since the Unix epoch by the writer's clock.
     ///
-    /// Returns `None` unless the entry's only lease is a session, as is the case for locks and leaderships.
+    /// Returns `None` unless the entry's only lease is a session, as is the case for locks and leaderships, or it is
+    /// such a claim within a TTL session.
     pub fn held_since(&self) -> Option<Duration> {
         // If a lease is named after the request, the request ID holds a counter instead of a timestamp.
-        let is_alone = matches!(*self.entry.leases, [Lease::Session { .. }]);
+        let is_alone = match *self.entry.leases {
+            [Lease::Session { .. }] => true,
+            [Lease::Session { boot: SessionId::TTL_BOOT, .. }, Lease::Latch { .. }] => {
+                !self.entry.is_erasable()
+            }
+            _ => false,
+        };
         is_alone.then(|| Duration::from_millis(self.entry.request.unix_ms()))
     }
 }
@@ -81,7 +99,66 @@ pub struct State {
 }
 
 impl State {
+    /// Orders the states of one key.
+    pub(super) fn position(&self) -> (Version, Option<u64>) {
+        (self.version(), self.found.as_ref().and_then(Found::revision))
+    }
+
     pub(crate) fn version(&self) -> Version {
         Version { generation: self.generation, valued: self.found.is_some() }
+    }
+}
+
+/// The result of a put or a swap: the key's value, which another call may have written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Chosen {
+    found: Found,
+    won: bool,
+}
+
+impl Chosen {
+    pub(super) fn new(entry: Entry, generation: Generation, won: bool) -> Self {
+        Self { found: Found::new(entry, generation), won }
+    }
+
+    /// Decodes the chosen value.
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
+    pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
+        self.found.value()
+    }
+
+    /// Returns the chosen value as CBOR.
+    pub fn cbor(&self) -> &[u8] {
+        self.found.cbor()
+    }
+
+    /// Returns the entry's generation. It increases with each new entry of the key, so it serves as a fencing token.
+    pub fn generation(&self) -> Generation {
+        self.found.generation()
+    }
+
+    /// See [`Found::revision`].
+    pub fn revision(&self) -> Option<u64> {
+        self.found.revision()
+    }
+
+    /// See [`Found::version`].
+    pub fn version(&self) -> KeyVersion {
+        self.found.version()
+    }
+
+    /// Returns `true` if this call's entry was chosen.
+    ///
+    /// A retry is a new call, so it returns `false` if the earlier attempt took effect. After a timeout, compare the
+    /// value instead.
+    pub fn won(&self) -> bool {
+        self.won
+    }
+
+    /// Returns the chosen entry, as a get would.
+    pub fn found(&self) -> &Found {
+        &self.found
     }
 }

@@ -4,7 +4,7 @@ use std::future::IntoFuture;
 use std::pin::Pin;
 
 use futures::channel::oneshot;
-use futures::{Stream, stream};
+use futures::{Stream, StreamExt, stream};
 use serde::de::DeserializeOwned;
 
 use super::argument::IntoValue;
@@ -120,8 +120,11 @@ async fn send(call: Call, to: SessionId, value: Value, asks: bool) -> Result<Opt
 impl Session {
     /// Streams the messages sent to this session, until the session ends.
     ///
-    /// If there are several streams, each message goes to only one of them.
+    /// If there are several streams, each message goes to only one of them. A TTL session receives none.
     pub fn messages(&self) -> Messages {
+        if self.id().has_ttl() {
+            return Box::pin(stream::pending().take_until(self.until(|state| state.ended.then_some(()))));
+        }
         let (n, call) = (self.id().n, Call { cluster: self.cluster().clone(), due: Deadline::NEVER });
         Box::pin(stream::unfold(call, move |call| async move {
             match call.run(Op::Receive { n }).await {

@@ -17,10 +17,14 @@ mod get;
 mod keys;
 mod known;
 mod message;
+mod open_session;
 mod put;
+mod renewal;
 mod roster;
 mod session;
 mod status;
+mod swap;
+mod ttl;
 mod watch;
 
 use std::fmt;
@@ -44,16 +48,19 @@ pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
 use call::{Caller, Target};
 pub use erase::Erase;
-pub use found::{Found, State};
+pub use found::{Chosen, Found, State};
 pub use get::{Get, Owner};
 pub use keys::{Keys, Listed};
 use known::Known;
 pub use message::{CallMember, Messages, Received, SendMessage};
-pub use put::{Chosen, Put};
+pub use open_session::OpenSession;
+use open_session::OwnSession;
+pub use put::Put;
 pub use roster::ChangeSeats;
-use session::OwnSession;
-pub use session::{Monitor, OpenSession, Session};
+pub use session::{Monitor, Session};
 pub use status::{StatusCall, Statuses};
+pub use swap::{Swap, Update};
+pub use ttl::SessionCall;
 pub use watch::{Watch, WatchPrefix};
 
 /// A handle to a node, through which a program uses the cluster.
@@ -65,6 +72,7 @@ pub use watch::{Watch, WatchPrefix};
 /// | Task | Methods |
 /// |---|---|
 /// | Write and read | [`put`](Self::put), [`get`](Self::get), [`erase`](Self::erase), [`keys`](Self::keys) |
+/// | Change a value | [`set`](Self::set), [`swap`](Self::swap), [`update`](Self::update) |
 /// | Follow changes | [`watch`](Self::watch), [`watch_prefix`](Self::watch_prefix) |
 /// | Lock or elect | [`lock`](Self::lock), [`election`](Self::election), [`register`](Self::register) |
 /// | Tie keys to a node's lifetime | [`session`](Self::session), [`open_session`](Self::open_session) |
@@ -215,12 +223,14 @@ impl Cluster {
 
     /// Erases a key's entry, so that the key can be written again. Resolves to `false` if it was already vacant.
     ///
-    /// The entry must be [erasable](Put::erasable). To retry without erasing a newer entry, use [`Erase::only`].
+    /// The entry must be [erasable](Put::erasable) or [mutable](Put::mutable). `true` means that the call found an entry
+    /// and that this entry has now ended, so concurrent erases can all get `true`. For a single winner, and to retry
+    /// without erasing a newer entry, use [`Erase::only`] or [`Erase::if_version`].
     ///
     /// # Errors
     /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the entry is not erasable.
     pub fn erase(&self, key: impl IntoKey) -> Erase {
-        Erase { caller: self.caller(), target: Target::new(key.into_key()), generation: None }
+        Erase { caller: self.caller(), target: Target::new(key.into_key()), generation: None, revision: None }
     }
 
     /// Looks up the session that a key is attached to. Resolves to `None` if the key is vacant or has no session.
@@ -234,7 +244,7 @@ impl Cluster {
     /// Opens a new [`Session`], to which keys can be attached. Dropping the session ends it. Resolves once a quorum of
     /// seats has acknowledged this node.
     pub fn open_session(&self) -> OpenSession {
-        OpenSession { caller: self.caller(), own: false }
+        OpenSession::new(self.caller(), false)
     }
 
     /// Returns the node's own [`Session`], which all its handles share.
@@ -243,7 +253,7 @@ impl Cluster {
     /// [`open_session`](Self::open_session), it stays open when the returned value is dropped, and normally lasts as
     /// long as the node.
     pub fn session(&self) -> OpenSession {
-        OpenSession { caller: self.caller(), own: true }
+        OpenSession::new(self.caller(), true)
     }
 
     /// Waits until a session of any node has ended. The keys that were attached to it are then vacant.
@@ -252,6 +262,8 @@ impl Cluster {
     }
 
     /// Watches a key, yielding its current state and then its changes.
+    ///
+    /// A swap shows as the old value followed by the new one, without a vacancy.
     ///
     /// The first state comes from a linearizable read, and later ones as one seat learns them. States arrive in order:
     /// for example a value in generation 0, vacant in generation 1, then a value in generation 1. A slow reader can
@@ -358,77 +370,6 @@ impl Cluster {
     /// The errors of [`create_bucket`](Self::create_bucket), and [`Error::InvalidArgument`] if the bucket is plain.
     pub fn drop_bucket(&self, name: &str) -> DropBucket {
         DropBucket { caller: self.caller(), bucket: Bucket::new(name) }
-    }
-
-    /// Permanently removes the store that holds `seat`, for example after a disk failure or to move the seat.
-    ///
-    /// The seat is then empty, and goes to a node that is started in it with a new store.
-    ///
-    /// # Examples
-    ///
-    /// ```no_run
-    /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
-    /// cluster.replace(2).await?; // seat 2's disk has failed
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// [`Error::InvalidArgument`] if the seat does not exist or is empty, or if the other seats that are up do not form
-    /// a quorum.
-    pub fn replace(&self, seat: u8) -> ChangeSeats {
-        ChangeSeats {
-            caller: self.caller(),
-            change: roster::Change::Replace { seat, removed: None, heir: None },
-        }
-    }
-
-    /// Like [`replace`](Self::replace), but gives the seat to the [spare](crate::Builder::spare) that is waiting for
-    /// seat `waiting`. Afterwards, restart the spare with the same store. `paxoskv node --spare` restarts
-    /// automatically, unless it runs a shell.
-    ///
-    /// # Examples
-    ///
-    /// ```no_run
-    /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
-    /// cluster.replace_with(2, 4).await?; // the cluster has three seats, and a spare waits for seat 4
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// The errors of [`replace`](Self::replace), and [`Error::InvalidArgument`] if no spare is waiting for that seat.
-    pub fn replace_with(&self, seat: u8, waiting: u8) -> ChangeSeats {
-        let change = roster::Change::Replace { seat, removed: None, heir: Some((waiting, None)) };
-        ChangeSeats { caller: self.caller(), change }
-    }
-
-    /// Changes the number of seats, to between 1 and 31.
-    ///
-    /// Before growing the cluster, start a [spare](crate::Builder::spare) for each new seat, so that it can copy the
-    /// data. Shrinking permanently removes the stores in the seats above the new size.
-    ///
-    /// # Examples
-    ///
-    /// ```no_run
-    /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
-    /// cluster.resize(5).await?; // spares are waiting for seats 4 and 5
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// [`Error::InvalidArgument`] if:
-    ///
-    /// * `seats` is out of range.
-    /// * The seats that are up would not form a quorum of the new size.
-    /// * A cluster of three or more seats would grow without enough spares to survive one failure.
-    ///   [`ChangeSeats::without_spares`] skips this check.
-    pub fn resize(&self, seats: u8) -> ChangeSeats {
-        ChangeSeats {
-            caller: self.caller(),
-            change: roster::Change::Resize { size: seats, needs_spares: true },
-        }
     }
 
     /// Fetches the cluster's status as this seat sees it. An observer asks a seat for its view.

@@ -3,26 +3,24 @@
 use std::future::IntoFuture;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use serde::de::DeserializeOwned;
-
 use super::argument::IntoKey;
 use super::call::{
-    BoxFuture, Caller, Target, bucket_method, check_size, due_method, library_method, timeout_method,
+    BoxFuture, Call, Caller, Target, bucket_method, check_size, due_method, library_method, timeout_method,
     unexpected,
 };
-use super::found::Found;
+use super::found::Chosen;
 use super::session::Session;
 use crate::settings::millis;
-use crate::types::{Bucket, Entry, Error, Generation, Lease, RequestId, SessionId, Value, each_once};
+use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, Value, each_once};
 use crate::wire::{Op, Outcome, Turn};
 
-/// A put and its options. Created by [`Cluster::put`](crate::Cluster::put).
+/// A put and its options. Created by [`Cluster::put`](crate::Cluster::put) and [`Cluster::set`](crate::Cluster::set).
 ///
 /// An entry is permanent unless it has a *lease*, which is anything that can end it:
 ///
 /// | Method | The entry ends when |
 /// |---|---|
-/// | [`erasable`](Self::erasable) | It is erased |
+/// | [`erasable`](Self::erasable), [`mutable`](Self::mutable) | It is erased |
 /// | [`bound_to`](Self::bound_to) | A session ends |
 /// | [`bound_to_key`](Self::bound_to_key) | Another key becomes vacant |
 /// | [`expires_in`](Self::expires_in), [`until`](Self::until) | A deadline passes |
@@ -42,6 +40,15 @@ pub struct Put {
     /// The time to live, measured from when a seat's clock is read.
     lasts: Option<Duration>,
     turn: Option<Turn>,
+    mode: Mode,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mode {
+    WriteOnce,
+    Mutable,
+    /// Mutable, and replaces the value of an existing entry.
+    Overwriting,
 }
 
 impl Put {
@@ -55,6 +62,7 @@ impl Put {
             parents: Vec::new(),
             lasts: None,
             turn: None,
+            mode: Mode::WriteOnce,
         }
     }
 
@@ -71,13 +79,28 @@ impl Put {
         self
     }
 
+    /// Allows any client to [`swap`](crate::Cluster::swap) the value, and to erase the entry.
+    ///
+    /// Reads of a mutable key always consult a quorum. The put fails with [`Error::Unsupported`] if not all seats are
+    /// upgraded.
+    pub fn mutable(mut self) -> Self {
+        self.mode = self.mode.max(Mode::Mutable);
+        self.erasable()
+    }
+
+    pub(super) fn overwriting(mut self) -> Self {
+        self.mode = Mode::Overwriting;
+        self.erasable()
+    }
+
     fn name_request(&mut self) -> RequestId {
         *self.request.get_or_insert_with(|| RequestId(self.caller.cluster.name_of_lease()))
     }
 
     /// Attaches the entry to a session, so that the key becomes vacant when the [`Session`] ends.
-    pub fn bound_to(self, session: &Session) -> Self {
-        self.bound_to_peer(session.id())
+    pub fn bound_to(mut self, session: &Session) -> Self {
+        self.leases.extend(session.leases());
+        self
     }
 
     /// Like [`bound_to`](Self::bound_to), but takes the ID of a session, which can belong to any node.
@@ -149,10 +172,41 @@ impl Put {
         }
         self.leases.extend(call.leases_of_bucket(&bucket).await?);
         let entry = Entry { value, leases: each_once(self.leases), request };
-        match call.run(Op::Put { id, entry, within: None, turn: self.turn }).await? {
-            Outcome::Value { entry, generation, won } => Ok(Chosen::new(entry, generation, won)),
-            other => Err(unexpected(&other)),
+        match self.mode {
+            Mode::WriteOnce => put(&call, id, entry.with_stamp(None), self.turn).await,
+            Mode::Mutable => put(&call, id, entry.into_mutable(), None).await,
+            Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable())).await,
         }
+    }
+}
+
+async fn put(call: &Call, id: KeyId, entry: Entry, turn: Option<Turn>) -> Result<Chosen, Error> {
+    match call.run(Op::Put { id, entry, within: None, turn }).await? {
+        Outcome::Value { entry, generation, won } => Ok(Chosen::new(entry, generation, won)),
+        other => Err(unexpected(&other)),
+    }
+}
+
+/// Puts `entry`, or swaps its value into the entry that is there, until either wins.
+async fn overwrite(call: &Call, id: KeyId, entry: Entry) -> Result<Chosen, Error> {
+    let (own_latch, mut swapped) = (Lease::own_latch(entry.request), None);
+    loop {
+        let chosen = match swapped {
+            Some(chosen) => chosen,
+            None => put(call, id.clone(), entry.clone(), None).await?,
+        };
+        if chosen.won() {
+            return Ok(chosen);
+        }
+        if chosen.revision().is_none() {
+            return Err(Error::WriteOnce);
+        }
+        if entry.leases.iter().any(|lease| *lease != own_latch && !chosen.found().leases().contains(lease)) {
+            return Err(Error::invalid(
+                "this key exists with another session, parent or expiry, which set cannot change: erase it first",
+            ));
+        }
+        swapped = call.swap(id.clone(), chosen.version(), entry.value.clone()).await?;
     }
 }
 
@@ -161,49 +215,5 @@ impl IntoFuture for Put {
     type IntoFuture = BoxFuture<Chosen>;
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(self.run())
-    }
-}
-
-/// The result of a put: the key's value, which may have been written by another put.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Chosen {
-    found: Found,
-    won: bool,
-}
-
-impl Chosen {
-    fn new(entry: Entry, generation: Generation, won: bool) -> Self {
-        Self { found: Found::new(entry, generation), won }
-    }
-
-    /// Decodes the chosen value.
-    ///
-    /// # Errors
-    /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
-    pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        self.found.value()
-    }
-
-    /// Returns the chosen value as CBOR.
-    pub fn cbor(&self) -> &[u8] {
-        self.found.cbor()
-    }
-
-    /// Returns the entry's generation. It increases with each new entry of the key, so it serves as a fencing token.
-    pub fn generation(&self) -> Generation {
-        self.found.generation()
-    }
-
-    /// Returns `true` if this put's entry was chosen.
-    ///
-    /// A retry is a new put, so it returns `false` if the earlier attempt took effect. After a timeout, compare the
-    /// value instead.
-    pub fn won(&self) -> bool {
-        self.won
-    }
-
-    /// Returns the chosen entry, as a get would.
-    pub fn found(&self) -> &Found {
-        &self.found
     }
 }

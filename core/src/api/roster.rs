@@ -2,12 +2,80 @@
 
 use std::future::IntoFuture;
 
+use super::Cluster;
 use super::call::{BoxFuture, Call, Caller, timeout_method, unexpected};
 use crate::types::{
     Effect, Entry, Error, Generation, NextRoster, RequestId, Seat, SeatState, SeatStatus, Status, StoreId,
     quorum,
 };
 use crate::wire::{Op, Outcome};
+
+impl Cluster {
+    /// Permanently removes the store that holds `seat`, for example after a disk failure or to move the seat.
+    ///
+    /// The seat is then empty, and goes to a node that is started in it with a new store.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
+    /// cluster.replace(2).await?; // seat 2's disk has failed
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] if the seat does not exist or is empty, or if the other seats that are up do not form
+    /// a quorum.
+    pub fn replace(&self, seat: u8) -> ChangeSeats {
+        ChangeSeats { caller: self.caller(), change: Change::Replace { seat, removed: None, heir: None } }
+    }
+
+    /// Like [`replace`](Self::replace), but gives the seat to the [spare](crate::Builder::spare) that is waiting for
+    /// seat `waiting`. Afterwards, restart the spare with the same store. `paxoskv node --spare` restarts
+    /// automatically, unless it runs a shell.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
+    /// cluster.replace_with(2, 4).await?; // the cluster has three seats, and a spare waits for seat 4
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// The errors of [`replace`](Self::replace), and [`Error::InvalidArgument`] if no spare is waiting for that seat.
+    pub fn replace_with(&self, seat: u8, waiting: u8) -> ChangeSeats {
+        let change = Change::Replace { seat, removed: None, heir: Some((waiting, None)) };
+        ChangeSeats { caller: self.caller(), change }
+    }
+
+    /// Changes the number of seats, to between 1 and 31.
+    ///
+    /// Before growing the cluster, start a [spare](crate::Builder::spare) for each new seat, so that it can copy the
+    /// data. Shrinking permanently removes the stores in the seats above the new size.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn example(cluster: paxoskv_core::Cluster) -> Result<(), paxoskv_core::Error> {
+    /// cluster.resize(5).await?; // spares are waiting for seats 4 and 5
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// [`Error::InvalidArgument`] if:
+    ///
+    /// * `seats` is out of range.
+    /// * The seats that are up would not form a quorum of the new size.
+    /// * A cluster of three or more seats would grow without enough spares to survive one failure.
+    ///   [`ChangeSeats::without_spares`] skips this check.
+    pub fn resize(&self, seats: u8) -> ChangeSeats {
+        ChangeSeats { caller: self.caller(), change: Change::Resize { size: seats, needs_spares: true } }
+    }
+}
 
 /// A membership change. Created by [`Cluster::replace`](crate::Cluster::replace),
 /// [`Cluster::replace_with`](crate::Cluster::replace_with) and [`Cluster::resize`](crate::Cluster::resize).

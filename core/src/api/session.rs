@@ -1,17 +1,25 @@
-//! Sessions: leases that end when their node closes them or fails.
+//! Sessions: leases that end when their node closes them or fails, or when their TTL runs out.
 
 use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
-use std::sync::{Mutex, PoisonError};
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::task::Poll;
+use std::time::Duration;
 
-use futures::channel::oneshot;
-use futures::{Stream, stream};
+use futures::future::{Either, select};
+use futures::{FutureExt, Stream, stream};
 
-use super::call::{BoxFuture, Call, Caller, due_method, timeout_method};
-use super::{Cluster, Shared};
-use crate::driver::{Command, Deadline, Topic, Waiting};
-use crate::types::{Effect, Error, SessionId, SessionState};
+use super::Cluster;
+use super::call::{BoxFuture, Call, Caller, timeout_method};
+use super::renewal::Renewal;
+use crate::driver::{Command, Deadline, Task, Topic, Waiting};
+use crate::types::{Error, Lease, SessionId, SessionState};
+
+/// The first number under which TTL sessions are published. The node's other sessions use their own numbers.
+const FIRST_TTL_KEY: u64 = 1 << 63;
 
 /// A lease that ties keys to the lifetime of this node.
 ///
@@ -22,6 +30,9 @@ use crate::types::{Effect, Error, SessionId, SessionState};
 /// * Its node leaves the cluster.
 /// * A quorum of seats has suspected the node for [`session_grace`](crate::Settings::session_grace).
 /// * Any node calls [`Cluster::end_session`] on it.
+///
+/// A session with a [TTL](crate::OpenSession::ttl) does not depend on its node. It ends when it is closed, dropped or
+/// not renewed in time.
 ///
 /// # Suspension
 ///
@@ -55,8 +66,27 @@ use crate::types::{Effect, Error, SessionId, SessionState};
 pub struct Session {
     id: SessionId,
     cluster: Cluster,
-    /// Whether dropping this value ends the session. False for the node's own session.
+    /// Whether dropping this value ends the session, or its part. False for the node's own session.
     owned: bool,
+    /// The number under which the state is published.
+    key: u64,
+    ttl: Option<Duration>,
+    /// Whether this value keeps the state of its TTL session or part, which the replica does not track.
+    keeps_state: bool,
+    /// Narrow this value to one claim within the session, from the outermost to its own.
+    parts: Vec<Arc<Part>>,
+    /// Whether the ends that the replica does not report are being watched.
+    is_watched: AtomicBool,
+}
+
+/// A claim's share of a session, which a latch can end earlier.
+struct Part {
+    latch: Lease,
+    has_ended: AtomicBool,
+}
+
+fn narrowed(parts: &[Arc<Part>], state: SessionState) -> SessionState {
+    SessionState { ended: state.ended || parts.iter().any(|part| part.has_ended.load(SeqCst)), ..state }
 }
 
 impl fmt::Debug for Session {
@@ -66,6 +96,98 @@ impl fmt::Debug for Session {
 }
 
 impl Session {
+    pub(super) fn new(cluster: &Cluster, id: SessionId, owned: bool) -> Self {
+        let (cluster, parts, is_watched) = (cluster.clone(), Vec::new(), AtomicBool::new(false));
+        Self { id, cluster, owned, key: id.n, ttl: None, keeps_state: false, parts, is_watched }
+    }
+
+    /// A TTL session that is renewed while this value exists.
+    pub(super) fn renewing(cluster: &Cluster, renewal: Renewal, owned: bool) -> Self {
+        let (mut session, key) =
+            (Self::new(cluster, renewal.id, owned), FIRST_TTL_KEY | cluster.shared.next_call().0);
+        (session.key, session.ttl, session.keeps_state) = (key, Some(renewal.ttl()), true);
+        cluster.shared.published.open_ttl(key, renewal.deadline());
+        session.spawn(Box::pin(renewal.keep_alive(cluster.clone(), key)));
+        session
+    }
+
+    /// Another value for the same session, which neither renews nor ends it.
+    pub(crate) fn view(&self) -> Self {
+        let mut view = Self::new(&self.cluster, self.id, false);
+        (view.key, view.ttl, view.parts) = (self.key, self.ttl, self.parts.clone());
+        view
+    }
+
+    /// Returns a part of this session that can end by itself, as soon as the session is not suspended.
+    pub(crate) async fn open_part(&self, call: &Call) -> Result<Self, Error> {
+        let settled =
+            pin!(self.until_known(|state| (state.ended || !state.suspended).then_some(state.ended)));
+        match select(settled, pin!(call.cluster.shared.time_out(call.due))).await {
+            Either::Left((false, _)) => {}
+            Either::Left((true, _)) => return Err(Error::LeaseEnded),
+            Either::Right((error, _)) => return Err(error),
+        }
+        let (mut part, latch) = (self.view(), Lease::Latch { nonce: self.cluster.name_of_lease() });
+        part.parts.push(Arc::new(Part { latch, has_ended: AtomicBool::new(false) }));
+        (part.owned, part.keeps_state) = (true, true);
+        Ok(part)
+    }
+
+    pub(crate) fn is_part(&self) -> bool {
+        !self.parts.is_empty()
+    }
+
+    /// The leases of an entry that is attached to this value.
+    pub(super) fn leases(&self) -> impl Iterator<Item = Lease> {
+        self.parts.iter().map(|part| part.latch.clone()).chain([self.id.lease()])
+    }
+
+    /// The lease that closing this value ends.
+    fn own_lease(&self) -> Lease {
+        self.parts.last().map_or(self.id.lease(), |part| part.latch.clone())
+    }
+
+    /// Has the driver run `task` until this value has ended or is dropped.
+    fn spawn(&self, task: Task) {
+        let ended = self.until_known(|state| state.ended.then_some(()));
+        self.cluster.shared.send(Command::Spawn(Box::pin(select(ended, task).map(drop)))).ok();
+    }
+
+    /// Watches for an end that another node causes. This occupies a request, so it starts only when someone waits.
+    fn watch_ends(&self) {
+        if self.is_watched.swap(true, SeqCst) {
+            return;
+        }
+        for part in self.parts.last().cloned().map(Some).into_iter().chain(self.ttl.map(|_| None)) {
+            let (call, key, session) = (self.cluster.caller().begin(), self.key, self.id.lease());
+            self.spawn(Box::pin(async move {
+                if call.ended(part.as_ref().map_or(&session, |part| &part.latch)).await.is_err() {
+                    return;
+                }
+                let published = &call.cluster.shared.published;
+                match part {
+                    Some(part) => part.has_ended.store(true, SeqCst),
+                    None => published.forget_session(key),
+                }
+                published.notify_session(key);
+            }));
+        }
+    }
+
+    /// Returns the [TTL](crate::OpenSession::ttl), or `None` if the session is tied to its node's connection.
+    pub fn ttl(&self) -> Option<Duration> {
+        self.ttl
+    }
+
+    /// Drops this value without ending the session, and returns the session's ID.
+    ///
+    /// A TTL session is no longer renewed, until some node [resumes](Cluster::resume_session) it. Any other session lasts
+    /// as long as this node.
+    pub fn detach(mut self) -> SessionId {
+        self.owned = false;
+        self.id
+    }
+
     /// Returns the session's ID, with which any node can attach keys to it, monitor it or send it messages.
     pub fn id(&self) -> SessionId {
         self.id
@@ -77,20 +199,22 @@ impl Session {
 
     /// Returns the session's state, as far as this node knows.
     pub fn state(&self) -> SessionState {
-        self.cluster.shared.published.session(self.id.n)
+        narrowed(&self.parts, self.cluster.shared.published.session(self.key))
     }
 
     /// Streams the session's current state and then each change.
     ///
     /// A slow reader skips intermediate states. The stream finishes after reporting that the session has ended.
     pub fn states(&self) -> impl Stream<Item = SessionState> + Send + Unpin + use<> {
-        let mut waiting = self.waiting();
+        self.watch_ends();
+        let (mut waiting, parts) = (self.waiting(), self.parts.clone());
         let mut seen: Option<SessionState> = None;
         stream::poll_fn(move |cx| {
             if seen.is_some_and(|seen| seen.ended) {
                 return Poll::Ready(None);
             }
-            let next = waiting.poll_session(cx, |state| Some(state).filter(|now| Some(*now) != seen));
+            let next = waiting
+                .poll_session(cx, |state| Some(narrowed(&parts, state)).filter(|now| Some(*now) != seen));
             next.map(|state| {
                 seen = Some(state);
                 seen
@@ -99,7 +223,7 @@ impl Session {
     }
 
     fn waiting(&self) -> Waiting {
-        Waiting::new(self.cluster.shared.published.clone(), Topic::Session(self.id.n))
+        Waiting::new(self.cluster.shared.published.clone(), Topic::Session(self.key))
     }
 
     /// Resolves once `wanted` returns `Some` for the session's state.
@@ -107,8 +231,17 @@ impl Session {
         &self,
         wanted: F,
     ) -> impl Future<Output = T> + use<T, F> {
-        let mut waiting = self.waiting();
-        poll_fn(move |cx| waiting.poll_session(cx, &wanted))
+        self.watch_ends();
+        self.until_known(wanted)
+    }
+
+    /// Like `until`, without asking the cluster.
+    fn until_known<T, F: Fn(SessionState) -> Option<T>>(
+        &self,
+        wanted: F,
+    ) -> impl Future<Output = T> + use<T, F> {
+        let (mut waiting, parts) = (self.waiting(), self.parts.clone());
+        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&parts, state))))
     }
 
     /// Waits until this node knows that the session has ended.
@@ -132,100 +265,29 @@ impl Session {
 
     /// Ends the session within another call's deadline.
     pub(crate) async fn close_until(self, due: Deadline) -> Result<(), Error> {
-        Call { cluster: self.cluster.clone(), due }.end(self.id.lease()).await
+        Call { cluster: self.cluster.clone(), due }.end(self.own_lease()).await
     }
 }
 
 impl Drop for Session {
     fn drop(&mut self) {
-        if self.owned {
-            // If the driver has stopped, the session ends anyway.
-            self.cluster.shared.send(Command::CloseSession { n: self.id.n }).ok();
-        }
-    }
-}
-
-/// The node's own session, opened on first use.
-#[derive(Default)]
-pub(super) struct OwnSession(Mutex<Option<SessionId>>);
-
-impl OwnSession {
-    /// Returns the current session, first replacing it with `opened` if it is missing or has ended. This is atomic, so
-    /// concurrent callers get the same session.
-    pub(super) fn settle(
-        &self,
-        opened: Option<SessionId>,
-        has_ended: impl FnOnce(SessionId) -> bool,
-    ) -> Option<SessionId> {
-        let mut own = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if own.is_none_or(has_ended) {
-            *own = opened;
-        }
-        *own
-    }
-}
-
-/// A call that opens a session. Created by [`Cluster::open_session`] and [`Cluster::session`].
-#[must_use = "a session is not opened until this is awaited"]
-pub struct OpenSession {
-    pub(super) caller: Caller,
-    /// Whether to return the node's own session instead of a new one.
-    pub(super) own: bool,
-}
-
-impl OpenSession {
-    timeout_method!(caller);
-    due_method!(caller);
-
-    async fn run(self) -> Result<Session, Error> {
-        let call = self.caller.begin();
-        let shared = &call.cluster.shared;
-        let session = |id, owned| Session { id, cluster: call.cluster.clone(), owned };
-        let settle = |opened| shared.own_session.settle(opened, |id| shared.published.session(id.n).ended);
-        if let Some(id) = self.own.then(|| settle(None)).flatten() {
-            return Ok(session(id, false));
-        }
-        let (id, (reply, answer)) = (shared.next_call(), oneshot::channel());
-        shared.send(Command::OpenSession { call: id, due: call.due, reply })?;
-        let mut answer = Opening { shared, answer };
-        let opened =
-            shared.answer(id, &mut answer.answer).await?.map_err(|error| error.with_effect(Effect::None))?;
-        let mut opened = session(opened, true);
-        if !self.own {
-            return Ok(opened);
-        }
-        match settle(Some(opened.id)) {
-            // Another call was faster; this call's session is dropped.
-            Some(id) if id != opened.id => Ok(session(id, false)),
-            _ => {
-                opened.owned = false;
-                Ok(opened)
+        let shared = &self.cluster.shared;
+        if self.keeps_state {
+            match self.parts.last() {
+                Some(part) => part.has_ended.store(true, SeqCst),
+                None => shared.published.forget_session(self.key),
             }
+            shared.published.notify_session(self.key);
         }
-    }
-}
-
-/// Closes the new session if the call's future is dropped before it receives the reply.
-struct Opening<'a> {
-    shared: &'a Shared,
-    answer: oneshot::Receiver<Result<SessionId, Error>>,
-}
-
-impl Drop for Opening<'_> {
-    fn drop(&mut self) {
-        // From here on the driver fails to send the answer, and closes the session itself.
-        self.answer.close();
-        if let Ok(Some(Ok(session))) = self.answer.try_recv() {
-            self.shared.send(Command::CloseSession { n: session.n }).ok();
+        if self.owned {
+            // If the driver has stopped, the session ends anyway, at the latest after its TTL.
+            let end = if self.keeps_state {
+                Command::End(self.own_lease())
+            } else {
+                Command::CloseSession { n: self.id.n }
+            };
+            shared.send(end).ok();
         }
-    }
-}
-
-impl IntoFuture for OpenSession {
-    type Output = Result<Session, Error>;
-    type IntoFuture = BoxFuture<Session>;
-    fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
     }
 }
 
@@ -268,6 +330,8 @@ impl Cluster {
 
     /// Returns the [numbers](SessionId::n) of the sessions that this node has opened and not dropped, excluding [its
     /// own](Self::session).
+    ///
+    /// TTL sessions are left out too.
     ///
     /// Every lock has a session, including while it is being waited for. A node that is about to be paused can ask
     /// another to [end](Self::end_session) these sessions.

@@ -8,7 +8,7 @@ use futures::{Stream, StreamExt, stream};
 use super::call::{Call, Caller, Target, bucket_method, library_method, unexpected};
 use super::found::{Found, State};
 use crate::sorted::{Gather, Map};
-use crate::types::{Bucket, Error, Generation, Key, KeyId};
+use crate::types::{Bucket, Error, Generation, Key, KeyId, KeyVersion};
 use crate::wire::{Change, Cursor, Op, Outcome, Version};
 
 /// The stream of a call. Boxed to avoid duplicating its code in every caller.
@@ -28,7 +28,8 @@ struct At {
     call: Call,
     id: KeyId,
     from: Generation,
-    known: Option<Version>,
+    /// The last state, with its revision if the entry is mutable.
+    known: Option<(Version, Option<u64>)>,
 }
 
 impl At {
@@ -38,10 +39,13 @@ impl At {
             let id = self.id.clone();
             let op = match self.known {
                 None => Op::Get { id },
-                Some(after) => Op::Watch { id, after },
+                Some((after, None)) => Op::Watch { id, after },
+                Some((Version { generation, .. }, Some(revision))) => {
+                    Op::WatchRevision { id, after: KeyVersion { generation, revision } }
+                }
             };
             let state = self.call.state(op).await?;
-            self.known = Some(state.version());
+            self.known = Some(state.position());
             if state.generation >= self.from {
                 return Ok(state);
             }
@@ -162,9 +166,8 @@ struct Following {
     prefix: String,
     after: Option<Cursor>,
     page: std::vec::IntoIter<Change>,
-    /// Each key's latest version, and the last listing that included it. The version filters out duplicate and stale
-    /// states after a switch to another seat.
-    known: Map<Key, (Version, u32)>,
+    /// Filters out duplicate and stale states after a switch to another seat.
+    known: Map<Key, Reported>,
     /// The number of full listings started. `is_listing` is set while the latest is in progress.
     list: u32,
     is_listing: bool,
@@ -176,17 +179,26 @@ struct Following {
     more: bool,
 }
 
+/// The latest state of one key.
+#[derive(Default)]
+struct Reported {
+    version: Version,
+    revision: Option<u64>,
+    /// The last listing that included the key.
+    list: u32,
+}
+
 impl Following {
     /// Records a key's state, and returns it if it should be reported.
     fn take_in(&mut self, key: Key, state: State) -> Option<(Key, State)> {
-        let (version, list) = (state.version(), self.list);
+        let (version, revision) = state.position();
         let known = self.known.entry(key.clone()).or_default();
-        let (before, is_new) = (known.0, known.1 == 0);
-        known.1 = list;
-        if version <= before && !is_new {
+        let (before, is_new) = (known.version, known.list == 0);
+        known.list = self.list;
+        if (version, revision) <= (before, known.revision) && !is_new {
             return None;
         }
-        known.0 = version;
+        (known.version, known.revision) = (version, revision);
         // A listing repeats keys that were already vacant, with a higher generation after a compaction.
         if self.is_listing && !self.with_vacant && !version.valued && !before.valued {
             return None;
@@ -204,14 +216,14 @@ impl Following {
                 }
             }
             if !self.more && std::mem::take(&mut self.is_listing) {
-                let is_missing = |known: &&(Version, u32)| known.0.valued && known.1 != self.list;
+                let is_missing = |known: &&Reported| known.version.valued && known.list != self.list;
                 let all = self.known.iter().filter(|(_, known)| is_missing(known));
                 self.missing = all.map(|(key, _)| key.clone()).gather();
             }
             // Read only a few at a time: a seat that is catching up will soon report the rest itself.
             for _ in 0..AT_A_TIME {
                 let Some(key) = self.missing.pop() else { break };
-                if self.known.get(&key).is_some_and(|known| known.1 == self.list) {
+                if self.known.get(&key).is_some_and(|known| known.list == self.list) {
                     continue;
                 }
                 let id = KeyId::new(self.bucket.clone(), key.clone());

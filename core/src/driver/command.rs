@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 
-use crate::types::{CallId, Error, SessionId, StoreId};
+use crate::types::{CallId, Error, Lease, SessionId, StoreId};
 use crate::wire::{Op, Outcome};
 
 /// A call's deadline, by the node's timer. It is computed when the call starts, and applies to all its steps.
@@ -30,11 +30,41 @@ impl Deadline {
     }
 }
 
+/// Background work of a handle, which the driver polls.
+pub(crate) type Task = futures::future::BoxFuture<'static, ()>;
+
 pub(crate) enum Command {
-    Call { call: CallId, op: Op, due: Deadline, reply: oneshot::Sender<Outcome> },
-    Cancel { call: CallId },
-    OpenSession { call: CallId, due: Deadline, reply: oneshot::Sender<Result<SessionId, Error>> },
-    CloseSession { n: u64 },
-    Addresses { store: StoreId, reply: oneshot::Sender<Vec<String>> },
-    Leave { done: oneshot::Sender<()> },
+    Call {
+        call: CallId,
+        op: Op,
+        due: Deadline,
+        reply: oneshot::Sender<Outcome>,
+    },
+    Cancel {
+        call: CallId,
+    },
+    OpenSession {
+        call: CallId,
+        due: Deadline,
+        reply: oneshot::Sender<Result<SessionId, Error>>,
+    },
+    CloseSession {
+        n: u64,
+    },
+    /// Ends a lease in the background.
+    End(Lease),
+    /// A call that does nothing but time out.
+    Wait {
+        call: CallId,
+        due: Deadline,
+        reply: oneshot::Sender<Outcome>,
+    },
+    Spawn(Task),
+    Addresses {
+        store: StoreId,
+        reply: oneshot::Sender<Vec<String>>,
+    },
+    Leave {
+        done: oneshot::Sender<()>,
+    },
 }

@@ -27,7 +27,7 @@ use futures::channel::mpsc;
 use futures::future::{Fuse, FusedFuture};
 use futures::{FutureExt, StreamExt};
 
-pub(crate) use command::{Command, Deadline};
+pub(crate) use command::{Command, Deadline, Task};
 pub(crate) use published::{Published, Topic, Waiting};
 use running::{Ready, Running};
 use sources::{Source, Sources};
@@ -101,7 +101,10 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                             storage = Some(back);
                             Ready::Applied(applied)
                         }),
-                        Source::Commands => poll_command(&mut commands, cx),
+                        Source::Commands => {
+                            node.poll_tasks(cx);
+                            poll_command(&mut commands, cx)
+                        }
                         Source::Transport => node.poll_transport(cx).map(Ready::Event),
                         Source::Timer => sleeping.as_mut().poll_unless_done(cx).map(|()| Ready::Timer),
                     });

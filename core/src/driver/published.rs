@@ -47,6 +47,7 @@ pub(crate) struct State {
     refused: Option<Error>,
     closed: bool,
     sessions: Map<u64, SessionState>,
+    ttl_sessions: Map<u64, TtlSession>,
     liveness: Liveness,
     /// Whether a handle has seen the deadline of `liveness` pass. Remembered because the wall clock may be set back.
     overdue: Cell<bool>,
@@ -56,6 +57,24 @@ pub(crate) struct State {
     /// The wakers, by topic and slot number.
     waiting: Map<(Topic, u64), Waker>,
     last_slot: u64,
+}
+
+/// A TTL session that this node renews. It is removed when it ends.
+struct TtlSession {
+    /// When it becomes suspended.
+    deadline: Moment,
+    /// Whether the deadline was seen to pass. Remembered because the wall clock may be set back.
+    overdue: Cell<bool>,
+    /// The number of suspensions that are over.
+    suspensions: u64,
+}
+
+impl TtlSession {
+    fn state(&self, now: Moment) -> SessionState {
+        let suspended = self.overdue.get() || !now.is_before(self.deadline);
+        self.overdue.set(suspended);
+        SessionState { suspended, suspensions: self.suspensions + u64::from(suspended), ended: false }
+    }
 }
 
 impl State {
@@ -76,6 +95,9 @@ impl State {
     ///
     /// The deadline is checked here because a driver that is starved of CPU cannot publish a suspension.
     fn session(&self, n: u64, now: Moment) -> SessionState {
+        if let Some(session) = self.ttl_sessions.get(&n).filter(|_| !self.closed) {
+            return session.state(now);
+        }
         let Some(state) = self.sessions.get(&n) else {
             return SessionState { suspended: true, suspensions: 0, ended: true };
         };
@@ -122,7 +144,7 @@ impl Published {
     }
 
     /// Both clocks. Without a wall clock only the steady one can reach a deadline.
-    fn moment(&self) -> Moment {
+    pub(crate) fn moment(&self) -> Moment {
         Moment { steady: self.now(), unix: self.wall_clock.as_ref().map_or(Duration::ZERO, |read| read()) }
     }
 
@@ -145,9 +167,31 @@ impl Published {
         });
     }
 
-    pub(super) fn forget_session(&self, n: u64) {
+    pub(crate) fn open_ttl(&self, n: u64, deadline: Moment) {
+        self.state()
+            .ttl_sessions
+            .insert(n, TtlSession { deadline, overdue: Cell::new(false), suspensions: 0 });
+    }
+
+    /// Records a renewal. One that comes too late ends a suspension, which still counts.
+    pub(crate) fn extend_ttl(&self, n: u64, deadline: Moment) {
+        self.change(Some(Topic::Session(n)), |state| {
+            if let Some(session) = state.ttl_sessions.get_mut(&n) {
+                let suspensions = session.state(self.moment()).suspensions;
+                *session = TtlSession { deadline, overdue: Cell::new(false), suspensions };
+            }
+        });
+    }
+
+    /// Has a session's waiters check its state again.
+    pub(crate) fn notify_session(&self, n: u64) {
+        self.change(Some(Topic::Session(n)), |_| {});
+    }
+
+    pub(crate) fn forget_session(&self, n: u64) {
         self.change(Some(Topic::Session(n)), |state| {
             state.sessions.remove(&n);
+            state.ttl_sessions.remove(&n);
         });
     }
 

@@ -5,10 +5,12 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use futures::StreamExt;
 use futures::channel::oneshot;
+use futures::stream::FuturesUnordered;
 use tracing::{debug, error, info};
 
-use super::command::Command;
+use super::command::{Command, Task};
 use super::pending::{Pending, Reply};
 use super::published::Published;
 use crate::replica::{Input, Liveness, Output, Replica};
@@ -34,6 +36,7 @@ pub(super) struct Running<'a, T, C> {
     timer: &'a C,
     published: Arc<Published>,
     pending: Pending,
+    tasks: FuturesUnordered<Task>,
     /// Dropped sessions, to be unpublished at the end of this turn.
     unused: Vec<u64>,
     /// Callers waiting for `leave` to complete.
@@ -58,6 +61,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             timer,
             published,
             pending: Pending::default(),
+            tasks: FuturesUnordered::new(),
             unused: Vec::new(),
             leaving: Vec::new(),
             is_leaving: false,
@@ -81,6 +85,10 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
 
     pub(super) fn poll_transport(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         self.transport.poll_event(cx)
+    }
+
+    pub(super) fn poll_tasks(&mut self, cx: &mut Context<'_>) {
+        while !self.tasks.is_empty() && self.tasks.poll_next_unpin(cx).is_ready() {}
     }
 
     pub(super) fn wake_at(&self) -> Option<Duration> {
@@ -170,6 +178,12 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
                 self.unused.push(n);
                 self.handle(Input::CloseSession { n });
             }
+            Command::End(lease) => {
+                self.replica.end_in_background(lease);
+                self.handle(Input::Tick);
+            }
+            Command::Wait { call, due, reply } => self.pending.insert(call, due, Reply::Outcome(reply)),
+            Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
             Command::Leave { done } => {
                 self.leaving.push(done);

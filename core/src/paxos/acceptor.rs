@@ -3,9 +3,11 @@
 use crate::codec::wire_struct;
 use crate::paxos::AcceptorState;
 use crate::rules::Rules;
-use crate::types::{Ballot, Entry, Generation, Round};
+use crate::types::{Ballot, Entry, Generation, KeyVersion, Round};
 
 /// One store's acceptor state for one key. Only the newest generation is kept.
+///
+/// Once an entry is learned, the promise and the vote are those of its next revision.
 ///
 /// This state must be durable before an [`Answer`] leaves the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -33,7 +35,7 @@ pub enum Answer {
     Known(Entry),
     /// The key has advanced to this generation.
     Stale(Generation),
-    /// The ballot uses round 0, but its seat is not the key's home seat.
+    /// The ballot uses round 0, but its seat is not the key's home seat. Or the entry cannot follow the learned one.
     Invalid,
 }
 
@@ -63,15 +65,38 @@ impl Acceptor {
         if let Err(stale) = self.enter(rules, generation) {
             return stale;
         }
-        if let AcceptorState::Learned { .. } = self.state {
-            return Answer::Promise(self.state.clone());
+        match self.state.learned() {
+            Some(entry) => Answer::Promise(AcceptorState::Learned { entry: entry.clone() }),
+            None => self.promise(rules, ballot),
         }
+    }
+
+    /// Phase 1 for the revision after `base`, which this acceptor must have learned.
+    pub fn prepare_revision(&mut self, rules: Rules, base: KeyVersion, ballot: Ballot) -> Answer {
+        if let Err(stale) = self.enter(rules, base.generation) {
+            return stale;
+        }
+        match self.state.learned() {
+            Some(entry) if entry.revision() > base.revision => Answer::Known(entry.clone()),
+            // No ballot at all is accepted after a tombstone.
+            Some(entry) if entry.is_tombstone() => Answer::Promise(AcceptorState::Empty {}),
+            Some(entry) if entry.revision() == base.revision && !entry.is_permanent() => {
+                self.promise(rules, ballot)
+            }
+            _ => Answer::Invalid,
+        }
+    }
+
+    fn promise(&mut self, rules: Rules, ballot: Ballot) -> Answer {
         match self.promised {
             Some(promised) if promised > ballot && rules.keep_promises() => Answer::Rejected(promised),
             _ => {
                 self.promised = self.promised.max(Some(ballot));
                 debug_assert!(self.promised == Some(ballot) || !rules.keep_promises());
-                Answer::Promise(self.state.clone())
+                Answer::Promise(match self.state.vote() {
+                    Some((ballot, entry)) => AcceptorState::Accepted { ballot, entry: entry.clone() },
+                    None => AcceptorState::Empty {},
+                })
             }
         }
     }
@@ -93,8 +118,8 @@ impl Acceptor {
         if let Err(stale) = self.enter(rules, generation) {
             return stale;
         }
-        if let AcceptorState::Learned { entry } = &self.state {
-            return Answer::Known(entry.clone());
+        if let Err(answer) = self.check_revision(rules, &entry) {
+            return answer;
         }
         match self.promised {
             Some(promised) if promised > ballot && rules.keep_promises() => Answer::Rejected(promised),
@@ -102,10 +127,36 @@ impl Acceptor {
                 debug_assert!(self.promised <= Some(ballot) || !rules.keep_promises());
                 debug_assert!(self.generation == generation || !rules.stale_generations());
                 self.promised = Some(ballot);
-                self.state = AcceptorState::Accepted { ballot, entry };
+                self.record_vote(ballot, entry);
                 Answer::Accepted
             }
         }
+    }
+
+    /// Checks that `entry` is for the one revision on which this acceptor can vote: the first that it has not learned.
+    fn check_revision(&self, rules: Rules, entry: &Entry) -> Result<(), Answer> {
+        let is_next = match self.state.learned() {
+            None => entry.revision() == 0,
+            Some(learned) if learned.revision() >= entry.revision() => {
+                return Err(Answer::Known(learned.clone()));
+            }
+            Some(learned) => {
+                (learned.revision() + 1 == entry.revision() || !rules.learn_before_next_vote())
+                    && (learned.admits(entry) || !rules.write_once_stays())
+            }
+        };
+        if is_next { Ok(()) } else { Err(Answer::Invalid) }
+    }
+
+    fn record_vote(&mut self, ballot: Ballot, voted: Entry) {
+        self.state = match std::mem::replace(&mut self.state, AcceptorState::Empty {}) {
+            AcceptorState::Learned { entry } | AcceptorState::Revising { entry, .. } => {
+                AcceptorState::Revising { entry, ballot, next: voted }
+            }
+            AcceptorState::Empty {} | AcceptorState::Accepted { .. } => {
+                AcceptorState::Accepted { ballot, entry: voted }
+            }
+        };
     }
 
     /// Merges an entry that another acceptor accepted in an earlier epoch, in which neither votes any more. Returns
@@ -113,16 +164,14 @@ impl Acceptor {
     ///
     /// The entry with the higher ballot wins, as in a proposer's phase 1.
     pub fn take_over(&mut self, rules: Rules, generation: Generation, ballot: Ballot, entry: Entry) -> bool {
-        let known = |state: &AcceptorState| match state {
-            AcceptorState::Empty {} => false,
-            AcceptorState::Accepted { ballot: known, .. } => *known >= ballot,
-            AcceptorState::Learned { .. } => true,
-        };
-        if self.enter(rules, generation).is_err() || known(&self.state) {
+        if self.enter(rules, generation).is_err()
+            || self.check_revision(rules, &entry).is_err()
+            || self.state.vote().is_some_and(|(known, _)| known >= ballot)
+        {
             return false;
         }
         self.promised = self.promised.max(Some(ballot));
-        self.state = AcceptorState::Accepted { ballot, entry };
+        self.record_vote(ballot, entry);
         true
     }
 
@@ -144,10 +193,13 @@ impl Acceptor {
         Ok(self.state.clone())
     }
 
-    /// Records that `entry` was chosen, replacing any accepted entry. Returns `false` if the register was already
-    /// learned or the generation is stale.
+    /// Records that `entry` was chosen, replacing any accepted entry. Returns `false` if this revision or a
+    /// later one was already learned, or the generation is stale.
     pub fn learn(&mut self, rules: Rules, generation: Generation, entry: Entry) -> bool {
-        if self.enter(rules, generation).is_err() || matches!(self.state, AcceptorState::Learned { .. }) {
+        let is_newer = |known: &Entry| {
+            known.admits(&entry) || !rules.write_once_stays() && entry.revision() > known.revision()
+        };
+        if self.enter(rules, generation).is_err() || !self.state.learned().is_none_or(is_newer) {
             return false;
         }
         debug_assert!(self.generation == generation || !rules.stale_generations());
@@ -159,15 +211,12 @@ impl Acceptor {
 
     /// Returns the entry that is known to be chosen in `generation`, if any.
     pub fn learned(&self, generation: Generation) -> Option<&Entry> {
-        match &self.state {
-            AcceptorState::Learned { entry } if self.generation == generation => Some(entry),
-            _ => None,
-        }
+        self.state.learned().filter(|_| self.generation == generation)
     }
 
     /// Returns whether an entry is accepted but not known to be chosen.
     pub fn is_unlearned(&self) -> bool {
-        matches!(self.state, AcceptorState::Accepted { .. })
+        self.state.vote().is_some()
     }
 }
 

@@ -25,7 +25,7 @@ pub struct Reader {
 pub enum Verdict {
     /// Fewer than a quorum have replied.
     Wait,
-    /// This entry is chosen.
+    /// This entry is chosen. A later revision may be too: see [`Reader::fresh_from`].
     Chosen(Entry),
     /// Nothing was chosen at the time of the quorum's first reply.
     Absent,
@@ -70,14 +70,14 @@ impl Reader {
     }
 
     fn verdict(&self, rules: Rules) -> Verdict {
-        let learned = self.answers.iter().find_map(|(_, state, _)| match state {
-            AcceptorState::Learned { entry } => Some(entry),
-            _ => None,
-        });
         if self.answers.len() < self.quorum {
             return Verdict::Wait;
         }
-        if let Some(entry) = learned.or(self.known.as_ref()) {
+        let learned = self.answers.iter().filter_map(|(_, state, _)| match state {
+            AcceptorState::Revising { next, .. } if !rules.finish_minority_revision() => Some(next),
+            state => state.learned(),
+        });
+        if let Some(entry) = learned.chain(&self.known).rev().max_by_key(|entry| entry.revision()) {
             return Verdict::Chosen(entry.clone());
         }
         for (_, state, _) in &self.answers {
@@ -98,6 +98,22 @@ impl Reader {
         self.answers.iter().filter(|(_, state, _)| votes(state)).count()
     }
 
+    /// Returns the entry that was known to be chosen when the query was sent.
+    pub fn known(&self) -> Option<&Entry> {
+        self.known.as_ref()
+    }
+
+    /// Returns the lowest revision that had certainly not been replaced when the read began, given the verdict's entry.
+    ///
+    /// The next revision may have been chosen, unless a quorum had no vote for it. The one after that cannot have been,
+    /// because its voters would have learned the next one.
+    pub fn fresh_from(&self, rules: Rules, chosen: &Entry) -> u64 {
+        let has_next =
+            |state: &AcceptorState| state.vote().is_some_and(|(_, next)| next.revision() > chosen.revision());
+        let without = self.answers.iter().filter(|(_, state, _)| !has_next(state)).count();
+        chosen.revision().saturating_add((without < self.quorum && rules.votes_flag_reads()).into())
+    }
+
     /// Returns those of `leases` that any reply flagged as ended.
     pub fn flagged<'a>(&self, leases: impl IntoIterator<Item = &'a Lease>) -> Vec<Lease> {
         let flagged = |lease: &&Lease| self.answers.iter().any(|(_, _, ended)| ended.contains(lease));
@@ -107,16 +123,20 @@ impl Reader {
     /// Checks whether a chosen entry is in force.
     ///
     /// It is if no reply flags any of its leases, and a quorum was able to report on them. An acceptor can report on
-    /// them if it held the entry when it replied, or if the query named the leases after the entry was known to be
-    /// chosen.
+    /// them if it held that revision when it replied, or if the query named the leases after the revision was known to
+    /// be chosen.
     pub fn check_leases(&self, rules: Rules, entry: &Entry) -> LeaseCheck {
         debug_assert!(self.answers.len() >= self.quorum, "leases are checked by a quorum");
         let flagged = self.flagged(&entry.leases);
         if !flagged.is_empty() {
             return LeaseCheck::Flagged(flagged);
         }
-        let asked = self.known.as_ref().is_some_and(|known| known.request == entry.request);
-        let knows = |state: &AcceptorState| state.entry().is_some_and(|state| state.request == entry.request);
+        let is_same = |held: &Entry| {
+            held.request == entry.request
+                && (held.revision() >= entry.revision() || !rules.leases_by_revision())
+        };
+        let asked = self.known.as_ref().is_some_and(is_same);
+        let knows = |state: &AcceptorState| state.entry().is_some_and(is_same);
         let informed = self
             .answers
             .iter()

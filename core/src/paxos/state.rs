@@ -31,20 +31,50 @@ pub enum AcceptorState {
         /// The chosen entry.
         entry: Entry,
     },
+    /// An entry is known to be chosen, and its next revision was accepted. Since version 8.
+    Revising {
+        /// The chosen entry.
+        entry: Entry,
+        /// The ballot at which `next` was accepted.
+        ballot: Ballot,
+        /// The accepted revision. The reply to a read leaves out its value.
+        next: Entry,
+    },
 }
 
 wire_enum!(AcceptorState, "an acceptor's state" {
     0 => Empty {},
     1 => Accepted { ballot, entry },
     2 => Learned { entry },
+    3 => Revising { entry, ballot, next },
 });
 
 impl AcceptorState {
-    /// Returns the accepted or learned entry, if any.
+    /// Returns the learned entry, or else the accepted one, if any.
     pub fn entry(&self) -> Option<&Entry> {
         match self {
             Self::Empty {} => None,
-            Self::Accepted { entry, .. } | Self::Learned { entry } => Some(entry),
+            Self::Accepted { entry, .. } | Self::Learned { entry } | Self::Revising { entry, .. } => {
+                Some(entry)
+            }
+        }
+    }
+
+    /// Returns the latest entry that is known to be chosen, if any.
+    pub fn learned(&self) -> Option<&Entry> {
+        match self {
+            Self::Learned { entry } | Self::Revising { entry, .. } => Some(entry),
+            Self::Empty {} | Self::Accepted { .. } => None,
+        }
+    }
+
+    /// Returns the entry that is accepted but not known to be chosen, with its ballot.
+    pub fn vote(&self) -> Option<(Ballot, &Entry)> {
+        match self {
+            Self::Accepted { ballot, entry } | Self::Revising { ballot, next: entry, .. } => {
+                Some((*ballot, entry))
+            }
+            Self::Empty {} | Self::Learned { .. } => None,
         }
     }
 }

@@ -3,9 +3,10 @@
 use std::future::IntoFuture;
 
 use super::holding::{Opened, Try, holding, wait_for};
+use super::tenure::{Tenure, release, tenure_methods};
 use crate::api::call::{BoxFuture, Caller, timeout_method};
-use crate::api::{Cluster, Found, Get, IntoValue, Keys, Watch};
-use crate::types::{Error, Value};
+use crate::api::{Cluster, Found, Get, IntoValue, Keys, SessionCall, Watch};
+use crate::types::{Error, Generation, SessionId, Value};
 use crate::wire::Turn;
 
 holding! {
@@ -82,7 +83,15 @@ impl Election {
     /// election's name is too large.
     pub fn campaign(&self, value: impl IntoValue) -> Campaign {
         let (caller, name) = (self.cluster.caller(), self.name.clone());
-        Campaign { caller, name, value: value.into_value() }
+        Campaign { caller, name, value: value.into_value(), tenure: Tenure::default() }
+    }
+
+    /// Resigns on behalf of `session`, as [`Lock::release_for`](super::Lock::release_for) releases a lock.
+    pub fn resign_for(&self, session: SessionId, token: Option<Generation>) -> SessionCall<bool> {
+        let leader = self.leader();
+        SessionCall::new(&self.cluster, move |call| async move {
+            release(&call, leader.due(call.due).await?, session, token).await
+        })
     }
 
     /// Reads the current leader's value, whose generation is the leader's fencing token.
@@ -151,16 +160,18 @@ pub struct Campaign {
     caller: Caller,
     name: String,
     value: Result<Value, Error>,
+    tenure: Tenure,
 }
 
 impl Campaign {
     timeout_method!(caller);
+    tenure_methods!();
 
     async fn run(self) -> Result<Leadership, Error> {
         let value = self.value?;
         let call = self.caller.begin();
         let put = call.cluster.put(&self.name, value).library("$election").in_turn(Turn::Last);
-        match wait_for(&call.cluster, call.due, &Opened::default(), put).await? {
+        match wait_for(&call, &self.tenure, &Opened::default(), put).await? {
             Try::Granted(holding) => Ok(Leadership(holding)),
             // Only campaigns write this key, and their entries are never permanent.
             _ => Err(Error::invalid("cannot campaign: this election has a permanent leader")),

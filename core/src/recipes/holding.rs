@@ -6,7 +6,9 @@ use std::sync::{Mutex, PoisonError};
 use futures::StreamExt;
 use futures::future::{Either, select};
 
-use crate::api::{Chosen, Cluster, Messages, Put, Session};
+use super::tenure::Tenure;
+use crate::api::call::Call;
+use crate::api::{Chosen, Messages, Put, Session};
 use crate::driver::Deadline;
 use crate::types::{Effect, Error, Generation, Grant, Loss, SessionId, SessionState};
 
@@ -80,6 +82,11 @@ impl Holding {
         self.session.close().await
     }
 
+    /// Drops this value without releasing the claim. See [`Session::detach`].
+    pub fn detach(self) -> SessionId {
+        self.session.detach()
+    }
+
     /// Releases this within another call's deadline.
     pub(super) async fn close_until(self, due: Deadline) -> Result<(), Error> {
         self.session.close_until(due).await
@@ -142,6 +149,13 @@ macro_rules! holding {
             pub async fn release(self) -> Result<(), $crate::types::Error> {
                 self.0.release().await
             }
+
+            #[doc = concat!("Drops this value without releasing ", $what, ".")]
+            ///
+            /// See [`Session::detach`](crate::Session::detach).
+            pub fn detach(self) -> $crate::types::SessionId {
+                self.0.detach()
+            }
         }
 
         impl From<$name> for $crate::recipes::Holding {
@@ -185,16 +199,11 @@ fn verdict(grant: Grant, after: SessionState, won: bool) -> Verdict {
 pub(super) type Opened = Mutex<Option<SessionId>>;
 
 /// Makes one attempt: opens a session and runs `put` attached to it.
-pub(super) async fn try_for(
-    cluster: &Cluster,
-    due: Deadline,
-    opened: &Opened,
-    put: Put,
-) -> Result<Try, Error> {
-    let session = cluster.open_session().due(due).await?;
+pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: Put) -> Result<Try, Error> {
+    let session = tenure.open(call).await?;
     let Some(grant) = Grant::new(session.state()) else { return Ok(Try::Interrupted) };
     *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.id());
-    let put = put.bound_to(&session).due(due);
+    let put = put.bound_to(&session).due(call.due);
     #[cfg(test)]
     if !checks_before_grant() {
         let chosen = put.await?;
@@ -217,6 +226,8 @@ pub(super) async fn put_unless_lost(
 ) -> Result<Option<Chosen>, Error> {
     let lost = std::pin::pin!(session.until(move |state| grant.loss(state)));
     match select(put.into_future(), lost).await {
+        // Another attempt would use the same session.
+        Either::Left((Err(Error::LeaseEnded), _)) if session.is_part() => Err(Error::LeaseEnded),
         Either::Left((Err(Error::LeaseEnded), _)) | Either::Right(_) => Ok(None),
         // The put has no lasting effect, because the session is dropped with the call.
         Either::Left((Err(error), _)) => Err(error.with_effect(Effect::None)),
@@ -225,14 +236,9 @@ pub(super) async fn put_unless_lost(
 }
 
 /// Retries until an attempt is not interrupted. A queued put is then either granted or has found a permanent entry.
-pub(super) async fn wait_for(
-    cluster: &Cluster,
-    due: Deadline,
-    opened: &Opened,
-    put: Put,
-) -> Result<Try, Error> {
+pub(super) async fn wait_for(call: &Call, tenure: &Tenure, opened: &Opened, put: Put) -> Result<Try, Error> {
     loop {
-        match try_for(cluster, due, opened, put.clone()).await? {
+        match try_for(call, tenure, opened, put.clone()).await? {
             Try::Interrupted => {}
             other => return Ok(other),
         }

@@ -3,11 +3,12 @@
 use std::future::IntoFuture;
 
 use super::holding::{Try, holding};
-use super::shared::{Shareable, holder, sharer};
+use super::shared::{Shareable, holder, holders, sharer};
 use super::taking::{BUCKET, Otherwise, take};
+use super::tenure::{Tenure, release, tenure_methods};
 use crate::api::call::{BoxFuture, Caller, timeout_method};
 use crate::api::{Chosen, Cluster, IntoValue, Keys, Put};
-use crate::types::{Effect, Error, Key, Value};
+use crate::types::{Effect, Error, Generation, Key, SessionId, Value};
 use crate::wire::Turn;
 
 holding! {
@@ -28,6 +29,7 @@ pub struct Lock {
     name: String,
     holder: Result<Value, Error>,
     shared: bool,
+    tenure: Tenure,
 }
 
 impl Cluster {
@@ -75,7 +77,13 @@ impl Cluster {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn lock(&self, name: impl Into<String>) -> Lock {
-        Lock { caller: self.caller(), name: name.into(), holder: (&true).into_value(), shared: false }
+        Lock {
+            caller: self.caller(),
+            name: name.into(),
+            holder: (&true).into_value(),
+            shared: false,
+            tenure: Tenure::default(),
+        }
     }
 
     /// Lists the held locks, as far as one seat has learned them.
@@ -95,6 +103,7 @@ impl Cluster {
 
 impl Lock {
     timeout_method!(caller);
+    tenure_methods!();
 
     /// Sets the description of the holder that [`Cluster::locks`] shows. The default is the value `true`.
     pub fn held_by(mut self, holder: impl IntoValue) -> Self {
@@ -143,6 +152,27 @@ impl Lock {
         granted(self.run(Otherwise::Steal).await.map_err(|error| error.with_effect(Effect::Unknown))?)
     }
 
+    /// Releases the lock on behalf of `session`, from any node. Returns `false` if that session does not hold it.
+    ///
+    /// This is for a guard that was [detached](LockGuard::detach). Pass its fencing token, so that a delayed call cannot
+    /// release a later acquisition by the same session. A session that was opened for this lock alone ends with it.
+    ///
+    /// # Errors
+    /// The errors of [`Cluster::lock`].
+    pub async fn release_for(self, session: SessionId, token: Option<Generation>) -> Result<bool, Error> {
+        let call = self.caller.begin();
+        let found = call.cluster.get(&self.name).library(BUCKET).due(call.due).await?;
+        if found.as_ref().is_none_or(|found| found.owner().is_some()) {
+            return release(&call, found, session, token).await;
+        }
+        for holder in holders(&call, &self.name).await? {
+            if release(&call, Some(holder), session, token).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Boxed to avoid duplicating the code in every caller.
     fn run(self, otherwise: Otherwise) -> BoxFuture<Option<LockGuard>> {
         Box::pin(self.take(otherwise))
@@ -154,7 +184,7 @@ impl Lock {
         let taken = if self.shared {
             make_shareable(put(Value::yes()).due(call.due), otherwise).await?
         } else {
-            match take(&call, Key::new(&self.name)?, put(holder.clone()), otherwise).await? {
+            match take(&call, &self.tenure, Key::new(&self.name)?, put(holder.clone()), otherwise).await? {
                 Try::Granted(holding) => return Ok(Some(LockGuard(holding))),
                 Try::Taken(taken) => taken,
                 Try::Interrupted => return Ok(None),
@@ -164,7 +194,7 @@ impl Lock {
             return Ok(None);
         }
         let first_token = taken.generation().0.saturating_add(1);
-        let lock = Shareable { call: &call, name: &self.name, holder, first_token };
+        let lock = Shareable { call: &call, tenure: &self.tenure, name: &self.name, holder, first_token };
         let holding =
             if self.shared { lock.with_others(otherwise).await } else { lock.alone(otherwise).await };
         Ok(holding?.map(LockGuard))

@@ -7,7 +7,9 @@
 //! | [`Cluster::register`] | A [`NameRegistration`], if the name is free |
 //! | [`Cluster::barrier`] | Resolves when all parties have arrived |
 //!
-//! Each acquisition opens its own session, so what a node holds is released if the node fails.
+//! Each acquisition opens its own session, so what a node holds is released if the node fails. With a
+//! [TTL](Lock::ttl) that session outlives the node's connection, and [one session](Lock::bound_to) can hold several
+//! claims.
 //!
 //! # Fencing tokens
 //!
@@ -28,6 +30,7 @@ mod lock;
 mod name;
 mod shared;
 mod taking;
+mod tenure;
 #[cfg(test)]
 mod tests;
 

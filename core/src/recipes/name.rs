@@ -2,6 +2,7 @@
 
 use super::holding::{Try, holding};
 use super::taking::{Otherwise, take};
+use super::tenure::{Tenure, tenure_methods};
 use crate::api::call::{Caller, timeout_method};
 use crate::api::{Cluster, Get, IntoValue};
 use crate::types::{Error, Key, Value};
@@ -16,6 +17,7 @@ holding! {
 pub struct Registering {
     caller: Caller,
     name: String,
+    tenure: Tenure,
     value: Result<Value, Error>,
 }
 
@@ -25,7 +27,12 @@ impl Cluster {
     /// `value` typically says how to reach the holder, and any node can read it with [`whereis`](Self::whereis). The
     /// name becomes free when the holder releases it or fails.
     pub fn register(&self, name: impl Into<String>, value: impl IntoValue) -> Registering {
-        Registering { caller: self.caller(), name: name.into(), value: value.into_value() }
+        Registering {
+            caller: self.caller(),
+            name: name.into(),
+            value: value.into_value(),
+            tenure: Tenure::default(),
+        }
     }
 
     /// Looks up the value that a name is registered with. Resolves to `None` if the name is free.
@@ -36,6 +43,7 @@ impl Cluster {
 
 impl Registering {
     timeout_method!(caller);
+    tenure_methods!();
 
     /// Registers the name, or returns `None` if it is taken.
     ///
@@ -46,7 +54,7 @@ impl Registering {
         let value = self.value?;
         let call = self.caller.begin();
         let put = call.cluster.put(&self.name, value).library("$name");
-        match take(&call, Key::new(&self.name)?, put, Otherwise::GiveUp).await? {
+        match take(&call, &self.tenure, Key::new(&self.name)?, put, Otherwise::GiveUp).await? {
             Try::Granted(holding) => Ok(Some(NameRegistration(holding))),
             Try::Taken(_) | Try::Interrupted => Ok(None),
         }

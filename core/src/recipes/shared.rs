@@ -10,8 +10,9 @@ use futures::future::{Either, select};
 
 use super::holding::{Holding, Try, put_unless_lost};
 use super::taking::{BUCKET, Otherwise, take};
+use super::tenure::Tenure;
 use crate::api::call::Call;
-use crate::api::{Chosen, Listed, Put, Session, State};
+use crate::api::{Chosen, Found, Listed, Put, Session, State};
 use crate::codec::{Reader, Writer};
 use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, Value};
 use crate::wire::{Op, Turn, Version};
@@ -19,6 +20,7 @@ use crate::wire::{Op, Turn, Version};
 /// A lock that has been requested in shared mode at least once.
 pub(super) struct Shareable<'a> {
     pub(super) call: &'a Call,
+    pub(super) tenure: &'a Tenure,
     pub(super) name: &'a str,
     /// The holder's description of itself.
     pub(super) holder: Value,
@@ -30,7 +32,7 @@ impl Shareable<'_> {
     /// Acquires the lock exclusively. Returns `None` if it is held and `otherwise` is `GiveUp`.
     pub(super) async fn alone(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         loop {
-            let gate = match take(self.call, self.gate()?, self.put_gate()?, otherwise).await? {
+            let gate = match take(self.call, self.tenure, self.gate()?, self.put_gate()?, otherwise).await? {
                 Try::Granted(gate) => gate,
                 Try::Taken(_) | Try::Interrupted => return Ok(None),
             };
@@ -56,22 +58,22 @@ impl Shareable<'_> {
     /// place through the other session, and would never be notified that it had lost the lock.
     pub(super) async fn with_others(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         loop {
-            let session = self.call.cluster.open_session().due(self.call.due).await?;
+            let session = self.tenure.open(self.call).await?;
             let Some(grant) = Grant::new(session.state()) else { continue };
             let mut put = self.put_gate()?.erasable().bound_to(&session).due(self.call.due);
             if otherwise != Otherwise::GiveUp {
                 put = put.in_turn(Turn::Last);
             }
             let Some(gate) = put_unless_lost(&session, grant, put).await? else { continue };
-            // Only shared requests put a latch on the gate.
-            let latch = gate.found().leases().iter().find(|lease| matches!(lease, Lease::Latch { .. }));
-            match latch {
+            // Only shared requests make the gate erasable.
+            let entry = gate.found().entry();
+            match entry.is_erasable().then(|| Lease::own_latch(entry.request)) {
                 None => return Ok(None),
                 Some(_) if !gate.won() => self.wait_for_gate(&gate).await?,
                 Some(latch) => {
                     let token = self.token(gate.generation());
                     let is_there = self.take_place(&session, grant, token).await?;
-                    self.call.end(latch.clone()).await?;
+                    self.call.end(latch).await?;
                     // Do not return a lock that was lost during acquisition.
                     if is_there && grant.loss(session.state()).is_none() {
                         return Ok(Some(Holding::new(session, grant, token)));
@@ -144,6 +146,21 @@ impl Shareable<'_> {
     }
 }
 
+/// Reads the holders of a shareable lock from a quorum, each with its fencing token as generation.
+pub(super) async fn holders(call: &Call, name: &str) -> Result<Vec<Found>, Error> {
+    let (mut holders, mut key) = (Vec::new(), Key::new(&(name,))?);
+    for place in 0_usize.. {
+        let state = call.state(Op::Get { id: KeyId::new(Bucket::system(BUCKET), key.clone()) }).await?;
+        if state.version() == Version::default() {
+            break;
+        }
+        holders
+            .extend(state.found.and_then(|found| holder(Listed { key, found })).map(|listed| listed.found));
+        key = Key::new(&(name, place))?;
+    }
+    Ok(holders)
+}
+
 /// Encodes `[number, holder]`. The holder's fencing token is derived from `number`.
 fn with_number(number: u64, holder: &Value) -> Result<Value, Error> {
     let mut both = Writer::new();
@@ -167,7 +184,7 @@ pub(super) fn holder(listed: Listed) -> Option<Listed> {
     let number = both.uint().ok()?;
     let token = if is_gate { number.saturating_add(listed.found.generation().0) } else { number };
     let holder = Value::from_cbor(listed.found.cbor().get(both.position()..)?).ok()?;
-    let is_entering = listed.found.leases().len() > 1;
+    let is_entering = listed.found.entry().is_erasable();
     let found = listed.found.with_answer(holder).with_token(Generation(token));
     (!is_entering).then_some(Listed { key: Key::new(key.text().ok()?).ok()?, found })
 }

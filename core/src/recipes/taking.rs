@@ -9,6 +9,7 @@ use futures::StreamExt;
 use futures::future::{Either, select};
 
 use super::holding::{Opened, Try, wait_for};
+use super::tenure::Tenure;
 use crate::api::Put;
 use crate::api::call::Call;
 use crate::types::{Error, Key};
@@ -26,14 +27,20 @@ pub(super) enum Otherwise {
 }
 
 /// Acquires `key` exclusively with `put`.
-pub(super) async fn take(call: &Call, key: Key, put: Put, otherwise: Otherwise) -> Result<Try, Error> {
+pub(super) async fn take(
+    call: &Call,
+    tenure: &Tenure,
+    key: Key,
+    put: Put,
+    otherwise: Otherwise,
+) -> Result<Try, Error> {
     let own = Opened::default();
     let put = match otherwise {
         Otherwise::Wait => put.in_turn(Turn::Last),
         Otherwise::GiveUp => put,
         Otherwise::Steal => put.in_turn(Turn::First),
     };
-    let taken = pin!(wait_for(&call.cluster, call.due, &own, put));
+    let taken = pin!(wait_for(call, tenure, &own, put));
     if otherwise != Otherwise::Steal {
         return taken.await;
     }

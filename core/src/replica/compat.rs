@@ -1,8 +1,8 @@
 //! Everything that exists only for older protocol versions and store formats (`docs/reference/compatibility.md`).
 
 use crate::paxos::AcceptorState;
-use crate::types::{ENDS, Entry, KeyId};
-use crate::wire::PROTOCOL;
+use crate::types::{ENDS, Entry, Error, KeyId};
+use crate::wire::{Message, Op, Outcome, PROTOCOL};
 
 /// The first protocol version with `Message::Removed`. Older peers refuse a removed store with `Message::Refuse`.
 pub(crate) const HAS_REMOVED: u32 = 7;
@@ -18,6 +18,68 @@ pub(crate) const HAS_PAGED_STATE: u32 = 8;
 
 /// The first protocol version with `Message::Voting`.
 pub(crate) const HAS_VOTING: u32 = 8;
+
+/// The first protocol version with mutable keys and TTL sessions. An older seat would return outdated revisions.
+pub(crate) const HAS_SWAPS: u32 = 8;
+
+pub(crate) fn swaps_unsupported(obstacle: &str) -> Error {
+    let why = format!(
+        "mutable keys and TTL sessions are not available while {obstacle}: upgrade and start all seats"
+    );
+    Error::Unsupported { why }
+}
+
+/// Whether only a seat with swaps can execute an operation.
+pub(crate) fn needs_swaps(op: &Op) -> bool {
+    match op {
+        Op::Put { entry, .. } => entry.stamp().is_some(),
+        op => matches!(op, Op::Swap { .. } | Op::WatchRevision { .. }),
+    }
+}
+
+/// Whether a message shows that its sender has enabled swaps.
+pub(crate) fn implies_swaps(message: &Message) -> bool {
+    let is_stamped = |entry: &Entry| entry.stamp().is_some();
+    match message {
+        Message::Accept { entry, .. } | Message::Chosen { entry, .. } | Message::Forward { entry, .. } => {
+            is_stamped(entry)
+        }
+        Message::Promise { state, .. } | Message::ReadReply { state, .. } => {
+            matches!(state, AcceptorState::Revising { .. }) || state.entry().is_some_and(is_stamped)
+        }
+        Message::State { undecided, .. } => undecided.iter().any(|vote| is_stamped(&vote.entry)),
+        Message::SwapsEnabled {}
+        | Message::PrepareRevision { .. }
+        | Message::DecidedRevision { .. }
+        | Message::RevisedPage { .. } => true,
+        _ => false,
+    }
+}
+
+/// The refusal of a request that would give a client without swaps a wrong picture of a mutable key.
+pub(crate) fn client_lacks_swaps() -> Outcome {
+    Outcome::Failed {
+        error: Error::invalid("this client's release cannot watch or back up mutable keys: upgrade it"),
+    }
+}
+
+/// Converts an outcome for a client without swaps, to which a mutable entry looks like an erasable one.
+pub(crate) fn without_stamps(mut outcome: Outcome) -> Outcome {
+    let is_mutable = |entry: &Option<Entry>| entry.as_ref().is_some_and(Entry::is_mutable);
+    let strip = |entry: &mut Entry| *entry = entry.clone().with_stamp(None);
+    match &mut outcome {
+        Outcome::Value { entry, .. } => strip(entry),
+        Outcome::Keys { items, .. } => items.iter_mut().for_each(|item| strip(&mut item.entry)),
+        Outcome::Changes { items, .. } if items.iter().any(|item| is_mutable(&item.entry)) => {
+            return client_lacks_swaps();
+        }
+        Outcome::Backup { keys, .. } if keys.iter().any(|key| is_mutable(&key.entry)) => {
+            return client_lacks_swaps();
+        }
+        _ => {}
+    }
+    outcome
+}
 
 /// The reason for refusing a peer that shares no protocol version with this node.
 pub(crate) fn versions_differ(theirs: u64) -> String {

@@ -57,7 +57,7 @@ use crate::rules::Rules;
 use crate::storage::Loaded;
 use crate::timer::Moment;
 use crate::transport::LinkId;
-use crate::types::{Counters, Epoch, Error, Round, Seat, StoreId};
+use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
@@ -65,13 +65,13 @@ use durability::{CatchUp, Expected, RoundZero, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
-use liveness::{FailureDetector, Mailboxes, Sessions};
+use liveness::{Expiry, FailureDetector, Mailboxes, Sessions};
 use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
 use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
 pub(crate) use runtime::Liveness;
-use runtime::{Context, Outbox, Timers};
+use runtime::{Context, Event, Outbox, Timers};
 pub use runtime::{Input, Output, Setup};
 
 /// The state machine of one node. See the [module documentation](self) for how to drive it.
@@ -89,6 +89,7 @@ pub struct Replica {
     remote: Remote,
     catch_up: CatchUp,
     detector: FailureDetector,
+    expiry: Expiry,
     sessions: Sessions,
     mailboxes: Mailboxes,
     watches: Watches,
@@ -162,6 +163,8 @@ impl Replica {
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
+            has_swaps: store.has_swaps(),
+            without_swaps: Vec::new(),
             settings,
         };
         let mut replica = Self {
@@ -178,6 +181,7 @@ impl Replica {
             remote: Remote::default(),
             catch_up: CatchUp::default(),
             detector: FailureDetector::default(),
+            expiry: Expiry::default(),
             sessions: Sessions::new(cx.settings.suspend_after),
             mailboxes: Mailboxes::default(),
             watches: Watches::default(),
@@ -199,6 +203,13 @@ impl Replica {
     /// Records that a link [is relayed](crate::Transport::is_relayed). Call it right after its [`Input::LinkUp`].
     pub fn mark_relayed(&mut self, link: LinkId) {
         self.peers.mark_relayed(link);
+    }
+
+    /// Ends a lease at the next input, and keeps trying for as long as the node runs.
+    pub(crate) fn end_in_background(&mut self, lease: Lease) {
+        if self.stopped.is_none() {
+            self.cx.emit(Event::Unused(lease));
+        }
     }
 
     /// Processes one input that occurred at `now`.

@@ -9,7 +9,8 @@ pub enum Effect {
     None,
     /// The message may have been delivered. It is not sent again.
     Once,
-    /// The write was submitted. It may have taken effect, may do so later, or may never do so. Retrying is safe.
+    /// The write was submitted. It may have taken effect, may do so later, or may never do so. Retrying is safe,
+    /// except that a second [`update`](crate::Cluster::update) may apply its function a second time.
     Unknown,
 }
 
@@ -103,6 +104,15 @@ pub enum Error {
         /// The maximum number of requests in flight.
         limit: u64,
     },
+    /// The key's entry was not put as [mutable](crate::Put::mutable), so its value cannot change.
+    #[error("this key is write-once: only a key that was put as mutable can change")]
+    WriteOnce,
+    /// The call needs a feature that some seat does not support yet. Finish the upgrade of the cluster.
+    #[error("{why}")]
+    Unsupported {
+        /// The error message.
+        why: String,
+    },
 }
 
 impl Error {
@@ -153,6 +163,8 @@ impl Error {
             Self::Outdated { .. } => "Outdated",
             Self::InvalidArgument { .. } => "InvalidArgument",
             Self::Overloaded { .. } => "Overloaded",
+            Self::WriteOnce => "WriteOnce",
+            Self::Unsupported { .. } => "Unsupported",
         }
     }
 }

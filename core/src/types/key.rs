@@ -105,7 +105,10 @@ fn read_key<'a>(r: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
 pub struct Bucket(Cow<'static, str>);
 
 /// Reserved buckets that hold ordinary keys: the kinds of other buckets, and the state of the recipes.
-const LIBRARY: [&str; 5] = ["$bucket", "$lock", "$election", "$barrier", "$name"];
+const LIBRARY: [&str; 6] = ["$bucket", "$lock", "$election", "$barrier", "$name", SESSIONS];
+
+/// The bucket that holds the states of TTL sessions.
+pub(crate) const SESSIONS: &str = "$session";
 
 impl Bucket {
     /// The maximum length of a name, in bytes.
@@ -260,7 +263,9 @@ impl KeyId {
     /// place while a later one was held, the writer would stop there and acquire the lock despite the shared holder.
     pub(crate) fn is_forgettable(&self) -> bool {
         let is_text = || self.key().first().is_some_and(|head| head >> 5 == 3);
-        !self.is_system() || matches!(self.bucket(), "$lock" | "$election" | "$name") && is_text()
+        !self.is_system()
+            || matches!(self.bucket(), "$lock" | "$election" | "$name") && is_text()
+            || self.is_in(SESSIONS)
     }
 
     /// FNV-1a (64 bit) over the bucket's name, a zero byte and the key's encoding. This is part of the protocol: every

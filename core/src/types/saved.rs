@@ -1,6 +1,6 @@
 //! The records of a backup.
 
-use super::{Entry, Epoch, Generation, KeyId, NextRoster};
+use super::{Entry, Epoch, Generation, KeyId, NextRoster, SESSIONS};
 use crate::codec::wire_struct;
 
 /// A key in a backup. See [`Cluster::backup`](crate::Cluster::backup).
@@ -37,7 +37,7 @@ impl SavedKey {
 
     /// The record for a key with this latest entry, or for a vacant key. `None` if there is nothing to back up.
     pub(crate) fn new(id: &KeyId, generation: Generation, entry: Option<&Entry>) -> Option<Self> {
-        if id.is_system() && !id.is_library() {
+        if id.is_system() && !id.is_library() || id.is_in(SESSIONS) {
             return None;
         }
         let is_bound = entry.is_some_and(|entry| entry.leases.iter().any(|lease| lease.session().is_some()));

@@ -20,7 +20,14 @@ use crate::codec::{Malformed, Reader, Wire, Writer, deserialize, well_formed, wi
 /// # Ok::<(), paxoskv_core::Error>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Value(Arc<[u8]>);
+pub struct Value(Repr);
+
+/// An entry's stamp is kept with its value, so that write-once entries do not pay for it in memory.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Repr {
+    Plain(Arc<[u8]>),
+    Stamped(Arc<(Arc<[u8]>, Stamp)>),
+}
 
 impl Value {
     /// Creates a value by serialising `value` as CBOR.
@@ -30,7 +37,7 @@ impl Value {
     pub fn new<T: Serialize + ?Sized>(value: &T) -> Result<Self, Error> {
         let mut bytes = Vec::with_capacity(128);
         ciborium::into_writer(value, &mut bytes).map_err(|error| Error::unwritable("value", error))?;
-        Ok(Self(bytes.into()))
+        Ok(Self::plain(bytes))
     }
 
     /// Creates a value from one CBOR data item. The bytes are kept unchanged.
@@ -42,12 +49,23 @@ impl Value {
         let bytes = bytes.into();
         well_formed(&bytes)
             .map_err(|e| Error::invalid(format!("the value is not a single valid CBOR item: {e}")))?;
-        Ok(Self(bytes))
+        Ok(Self::plain(bytes))
     }
 
     /// Returns the value's CBOR encoding.
     pub fn cbor(&self) -> &[u8] {
-        &self.0
+        self.bytes()
+    }
+
+    fn plain(bytes: impl Into<Arc<[u8]>>) -> Self {
+        Self(Repr::Plain(bytes.into()))
+    }
+
+    fn bytes(&self) -> &Arc<[u8]> {
+        match &self.0 {
+            Repr::Plain(bytes) => bytes,
+            Repr::Stamped(stamped) => &stamped.0,
+        }
     }
 
     /// Deserialises the value.
@@ -64,36 +82,58 @@ impl Value {
 
     /// CBOR `true`: the value of internal registers for which it only matters that they are decided.
     pub(crate) fn yes() -> Self {
-        Self([0xf5].as_slice().into())
+        Self::plain([0xf5].as_slice())
     }
 
     pub(crate) fn from_wire<T: Wire>(item: &T) -> Self {
-        Self(crate::codec::encode(item).into())
+        Self::plain(crate::codec::encode(item))
     }
 }
 
 impl fmt::Debug for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Value({} bytes)", self.0.len())
+        write!(f, "Value({} bytes", self.cbor().len())?;
+        if let Repr::Stamped(stamped) = &self.0 {
+            write!(
+                f,
+                ", {} {}",
+                if stamped.1.is_tombstone { "tombstone" } else { "revision" },
+                stamped.1.revision
+            )?;
+        }
+        f.write_str(")")
     }
 }
 
 impl Wire for Value {
     fn write(&self, w: &mut Writer) {
-        w.bytes(&self.0);
+        w.bytes(self.cbor());
     }
     /// Does not validate the contents. Any client may have written them, so [`Value::decode`] treats them as untrusted.
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
-        r.bytes().map(|bytes| Self(bytes.into()))
+        r.bytes().map(Self::plain)
     }
 }
+
+/// What distinguishes the revisions of one entry, besides their values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Stamp {
+    /// The revision's number.
+    pub revision: u64,
+    /// The ID of the put or swap that wrote it.
+    pub writer: RequestId,
+    /// Whether this revision erases the entry. Its value then has no meaning.
+    pub is_tombstone: bool,
+}
+
+wire_struct!(Stamp { revision, writer, is_tombstone });
 
 /// The content of a register: a value with its leases and request ID.
 ///
 /// The caller creates an entry once and reuses it unchanged in every retry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Entry {
-    /// The value that was put.
+    /// The value. That of a mutable entry also carries its [stamp](Self::stamp).
     pub value: Value,
     /// The entry is in force until any of these leases ends. Without leases it is permanent.
     pub leases: Vec<Lease>,
@@ -101,9 +141,50 @@ pub struct Entry {
     pub request: RequestId,
 }
 
-wire_struct!(Entry { value, leases, request });
+impl Wire for Entry {
+    /// Omits a missing stamp, so that releases without swaps can read write-once entries.
+    fn write(&self, w: &mut Writer) {
+        let stamp = self.stamp();
+        w.array(3 + usize::from(stamp.is_some()));
+        self.value.write(w);
+        self.leases.write(w);
+        self.request.write(w);
+        if let Some(stamp) = stamp {
+            stamp.write(w);
+        }
+    }
+    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let fields = r.array()?;
+        if !matches!(fields, 3 | 4) {
+            return Err(r.malformed("an entry of 3 or 4 fields"));
+        }
+        let entry = Self { value: Wire::read(r)?, leases: Wire::read(r)?, request: Wire::read(r)? };
+        Ok(if fields == 3 { entry } else { entry.with_stamp(Some(Wire::read(r)?)) })
+    }
+}
 
 impl Entry {
+    /// Returns the stamp of a mutable entry or a tombstone, and `None` for a write-once entry.
+    pub fn stamp(&self) -> Option<Stamp> {
+        match &self.value.0 {
+            Repr::Plain(_) => None,
+            Repr::Stamped(stamped) => Some(stamped.1),
+        }
+    }
+
+    /// Replaces or removes the stamp.
+    #[must_use]
+    pub fn with_stamp(mut self, stamp: Option<Stamp>) -> Self {
+        if stamp != self.stamp() {
+            let bytes = self.value.bytes().clone();
+            self.value.0 = match stamp {
+                Some(stamp) => Repr::Stamped(Arc::new((bytes, stamp))),
+                None => Repr::Plain(bytes),
+            };
+        }
+        self
+    }
+
     /// Returns the only entry that is ever proposed in a lease's end register.
     ///
     /// Because there is only one, a node that knows that a lease has ended also knows which entry was chosen.

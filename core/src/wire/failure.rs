@@ -16,6 +16,8 @@ enum Failure {
     Refused { why: String },
     InvalidArgument { why: String },
     Overloaded { limit: u64 },
+    WriteOnce {},
+    Unsupported { why: String },
 }
 
 wire_enum!(Failure, "a kind of error" {
@@ -28,6 +30,8 @@ wire_enum!(Failure, "a kind of error" {
     6 => Refused { why },
     7 => InvalidArgument { why },
     8 => Overloaded { limit },
+    9 => WriteOnce {},
+    10 => Unsupported { why },
 });
 
 impl From<Error> for Failure {
@@ -47,6 +51,8 @@ impl From<Error> for Failure {
             outdated @ Error::Outdated { .. } => Self::Refused { why: outdated.to_string() },
             Error::InvalidArgument { why } => Self::InvalidArgument { why },
             Error::Overloaded { limit } => Self::Overloaded { limit },
+            Error::WriteOnce => Self::WriteOnce {},
+            Error::Unsupported { why } => Self::Unsupported { why },
         }
     }
 }
@@ -66,6 +72,8 @@ impl From<Failure> for Error {
             Failure::Refused { why } => Self::Refused { why },
             Failure::InvalidArgument { why } => Self::InvalidArgument { why },
             Failure::Overloaded { limit } => Self::Overloaded { limit },
+            Failure::WriteOnce {} => Self::WriteOnce,
+            Failure::Unsupported { why } => Self::Unsupported { why },
         }
     }
 }

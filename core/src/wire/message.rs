@@ -1,72 +1,9 @@
 //! The protocol's messages: link management, Paxos, catch-up, failure detection and client requests.
 
-use super::{Claim, Hello, Op, Outcome};
-use crate::codec::{wire_enum, wire_struct};
+use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Terms, Undecided};
+use crate::codec::wire_enum;
 use crate::paxos::{AcceptorState, QueryId};
-use crate::types::{
-    Ballot, Ended, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, Value, page_of,
-};
-
-/// A decided register, as listed in a [`Message::LearnedPage`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decision {
-    /// The register.
-    pub register: Register,
-    /// The size of its value, in bytes.
-    pub bytes: u32,
-}
-
-wire_struct!(Decision { register, bytes });
-
-/// One page of the bitmap of ended leases (`docs/internals/protocol.md#ended-leases`).
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EndedLeases {
-    /// The key of the page.
-    pub page: KeyId,
-    /// A byte string with one bit for each position on the page.
-    pub places: Value,
-}
-
-wire_struct!(EndedLeases { page, places });
-
-impl EndedLeases {
-    /// Returns whether this page marks `lease` as ended.
-    pub fn has(&self, lease: &Lease) -> bool {
-        let (page, place) = page_of(lease);
-        page == self.page && Ended::has(&self.places, place)
-    }
-
-    /// Returns the number of ended leases on this page.
-    pub fn count(&self) -> usize {
-        Ended::read(&self.places).unwrap_or_default().count()
-    }
-}
-
-/// An entry that an acceptor has accepted but does not know to be chosen.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Undecided {
-    /// The register in which it was accepted.
-    pub register: Register,
-    /// The ballot at which it was accepted.
-    pub ballot: Ballot,
-    /// The accepted entry.
-    pub entry: Entry,
-}
-
-wire_struct!(Undecided { register, ballot, entry });
-
-/// The conditions under which a seat considers a session alive. Sent with each heartbeat acknowledgement.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Terms {
-    /// The epoch in which the seat votes.
-    pub epoch: Epoch,
-    /// The number of that epoch's seats that must acknowledge a heartbeat.
-    pub quorum: u64,
-    /// The time without such a quorum after which a session is suspended, in milliseconds.
-    pub suspend_after: u64,
-}
-
-wire_struct!(Terms { epoch, quorum, suspend_after });
+use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, Lease, Register, Seat};
 
 /// One message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -396,6 +333,45 @@ pub enum Message {
         /// The result.
         outcome: Outcome,
     },
+    /// The sender's store has enabled swaps. Since version 8.
+    SwapsEnabled {},
+    /// Phase 1a for the revision after `base`, which the receiver learns first. Since version 8.
+    PrepareRevision {
+        /// Echoed in the reply.
+        query: QueryId,
+        /// The key and its generation.
+        register: Register,
+        /// The proposal number.
+        ballot: Ballot,
+        /// A chosen entry. For a tombstone, a promise only confirms that it is durable.
+        base: Entry,
+    },
+    /// Like [`Decided`](Self::Decided), for a revision above 0. Since version 8.
+    DecidedRevision {
+        /// The key and its generation.
+        register: Register,
+        /// The decided revision.
+        revision: u64,
+        /// The ballot that a quorum accepted.
+        ballot: Ballot,
+        /// Whether the entry was in force when it was chosen.
+        in_force: bool,
+    },
+    /// Replaces [`LearnedPage`](Self::LearnedPage) once swaps are enabled. Since version 8.
+    RevisedPage {
+        /// The `after` of the Pull.
+        after: u64,
+        /// The last change number that this page covers.
+        upto: u64,
+        /// Whether more pages follow.
+        more: bool,
+        /// Decided registers.
+        items: Vec<Decision>,
+        /// Changed pages of the bitmap of ended leases and receipts.
+        ended: Vec<EndedLeases>,
+        /// The learned revision of each item, or `u64::MAX` if its generation is over.
+        revisions: Vec<u64>,
+    },
 }
 
 impl Message {
@@ -403,10 +379,12 @@ impl Message {
     pub fn register(&self) -> Option<&Register> {
         match self {
             Self::Prepare { register, .. }
+            | Self::PrepareRevision { register, .. }
             | Self::Accept { register, .. }
             | Self::Stale { register, .. }
             | Self::Read { register, .. }
             | Self::Decided { register, .. }
+            | Self::DecidedRevision { register, .. }
             | Self::Chosen { register, .. }
             | Self::Forward { register, .. } => Some(register),
             _ => None,
@@ -418,6 +396,7 @@ impl Message {
         matches!(
             self,
             Self::Prepare { .. }
+                | Self::PrepareRevision { .. }
                 | Self::Accept { .. }
                 | Self::Read { .. }
                 | Self::Fence { .. }
@@ -485,4 +464,8 @@ wire_enum!(Message, "a message" {
     30 => Request { number, op, patience },
     31 => Cancel { number },
     32 => Response { number, outcome },
+    60 => SwapsEnabled {},
+    61 => PrepareRevision { query, register, ballot, base },
+    62 => DecidedRevision { register, revision, ballot, in_force },
+    63 => RevisedPage { after, upto, more, items, ended, revisions },
 });

@@ -5,13 +5,15 @@
 mod failure;
 mod frame;
 mod hello;
+mod items;
 mod message;
 mod op;
 
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Hello};
-pub use message::{Decision, EndedLeases, Message, Terms, Undecided};
+pub use items::{Decision, EndedLeases, Terms, Undecided};
+pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 
 /// The newest protocol version that this release supports. A link uses the newest that both sides support.

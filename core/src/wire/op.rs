@@ -2,7 +2,8 @@
 
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_enum, wire_struct};
 use crate::types::{
-    Bucket, Entry, Error, Generation, Incarnation, Key, KeyId, Lease, SavedKey, SessionId, Status, Value,
+    Bucket, Entry, Error, Generation, Incarnation, Key, KeyId, KeyVersion, Lease, RequestId, SavedKey,
+    SessionId, Status, Value,
 };
 
 /// An operation that a client requests from the cluster.
@@ -89,6 +90,26 @@ pub enum Op {
         /// The answer, or `None` if the request will not be answered.
         value: Option<Value>,
     },
+    /// Replaces one version of a key. A swap that loses has the outcome of a get. Since version 8.
+    Swap {
+        /// The key.
+        id: KeyId,
+        /// The version to replace.
+        expected: KeyVersion,
+        /// The new value, or `None` to erase the entry. The one erase that wins gets [`Outcome::Ended`].
+        value: Option<Value>,
+        /// The same in all copies of this swap. It names the swap's receipt, so it must not name a latch too.
+        request: RequestId,
+        /// Whether the swap was sent to a seat before, and so may already have taken effect.
+        is_retry: bool,
+    },
+    /// Like [`Watch`](Self::Watch), but also returns for a later revision of the same entry. Since version 8.
+    WatchRevision {
+        /// The key.
+        id: KeyId,
+        /// The version of the entry that the caller already knows.
+        after: KeyVersion,
+    },
 }
 
 /// Where a waiting put joins the queue.
@@ -163,6 +184,8 @@ wire_enum!(Op, "an operation" {
     10 => Send { mail },
     11 => Receive { n },
     12 => Answer { number, value },
+    13 => Swap { id, expected, value, request, is_retry },
+    14 => WatchRevision { id, after },
 });
 
 /// The result of an [`Op`].
@@ -196,7 +219,8 @@ pub enum Outcome {
         /// The cluster as this seat sees it.
         status: Status,
     },
-    /// The put's generation is over. The put must be retried in a newer one.
+    /// The put's generation is over. The put must be retried in a newer one. For a swap, the request may be a
+    /// duplicate, and must be sent again.
     Moved {
         /// The newest generation that the seat knows.
         generation: Generation,

@@ -11,9 +11,8 @@ const MAX_PAGE_KEYS: usize = 1_000;
 
 /// The entry that this seat has learned for a key and does not know to have ended.
 fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
-    let generation = records.generation(slot);
-    let entry = records.learned(slot, generation)?;
-    (!records.is_expired(entry)).then_some((entry, generation))
+    let (version, entry) = records.state(slot);
+    Some((entry?, version.generation))
 }
 
 /// A key's value, as far as this seat has learned. One reserved key reports `vacant`, the number of vacant keys.

@@ -6,12 +6,13 @@
 
 use std::time::Duration;
 
+use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, Event, Output, Timer, own_session, slow_link_time};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{CallId, Error, Generation, Lease, NodeId, SessionId};
+use crate::types::{CallId, Effect, Error, Generation, Lease, NodeId};
 use crate::wire::{Message, Op, Outcome};
 
 /// The timeout of the first seat. It doubles with each seat that times out, up to [`MAX_SEAT_TIMEOUT`]: the reply of an
@@ -29,14 +30,18 @@ const FIRST_INTERNAL: u64 = 1 << 63;
 /// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
 fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
     match op {
-        Op::Watch { .. } | Op::Changes { .. } => WATCH_TIMEOUT,
+        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } => WATCH_TIMEOUT,
         // No other seat has this backup.
         Op::Backup { .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
         // At another seat the put goes to the back of the queue, so the timeout has to grow for long queues.
         Op::Put { turn: Some(_), .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
         op => {
             // A large value takes time on a slow link, and a retry would send it twice.
-            let length = if let Op::Put { entry, .. } = op { entry.value.cbor().len() } else { 0 };
+            let length = match op {
+                Op::Put { entry, .. } => entry.value.cbor().len(),
+                Op::Swap { value: Some(value), .. } => value.cbor().len(),
+                _ => 0,
+            };
             let first = SEAT_TIMEOUT + slow_link_time(length);
             first.saturating_mul(2u32.saturating_pow(timeouts)).min(MAX_SEAT_TIMEOUT.max(first))
         }
@@ -58,7 +63,7 @@ pub(crate) fn is_local(op: &Op) -> bool {
 fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
     let home = match op {
         op if is_local(op) => return 0,
-        Op::Put { id, .. } => electorate.home_index(id),
+        Op::Put { id, .. } | Op::Swap { id, .. } => electorate.home_index(id),
         // A client that steals a lock must have its put queued before it learns which holder to end.
         Op::Get { id } if id.is_in("$lock") => electorate.home_index(id),
         Op::End { lease } => electorate.home_index(&lease.end()),
@@ -94,9 +99,20 @@ struct Call {
     timeouts: u32,
     /// The number of seats that have refused the call, or were skipped because they are catching up.
     refused: usize,
+    /// The number of requests sent that a seat may have executed.
+    sent: u32,
 }
 
 impl Call {
+    /// The operation for the next seat that executes it.
+    fn next_try(&self, cx: &Context) -> Op {
+        let mut op = self.op.clone();
+        if let Op::Swap { is_retry, .. } = &mut op {
+            *is_retry |= self.sent > 0 && cx.rules.retries_are_marked();
+        }
+        op
+    }
+
     /// Whether an outcome describes a cluster's state, and not just a seat, which may not be in a cluster yet.
     fn describes_cluster(&self, outcome: &Outcome) -> bool {
         match outcome {
@@ -158,8 +174,10 @@ impl Remote {
             op => op,
         };
         let next_seat = first_seat(electorate, cx.me.incarnation().node, call, &op);
-        self.calls
-            .insert(call, Call { op, deadline, link: None, number: 0, next_seat, timeouts: 0, refused: 0 });
+        self.calls.insert(
+            call,
+            Call { op, deadline, link: None, number: 0, next_seat, timeouts: 0, refused: 0, sent: 0 },
+        );
         self.send_to_next_seat(cx, electorate, call);
     }
 
@@ -207,6 +225,18 @@ impl Remote {
             None if uses_first_link => first,
             None => seats[call.next_seat % seats.len()].1,
         };
+        let is_able = |link: &LinkId| !cx.lacks_swaps(*link) || !compat::needs_swaps(&call.op);
+        let Some(link) = [link].into_iter().chain(seats.iter().map(|(_, link)| *link)).find(is_able) else {
+            // A call that is under way waits for an upgraded seat to return.
+            if call.sent == 0 && !matches!(call.op, Op::WatchRevision { .. })
+                || seats.len() >= electorate.quorum()
+            {
+                let error = compat::swaps_unsupported("the connected seats run an older release");
+                self.remove_call(cx, id);
+                self.finish(cx, id, Outcome::Failed { error });
+            }
+            return;
+        };
         call.next_seat = call.next_seat.wrapping_add(1);
         call.link = Some(link);
         cx.timers.set(cx.after(seat_timeout(&call.op, call.timeouts)), Timer::TryAnotherSeat(id));
@@ -214,7 +244,8 @@ impl Remote {
         let left = call.deadline.map(|at| at.saturating_sub(cx.now));
         let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
         let patience = patience.map(millis);
-        cx.outbox.send(&[link], &Message::Request { number, op: call.op.clone(), patience });
+        cx.outbox.send(&[link], &Message::Request { number, op: call.next_try(cx), patience });
+        call.sent = call.sent.saturating_add(1);
     }
 
     /// Sends the calls that are at no seat, after the links or the roster have changed.
@@ -280,8 +311,11 @@ impl Remote {
             return; // The outcome may be that of another cluster.
         }
         if let Outcome::Moved { generation } = &outcome {
-            if let (true, Op::Put { within: Some(within), .. }) = (call.link == Some(link), &mut call.op) {
-                *within = (*within).max(*generation);
+            if call.link == Some(link) && matches!(call.op, Op::Put { within: Some(_), .. } | Op::Swap { .. })
+            {
+                if let Op::Put { within: Some(within), .. } = &mut call.op {
+                    *within = (*within).max(*generation);
+                }
                 // Retry at the same seat, which knows this generation.
                 call.next_seat = call.next_seat.wrapping_sub(1);
                 self.send_to_next_seat(cx, electorate, id);
@@ -307,6 +341,14 @@ impl Remote {
             if let Outcome::Backup { number, .. } = &outcome {
                 self.backup = Some((*number, link));
             }
+            let outcome = match (&call.op, outcome) {
+                // These errors say that nothing happened, which only holds for the last try.
+                (
+                    Op::Swap { value: Some(_), .. },
+                    Outcome::Failed { error: Error::Overloaded { .. } | Error::Unsupported { .. } },
+                ) if call.sent > 1 => Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } },
+                (_, outcome) => outcome,
+            };
             self.remove_call(cx, id);
             self.finish(cx, id, outcome);
         }
@@ -359,12 +401,8 @@ impl Remote {
         for id in calls {
             let is_from_handle = self.internal.remove(&id).is_none();
             let Some(call) = self.remove_call(cx, id) else { continue };
-            match call.op {
-                Op::End { lease } if !is_from_handle => {
-                    let incarnation = cx.me.incarnation();
-                    let session = own_session(&cx.me, &lease).map(|n| SessionId { incarnation, n });
-                    session.into_iter().for_each(|session| cx.emit(Event::SessionClosed(session)));
-                }
+            match call.next_try(cx) {
+                Op::End { lease } if !is_from_handle => cx.emit(Event::Unused(lease)),
                 // A seat learns the end of every lease, so it needs no internal watch.
                 _ if !is_from_handle => {}
                 mut op => {

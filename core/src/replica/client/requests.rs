@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use super::listing;
-use super::watches::Watches;
+use super::watches::{Seen, Watches};
 use crate::codec::Quoted;
+use crate::replica::compat;
 use crate::replica::peers::Electorate;
-use crate::replica::registers::{Goal, Registers};
+use crate::replica::registers::{Fate, Goal, Registers, Swap};
 use crate::replica::runtime::{Context, Event, Origin, Output, Page, Timer};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Key, KeyId, Lease};
+use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, Value};
 use crate::wire::{Cursor, Message, Op, Outcome, Version};
 
 /// The maximum number of leases on one entry.
@@ -26,7 +27,7 @@ pub(crate) struct Request {
 /// The work that an operation needs before it can be answered.
 enum Action {
     Decide(KeyId, Goal),
-    Watch(KeyId, Version),
+    Watch(KeyId, Seen),
     WatchBucket(Bucket, String, Option<Cursor>),
     Backup,
 }
@@ -37,6 +38,10 @@ pub(crate) struct Requests {
     waiting: Map<Origin, Waiting>,
     /// The waiting calls that this node's handle made before the node knew of a cluster, with their deadlines.
     early: Map<CallId, (Op, Option<Duration>)>,
+    /// The waiting requests that cannot start before swaps are enabled.
+    gated: Vec<(Origin, KeyId, Goal)>,
+    /// The highest request number of a swap on each observer's link.
+    last_swap: Map<LinkId, u64>,
 }
 
 /// What a request waits for.
@@ -60,6 +65,15 @@ impl Requests {
         if self.waiting.contains_key(&origin) {
             return; // A duplicate of a request in progress.
         }
+        if let (Op::Swap { .. }, Origin::Observer(link, number)) = (&op, origin) {
+            // A repeated frame would pass for a first try, although the original may have won.
+            if self.last_swap.get(&link).is_some_and(|last| number <= *last) && cx.rules.retries_are_marked()
+            {
+                return respond(cx, origin, Outcome::Moved { generation: Generation(0) });
+            }
+            self.last_swap.insert(link, number);
+        }
+        let is_gated = !cx.has_swaps && compat::needs_swaps(&op);
         cx.counters.requests += 1;
         cx.counters.gets += u64::from(matches!(op, Op::Get { .. }));
         cx.counters.local_gets += u64::from(matches!(op, Op::Peek { .. }));
@@ -73,7 +87,10 @@ impl Requests {
         match action {
             Action::Decide(id, goal) => {
                 self.waiting.insert(origin, Waiting::Key(id.clone()));
-                registers.submit(cx, &id, origin, goal);
+                match is_gated {
+                    true => self.gated.push((origin, id, goal)),
+                    false => registers.submit(cx, &id, origin, goal),
+                }
             }
             Action::Watch(id, after) => {
                 self.waiting.insert(origin, Waiting::Key(id.clone()));
@@ -109,20 +126,13 @@ impl Requests {
         match op {
             Op::Put { id, entry, within, turn } => {
                 check_id(cx, &id).map_err(failed)?;
-                let (size, limit) = (entry.value.cbor().len(), cx.settings.max_value);
-                if size > limit {
-                    let (size, limit) = (size as u64, limit as u64);
-                    return Err(failed(Error::TooLarge { what: "value".into(), size, limit }));
-                }
-                if !Bootstrap::permits("", &id, &entry.value) {
-                    return Err(failed(Error::invalid("the value is not a valid roster")));
-                }
-                if entry.leases.len() > MAX_LEASES {
-                    return Err(failed(Error::invalid(format!(
-                        "an entry can have at most {MAX_LEASES} leases"
-                    ))));
-                }
+                check_entry(cx, &id, &entry).map_err(failed)?;
                 Ok(Action::Decide(id, Goal::Put { entry, within, turn }))
+            }
+            Op::Swap { id, expected, value, request, is_retry } => {
+                check_swap(cx, &id, value.as_ref()).map_err(failed)?;
+                let fate = if is_retry { Fate::Unknown } else { Fate::Untried };
+                Ok(Action::Decide(id, Goal::Swap(Swap { expected, value, request, fate })))
             }
             Op::Get { id } => {
                 check_id(cx, &id).map_err(failed)?;
@@ -134,7 +144,12 @@ impl Requests {
             }
             Op::Watch { id, after } => {
                 check_size(cx, &id).map_err(failed)?;
-                Ok(Action::Watch(id, after))
+                Ok(Action::Watch(id, Seen { version: after, revision: u64::MAX }))
+            }
+            Op::WatchRevision { id, after } => {
+                check_size(cx, &id).map_err(failed)?;
+                let version = Version { generation: after.generation, valued: true };
+                Ok(Action::Watch(id, Seen { version, revision: after.revision }))
             }
             Op::Changes { bucket, prefix, after } => {
                 let key = Key::new(&prefix).map_err(failed)?;
@@ -156,6 +171,26 @@ impl Requests {
             // `dispatch` answers some of these, and the others are only for this node's own handle.
             Op::Status {} | Op::Backup { .. } | Op::Send { .. } | Op::Receive { .. } | Op::Answer { .. } => {
                 Err(failed(Error::invalid("a seat does not execute this operation for other nodes")))
+            }
+        }
+    }
+
+    /// Whether a request waits for swaps to be enabled.
+    pub(crate) fn wants_swaps(&self) -> bool {
+        !self.gated.is_empty()
+    }
+
+    /// Starts the requests that have waited for swaps to be enabled, or refuses them.
+    pub(crate) fn release_gated(
+        &mut self,
+        cx: &mut Context,
+        registers: &mut Registers,
+        verdict: &Result<(), Error>,
+    ) {
+        for (origin, id, goal) in std::mem::take(&mut self.gated) {
+            match verdict {
+                Ok(()) => registers.submit(cx, &id, origin, goal),
+                Err(error) => self.answer(cx, origin, Outcome::Failed { error: error.clone() }),
             }
         }
     }
@@ -215,6 +250,7 @@ impl Requests {
             Waiting::Backup => {}
             Waiting::Bucket(bucket) => watches.forget_many(&bucket, origin),
             Waiting::Key(id) => {
+                self.gated.retain(|(gated, ..)| *gated != origin);
                 registers.cancel(&id, origin);
                 watches.forget(&mut registers.table.records, &id, origin);
             }
@@ -254,6 +290,7 @@ impl Requests {
         watches: &mut Watches,
         link: LinkId,
     ) {
+        self.last_swap.remove(&link);
         let all = Origin::Observer(link, 0)..=Origin::Observer(link, u64::MAX);
         let dropped: Vec<Origin> = self.waiting.range(all).map(|(origin, _)| *origin).gather();
         for origin in dropped {
@@ -292,6 +329,7 @@ pub(crate) fn respond(cx: &mut Context, origin: Origin, outcome: Outcome) {
     match origin {
         Origin::Own(call) => cx.outbox.answer(Output::Reply { call, outcome }),
         Origin::Observer(link, number) => {
+            let outcome = if cx.lacks_swaps(link) { compat::without_stamps(outcome) } else { outcome };
             cx.outbox.send(&[link], &Message::Response { number, outcome });
         }
         Origin::Cluster => {}
@@ -306,11 +344,45 @@ fn check_end(lease: &Lease) -> Result<(), Error> {
     }
 }
 
+fn check_entry(cx: &Context, id: &KeyId, entry: &Entry) -> Result<(), Error> {
+    check_value(cx, &entry.value)?;
+    if !Bootstrap::permits("", id, &entry.value) {
+        return Err(Error::invalid("the value is not a valid roster"));
+    }
+    if entry.leases.len() > MAX_LEASES {
+        return Err(Error::invalid(format!("an entry can have at most {MAX_LEASES} leases")));
+    }
+    if entry.revision() > 0 || !entry.has_valid_stamp(id) {
+        return Err(Error::invalid("a mutable entry must start at revision 0 and have its own latch"));
+    }
+    Ok(())
+}
+
+fn check_swap(cx: &Context, id: &KeyId, value: Option<&Value>) -> Result<(), Error> {
+    if id.is_system() && !id.is_in(SESSIONS) {
+        return Err(reserved(id));
+    }
+    check_size(cx, id)?;
+    value.map_or(Ok(()), |value| check_value(cx, value))
+}
+
+fn check_value(cx: &Context, value: &Value) -> Result<(), Error> {
+    let (size, limit) = (value.cbor().len() as u64, cx.settings.max_value as u64);
+    if size > limit {
+        return Err(Error::TooLarge { what: "value".into(), size, limit });
+    }
+    Ok(())
+}
+
 fn check_id(cx: &Context, id: &KeyId) -> Result<(), Error> {
     if id.is_system() && !id.is_library() && Bootstrap::ends_epoch(id).is_none() {
-        return Err(Error::invalid(format!("bucket {} is reserved for the cluster", Quoted(id.bucket()))));
+        return Err(reserved(id));
     }
     check_size(cx, id)
+}
+
+fn reserved(id: &KeyId) -> Error {
+    Error::invalid(format!("bucket {} is reserved for the cluster", Quoted(id.bucket())))
 }
 
 fn check_size(cx: &Context, id: &KeyId) -> Result<(), Error> {

@@ -5,10 +5,11 @@
 //! at any other seat.
 
 use crate::codec::Reader;
+use crate::replica::compat::client_lacks_swaps;
 use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
 use crate::sorted::{Gather, Map, Set};
-use crate::types::{Bucket, Incarnation, KeyId, Lease};
+use crate::types::{Bucket, Entry, Incarnation, KeyId, Lease};
 use crate::wire::{Change, Cursor, Outcome, Version};
 
 /// The maximum number of keys on a page of changes.
@@ -18,10 +19,18 @@ const MAX_PAGE_KEYS: usize = 1_000;
 #[derive(Clone, Default)]
 pub(crate) struct Watches {
     /// The watchers of single keys, with the version that each has seen. A watched key is pinned.
-    keys: Map<Slot, Vec<(Origin, Version)>>,
+    keys: Map<Slot, Vec<(Origin, Seen)>>,
     buckets: Map<Bucket, Map<Origin, BucketWatcher>>,
     /// The sessions whose end registers are watched, by owner.
     monitored: Map<Incarnation, Set<Lease>>,
+}
+
+/// The state of a key that a watcher knows, in the order of states.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Seen {
+    pub(crate) version: Version,
+    /// `u64::MAX` for a watcher that does not follow revisions.
+    pub(crate) revision: u64,
 }
 
 /// A watcher of the keys in one bucket that start with `prefix`.
@@ -68,7 +77,7 @@ impl Watches {
         records: &mut Records,
         origin: Origin,
         id: &KeyId,
-        after: Version,
+        after: Seen,
     ) {
         if let Some((incarnation, lease)) = monitored(id) {
             self.monitored.entry(incarnation).or_default().insert(lease);
@@ -175,12 +184,22 @@ impl Watches {
         let Some(watchers) = self.keys.get_mut(&slot) else { return };
         let (version, entry) = records.state(slot);
         let generation = version.generation;
-        for (origin, _) in watchers.extract_if(.., |(_, seen)| version > *seen) {
+        let revision = entry.filter(|_| cx.rules.watch_revisions()).map_or(0, Entry::revision);
+        for (origin, _) in watchers.extract_if(.., |(_, seen)| Seen { version, revision } > *seen) {
             let outcome = match entry.cloned() {
                 Some(entry) => Outcome::Value { entry, generation, won: false },
                 None => Outcome::Absent { generation },
             };
             cx.emit(Event::Answer(origin, outcome));
+        }
+        if entry.is_some_and(Entry::is_mutable) {
+            let would_miss_swaps = |(origin, seen): &mut (Origin, Seen)| {
+                seen.version == version
+                    && matches!(origin, Origin::Observer(link, _) if cx.lacks_swaps(*link))
+            };
+            for (origin, _) in watchers.extract_if(.., would_miss_swaps).gather() {
+                cx.emit(Event::Answer(origin, client_lacks_swaps()));
+            }
         }
         self.release_if_unwatched(records, slot);
     }
@@ -226,6 +245,9 @@ fn page(
             continue;
         }
         let (version, entry) = registers.records().state_of(record);
+        if entry.is_none() && record.held().learned(version.generation).is_some() {
+            continue; // A tombstone. The key changes again when its lease ends.
+        }
         if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), entry) {
             return (items, upto, true);
         }

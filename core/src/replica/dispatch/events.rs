@@ -5,7 +5,7 @@ use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register};
+use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register, SessionId};
 use crate::wire::{Hello, Message, Op, Version};
 
 impl Replica {
@@ -54,19 +54,28 @@ impl Replica {
                     self.remote.call_for_itself(&mut self.cx, self.peers.electorate(), op);
                 }
             }
-            Event::SessionClosed(session) => self.end_session(session.lease()),
+            Event::SessionClosed(session) => self.end_lease(session.lease()),
+            Event::Unused(lease) => self.end_lease(lease),
             Event::SessionEnded(n) => self.sessions.record_end(n),
         }
     }
 
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
-        let (cx, records) = (&mut self.cx, self.registers.records());
+        let (cx, records) = (&mut self.cx, &self.registers.table.records);
+        let stamp = records.learned(slot, generation).and_then(Entry::stamp);
+        if let Some(stamp) = stamp {
+            if stamp.is_tombstone && cx.rules.finish_tombstones() {
+                self.registers.undecided.add_new(cx, slot, stamp.revision, 0);
+            } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
+                self.expiry.renewed(cx, records, session);
+            }
+        }
         let Some(id) = records.id(slot).filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
         else {
             return;
         };
         let register = Register { id: id.clone(), generation };
-        self.catch_up.record_known(cx, &mut self.store, &register);
+        self.catch_up.record_known(cx, &mut self.store, &register, stamp.map_or(0, |stamp| stamp.revision));
         let entry = records.learned(slot, generation).filter(|_| Bootstrap::decides_seats(id));
         let Some(entry) = entry.cloned() else { return };
         let (membership, table) = (&mut self.membership, &mut self.registers.table);
@@ -102,6 +111,7 @@ impl Replica {
     /// The state transfer is complete, and this seat votes under the latest roster from now on.
     pub(super) fn start_voting(&mut self) {
         let (cx, membership) = (&mut self.cx, &mut self.membership);
+        self.transfer.adopt_revisions(cx, &mut self.registers);
         membership.start_voting();
         self.store.vote_in(cx.rules, membership.roster());
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
@@ -119,6 +129,11 @@ impl Replica {
         self.detector.linked(cx, hello.incarnation());
         let Some(claim) = hello.claim else { return };
         bootstrap::send_rosters(cx, &self.membership, records, link, hello);
+        if cx.has_swaps {
+            cx.outbox.send(&[link], &Message::SwapsEnabled {});
+        } else {
+            self.store.upgrade.review(cx, &self.membership, &self.peers);
+        }
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);
         }
@@ -131,6 +146,7 @@ impl Replica {
         if let Some(hello) = hello {
             self.detector.unlinked(cx, hello.incarnation());
         }
+        cx.without_swaps.retain(|other| *other != link);
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
         self.remote.ask_elsewhere(cx, electorate, link);
         self.mailboxes.link_lost(cx, link);
@@ -165,8 +181,8 @@ impl Replica {
         self.cx.outbox.output(Output::Refused(error.clone()));
     }
 
-    /// Ends a session of this node. No client waits for the outcome.
-    fn end_session(&mut self, lease: Lease) {
+    /// Ends a lease that this node no longer uses. No client waits for the outcome.
+    fn end_lease(&mut self, lease: Lease) {
         if self.forwards_calls() {
             self.remote.call_for_itself(&mut self.cx, self.peers.electorate(), Op::End { lease });
         } else {

@@ -34,6 +34,7 @@ impl Replica {
             store: _,
             // Heartbeats, local sessions and their messages: time does not advance for them.
             sessions: _,
+            expiry: _,
             mailboxes: _,
             catch_up: _,
             transfer: _,
@@ -55,12 +56,14 @@ impl Replica {
             round,
             query,
             now,
+            has_swaps,
             // Constant within one model.
             me: _,
             settings: _,
             rules: _,
             started: _,
             unix: _,
+            without_swaps: _,
             // No seat is catching up in a model.
             copying: _,
             // Empty between inputs.
@@ -77,7 +80,7 @@ impl Replica {
         peers.links().hash(hasher);
         detector.digest(hasher);
         round_zero.digest(hasher);
-        (round, query, stopped.is_some(), detector.has_quorum()).hash(hasher);
+        (round, query, has_swaps, stopped.is_some(), detector.has_quorum()).hash(hasher);
     }
 
     /// Returns this node's counters, except those for storage batches.

@@ -1,6 +1,7 @@
 //! What runs after each input: components that wait for a condition check it, and changes are published.
 
 use crate::replica::Replica;
+use crate::wire::Message;
 
 impl Replica {
     /// Tells peers whether this seat can vote. If links or the roster have changed, publishes the status and returns
@@ -27,6 +28,7 @@ impl Replica {
         self.detector.set_quorum(has_quorum);
         if is_new {
             self.detector.restart_grace(&self.cx);
+            self.expiry.restart(&self.cx);
             self.registers.wake_all();
             self.process_events();
         }
@@ -35,6 +37,7 @@ impl Replica {
     /// Advances the procedures whose next step depends on the state of other components.
     pub(in crate::replica) fn advance(&mut self) {
         self.advance_transfer();
+        self.advance_upgrade();
         let (cx, electorate, catch_up) = (&mut self.cx, self.peers.electorate(), &self.catch_up);
         self.pause.advance(cx, &mut self.registers, &mut self.store, self.membership.epoch(), catch_up);
         self.backups.handler(cx, electorate).advance(self.registers.records(), catch_up);
@@ -42,6 +45,29 @@ impl Replica {
         if self.round_zero.check(cx, electorate, catch_up) {
             self.registers.attempts.allow_round_zero();
         }
+    }
+
+    /// Enables swaps for the first request that needs them, so that a cluster that never uses them can be downgraded.
+    fn advance_upgrade(&mut self) {
+        if !self.requests.wants_swaps() {
+            return;
+        }
+        match self.store.upgrade.verdict(&self.cx, &self.membership, &self.peers) {
+            Some(Ok(())) => self.enable_swaps(),
+            Some(refusal) => self.requests.release_gated(&mut self.cx, &mut self.registers, &refusal),
+            None => {}
+        }
+    }
+
+    /// From now on this store neither opens with an older release nor links to a seat that runs one.
+    pub(super) fn enable_swaps(&mut self) {
+        tracing::info!("mutable keys and TTL sessions are enabled: this store cannot be downgraded");
+        let cx = &mut self.cx;
+        cx.has_swaps = true;
+        self.store.enable_swaps(cx.rules);
+        self.peers.review(cx, &self.membership);
+        cx.outbox.send(&self.peers.seat_links(), &Message::SwapsEnabled {});
+        self.requests.release_gated(cx, &mut self.registers, &Ok(()));
     }
 
     fn advance_transfer(&mut self) {

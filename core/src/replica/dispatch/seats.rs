@@ -1,21 +1,27 @@
 //! The messages that only a seat may send, from a peer or from this seat itself.
 
 use crate::paxos::QueryId;
-use crate::replica::Replica;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
 use crate::replica::liveness::failure_detector;
 use crate::replica::maintenance::{Ack, Deferred, Step};
 use crate::replica::reconfig::{Head, Part};
 use crate::replica::registers::{Query, Reply};
 use crate::replica::runtime::{Sender, Slot, Timer};
+use crate::replica::{Replica, compat};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, is_page};
-use crate::wire::Message;
+use crate::wire::{EndedLeases, Message};
 
 impl Replica {
     pub(super) fn handle_seat(&mut self, from: Sender, message: Message) {
         if self.cx.me.seat.is_none() {
             return; // An observer has no acceptor, and learns nothing.
+        }
+        if !self.cx.has_swaps && compat::implies_swaps(&message) {
+            if from.link.is_some_and(|link| self.cx.lacks_swaps(link)) {
+                return; // It contradicts the sender's Hello.
+            }
+            self.enable_swaps();
         }
         if message.is_query()
             && from.link.is_some_and(|link| !self.peers.is_in_same_epoch(&self.cx, &self.membership, link))
@@ -35,8 +41,13 @@ impl Replica {
                 return; // Pages of ended leases are local to each store.
             }
             let slot = self.registers.table.records.open(id);
-            let needs_no_vote =
-                matches!(message, Message::Chosen { .. } | Message::Stale { .. } | Message::Decided { .. });
+            let needs_no_vote = matches!(
+                message,
+                Message::Chosen { .. }
+                    | Message::Stale { .. }
+                    | Message::Decided { .. }
+                    | Message::DecidedRevision { .. }
+            );
             if needs_no_vote || self.peers.electorate().votes_on(id) {
                 self.handle_register(from, slot, message);
             } else if let (Message::Forward { .. }, Some(link)) = (&message, from.link) {
@@ -74,12 +85,16 @@ impl Replica {
     /// Whether a query's ballot is its sender's, and the query belongs to the current epoch.
     fn is_current(&self, from: Sender, message: &Message) -> bool {
         let (register, epoch) = match message {
-            Message::Prepare { ballot, .. } | Message::Accept { ballot, .. } if ballot.seat != from.seat => {
+            Message::Prepare { ballot, .. }
+            | Message::PrepareRevision { ballot, .. }
+            | Message::Accept { ballot, .. }
+                if ballot.seat != from.seat =>
+            {
                 return false;
             }
-            Message::Prepare { register, ballot, .. } | Message::Accept { register, ballot, .. } => {
-                (register, ballot.epoch)
-            }
+            Message::Prepare { register, ballot, .. }
+            | Message::PrepareRevision { register, ballot, .. }
+            | Message::Accept { register, ballot, .. } => (register, ballot.epoch),
             Message::Read { register, epoch, .. } => (register, *epoch),
             _ => return true,
         };
@@ -96,6 +111,7 @@ impl Replica {
         }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         if let Message::Prepare { register, .. }
+        | Message::PrepareRevision { register, .. }
         | Message::Accept { register, .. }
         | Message::Read { register, .. }
         | Message::Forward { register, .. } = &message
@@ -112,6 +128,11 @@ impl Replica {
                     ballot,
                     &asked,
                 );
+            }
+            Message::PrepareRevision { query, register, ballot, base } => {
+                registers.learner(cx).learn(slot, register.generation, base.clone());
+                let query = Query { from, id: query, register, slot };
+                registers.acceptor(cx).handle_prepare_revision(query, ballot, &base);
             }
             Message::Accept { query, register, ballot, entry } => {
                 // Since a roster was first proposed, too many of its stores may have been lost.
@@ -130,16 +151,27 @@ impl Replica {
             Message::Forward { register, entry } => {
                 registers.acceptor(cx).handle_forward(from, slot, register, entry)
             }
+            message => self.handle_decision(from, slot, message),
+        }
+    }
+
+    fn handle_decision(&mut self, from: Sender, slot: Slot, message: Message) {
+        let (cx, registers) = (&mut self.cx, &mut self.registers);
+        match message {
             Message::Decided { register, ballot, in_force } => {
-                registers.learner(cx).handle_decided(from, slot, register, ballot, in_force);
+                registers.learner(cx).handle_decided(from, slot, register, 0, ballot, in_force);
+            }
+            Message::DecidedRevision { register, revision, ballot, in_force } => {
+                registers.learner(cx).handle_decided(from, slot, register, revision, ballot, in_force);
             }
             Message::Stale { register, generation } => {
                 registers.learner(cx).handle_stale(slot, register.generation, generation);
-                self.catch_up.record_known(cx, &mut self.store, &register);
+                self.catch_up.record_known(cx, &mut self.store, &register, u64::MAX);
             }
             Message::Chosen { register, entry } => {
+                let revision = entry.revision();
                 registers.learner(cx).learn(slot, register.generation, entry);
-                self.catch_up.record_known(cx, &mut self.store, &register);
+                self.catch_up.record_known(cx, &mut self.store, &register, revision);
             }
             _ => {}
         }
@@ -231,15 +263,19 @@ impl Replica {
                 self.peers.record_catch_up_percent(link, after, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {
-                if cx.rules.catch_up_with_ends() {
-                    registers.learner(cx).merge_ended(&ended);
-                }
-                self.sessions.check_ends(cx, registers.records());
-                let page = DecisionPage { after, upto, more, items };
-                self.catch_up.handle_page(cx, &mut self.store, registers.records(), link, page);
+                self.handle_page(
+                    link,
+                    DecisionPage { after, upto, more, items, revisions: Vec::new() },
+                    &ended,
+                );
+            }
+            Message::RevisedPage { after, upto, more, items, ended, revisions } => {
+                self.handle_page(link, DecisionPage { after, upto, more, items, revisions }, &ended);
             }
             Message::Fetch { registers: wanted } if electorate.is_bootstrapped() => {
+                let first = wanted.first().map(|register| register.id.clone());
                 catch_up::handle_fetch(cx, registers.records(), link, wanted);
+                first.inspect(|id| registers.attempts.resend_revision(cx, registers.records(), id, link));
             }
             // That seat drops what is forwarded to it, so this one proposes it itself.
             Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
@@ -249,6 +285,15 @@ impl Replica {
             Message::Fenced { query, learned } => self.handle_fenced(from, query, learned),
             _ => {}
         }
+    }
+
+    fn handle_page(&mut self, link: LinkId, page: DecisionPage, ended: &[EndedLeases]) {
+        let (cx, registers) = (&mut self.cx, &mut self.registers);
+        if cx.rules.catch_up_with_ends() {
+            registers.learner(cx).merge_ended(ended);
+        }
+        self.sessions.check_ends(cx, registers.records());
+        self.catch_up.handle_page(cx, &mut self.store, registers.records(), link, page);
     }
 
     fn handle_fenced(&mut self, from: Sender, query: QueryId, learned: u64) {

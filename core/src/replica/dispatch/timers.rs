@@ -22,6 +22,7 @@ impl Replica {
         } else if cx.now >= previous.saturating_add(pause_threshold(&cx.settings)) {
             // Peers only seemed silent, because this process was not listening.
             self.detector.restart_grace(cx);
+            self.expiry.restart(cx);
             self.peers.restart_silence(cx);
             self.spare.restart();
         }
@@ -46,7 +47,10 @@ impl Replica {
                 self.remote.time_out(&mut self.cx, self.peers.electorate(), call);
             }
             Timer::ObserverRequest(link, number) => self.time_out(Origin::Observer(link, number)),
-            Timer::CheckLeases => self.detector.check_all(cx, electorate, &mut self.registers, &self.watches),
+            Timer::CheckLeases => {
+                self.detector.check_all(cx, electorate, &mut self.registers, &self.watches);
+                self.expiry.check(cx, electorate, &mut self.registers, &self.watches);
+            }
             Timer::TryAnotherSeat(call) => {
                 self.remote.ask_another(cx, electorate, call);
                 self.mailboxes.try_again(cx, &self.peers, call);

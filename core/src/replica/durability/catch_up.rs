@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::store::Store;
 use crate::replica::registers::{Records, Table};
 use crate::replica::runtime::{Context, Page};
-use crate::sorted::{Gather, Map, Set};
+use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Register, StoreId};
 use crate::wire::{Claim, Decision, Message};
@@ -39,6 +39,8 @@ pub(crate) struct DecisionPage {
     pub(crate) upto: u64,
     pub(crate) more: bool,
     pub(crate) items: Vec<Decision>,
+    /// The revision of each item. Those that are missing are 0.
+    pub(crate) revisions: Vec<u64>,
 }
 
 #[derive(Clone)]
@@ -50,27 +52,35 @@ struct Pull {
     upto: u64,
     /// Whether another page follows.
     more: bool,
-    /// The page's unknown registers that are not requested yet, with the sizes of their values in bytes.
-    wanted: Map<Register, u32>,
+    /// The page's unknown registers that are not requested yet.
+    wanted: Map<Register, Wanted>,
     /// The registers that are requested and have not arrived. Empty only if `wanted` is empty too.
-    in_flight: Set<Register>,
+    in_flight: Map<Register, Wanted>,
+}
+
+#[derive(Clone, Copy)]
+struct Wanted {
+    /// The size of the value.
+    bytes: u32,
+    /// The lowest revision that will do. A late reply to an earlier fetch can have a lower one.
+    revision: u64,
 }
 
 impl Pull {
     /// Requests at most one page of `wanted`, so that the replies do not delay other messages for long.
     fn fetch(&mut self, cx: &mut Context, link: LinkId) {
         let mut page = Page::new(&cx.settings);
-        while let Some((register, size)) =
-            self.wanted.first_key_value().map(|(register, size)| (register.clone(), *size))
+        while let Some((register, wanted)) =
+            self.wanted.first_key_value().map(|(register, wanted)| (register.clone(), *wanted))
         {
-            if !page.add_bytes(register.id.bytes().len().saturating_add(size as usize)) {
+            if !page.add_bytes(register.id.bytes().len().saturating_add(wanted.bytes as usize)) {
                 break;
             }
             self.wanted.remove(&register);
-            self.in_flight.insert(register);
+            self.in_flight.insert(register, wanted);
         }
         if !self.in_flight.is_empty() {
-            let registers = self.in_flight.iter().cloned().gather();
+            let registers = self.in_flight.keys().cloned().gather();
             cx.outbox.send(&[link], &Message::Fetch { registers });
         }
     }
@@ -94,7 +104,7 @@ impl CatchUp {
             waits || !cx.outbox.has_arrived(link, pull.since)
         };
         if !self.has_caught_up(claim.store, learned) && !self.pulls.get(&link).is_some_and(busy) {
-            let (since, wanted, in_flight) = (cx.now, Map::new(), Set::new());
+            let (since, wanted, in_flight) = (cx.now, Map::new(), Map::new());
             let pull = Pull { since, store: claim.store, upto: seen, more: false, wanted, in_flight };
             self.pulls.insert(link, pull);
             cx.outbox.send(&[link], &Message::Pull { after: seen });
@@ -137,7 +147,7 @@ impl CatchUp {
         store: &mut Store,
         records: &Records,
         link: LinkId,
-        DecisionPage { after, upto, more, items }: DecisionPage,
+        DecisionPage { after, upto, more, items, revisions }: DecisionPage,
     ) {
         let Some(pull) = self.pulls.get_mut(&link) else { return };
         // A late or repeated page is the reply to an earlier pull.
@@ -147,17 +157,30 @@ impl CatchUp {
         pull.since = cx.now;
         pull.upto = upto.max(after);
         pull.more = more;
-        let unknown = items.into_iter().filter(|item| !records.knows(&item.register));
-        pull.wanted = unknown.map(|item| (item.register, item.bytes)).collect();
+        let revisions =
+            revisions.into_iter().filter(|_| cx.rules.catch_up_with_revisions()).chain(std::iter::repeat(0));
+        let unknown = items
+            .into_iter()
+            .zip(revisions)
+            .filter(|(item, revision)| !records.knows(&item.register, *revision));
+        pull.wanted =
+            unknown.map(|(item, revision)| (item.register, Wanted { bytes: item.bytes, revision })).collect();
         pull.fetch(cx, link);
         self.finish_page(cx, store, link);
     }
 
-    /// Advances the pulls that wait for a register, which has now been learned or whose generation has ended.
-    pub(crate) fn record_known(&mut self, cx: &mut Context, store: &mut Store, register: &Register) {
+    /// Advances the pulls that wait for a register, now learned up to `revision`: `u64::MAX` if it is over.
+    pub(crate) fn record_known(
+        &mut self,
+        cx: &mut Context,
+        store: &mut Store,
+        register: &Register,
+        revision: u64,
+    ) {
         let mut done = Vec::new();
         for (link, pull) in &mut self.pulls {
-            if pull.in_flight.remove(register) {
+            if pull.in_flight.get(register).is_some_and(|wanted| wanted.revision <= revision) {
+                pull.in_flight.remove(register);
                 pull.since = cx.now;
                 if pull.in_flight.is_empty() {
                     pull.fetch(cx, *link);
@@ -187,8 +210,9 @@ impl CatchUp {
 /// Sends a peer a page of the changes after number `after`. Returns that peer's progress in percent.
 pub(crate) fn handle_pull(cx: &mut Context, table: &mut Table, link: LinkId, after: u64) -> u32 {
     let last = table.journal.flush_changes();
-    let page = table.journal.learned_page(&table.records, after, Page::new(&cx.settings));
-    let more = matches!(page, Message::LearnedPage { more: true, .. });
+    let page = table.journal.learned_page(cx, &table.records, after);
+    let more =
+        matches!(page, Message::LearnedPage { more: true, .. } | Message::RevisedPage { more: true, .. });
     cx.outbox.send(&[link], &page);
     let percent = after.saturating_mul(100) / last.max(1);
     if more { u32::try_from(percent).unwrap_or(99).min(99) } else { 100 }
@@ -239,7 +263,7 @@ mod tests {
             &mut store,
             registers.records(),
             link,
-            DecisionPage { after: 0, upto: 7, more: false, items },
+            DecisionPage { after: 0, upto: 7, more: false, items, revisions: vec![] },
         );
         let fetch = Message::Fetch { registers: vec![register.clone()] };
         assert_eq!(cx.take_sent(), [(link, fetch)]);
@@ -248,7 +272,7 @@ mod tests {
         let entry = Entry { value: Value::new(&1).unwrap(), leases: vec![], request: RequestId([1; 16]) };
         let slot = registers.table.records.open(&id);
         registers.learner(&mut cx).learn(slot, Generation(0), entry);
-        catch_up.record_known(&mut cx, &mut store, &register);
+        catch_up.record_known(&mut cx, &mut store, &register, 0);
         assert_eq!(store.seen(claim.store), 7);
         assert!(catch_up.pulls.is_empty());
     }
@@ -328,7 +352,7 @@ mod tests {
             let (seat, other) = (&self.seat, &self.other.2);
             self.last.retain(|n, (generation, _)| {
                 let register = Register { id: key(*n), generation: *generation };
-                seat.records().knows(&register) || other.records().knows(&register)
+                seat.records().knows(&register, 0) || other.records().knows(&register, 0)
             });
         }
 
@@ -365,7 +389,7 @@ mod tests {
                 store,
                 registers.records(),
                 LINK,
-                DecisionPage { after, upto, more, items },
+                DecisionPage { after, upto, more, items, revisions: vec![] },
             );
             self.fetch();
         }
@@ -387,7 +411,7 @@ mod tests {
                         }
                         other => panic!("not expected: {other:?}"),
                     }
-                    catch_up.record_known(cx, store, &register);
+                    catch_up.record_known(cx, store, &register, 0);
                 }
             }
         }
@@ -408,9 +432,9 @@ mod tests {
 
         let many = (0..1000_u32).map(|n| {
             let id = KeyId::new(Bucket::default(), Key::new(&n).unwrap());
-            (Register { id, generation: Generation(0) }, 100_000)
+            (Register { id, generation: Generation(0) }, Wanted { bytes: 100_000, revision: 0 })
         });
-        let (store, wanted, in_flight) = (STORE, many.collect(), Set::new());
+        let (store, wanted, in_flight) = (STORE, many.collect(), Map::new());
         let mut pull = Pull { since: cx.now, store, upto: 1, more: false, wanted, in_flight };
         pull.fetch(&mut cx, LINK);
         assert_eq!((pull.in_flight.len(), pull.wanted.len()), (2, 998));
@@ -432,7 +456,7 @@ mod tests {
                 }
                 for (number, decided) in &world.fences {
                     if world.other.0.has_caught_up(STORE, *number) {
-                        let unknown = decided.iter().find(|register| !world.other.2.records().knows(register));
+                        let unknown = decided.iter().find(|register| !world.other.2.records().knows(register, 0));
                         prop_assert_eq!(unknown, None, "decided by change {}", number);
                     }
                 }

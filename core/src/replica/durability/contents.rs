@@ -13,11 +13,11 @@ use crate::random::Random;
 use crate::replica::peers::Membership;
 use crate::replica::registers::{Row, rosters};
 use crate::rules::Rules;
-use crate::sorted::{Gather, Map};
+use crate::sorted::{Gather, Map, Set};
 use crate::storage::{Loaded, Record};
 use crate::types::{
     Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, Lease, NextRoster, NodeId,
-    RequestId, Roster, SavedKey, Seat, Seated, StoreId, Value, is_page, page_of,
+    RequestId, Roster, SavedKey, Seat, Seated, Stamp, StoreId, Value, is_page, page_of,
 };
 
 /// The contents of one store, or the merged contents of several stores of one cluster.
@@ -134,25 +134,27 @@ impl Contents {
     /// Returns the number of keys whose entry was accepted but is not known to be chosen. Such an entry may never have
     /// been chosen.
     pub fn undecided(&self) -> usize {
-        let is_undecided = |acceptor: &&Acceptor| matches!(acceptor.state, AcceptorState::Accepted { .. });
-        self.rows.values().filter(is_undecided).count()
+        self.rows.values().filter(|acceptor| acceptor.is_unlearned()).count()
     }
 
     /// Returns the keys in listing order, each with its last accepted or learned entry unless that has ended.
     pub fn keys(&self) -> impl Iterator<Item = SavedKey> {
-        self.rows.iter().filter_map(|(id, acceptor)| {
+        let erased: Set<Lease> = self.rows.values().filter_map(|row| latest(row)?.erased_lease()).collect();
+        self.rows.iter().filter_map(move |(id, acceptor)| {
             if *id == SavedKey::floor_id() {
                 // The store may have learned a floor without having voted under it yet.
                 return SavedKey::floor(self.floor.max(self.roster.floor));
             }
             let generation = acceptor.generation;
             // A store that has voted under a floor has learned every entry that was chosen below it.
-            let is_learned = matches!(acceptor.state, AcceptorState::Learned { .. });
+            let is_learned = acceptor.state.learned().is_some();
             if !is_learned && generation < self.floor && id.is_forgettable() {
                 return None;
             }
-            match acceptor.state.entry() {
-                Some(entry) if entry.leases.iter().any(|lease| self.has_ended(lease)) => {
+            match latest(acceptor) {
+                Some(entry)
+                    if entry.leases.iter().any(|lease| self.has_ended(lease) || erased.contains(lease)) =>
+                {
                     SavedKey::new(id, generation.next(), None)
                 }
                 entry => SavedKey::new(id, generation, entry),
@@ -174,14 +176,15 @@ fn merge_pages(one: &Acceptor, other: &Acceptor) -> Acceptor {
     Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() }
 }
 
+/// The last revision that a store has accepted or learned.
+fn latest(acceptor: &Acceptor) -> Option<&Entry> {
+    acceptor.state.vote().map(|(_, entry)| entry).or(acceptor.state.learned())
+}
+
 /// Orders the states that different stores have for one key: greater is later.
 fn recency(acceptor: &Acceptor) -> impl Ord + use<> {
-    let state = match &acceptor.state {
-        AcceptorState::Empty {} => (0, None),
-        AcceptorState::Accepted { ballot, .. } => (1, Some(*ballot)),
-        AcceptorState::Learned { .. } => (2, None),
-    };
-    (acceptor.generation, state)
+    let state = &acceptor.state;
+    (acceptor.generation, state.learned().map(Entry::revision), state.vote().map(|(ballot, _)| ballot))
 }
 
 /// The bucket of locks.
@@ -244,10 +247,11 @@ pub fn new_store_at(
         row(SavedKey { id, generation, entry: Some(entry) }, change)
     };
     let first = learned(Bootstrap::register(), Generation(0), Value::from_wire(&bootstrap), 1);
-    let (mut change, mut keys) = (1, keys.into_iter());
+    let (mut change, mut keys) = (1, keys.into_iter().fuse());
     // The token of a shared lock is the generation of its key, plus one, plus the generation of its gate.
     let (mut newest, mut newest_gate) = (0_u64, 0_u64);
     let mut seats = Some(bootstrap.seats);
+    let mut meta = Some(Meta::of_new(cluster, store, node));
     let rows = std::iter::from_fn(move || {
         change += 1;
         for mut key in keys.by_ref() {
@@ -259,6 +263,10 @@ pub fn new_store_at(
                 continue;
             }
             newest = newest.max(key.generation.0);
+            if let Some(mutable) = key.entry.take_if(|entry| entry.stamp().is_some()) {
+                meta.as_mut()?.enable_swaps();
+                key.entry = Some(with_new_revision(mutable, unix));
+            }
             // Vacant keys are at the floor.
             if key.entry.is_some() || !key.id.is_forgettable() && !Bootstrap::decides_seats(&key.id) {
                 if key.entry.is_none() {
@@ -267,7 +275,7 @@ pub fn new_store_at(
                 return Some(row(key, change));
             }
         }
-        let seats = seats.take()?;
+        let Some(seats) = seats.take() else { return Some(meta.take()?.to_record()) };
         let highest = newest.saturating_add(newest_gate).saturating_add(1);
         if clock_above(unix, highest).is_none() {
             warn!("{WRONG_CLOCK}");
@@ -276,8 +284,13 @@ pub fn new_store_at(
         let next = NextRoster { cluster_size: 1, seats, removed: Vec::new(), floor };
         Some(learned(NextRoster::register(Epoch(0)), Generation(0), next.to_value(), change))
     });
-    let metadata = [epoch_record(Epoch(1)), Meta::of_new(cluster, store, node).to_record()];
-    [first].into_iter().chain(rows).chain(metadata)
+    [first, epoch_record(Epoch(1))].into_iter().chain(rows)
+}
+
+/// Moves a restored entry's revision ahead like a token, so that no version from after the backup matches a new value.
+fn with_new_revision(entry: Entry, unix: Duration) -> Entry {
+    let stamp = entry.stamp().map(|stamp| Stamp { revision: first_token(unix, stamp.revision).0, ..stamp });
+    entry.with_stamp(stamp)
 }
 
 /// The row of a key that was saved.

@@ -6,11 +6,13 @@
 //! | `contents` | Reading and creating stores while no node has them open |
 //! | `catch_up` | Learning the decisions that other seats know |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
+//! | `upgrade` | Which other stores support swaps |
 
 pub(crate) mod catch_up;
 mod contents;
 mod round_zero;
 mod store;
+mod upgrade;
 
 pub(crate) use catch_up::CatchUp;
 #[allow(deprecated)]

@@ -5,6 +5,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use super::upgrade::Upgrade;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::replica::registers::{Journal, Registers, Row, Writes, last_change_key, rosters};
@@ -21,6 +22,9 @@ const FORMAT: u32 = 4;
 /// The format version once the cluster uses compaction. Releases that support only versions up to 4 must refuse such a
 /// store, because they would treat compacted keys as never used.
 const FORMAT_WITH_FLOOR: u32 = 5;
+
+/// The format version once swaps are enabled. Older releases would overlook promises and votes for revisions.
+const FORMAT_WITH_SWAPS: u32 = 6;
 
 /// The first byte of an encoded key ID: the CBOR header of an array of two items.
 const KEY_ID: u8 = 0x82;
@@ -68,6 +72,7 @@ pub(crate) struct Store {
     dirty_seen: Vec<StoreId>,
     /// When the oldest unwritten change to `seen` was made. It joins the next write, or causes one after `lazy_write`.
     lazy_since: Option<Duration>,
+    pub(crate) upgrade: Upgrade,
 }
 
 impl Store {
@@ -93,6 +98,7 @@ impl Store {
             seen,
             dirty_seen,
             lazy_since: None,
+            upgrade: Upgrade::default(),
         }
     }
 
@@ -149,6 +155,9 @@ impl Store {
                 _ if record.key == fences_key() => {
                     registers.fences.load(decode(&record.value).map_err(damaged)?);
                 }
+                _ if record.key == upgraded_key() => {
+                    store.upgrade.load(decode(&record.value).map_err(damaged)?)
+                }
                 _ if record.key == last_change_key() => {
                     registers.table.journal.load_last_change(decode(&record.value).map_err(damaged)?);
                 }
@@ -181,7 +190,7 @@ impl Store {
     pub(crate) fn vote_in(&mut self, rules: Rules, roster: &Roster) {
         self.voted_in = roster.epoch;
         if roster.floor > Generation(0) && rules.format_follows_floor() {
-            self.meta.format = FORMAT_WITH_FLOOR;
+            self.meta.format = self.meta.format.max(FORMAT_WITH_FLOOR);
         }
         self.meta_is_dirty = true;
     }
@@ -189,8 +198,19 @@ impl Store {
     /// For the rest of that epoch, this store accepts only the next roster, which may have a floor.
     pub(crate) fn freeze(&mut self, epoch: Epoch) {
         self.frozen_in = Some(epoch);
-        self.meta.format = FORMAT_WITH_FLOOR;
+        self.meta.format = self.meta.format.max(FORMAT_WITH_FLOOR);
         self.meta_is_dirty = true;
+    }
+
+    pub(crate) fn has_swaps(&self) -> bool {
+        self.meta.format >= FORMAT_WITH_SWAPS
+    }
+
+    pub(crate) fn enable_swaps(&mut self, rules: Rules) {
+        if rules.format_follows_swaps() {
+            self.meta.enable_swaps();
+            self.meta_is_dirty = true;
+        }
     }
 
     pub(crate) fn was_frozen(&self, epoch: Epoch) -> bool {
@@ -248,6 +268,8 @@ impl Store {
                 let frozen_in = self.frozen_in.as_ref();
                 puts.extend(frozen_in.map(|epoch| Record { key: frozen_key(), value: encode(epoch) }));
             }
+            let upgraded = self.upgrade.take_dirty();
+            puts.extend(upgraded.map(|stores| Record { key: upgraded_key(), value: encode(stores) }));
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
             let Writes { puts: rows, removes: ended } = registers.take_writes(cx.rules);
@@ -283,6 +305,10 @@ impl Meta {
         Self { format: FORMAT_WITH_FLOOR, cluster, cluster_size: 1, seat, store, node, boot: 0 }
     }
 
+    pub(super) fn enable_swaps(&mut self) {
+        self.format = FORMAT_WITH_SWAPS;
+    }
+
     pub(crate) fn to_record(&self) -> Record {
         Record { key: meta_key(), value: encode(self) }
     }
@@ -291,10 +317,10 @@ impl Meta {
     fn decode_supported(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
         let mut r = Reader::new(bytes);
         let format = r.array().and_then(|_| r.uint()).map_err(damaged)?;
-        if !(1..=u64::from(FORMAT_WITH_FLOOR)).contains(&format) && rules.refuse_newer_stores() {
+        if !(1..=u64::from(FORMAT_WITH_SWAPS)).contains(&format) && rules.refuse_newer_stores() {
             let why = format!(
                 "the store has format {format}, from a newer release, but this release supports formats 1 to \
-                 {FORMAT_WITH_FLOOR}: use the release that wrote it"
+                 {FORMAT_WITH_SWAPS}: use the release that wrote it"
             );
             return Err(Error::Storage { why });
         }
@@ -353,6 +379,10 @@ fn frozen_key() -> Vec<u8> {
     encode(&String::from("bound"))
 }
 
+fn upgraded_key() -> Vec<u8> {
+    encode(&String::from("upgraded"))
+}
+
 fn fences_key() -> Vec<u8> {
     encode(&String::from("fences"))
 }
@@ -400,7 +430,7 @@ mod tests {
     #[test]
     fn refuses_a_store_of_a_newer_release() {
         let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
-        meta.format = FORMAT_WITH_FLOOR + 1;
+        meta.format = FORMAT_WITH_SWAPS + 1;
         let load = |rules| {
             let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
             Store::load(

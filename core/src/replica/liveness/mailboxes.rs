@@ -109,6 +109,9 @@ impl Mailboxes {
         let (size, limit) = (mail.value.cbor().len(), cx.settings.max_value);
         if records.has_ended(&mail.to.lease()) {
             return respond(cx, origin, failed(Error::LeaseEnded));
+        } else if mail.to.has_ttl() {
+            let why = "a TTL session belongs to no node, so it cannot receive messages".into();
+            return respond(cx, origin, failed(Error::Refused { why }));
         } else if size > limit {
             let (size, limit) = (size as u64, limit as u64);
             return respond(cx, origin, failed(Error::TooLarge { what: "message".into(), size, limit }));

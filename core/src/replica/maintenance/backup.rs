@@ -145,7 +145,7 @@ impl BackupHandler<'_> {
                 let known = pause.acks.iter().filter(|(_, progress)| catch_up.knows(cx, **progress));
                 let holders: Seats = known.map(|(seat, _)| *seat).collect();
                 if holders.count() >= quorum || skips_waiting {
-                    let keys = records.saved_keys().collect();
+                    let keys = records.saved_keys(cx.rules).collect();
                     let copy = Backup { number: cx.random.number(), keys, last_read: cx.now };
                     let requests = self.backups.requests.len();
                     self.backups.unconfirmed = Some(Unconfirmed { copy, holders, requests });

@@ -7,7 +7,7 @@ use tracing::{debug, info, warn};
 use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
-use crate::replica::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, versions_differ};
+use crate::replica::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_SWAPS, versions_differ};
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Generation, StoreId};
@@ -123,6 +123,12 @@ impl Peers {
             let reason =
                 format!("the node for {seat} runs a release that does not support compaction: update it");
             return Err(reason.into());
+        }
+        if cx.has_swaps && hello.newest < HAS_SWAPS && cx.rules.swaps_need_version() {
+            return Err(format!(
+                "the node for {seat} runs a release that does not support mutable keys: update it"
+            )
+            .into());
         }
         if cx.me.seat.is_some() && !membership.is_member(&cx.me) {
             // A node that waits for its seat learns the rosters in order, so its own may still be out of date.
@@ -243,6 +249,9 @@ impl Peers {
         if let Some(link) = self.links.get_mut(&link) {
             link.hello = Some(hello.clone());
             link.heard = cx.now;
+        }
+        if hello.newest < HAS_SWAPS {
+            cx.without_swaps.push(link);
         }
         self.review(cx, membership);
         // `review` may have closed the link: what an observer has just adopted can invalidate the peer's claim.

@@ -18,7 +18,7 @@ use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Identity};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{Epoch, Roster, Seats};
+use crate::types::{Epoch, Register, Roster, Seats};
 use crate::wire::{Claim, Message, Undecided};
 
 use super::snapshots::{Part, Snapshots};
@@ -36,6 +36,8 @@ pub(crate) struct StateTransfer {
     voters: Seats,
     /// When `request_states` last sent a request on each link.
     requested: Map<LinkId, Duration>,
+    /// Votes for revisions above 0. Each can be adopted only after the revision before it is learned.
+    revisions: Map<Register, Vec<Undecided>>,
 }
 
 /// What one store has sent of its state.
@@ -81,6 +83,7 @@ impl StateTransfer {
             is_sealed: false,
             voters: Seats::default(),
             requested: Map::new(),
+            revisions: Map::new(),
         }
     }
 
@@ -133,6 +136,21 @@ impl StateTransfer {
             transfer.complete = Some(head);
         }
         true
+    }
+
+    fn defer(&mut self, vote: Undecided) {
+        let rank = |vote: &Undecided| (vote.entry.revision(), vote.ballot);
+        let known = self.revisions.entry(vote.register.clone()).or_default();
+        if known.iter().all(|known| rank(known) != rank(&vote)) {
+            known.push(vote);
+        }
+    }
+
+    /// Adopts the votes for revisions. This store has caught up with every source that counts.
+    pub(crate) fn adopt_revisions(&mut self, cx: &mut Context, registers: &mut Registers) {
+        for vote in std::mem::take(&mut self.revisions).into_values().flatten() {
+            registers.acceptor(cx).adopt(vote);
+        }
     }
 
     /// The request for the part that is missing on a link, if the peer sends its state part by part.
@@ -245,7 +263,12 @@ impl TransferHandler<'_> {
         let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return };
         let (cx, registers) = (&mut *self.cx, &mut *self.registers);
         if self.transfer.record(cx, self.membership, link, claim, head) {
-            undecided.into_iter().for_each(|vote| registers.acceptor(cx).adopt(vote));
+            for vote in undecided {
+                match vote.entry.revision() {
+                    0 => registers.acceptor(cx).adopt(vote),
+                    _ => self.transfer.defer(vote),
+                }
+            }
             let next = self.transfer.next_part(cx, self.peers, link);
             if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
                 cx.outbox.send(&[link], &request);

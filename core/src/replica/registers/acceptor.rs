@@ -3,11 +3,12 @@
 use super::attempt::Goal;
 use super::attempts::Attempts;
 use super::fences::Fences;
+use super::swap::Swap;
 use super::table::Table;
 use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Value};
 use crate::wire::{Message, Undecided};
 
 /// What Prepare, Accept and Read have in common.
@@ -55,12 +56,32 @@ impl AcceptorHandler<'_> {
         }
     }
 
+    /// Phase 1b for the revision after `base`, which the learner has just been given.
+    pub(crate) fn handle_prepare_revision(&mut self, query: Query, ballot: Ballot, base: &Entry) {
+        let (rules, version) = (self.cx.rules, base.version_in(query.register.generation));
+        match self.table.vote(rules, query.slot, |acceptor| acceptor.prepare_revision(rules, version, ballot))
+        {
+            Some(Answer::Promise(state)) => {
+                if base.is_tombstone() {
+                    self.table.mark_urgent(&query.register.id);
+                }
+                query.from.reply(self.cx, Message::Promise { query: query.id, state, ended: Vec::new() });
+            }
+            Some(answer) => query.decline(self.cx, answer),
+            None => {}
+        }
+    }
+
     /// Phase 2b.
     pub(crate) fn handle_accept(&mut self, query: Query, ballot: Ballot, entry: Entry) {
         let (rules, slot, generation) = (self.cx.rules, query.slot, query.register.generation);
         let Some(record) = self.table.records.opened(slot) else { return };
         if !self.table.permits(record.id(), &entry) || self.fences.refuses(ballot) && rules.keep_fences() {
             return;
+        }
+        let revision = entry.revision();
+        if revision > 0 && !record.held().knows(generation, revision - 1) && rules.learn_before_next_vote() {
+            return query.from.reply(self.cx, Message::Fetch { registers: vec![query.register] });
         }
         let from_home = !Bootstrap::decides(record.id()) && record.home() == ballot.seat;
         let (leases, length) = (entry.leases.clone(), entry.value.cbor().len());
@@ -70,7 +91,9 @@ impl AcceptorHandler<'_> {
         match answer {
             Some(Answer::Accepted) => {
                 debug_assert!(self.has_voted(slot, generation, ballot) || !rules.stale_generations());
-                self.undecided.add_new(self.cx, slot, length);
+                if revision == 0 || rules.revision_votes_are_undecided() {
+                    self.undecided.add_new(self.cx, slot, revision, length);
+                }
                 let flagged = !self.table.records.flagged(rules, &leases).is_empty();
                 query.from.reply(self.cx, Message::Accepted { query: query.id, flagged });
                 if !leases.is_empty() {
@@ -85,7 +108,12 @@ impl AcceptorHandler<'_> {
     pub(crate) fn handle_read(&mut self, query: Query, asked: &[Lease]) {
         let (rules, generation) = (self.cx.rules, query.register.generation);
         match self.table.vote(rules, query.slot, |acceptor| acceptor.read(rules, generation)) {
-            Some(Ok(state)) => {
+            Some(Ok(mut state)) => {
+                if let AcceptorState::Revising { next, .. } = &mut state {
+                    // Two values may not fit in a frame, and the reader only needs to know that there is a vote.
+                    *next =
+                        Entry { value: Value::yes(), leases: Vec::new(), ..*next }.with_stamp(next.stamp());
+                }
                 let ended = self.flagged(asked, &state);
                 query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });
             }
@@ -104,13 +132,17 @@ impl AcceptorHandler<'_> {
         if generation > register.generation {
             return from.reply(self.cx, Message::Stale { register, generation });
         }
-        if let Some(entry) = records.learned(slot, register.generation).cloned() {
+        let learned = records.learned(slot, register.generation);
+        if let Some(entry) = learned.filter(|learned| learned.revision() >= entry.revision()).cloned() {
             return from.reply(self.cx, Message::Chosen { register, entry });
         }
         if self.attempts.slots().len() < self.cx.settings.max_requests {
             // In this generation only: by the next one, the sender may already have told its client that it lost.
             let within = self.cx.rules.bind_to_generation().then_some(register.generation);
-            let goal = Goal::Put { entry, within, turn: None };
+            let goal = match entry.revision() {
+                0 => Goal::Put { entry, within, turn: None },
+                _ => Goal::Swap(Swap::of(register.generation, &entry)),
+            };
             self.attempts.join(self.cx, records, slot, register.generation, Origin::Cluster, goal);
         }
     }
@@ -126,9 +158,8 @@ impl AcceptorHandler<'_> {
             true => self.undecided.expedite(self.cx.now, records, self.attempts, from.seat),
             false => Vec::new(),
         });
-        blocking.retain(|register| {
-            let held = records.by_id(&register.id).map(|record| record.held());
-            held.is_some_and(|held| held.generation() == register.generation && held.is_unlearned())
+        blocking.retain(|(id, version)| {
+            records.by_id(id).is_some_and(|record| record.held().voted_version() == Some(*version))
         });
         if blocking.is_empty() {
             debug_assert_eq!(self.fences.of(from.seat), query.opening);

@@ -2,12 +2,14 @@
 //!
 //! 1. A learned entry without leases never changes, so it answers every request.
 //! 2. An entry with leases answers the requests that arrived before the query in which a quorum found it in force.
+//!    Its revision must not have been replaced before they arrived.
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing.
 
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::swap::{Fate, Swap};
 use super::table::{KeyRecord, Records};
 use crate::paxos::{LeaseCheck, Reader};
-use crate::replica::runtime::{Context, Event};
+use crate::replica::runtime::{Context, Event, Origin};
 use crate::rules::Rules;
 use crate::types::{Entry, Error, Generation, Lease, RequestId};
 use crate::wire::Outcome;
@@ -26,15 +28,15 @@ pub(super) fn answer_from_store(
         let generation = attempt.generation;
         let known =
             Known { generation, learned: record.held().learned(generation), won: attempt.won_in_force };
+        if let Some(learned) = known.learned {
+            attempt.swaps().for_each(|swap| swap.settle(generation, learned));
+        }
         retain(&mut attempt.pending, &mut |pending| {
             let Some(outcome) = known.outcome(cx.rules, records, pending) else { return true };
             cx.emit(Event::Answer(pending.origin, outcome));
             false
         });
         let Some(learned) = known.learned else { return };
-        if matches!(attempt.stage, Stage::BackingOff | Stage::Forwarded { .. } | Stage::Proposing { .. }) {
-            attempt.stage = Stage::Idle;
-        }
         let next = records.next_generation(record.id(), generation);
         // Only a faulty peer can name the last generation, which has no successor.
         if !records.is_expired(learned) || next == generation {
@@ -56,8 +58,12 @@ impl Known<'_> {
     fn outcome(&self, rules: Rules, records: &Records, pending: &Pending) -> Option<Outcome> {
         let Self { generation, learned, won } = *self;
         if let Goal::Finish(finished) = pending.goal {
-            let is_open = learned.is_none() && generation == finished;
+            let is_open = generation == finished.generation
+                && learned.is_none_or(|entry| entry.revision() < finished.revision || entry.is_tombstone());
             return (!is_open).then_some(Outcome::Ended {});
+        }
+        if let Some(swap) = pending.swap() {
+            return self.swap_outcome(rules, swap, pending.origin);
         }
         let own = pending.entry();
         if let (Some(own), Some(entry)) = (own, learned)
@@ -82,6 +88,26 @@ impl Known<'_> {
         }
         learned.filter(|entry| entry.is_permanent()).map(|entry| value(pending, generation, entry, false))
     }
+
+    fn swap_outcome(&self, rules: Rules, swap: &Swap, origin: Origin) -> Option<Outcome> {
+        let Self { generation, learned, won } = *self;
+        let version = learned.map(|entry| entry.version_in(generation));
+        let is_over = generation > swap.expected.generation;
+        if origin == Origin::Cluster {
+            // Nobody needs the outcome, but a tombstone still has to take effect.
+            let is_replaced = version > Some(swap.expected) && !learned.is_some_and(Entry::is_tombstone);
+            return (is_over || is_replaced).then_some(Outcome::Ended {});
+        }
+        if is_over {
+            return swap.after_end();
+        }
+        if version < Some(swap.expected) && !rules.read_when_behind() {
+            return swap.outcome(rules, generation, learned, 0);
+        }
+        let is_in_force =
+            won == Some(swap.request) || swap.fate == Fate::Chosen && !rules.swap_must_be_in_force();
+        learned.filter(|_| is_in_force && swap.value.is_some()).map(|entry| swap.victory(entry))
+    }
 }
 
 /// Answers the requests that arrived before the query in which `reader` found `entry` chosen, if it is in force.
@@ -96,10 +122,22 @@ pub(super) fn answer_from_quorum(
 ) -> Vec<Lease> {
     let (rules, generation, query) = (cx.rules, attempt.generation, attempt.query);
     attempt.stage = Stage::Idle;
-    let check = if entry.is_permanent() { LeaseCheck::InForce } else { reader.check_leases(rules, entry) };
+    if entry.is_tombstone() {
+        return Vec::new(); // Requests wait until its lease has ended.
+    }
+    attempt.record_fresh(rules, reader.fresh_from(rules, entry));
+    let check = |entry: &Entry| {
+        if entry.is_permanent() { LeaseCheck::InForce } else { reader.check_leases(rules, entry) }
+    };
+    // Every read of a busy key finds a revision that too few acceptors hold. The known one may be recent enough.
+    let (check, entry) = match (check(entry), reader.known()) {
+        (LeaseCheck::Unknown, Some(known)) => (check(known), known),
+        (check, _) => (check, entry),
+    };
+    let known = reader.known().map_or(0, Entry::revision);
     let mut to_end: Vec<Lease> = Vec::new();
     retain(&mut attempt.pending, &mut |pending| {
-        if pending.joined >= query {
+        if pending.joined >= query || pending.fresh_from > Some(entry.revision()) {
             return true;
         }
         let won = pending.entry().is_some_and(|own| own.request == entry.request);
@@ -110,14 +148,16 @@ pub(super) fn answer_from_quorum(
             _ => Vec::new(),
         };
         let is_in_force = check == LeaseCheck::InForce;
-        let is_answered = match pending.goal {
-            Goal::Put { .. } if pending.waits() && !won && !entry.is_permanent() => false,
-            Goal::Put { .. } => is_in_force || !rules.put_checks_flags(),
-            Goal::Get => is_in_force || !rules.get_checks_flags(),
-            Goal::End(_) | Goal::Finish(_) => false,
+        let found = || value(pending, generation, entry, won);
+        let outcome = match &pending.goal {
+            Goal::Put { .. } if pending.waits() && !won && !entry.is_permanent() => None,
+            Goal::Put { .. } => (is_in_force || !rules.put_checks_flags()).then(found),
+            Goal::Get => (is_in_force || !rules.get_checks_flags()).then(found),
+            Goal::Swap(swap) if is_in_force => swap.outcome(rules, generation, Some(entry), known),
+            Goal::Swap(_) | Goal::End(_) | Goal::Finish(_) => None,
         };
-        if is_answered && own_flagged.is_empty() {
-            cx.emit(Event::Answer(pending.origin, value(pending, generation, entry, won)));
+        if let Some(outcome) = outcome.filter(|_| own_flagged.is_empty()) {
+            cx.emit(Event::Answer(pending.origin, outcome));
             return false;
         }
         to_end.extend(own_flagged);
@@ -143,6 +183,10 @@ pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64)
             Goal::Put { within: Some(within), .. } if *within > generation && is_earlier => {
                 Outcome::Failed { error: Error::invalid("this put names a generation that has not begun") }
             }
+            Goal::Swap(swap) if is_earlier => match swap.outcome(cx.rules, generation, None, 0) {
+                Some(outcome) => outcome,
+                None => return true,
+            },
             _ => return true,
         };
         cx.emit(Event::Answer(pending.origin, outcome));
@@ -151,8 +195,12 @@ pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64)
 }
 
 fn value(pending: &Pending, generation: Generation, entry: &Entry, won: bool) -> Outcome {
-    match pending.goal {
+    match &pending.goal {
         Goal::End(_) => Outcome::Ended {},
+        // It may have been swapped since.
+        Goal::Put { entry: own, .. } if won && entry.revision() > 0 => {
+            Outcome::Value { entry: own.clone(), generation, won }
+        }
         _ => Outcome::Value { entry: entry.clone(), generation, won },
     }
 }

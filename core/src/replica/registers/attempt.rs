@@ -6,12 +6,13 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use super::swap::{Fate, Swap};
 use crate::paxos::{Proposer, QueryId, Reader};
 use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, KeyId, Lease, Register, RequestId, Round, Value};
+use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, Round, Value};
 use crate::wire::{Message, Turn};
 
 /// The operation that a request performs on a key.
@@ -29,8 +30,10 @@ pub(crate) enum Goal {
     End(Entry),
     /// Read the current entry.
     Get,
-    /// Drive a proposal that was started in this generation to a decision.
-    Finish(Generation),
+    /// Replace one version of the entry.
+    Swap(Swap),
+    /// Drive a proposal for this version to a decision, and end the lease if that is a tombstone.
+    Finish(KeyVersion),
 }
 
 impl Goal {
@@ -40,7 +43,10 @@ impl Goal {
             (Self::Put { entry, within, .. }, Self::Put { entry: theirs, within: their_generation, .. }) => {
                 (entry.request, within) == (theirs.request, their_generation)
             }
-            (Self::Finish(generation), Self::Finish(theirs)) => generation == theirs,
+            (Self::Swap(swap), Self::Swap(theirs)) => {
+                (swap.request, swap.expected) == (theirs.request, theirs.expected)
+            }
+            (Self::Finish(version), Self::Finish(theirs)) => version == theirs,
             (Self::End(_), Self::End(_)) | (Self::Get, Self::Get) => true,
             _ => false,
         }
@@ -54,6 +60,9 @@ pub(crate) struct Pending {
     pub(crate) goal: Goal,
     /// The number of the last query sent before the request arrived. Replies up to that query are too old to answer it.
     pub(super) joined: u64,
+    /// A revision that had not been replaced when the request arrived, so that it or any later one can answer it.
+    /// `None` until a quorum has replied in the attempt's generation.
+    pub(super) fresh_from: Option<u64>,
 }
 
 impl Pending {
@@ -61,8 +70,12 @@ impl Pending {
     pub(crate) fn entry(&self) -> Option<&Entry> {
         match &self.goal {
             Goal::Put { entry, .. } | Goal::End(entry) => Some(entry),
-            Goal::Get | Goal::Finish(_) => None,
+            Goal::Get | Goal::Swap(_) | Goal::Finish(_) => None,
         }
+    }
+
+    pub(super) fn swap(&self) -> Option<&Swap> {
+        if let Goal::Swap(swap) = &self.goal { Some(swap) } else { None }
     }
 
     /// Whether it puts this value, or puts nothing.
@@ -77,7 +90,7 @@ impl Pending {
                 within.is_none_or(|within| within == generation).then_some(entry)
             }
             Goal::End(entry) => Some(entry),
-            Goal::Get | Goal::Finish(_) => None,
+            Goal::Get | Goal::Swap(_) | Goal::Finish(_) => None,
         }
     }
 
@@ -148,8 +161,8 @@ pub(super) enum Stage {
     Forwarded { home: LinkId, length: usize },
     /// Reading what a quorum has accepted.
     Reading { reader: Reader, asked: Vec<Lease> },
-    /// A ballot is in progress.
-    Proposing { proposer: Proposer, asked: Vec<Lease> },
+    /// A ballot is in progress. If its phase 1 is for a later revision, `base` is the one before.
+    Proposing { proposer: Proposer, asked: Vec<Lease>, base: Option<Box<Entry>> },
     /// The end of some lease is being decided.
     Ending,
     /// The pending requests wait until the entry in force has ended.
@@ -213,6 +226,51 @@ impl Attempt {
         self.unsure = 0;
         self.won_in_force = None;
         self.in_force = 0;
+        self.pending.iter_mut().chain(&mut self.queued).for_each(|pending| pending.fresh_from = None);
+    }
+
+    /// Abandons the work on the register in which `entry` has just been learned, or on an earlier one.
+    pub(super) fn record_learned(&mut self, entry: &Entry) {
+        if matches!(self.stage, Stage::BackingOff | Stage::Forwarded { .. } | Stage::Proposing { .. }) {
+            self.stage = Stage::Idle;
+        }
+        (self.forwarded, self.unsure) = (false, 0);
+        if entry.revision() > 0 {
+            self.tries = 0;
+            let generation = self.generation;
+            self.swaps().for_each(|swap| swap.settle(generation, entry));
+        }
+    }
+
+    pub(super) fn swaps(&mut self) -> impl Iterator<Item = &mut Swap> {
+        self.pending.iter_mut().filter_map(|pending| match &mut pending.goal {
+            Goal::Swap(swap) => Some(swap),
+            _ => None,
+        })
+    }
+
+    /// Records that a swap is about to leave this seat.
+    pub(super) fn record_tried(&mut self, request: RequestId) {
+        for swap in self.swaps().filter(|swap| swap.request == request && swap.fate == Fate::Untried) {
+            swap.fate = Fate::Unknown;
+        }
+    }
+
+    /// Marks the swaps whose receipts are among the leases that an acceptor has flagged.
+    pub(super) fn record_receipts(&mut self, flagged: &[Lease]) {
+        for swap in self.swaps() {
+            if swap.missing_receipt().is_some_and(|receipt| flagged.contains(&receipt)) {
+                swap.fate = Fate::Chosen;
+            }
+        }
+    }
+
+    /// Records that `revision` had not been replaced when the current query was sent.
+    pub(super) fn record_fresh(&mut self, rules: Rules, revision: u64) {
+        for pending in self.pending.iter_mut().filter(|pending| pending.joined < self.query) {
+            let earlier = pending.fresh_from.filter(|_| rules.later_revisions_answer());
+            pending.fresh_from = Some(earlier.map_or(revision, |earlier| earlier.min(revision)));
+        }
     }
 
     /// Moves all pending puts but the first to the queue. All must be waiting for the current entry to end.
@@ -296,11 +354,14 @@ impl Attempt {
             Stage::Reading { reader, asked } => {
                 Message::Read { query, epoch: reader.epoch(), register, asked: asked.clone() }
             }
-            Stage::Proposing { proposer, asked } => {
+            Stage::Proposing { proposer, asked, base } => {
                 let ballot = proposer.ballot();
                 match proposer.proposed().cloned() {
                     Some(entry) => Message::Accept { query, register, ballot, entry },
-                    None => Message::Prepare { query, register, ballot, asked: asked.clone() },
+                    None => match base.as_deref().cloned() {
+                        Some(base) => Message::PrepareRevision { query, register, ballot, base },
+                        None => Message::Prepare { query, register, ballot, asked: asked.clone() },
+                    },
                 }
             }
             _ => return None,
@@ -313,8 +374,8 @@ impl Attempt {
         entries.flat_map(|entry| entry.leases.iter().cloned()).collect()
     }
 
-    /// The leases that the current query names: those of `entry`, and those of pending puts until there are `limit`.
-    /// The replies say nothing about a put that is left out, so it waits for the next query.
+    /// The leases that the current query names: those of `entry`, then those of pending puts and the receipts of swaps,
+    /// until there are `limit`. The replies say nothing about a request that is left out, so it waits for the next query.
     pub(super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
         let mut leases: Set<Lease> =
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();
@@ -332,6 +393,13 @@ impl Attempt {
                 } else if !is_waiting {
                     pending.joined = self.query;
                 }
+            }
+        }
+        for pending in &mut self.pending {
+            match pending.swap().and_then(Swap::missing_receipt) {
+                Some(receipt) if leases.len() < limit => drop(leases.insert(receipt)),
+                Some(_) => pending.joined = self.query,
+                None => {}
             }
         }
         leases.into_iter().gather()

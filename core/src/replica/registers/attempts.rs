@@ -142,7 +142,7 @@ impl Attempts {
             attempt.stage = Stage::Idle;
         }
         self.woken.push_back(slot);
-        let pending = Pending { origin, goal, joined: cx.query };
+        let pending = Pending { origin, goal, joined: cx.query, fresh_from: None };
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
         }
@@ -283,6 +283,18 @@ impl Attempts {
             if let Some(query) = attempt.and_then(|(attempt, id)| attempt.current_query(cx, id)) {
                 cx.outbox.send(&[link], &query);
             }
+        }
+    }
+
+    /// Repeats the Accept of a revision for a seat that has fetched the one before, and could not vote without it.
+    pub(crate) fn resend_revision(&self, cx: &mut Context, records: &Records, id: &KeyId, link: LinkId) {
+        if let Some((attempt, record)) =
+            records.find(id).and_then(|slot| self.get(slot).zip(records.get(slot)))
+            && attempt.has_proposed()
+            && record.held().learned(attempt.generation).is_some()
+            && let Some(accept) = attempt.current_query(cx, id)
+        {
+            cx.outbox.send(&[link], &accept);
         }
     }
 

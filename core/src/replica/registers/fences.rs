@@ -13,7 +13,7 @@ use std::hash::{Hash, Hasher};
 use crate::codec::wire_struct;
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
-use crate::types::{Ballot, Opening, Register, Round, Seat};
+use crate::types::{Ballot, KeyId, KeyVersion, Opening, Round, Seat};
 
 /// The stored form of a fence: round-0 ballots of `seat` from before the opening `from` are refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub(crate) struct Fences {
     from: Map<Seat, Opening>,
     is_dirty: bool,
     /// For each fenced seat, the registers of its keys that had an undecided vote here when the fence was set.
-    blocking: Map<Seat, Vec<Register>>,
+    blocking: Map<Seat, Vec<(KeyId, KeyVersion)>>,
 }
 
 impl Fences {
@@ -66,17 +66,16 @@ impl Fences {
     pub(super) fn blocking(
         &mut self,
         seat: Seat,
-        find: impl FnOnce() -> Vec<Register>,
-    ) -> &mut Vec<Register> {
+        find: impl FnOnce() -> Vec<(KeyId, KeyVersion)>,
+    ) -> &mut Vec<(KeyId, KeyVersion)> {
         self.blocking.entry(seat).or_insert_with(find)
     }
 
     /// A quorum has promised a higher ballot in a register and had accepted nothing, so no round-0 ballot can be chosen
-    /// there. That says nothing about later generations of the key: the promises may have been delayed.
-    pub(super) fn release(&mut self, rules: Rules, empty: &Register) {
-        let is_released = |register: &Register| match rules.nothing_by_generation() {
-            true => register == empty,
-            false => register.id == empty.id,
+    /// there. That says nothing about later versions of the key: the promises may have been delayed.
+    pub(super) fn release(&mut self, rules: Rules, id: &KeyId, empty: KeyVersion) {
+        let is_released = |(key, version): &(KeyId, KeyVersion)| {
+            key == id && (*version == empty || !rules.nothing_by_generation())
         };
         self.blocking.values_mut().for_each(|blocking| blocking.retain(|other| !is_released(other)));
     }

@@ -28,6 +28,9 @@ impl LearnerHandler<'_> {
             return;
         }
         if let Some(attempt) = self.attempts.get_mut(slot) {
+            if let Some(entry) = self.table.records.learned(slot, attempt.generation) {
+                attempt.record_learned(entry);
+            }
             // A queued put may also have been sent to another seat, and have won there.
             attempt.take_queued(|queued| is_permanent || queued.request == request);
             self.attempts.wake(slot);
@@ -44,20 +47,27 @@ impl LearnerHandler<'_> {
         from: Sender,
         slot: Slot,
         register: Register,
+        revision: u64,
         ballot: Ballot,
         in_force: bool,
     ) {
         let Some(held) = self.table.records.opened(slot).map(|record| record.held()) else { return };
         let generation = register.generation;
-        if held.generation() > generation || held.learned(generation).is_some() {
+        let revision = match held.voted_version() {
+            Some(voted) if !self.cx.rules.decided_by_revision() => voted.revision,
+            _ => revision,
+        };
+        if held.knows(generation, revision) {
             return;
         }
         match held.accepted() {
-            // A ballot has only one entry.
-            Some((voted, entry)) if held.generation() == generation && voted == ballot => {
+            // A ballot has only one entry in each revision.
+            Some((voted, entry))
+                if (held.generation(), entry.revision(), voted) == (generation, revision, ballot) =>
+            {
                 let entry = entry.clone();
                 if in_force && let Some(attempt) = self.attempts.get_mut(slot) {
-                    attempt.record_win(generation, entry.request);
+                    attempt.record_win(generation, entry.writer());
                 }
                 self.learn(slot, generation, entry);
             }

@@ -31,6 +31,7 @@ mod learner;
 mod proposer;
 mod replies;
 pub(crate) mod rosters;
+mod swap;
 mod sweep;
 mod table;
 #[cfg(test)]
@@ -42,7 +43,7 @@ use std::time::Duration;
 
 use super::peers::Electorate;
 use super::runtime::{Context, Origin, Slot};
-use crate::paxos::{Acceptor, AcceptorState};
+use crate::paxos::Acceptor;
 use crate::rules::Rules;
 use crate::sorted::sort_by;
 use crate::types::{Entry, KeyId, Lease, Value};
@@ -56,6 +57,7 @@ use learner::LearnerHandler;
 use proposer::ProposerHandler;
 pub(crate) use replies::Reply;
 use replies::ReplyHandler;
+pub(crate) use swap::{Fate, Swap};
 pub(crate) use sweep::{Sweep, Vacant};
 pub(crate) use table::{Journal, Records, Row, Table, Writes, last_change_key};
 use undecided::UndecidedVotes;
@@ -191,10 +193,7 @@ impl Registers {
         for (slot, record) in records.iter() {
             let (id, acceptor) = (record.id(), record.held().to_acceptor());
             if acceptor != Acceptor::default() {
-                // A promise has no effect once the entry is learned.
-                let is_learned = matches!(acceptor.state, AcceptorState::Learned { .. });
-                let promised = (!is_learned).then_some(acceptor.promised);
-                (id, acceptor.generation, &acceptor.state, promised, record.is_urgent()).hash(hasher);
+                (id, acceptor, record.is_urgent()).hash(hasher);
             }
             if let Some(attempt) = self.attempts.get(slot) {
                 (id, attempt, attempt.due.map(|due| due.saturating_sub(now))).hash(hasher);

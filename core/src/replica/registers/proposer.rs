@@ -9,7 +9,7 @@ use super::expected;
 use super::table::{KeyRecord, Records};
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, Event, Slot, leases_per_query, slow_link_time};
+use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Entry, Lease, Register, Round};
 use crate::wire::Message;
@@ -38,6 +38,8 @@ enum Step {
     Ballot(Option<Entry>),
     RoundZero(Entry),
     Forward(LinkId, Entry),
+    /// For a mutation test: ends the lease of a tombstone that may not be durable.
+    End(Lease),
 }
 
 impl ProposerHandler<'_> {
@@ -58,7 +60,15 @@ impl ProposerHandler<'_> {
             && self.may_query(record)
         {
             let register = Register { id: record.id().clone(), generation: attempt.generation };
-            match self.next_step(record, attempt) {
+            let step = self.next_step(record, attempt);
+            if let Step::Ballot(Some(own)) | Step::RoundZero(own) | Step::Forward(_, own) = &step
+                && own.revision() > 0
+                && let Some(attempt) = self.attempts.get_mut(slot)
+            {
+                attempt.record_tried(own.writer());
+            }
+            match step {
+                Step::End(lease) => self.attempts.end_leases(self.cx, self.records, slot, &[lease]),
                 Step::WaitForEnd(entry) => self.wait_for_end(slot, &entry),
                 Step::Read(known) => self.read(slot, register, known),
                 Step::Ballot(own) => self.prepare(slot, register, own),
@@ -81,16 +91,7 @@ impl ProposerHandler<'_> {
     fn next_step(&self, record: &KeyRecord, attempt: &Attempt) -> Step {
         let generation = attempt.generation;
         if let Some(entry) = record.held().learned(generation) {
-            let waits = |pending: &Pending| {
-                pending.waits()
-                    && !entry.is_permanent()
-                    && pending.joined < attempt.in_force
-                    && pending.entry().is_some_and(|own| own.request != entry.request)
-            };
-            return match attempt.pending.iter().all(waits) {
-                true => Step::WaitForEnd(entry.clone()),
-                false => Step::Read(Some(entry.clone())),
-            };
+            return self.step_after(record, attempt, entry);
         }
         let Some(own) = attempt.pending.iter().find_map(|pending| pending.candidate(generation)).cloned()
         else {
@@ -106,7 +107,49 @@ impl ProposerHandler<'_> {
             let is_unused = self.attempts.may_skip_phase_1() && record.held().is_untouched(rules, generation);
             return if is_unused { Step::RoundZero(own) } else { Step::Ballot(Some(own)) };
         }
-        match self.electorate.voter(record.home()).filter(|home| self.may_forward(attempt, &own, *home)) {
+        self.forward_or_ballot(attempt, own, self.electorate.voter(record.home()))
+    }
+
+    /// The next step once `entry` is learned. It serves the oldest request, so that neither reads nor swaps starve.
+    fn step_after(&self, record: &KeyRecord, attempt: &Attempt, entry: &Entry) -> Step {
+        let rules = self.cx.rules;
+        if let Some(lease) = entry.erased_lease() {
+            // Phase 1 makes the tombstone and its receipt durable at a quorum.
+            return if rules.tombstone_before_end() { Step::Ballot(None) } else { Step::End(lease) };
+        }
+        let waits = |pending: &Pending| {
+            pending.waits()
+                && !entry.is_permanent()
+                && pending.joined < attempt.in_force
+                && pending.entry().is_some_and(|own| own.request != entry.request)
+        };
+        let Some(oldest) = attempt.pending.iter().find(|pending| !waits(pending)) else {
+            return Step::WaitForEnd(entry.clone());
+        };
+        let Some(own) = oldest.swap().and_then(|swap| swap.candidate(rules, attempt.generation, entry))
+        else {
+            let is_blocked = oldest.fresh_from > Some(entry.revision()) && attempt.unsure > 1;
+            return if is_blocked || oldest.finishes() {
+                Step::Ballot(None)
+            } else {
+                Step::Read(Some(entry.clone()))
+            };
+        };
+        if Some(record.home()) == self.electorate.own() {
+            let is_unused = record.held().promised().is_none() || !rules.home_once_per_revision();
+            return if is_unused && self.attempts.may_skip_phase_1() {
+                Step::RoundZero(own)
+            } else {
+                Step::Ballot(Some(own))
+            };
+        }
+        // A seat expires a session only after the home seat has failed to.
+        let home = self.electorate.voter(record.home()).filter(|_| oldest.origin != Origin::Cluster);
+        self.forward_or_ballot(attempt, own, home)
+    }
+
+    fn forward_or_ballot(&self, attempt: &Attempt, own: Entry, home: Option<LinkId>) -> Step {
+        match home.filter(|home| self.may_forward(attempt, &own, *home)) {
             Some(home) => Step::Forward(home, own),
             None => Step::Ballot(Some(own)),
         }
@@ -118,7 +161,7 @@ impl ProposerHandler<'_> {
         // A queued put would always be behind those that are queued at the home seat.
         let is_queued = || attempt.pending.iter().any(Pending::waits);
         !attempt.forwarded
-            && (attempt.generation.0 == 0 || !needs_flags && !is_queued())
+            && (attempt.generation.0 == 0 || own.revision() > 0 || !needs_flags && !is_queued())
             && own.value.cbor().len() <= MAX_FORWARDED
             && !self.cx.is_catching_up(home)
     }
@@ -163,13 +206,18 @@ impl ProposerHandler<'_> {
         let ballot = Ballot { epoch: self.electorate.epoch(), round, seat, opening: self.cx.me.opening };
         let query = self.attempts.next_query(self.cx, slot);
         let asked = self.leases_to_ask(slot, own.as_ref());
-        broadcast(
-            self.cx,
-            self.electorate,
-            Message::Prepare { query, register, ballot, asked: asked.clone() },
-        );
+        let base = self.records.learned(slot, register.generation).cloned();
+        let prepare = match base.clone() {
+            Some(base) => Message::PrepareRevision { query, register, ballot, base },
+            None => Message::Prepare { query, register, ballot, asked: asked.clone() },
+        };
+        broadcast(self.cx, self.electorate, prepare);
         let proposer = Proposer::new(ballot, self.electorate.quorum(), own);
-        self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Proposing { proposer, asked });
+        self.attempts.start_waiting_for_quorum(
+            self.cx,
+            slot,
+            Stage::Proposing { proposer, asked, base: base.map(Box::new) },
+        );
     }
 
     /// The home seat's fast path: phase 2a without phase 1. The Accept leaves while this seat's own vote is being
@@ -187,7 +235,7 @@ impl ProposerHandler<'_> {
         self.attempts.start_waiting_for_quorum(
             self.cx,
             slot,
-            Stage::Proposing { proposer, asked: Vec::new() },
+            Stage::Proposing { proposer, asked: Vec::new(), base: None },
         );
         broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
     }

@@ -12,7 +12,7 @@ use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Slot};
-use crate::types::{Ballot, Entry, Generation, Lease, Register, Seat};
+use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat};
 use crate::wire::Message;
 
 /// What all replies have in common.
@@ -49,20 +49,29 @@ impl ReplyHandler<'_> {
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
         let Some(record) = self.table.records.opened(slot) else { return };
         let (generation, number) = (attempt.generation, attempt.query);
-        let register = || Register { id: record.id().clone(), generation };
-        let Stage::Proposing { proposer, .. } = &mut attempt.stage else { return };
-        let ballot = proposer.ballot();
+        attempt.record_receipts(&ended);
+        let Stage::Proposing { proposer, base, .. } = &mut attempt.stage else { return };
+        let (ballot, base) = (proposer.ballot(), base.clone());
         match proposer.promise(rules, reply.from, state, ended) {
             Step::Wait => {}
             Step::Accept(entry) => {
-                let (query, register) = (QueryId { number, ..reply.query }, register());
+                let query = QueryId { number, ..reply.query };
+                let register = Register { id: record.id().clone(), generation };
                 broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
             }
             Step::Chosen(entry) => self.learn(slot, generation, entry),
             // No lower ballot can be chosen in this register any more.
             Step::Nothing => {
-                answer_absent(self.cx, attempt, number);
-                self.fences.release(rules, &register());
+                let base = base.as_deref();
+                if let Some(lease) = base.and_then(Entry::erased_lease) {
+                    return self.attempts.end_leases(self.cx, &mut self.table.records, slot, &[lease]);
+                }
+                match base {
+                    Some(base) => attempt.record_fresh(rules, base.revision()),
+                    None => answer_absent(self.cx, attempt, number),
+                }
+                let revision = base.map_or(0, |base| base.revision().saturating_add(1));
+                self.fences.release(rules, record.id(), KeyVersion { generation, revision });
                 // A vote for a higher ballot can have arrived since, and still has to be finished.
                 let has_later_vote = record.held().accepted().is_some_and(|(voted, _)| voted > ballot);
                 retain(&mut attempt.pending, &mut |pending| has_later_vote || !pending.finishes());
@@ -84,9 +93,13 @@ impl ReplyHandler<'_> {
         let Some(entry) = expected(proposer.proposed().cloned()) else { return };
         let Some(id) = self.table.records.opened(reply.slot).map(|record| record.id()) else { return };
         let register = Register { id: id.clone(), generation };
-        self.cx.outbox.send(self.electorate.others(id), &Message::Decided { register, ballot, in_force });
+        let decided = match entry.revision() {
+            0 => Message::Decided { register, ballot, in_force },
+            revision => Message::DecidedRevision { register, revision, ballot, in_force },
+        };
+        self.cx.outbox.send(self.electorate.others(id), &decided);
         if in_force {
-            attempt.record_win(generation, entry.request);
+            attempt.record_win(generation, entry.writer());
             // Queued puts need no further read to know that they must wait.
             attempt.in_force = reply.query.number;
         }
@@ -112,6 +125,7 @@ impl ReplyHandler<'_> {
         self.attempts.wake(slot);
         let acceptors = self.acceptors(slot);
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
+        attempt.record_receipts(&ended);
         let Stage::Reading { reader, .. } = &mut attempt.stage else { return };
         match reader.answer(rules, reply.from, state, ended) {
             Verdict::Wait => {}
@@ -123,14 +137,17 @@ impl ReplyHandler<'_> {
                 attempt.unsure = if attempt.pending.iter().any(Pending::finishes) { 2 } else { 0 };
             }
             Verdict::Unsure if reader.answered() < acceptors => {}
-            // A put in progress looks like this, so the first time the attempt waits instead of outbidding it.
-            Verdict::Unsure => {
-                attempt.unsure += 1;
-                match attempt.unsure {
-                    1 => self.back_off(slot),
-                    _ => attempt.stage = Stage::Idle,
-                }
-            }
+            Verdict::Unsure => self.handle_unsure(slot),
+        }
+    }
+
+    /// A write in progress makes a read inconclusive, so the first time the attempt waits instead of outbidding it.
+    fn handle_unsure(&mut self, slot: Slot) {
+        let Some(attempt) = self.attempts.running_mut(slot) else { return };
+        attempt.unsure += 1;
+        match attempt.unsure {
+            1 => self.back_off(slot),
+            _ => attempt.stage = Stage::Idle,
         }
     }
 
@@ -146,8 +163,11 @@ impl ReplyHandler<'_> {
         let Some((attempt, id)) = self.attempts.running_mut(slot).zip(records.id(slot)) else { return };
         let flagged =
             answer_from_quorum(self.cx, attempt, &reader, entry, records.next_generation(id, generation));
+        let learned = records.learned(slot, generation).map_or(u64::MAX, Entry::revision);
         if !flagged.is_empty() {
             self.attempts.end_leases(self.cx, records, slot, &flagged);
+        } else if attempt.pending.iter().any(|pending| pending.fresh_from > Some(learned)) {
+            self.handle_unsure(slot);
         }
     }
 

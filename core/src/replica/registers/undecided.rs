@@ -3,6 +3,8 @@
 //! Normally the proposer announces the decision within milliseconds. If it does not, this seat finishes the round in
 //! the background. Fences, pauses and state transfers depend on this list being complete: a vote that may be chosen is
 //! in the queue or has an attempt. Only a quorum of empty promises takes it off both, and then it cannot be chosen.
+//!
+//! Tombstones are queued too, so that their leases end even if the eraser fails.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,7 +15,7 @@ use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, LONG_MESSAGE, Origin, Slot};
 use crate::sorted::{Gather, Map, Set};
-use crate::types::{Register, Seat};
+use crate::types::{KeyId, KeyVersion, Seat};
 use crate::wire::Undecided;
 
 /// The most [`weight`] that is being finished at a time.
@@ -35,6 +37,8 @@ struct Queued {
     deadline: Duration,
     /// How many more times the deadline is extended.
     extensions: usize,
+    /// The item does not apply to later revisions, or every swap of a busy key would look overdue.
+    revision: u64,
 }
 
 /// The cost of a ballot for a key: 1, and 1 more for each 64 KiB of the accepted value that promises carry.
@@ -45,14 +49,14 @@ pub(super) fn weight(records: &Records, slot: Slot) -> usize {
 
 impl UndecidedVotes {
     pub(super) fn add(&mut self, slot: Slot, deadline: Duration) {
-        self.queue.push_back(Queued { slot, deadline, extensions: 0 });
+        self.queue.push_back(Queued { slot, deadline, extensions: 0, revision: u64::MAX });
     }
 
     /// Adds a vote whose proposer is still sending a value of `length` bytes to other seats.
-    pub(super) fn add_new(&mut self, cx: &Context, slot: Slot, length: usize) {
+    pub(crate) fn add_new(&mut self, cx: &Context, slot: Slot, revision: u64, length: usize) {
         let (deadline, extensions) =
             (cx.after(cx.settings.finish_after), (length / LONG_MESSAGE).min(MAX_EXTENSIONS));
-        self.queue.push_back(Queued { slot, deadline, extensions });
+        self.queue.push_back(Queued { slot, deadline, extensions, revision });
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Duration> {
@@ -88,12 +92,13 @@ impl UndecidedVotes {
         records: &Records,
         attempts: &Attempts,
         home: Seat,
-    ) -> Vec<Register> {
+    ) -> Vec<(KeyId, KeyVersion)> {
         let of_home = self.iter(records, attempts).filter(|(_, record)| record.home() == home);
-        let registers: Map<Slot, Register> =
-            of_home.map(|(slot, record)| (slot, record.register())).collect();
+        let registers: Map<Slot, (KeyId, KeyVersion)> = of_home
+            .filter_map(|(slot, record)| Some((slot, (record.id().clone(), record.held().voted_version()?))))
+            .collect();
         for slot in registers.keys() {
-            self.queue.push_front(Queued { slot: *slot, deadline: now, extensions: 0 });
+            self.queue.push_front(Queued { slot: *slot, deadline: now, extensions: 0, revision: u64::MAX });
         }
         registers.into_values().gather()
     }
@@ -110,11 +115,12 @@ impl UndecidedVotes {
         let mut finishing = None;
         for _ in 0..self.queue.len() {
             let is_due = |queued: &mut Queued| queued.deadline <= cx.now;
-            let Some(Queued { slot, extensions, .. }) = self.queue.pop_front_if(is_due) else { return };
-            let Some(record) = records.get(slot).filter(|record| record.held().is_unlearned()) else {
-                continue;
+            let Some(Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due) else {
+                return;
             };
-            let generation = record.held().generation();
+            let unfinished = records.get(slot).and_then(|record| record.held().unfinished());
+            let Some(version) = unfinished.filter(|version| version.revision <= revision) else { continue };
+            let generation = version.generation;
             let total = || attempts.finishing().map(|slot| weight(records, slot)).sum::<usize>();
             let mut is_full = || *finishing.get_or_insert_with(total) >= MAX_FINISHING;
             // Joining an attempt moves it to this generation, which is a second guard against its late promises. The
@@ -123,11 +129,16 @@ impl UndecidedVotes {
                 && attempts.get(slot).is_some_and(|attempt| attempt.generation < generation);
             if extensions > 0 || is_left_behind || !electorate.has_quorum() || is_full() {
                 let deadline = cx.after(cx.settings.finish_after);
-                self.queue.push_back(Queued { slot, deadline, extensions: extensions.saturating_sub(1) });
+                self.queue.push_back(Queued {
+                    slot,
+                    deadline,
+                    extensions: extensions.saturating_sub(1),
+                    revision,
+                });
                 continue;
             }
             finishing = finishing.map(|total| total + weight(records, slot));
-            attempts.join(cx, records, slot, generation, Origin::Cluster, Goal::Finish(generation));
+            attempts.join(cx, records, slot, generation, Origin::Cluster, Goal::Finish(version));
         }
     }
 }

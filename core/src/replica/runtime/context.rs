@@ -72,6 +72,8 @@ pub(crate) enum Event {
     SessionOpened(SessionId),
     /// A session of this node is no longer in use, and must be ended.
     SessionClosed(SessionId),
+    /// Likewise for any other lease.
+    Unused(Lease),
 }
 
 /// See the [module](self).
@@ -97,9 +99,17 @@ pub(crate) struct Context {
     pub(crate) counters: Counters,
     /// The links to seats that have reported that they are catching up, and when each report expires.
     pub(crate) copying: Vec<(LinkId, Duration)>,
+    /// Whether this store has enabled swaps. That is permanent, and precedes any state that concerns revisions.
+    pub(crate) has_swaps: bool,
+    /// The links to peers whose release has no swaps.
+    pub(crate) without_swaps: Vec<LinkId>,
 }
 
 impl Context {
+    pub(crate) fn lacks_swaps(&self, link: LinkId) -> bool {
+        self.without_swaps.contains(&link)
+    }
+
     /// Records a seat's report that it is catching up. The seat repeats it with each ping until it has caught up.
     pub(crate) fn record_catching_up(&mut self, link: LinkId) {
         self.copying.retain(|(other, until)| *other != link && self.now < *until);
@@ -198,6 +208,8 @@ impl Context {
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
+            has_swaps: false,
+            without_swaps: Vec::new(),
             settings,
         }
     }

@@ -167,6 +167,7 @@ impl Outbox {
             | Message::Fenced { .. }
             | Message::Paused { .. }
             | Message::LearnedPage { .. }
+            | Message::RevisedPage { .. }
             | Message::HeartbeatAck { .. }
             | Message::RelayedHeartbeatAck { .. }
             // The asking seat counts its own suspicion.
@@ -186,6 +187,9 @@ impl Outbox {
             | Message::Addresses { .. }
             | Message::Part { .. }
             | Message::Prepare { .. }
+            | Message::PrepareRevision { .. }
+            | Message::DecidedRevision { .. }
+            | Message::SwapsEnabled {}
             | Message::Accept { .. }
             | Message::Read { .. }
             | Message::Rejected { .. }

@@ -15,6 +15,9 @@ const PER_ITEM: usize = 80;
 /// Upper bound, in bytes, of an encoded lease.
 const PER_LEASE: usize = 40;
 
+/// Upper bound, in bytes, of an encoded stamp.
+const PER_STAMP: usize = 28;
+
 /// How many leases a query may name. Its reply can repeat them all beside the largest entry. At least 51.
 pub(crate) fn leases_per_query(settings: &Settings) -> usize {
     settings.max_frame.saturating_sub(settings.max_key + settings.max_value + 2_048) / PER_LEASE
@@ -34,7 +37,9 @@ impl Page {
 
     /// Reserves space for a key and its entry, or returns false if they belong on the next page.
     pub(crate) fn add(&mut self, key: &[u8], entry: Option<&Entry>) -> bool {
-        let entry = entry.map_or(0, |entry| entry.value.cbor().len() + PER_LEASE * entry.leases.len());
+        let entry = entry.map_or(0, |entry| {
+            entry.value.cbor().len() + PER_LEASE * entry.leases.len() + entry.stamp().map_or(0, |_| PER_STAMP)
+        });
         self.add_bytes(key.len() + entry + PER_ITEM)
     }
 

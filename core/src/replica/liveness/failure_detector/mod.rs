@@ -20,7 +20,7 @@ use crate::replica::runtime::{Context, Event, Output, Timer};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map, Set};
 use crate::transport::LinkId;
-use crate::types::{Incarnation, Lease, Seat, Seats};
+use crate::types::{Incarnation, Lease, Seat, Seats, SessionId};
 use crate::wire::{Message, Terms};
 
 use clocks::Clocks;
@@ -47,6 +47,12 @@ struct SuspicionQuery {
     leases: Vec<Lease>,
     /// Each reply with its expiry time, after which the owner may have recovered.
     replies: Vec<(Seat, Duration)>,
+}
+
+/// Whether an incarnation only names TTL sessions, which send no heartbeats. If such a session exists, every quorum has
+/// a store that has enabled swaps.
+fn is_exempt(cx: &Context, incarnation: Incarnation) -> bool {
+    incarnation.boot == SessionId::TTL_BOOT && cx.has_swaps && cx.rules.ttl_sessions_are_not_suspected()
 }
 
 impl FailureDetector {
@@ -135,7 +141,11 @@ impl FailureDetector {
         incarnation: Incarnation,
     ) {
         let matters = registers.table.leases.is_owner(&incarnation) || watches.is_monitored(&incarnation);
-        if !matters || !self.incarnations.suspects(cx, &incarnation) || !electorate.may_vote() {
+        if !matters
+            || is_exempt(cx, incarnation)
+            || !self.incarnations.suspects(cx, &incarnation)
+            || !electorate.may_vote()
+        {
             return;
         }
         let retry_interval = cx.settings.session_grace.max(cx.settings.retry_after);
@@ -193,6 +203,7 @@ impl FailureDetector {
         let silent = self.incarnations.silent_for(cx, &incarnation);
         let silent = silent.filter(|silent| *silent >= cx.settings.session_grace);
         if let Some(silent) = silent
+            && !is_exempt(cx, incarnation)
             && electorate.may_vote()
             && electorate.has_quorum()
         {

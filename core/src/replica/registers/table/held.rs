@@ -3,7 +3,7 @@
 
 use crate::paxos::{Acceptor, AcceptorState};
 use crate::rules::Rules;
-use crate::types::{Ballot, Entry, Generation};
+use crate::types::{Ballot, Entry, Generation, KeyVersion};
 
 /// An [`Acceptor`], stored inline in the common cases.
 #[derive(Clone, Debug, Default)]
@@ -23,8 +23,10 @@ pub(crate) enum Held {
 impl From<Acceptor> for Held {
     fn from(acceptor: Acceptor) -> Self {
         match acceptor {
-            // Stores of version 1 keep a promise beside a learned entry. It is no longer needed.
-            Acceptor { generation, state: AcceptorState::Learned { entry }, .. } => {
+            // Stores of version 1 keep a promise even beside a permanent entry, which has no next revision.
+            Acceptor { generation, promised, state: AcceptorState::Learned { entry } }
+                if promised.is_none() || entry.is_permanent() =>
+            {
                 Self::Learned { generation, entry }
             }
             Acceptor { generation, promised: None, state: AcceptorState::Empty {} } => match generation {
@@ -59,7 +61,12 @@ impl Held {
             }
             return result;
         }
-        let mut acceptor = self.to_acceptor();
+        let mut acceptor = match std::mem::take(self) {
+            Self::Learned { generation, entry } => {
+                Acceptor { generation, promised: None, state: AcceptorState::Learned { entry } }
+            }
+            other => other.to_acceptor(),
+        };
         let result = act(&mut acceptor);
         *self = acceptor.into();
         result
@@ -94,12 +101,20 @@ impl Held {
     /// The entry that is accepted but not known to be chosen, with its ballot.
     pub(crate) fn accepted(&self) -> Option<(Ballot, &Entry)> {
         match self {
-            Self::Other(acceptor) => match &acceptor.state {
-                AcceptorState::Accepted { ballot, entry } => Some((*ballot, entry)),
-                _ => None,
-            },
+            Self::Other(acceptor) => acceptor.state.vote(),
             _ => None,
         }
+    }
+
+    /// The version for which the acceptor holds a vote.
+    pub(crate) fn voted_version(&self) -> Option<KeyVersion> {
+        self.accepted().map(|(_, entry)| entry.version_in(self.generation()))
+    }
+
+    /// The version that needs finishing: that of a vote, or of a tombstone, whose lease has to be ended.
+    pub(crate) fn unfinished(&self) -> Option<KeyVersion> {
+        let tombstone = || self.newest_learned().filter(|entry| entry.is_tombstone());
+        self.voted_version().or_else(|| Some(tombstone()?.version_in(self.generation())))
     }
 
     /// The ballot below which nothing is accepted.
@@ -114,6 +129,7 @@ impl Held {
     pub(crate) fn newest_learned(&self) -> Option<&Entry> {
         match self {
             Self::Learned { entry, .. } => Some(entry),
+            Self::Other(acceptor) => acceptor.state.learned(),
             _ => None,
         }
     }
@@ -121,6 +137,12 @@ impl Held {
     /// The entry that is known to be chosen in a generation.
     pub(crate) fn learned(&self, generation: Generation) -> Option<&Entry> {
         self.newest_learned().filter(|_| self.generation() == generation)
+    }
+
+    /// Whether this revision or a later one is learned, or the generation is over.
+    pub(crate) fn knows(&self, generation: Generation, revision: u64) -> bool {
+        self.generation() > generation
+            || self.learned(generation).is_some_and(|entry| entry.revision() >= revision)
     }
 
     /// Whether an entry is accepted and not known to be chosen.

@@ -7,12 +7,15 @@ use std::time::Duration;
 
 use super::changes::Changes;
 use super::records::{Dirty, KeyRecord, Records};
-use crate::replica::runtime::{Page, Slot};
-use crate::types::{Generation, Register, is_page};
+use crate::replica::runtime::{Context, Page, Slot};
+use crate::types::{Entry, Generation, Register, is_page};
 use crate::wire::{Decision, EndedLeases, Message};
 
 /// Upper bound, in bytes, of a listed register without its key.
 const PER_DECISION: usize = 24;
+
+/// Upper bound, in bytes, of its revision.
+const PER_REVISION: usize = 9;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -121,8 +124,10 @@ impl Journal {
     ///
     /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages
     /// that are requested after it, up to the first that has no more.
-    pub(crate) fn learned_page(&self, records: &Records, after: u64, mut page: Page) -> Message {
-        let (mut items, mut ended) = (Vec::new(), Vec::new());
+    pub(crate) fn learned_page(&self, cx: &Context, records: &Records, after: u64) -> Message {
+        let mut page = Page::new(&cx.settings);
+        let per_item = PER_DECISION + if cx.has_swaps { PER_REVISION } else { 0 };
+        let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
         for record in self.changed_after(records, after) {
             let generation = record.held.generation();
@@ -134,7 +139,7 @@ impl Journal {
             };
             let places = value.filter(|_| is_page(&record.id));
             let bits = places.map_or(0, |places| places.cbor().len());
-            more = !page.add_bytes(record.id.bytes().len() + PER_DECISION + bits);
+            more = !page.add_bytes(record.id.bytes().len() + per_item + bits);
             if more {
                 break;
             }
@@ -145,10 +150,14 @@ impl Journal {
                 None => {
                     let bytes = value.map_or(0, |value| value.cbor().len() as u32);
                     items.push(Decision { register: Register { id, generation }, bytes });
+                    revisions.push(record.held.newest_learned().map_or(u64::MAX, Entry::revision));
                 }
             }
         }
         let upto = if more { upto } else { self.changes.last().max(after) };
-        Message::LearnedPage { after, upto, more, items, ended }
+        match cx.has_swaps {
+            true => Message::RevisedPage { after, upto, more, items, ended, revisions },
+            false => Message::LearnedPage { after, upto, more, items, ended },
+        }
     }
 }

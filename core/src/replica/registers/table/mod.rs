@@ -5,7 +5,7 @@
 //!
 //! An ended lease is one bit on a *page* (`docs/internals/protocol.md#ended-leases`). Once its end is learned, the row
 //! of the end register is deleted. Only one entry is ever proposed there, so the bit is enough to recreate the record.
-//! Pages are rows that are local to this store, and catch-up merges them.
+//! Pages are rows that are local to this store, and catch-up merges them. They also hold the receipts of swaps.
 
 mod changes;
 mod held;
@@ -21,7 +21,7 @@ use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::storage::Record;
 use crate::types::{
-    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Value, is_page, page_of,
+    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, SESSIONS, Value, is_page, page_of,
 };
 
 use held::Held;
@@ -76,7 +76,7 @@ impl Table {
         }
     }
 
-    /// Builds the indexes of all loaded rows. Returns the keys that have an undecided vote.
+    /// Builds the indexes of all loaded rows. Returns the keys that have an undecided vote or a tombstone.
     pub(super) fn finish_loading(&mut self) -> Vec<Slot> {
         self.records.sort();
         let mut changes = Vec::with_capacity(self.records.capacity());
@@ -86,7 +86,7 @@ impl Table {
             changes.extend((record.change > 0).then_some((record.change, slot)));
             leased.extend((!record.leases().is_empty()).then_some(slot));
             ends.extend(record.is_end_learned().then_some(slot));
-            undecided.extend(record.held.is_unlearned().then_some(slot));
+            undecided.extend(record.held.unfinished().map(|_| slot));
         }
         self.journal.load(changes);
         leased.iter().for_each(|slot| self.reindex_leases(*slot, &[]));
@@ -104,11 +104,15 @@ impl Table {
         undecided
     }
 
-    /// Whether an entry is valid for this key. Only the keys of system buckets restrict their entries.
+    /// Whether an entry is valid for this key.
     pub(super) fn permits(&self, id: &KeyId, entry: &Entry) -> bool {
         match id.is_in(ENDS) {
             true => *entry == Entry::of_end(),
-            false => !is_page(id) && Bootstrap::permits(&self.cluster, id, &entry.value),
+            false => {
+                !is_page(id)
+                    && entry.has_valid_stamp(id)
+                    && Bootstrap::permits(&self.cluster, id, &entry.value)
+            }
         }
     }
 
@@ -165,12 +169,20 @@ impl Table {
         }
         let Some(record) = self.records.opened_mut(slot) else { return false };
         let leases = record.leases().to_vec();
+        // Renewals would fill the disk with receipts. They can be repeated instead.
+        let has_receipt = entry.writer() != entry.request
+            && cx.rules.keep_receipts()
+            && !(record.id.is_in(SESSIONS) && cx.rules.renewals_without_receipts());
+        let receipt = has_receipt.then(|| Lease::own_latch(entry.writer()));
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
         match self.records.lease_of_end(slot) {
             Some(lease) => self.record_end(slot, &lease),
             None => self.journal.record_change(&mut self.records, slot),
+        }
+        if let Some(receipt) = receipt {
+            self.set_bit(&receipt);
         }
         self.journal.write_soon(cx.now);
         self.reindex_leases(slot, &leases);
@@ -201,10 +213,7 @@ impl Table {
     /// Sets the bit of a lease whose end was learned in `slot`.
     fn record_end(&mut self, slot: Slot, lease: &Lease) {
         self.leases.stop_monitoring(lease);
-        let (page, bit) = page_of(lease);
-        let mut ended = self.ended_on(&page);
-        ended.insert(bit);
-        self.write_page(&page, ended.to_value());
+        self.set_bit(lease);
         // These keys are vacant from now on.
         for attached in self.leases.keys(lease) {
             self.journal.record_change(&mut self.records, attached);
@@ -212,6 +221,13 @@ impl Table {
         self.records.changed.push(slot);
         // The next batch deletes the row.
         self.journal.mark(&mut self.records, slot, Dirty::Lazy);
+    }
+
+    fn set_bit(&mut self, lease: &Lease) {
+        let (page, bit) = page_of(lease);
+        let mut ended = self.ended_on(&page);
+        ended.insert(bit);
+        self.write_page(&page, ended.to_value());
     }
 
     /// The ended leases on a page.

@@ -6,7 +6,7 @@ use super::index::Index;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::Slot;
 use crate::rules::Rules;
-use crate::sorted::Gather;
+use crate::sorted::{Gather, Set};
 use crate::types::{
     Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Register, SavedKey, Seat, home_of, page_of,
 };
@@ -291,6 +291,8 @@ impl Records {
             Some(entry) if self.is_expired(entry) => {
                 (Version { generation: self.next_generation(&record.id, generation), valued: false }, None)
             }
+            // The value is gone, but the vacancy must not show before the lease has ended. So this is an outdated state.
+            Some(entry) if entry.is_tombstone() => (Version { generation, valued: false }, None),
             entry => (Version { generation, valued: entry.is_some() }, entry),
         }
     }
@@ -305,11 +307,9 @@ impl Records {
         self.by_id(id)?.held.learned(Generation(0))
     }
 
-    /// Whether this store has learned a register's entry, or that its generation is over.
-    pub(crate) fn knows(&self, register: &Register) -> bool {
-        self.by_id(&register.id).map(|record| &record.held).is_some_and(|held| {
-            held.generation() > register.generation || held.learned(register.generation).is_some()
-        })
+    /// Whether this store has learned at least this revision of a register's entry, or that its generation is over.
+    pub(crate) fn knows(&self, register: &Register, revision: u64) -> bool {
+        self.by_id(&register.id).is_some_and(|record| record.held.knows(register.generation, revision))
     }
 
     /// Whether a key has an accepted or learned entry.
@@ -353,10 +353,20 @@ impl Records {
     }
 
     /// All keys for a backup, in listing order.
-    pub(crate) fn saved_keys(&self) -> impl Iterator<Item = SavedKey> {
-        self.iter().filter_map(|(_, record)| {
+    pub(crate) fn saved_keys(&self, rules: Rules) -> impl Iterator<Item = SavedKey> {
+        let learned = self.slots.iter().flatten().filter_map(|record| record.held.newest_learned());
+        let erased: Set<Lease> = learned.filter_map(Entry::erased_lease).collect();
+        self.iter().filter_map(move |(_, record)| {
             if record.id == SavedKey::floor_id() {
                 return SavedKey::floor(self.floor);
+            }
+            let is_erased = |entry: &Entry| entry.leases.iter().any(|lease| erased.contains(lease));
+            if record.held.newest_learned().is_some_and(is_erased) && rules.backups_apply_tombstones() {
+                return SavedKey::new(
+                    &record.id,
+                    self.next_generation(&record.id, record.held.generation()),
+                    None,
+                );
             }
             let (version, entry) = self.state_of(record);
             SavedKey::new(&record.id, version.generation, entry)

@@ -4,7 +4,7 @@ use super::*;
 
 /// Starts a ballot without an entry in generation 0, which this seat promises. Returns another seat's empty promise.
 fn prepare_nothing(bench: &mut Bench, id: &KeyId) -> Message {
-    bench.registers.submit(&bench.cx, id, Origin::Cluster, Goal::Finish(Generation(0)));
+    bench.registers.submit(&bench.cx, id, Origin::Cluster, Goal::Finish(crate::KeyVersion::default()));
     let (state, ended) = (AcceptorState::Empty {}, Vec::new());
     let Some(Message::Read { query, .. }) = last_sent(bench) else { panic!("no read") };
     bench.receive(3, Message::ReadReply { query, state: state.clone(), ended: ended.clone() });

@@ -1,0 +1,120 @@
+//! Opening and renewing TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
+
+use std::time::Duration;
+
+use super::Cluster;
+use super::call::{Call, check_size, unexpected};
+use super::found::Found;
+use crate::driver::Deadline;
+use crate::timer::Moment;
+use crate::types::{Effect, Error, Incarnation, NodeId, SessionId, SessionInfo, TTLS, Value};
+use crate::wire::{Op, Outcome};
+
+/// The longest label, in bytes. Every renewal writes it again.
+const MAX_LABEL: usize = 16 << 10;
+
+/// The delay after a renewal has failed.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// The latest successful renewal of a TTL session, or its opening.
+pub(super) struct Renewal {
+    pub(super) id: SessionId,
+    state: Found,
+    /// When it was sent. Seats count the TTL from a later time, but possibly from before the reply arrived.
+    sent: Moment,
+}
+
+impl Renewal {
+    pub(super) async fn open(call: &Call, ttl: Duration, label: Option<Value>) -> Result<Self, Error> {
+        if !TTLS.contains(&ttl) {
+            return Err(Error::invalid("a session's TTL must be from 1 second to 24 hours"));
+        }
+        check_size("label", label.as_ref().map_or(0, |label| label.cbor().len()), MAX_LABEL)?;
+        loop {
+            let (id, sent) = (new_id(&call.cluster), call.cluster.shared.published.moment());
+            let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
+            match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
+                Ok(Outcome::Value { entry, generation, won: true }) => {
+                    let opened = Self { id, state: Found::new(entry, generation), sent };
+                    // The put may have waited for a quorum for most of the TTL.
+                    if call.cluster.shared.published.now() < opened.next_at() {
+                        return Ok(opened);
+                    }
+                    match Self::renew(call, id, Some(opened.state)).await {
+                        Err(Error::LeaseEnded) => {}
+                        renewed => return renewed.map_err(|error| error.with_effect(Effect::None)),
+                    }
+                }
+                Ok(Outcome::Value { .. }) | Err(Error::LeaseEnded) => {}
+                Ok(other) => return Err(unexpected(&other)),
+                // Nobody knows the session's ID, so it can only expire.
+                Err(error) => return Err(error.with_effect(Effect::None)),
+            }
+        }
+    }
+
+    /// Swaps the session's state for the same value. `known` is an earlier state, which saves a read.
+    pub(super) async fn renew(call: &Call, id: SessionId, known: Option<Found>) -> Result<Self, Error> {
+        let mut state = match known {
+            Some(state) => state,
+            None => read(call, id).await?.ok_or(Error::LeaseEnded)?,
+        };
+        loop {
+            let sent = call.cluster.shared.published.moment();
+            let chosen = call.swap(id.state_key(), state.version(), state.entry().value.clone()).await?;
+            let chosen = chosen.ok_or(Error::LeaseEnded)?;
+            state = chosen.found().clone();
+            if chosen.won() {
+                return Ok(Self { id, state, sent });
+            }
+        }
+    }
+
+    pub(super) fn ttl(&self) -> Duration {
+        SessionInfo::of(self.state.entry()).ttl
+    }
+
+    /// Until when the session certainly does not expire.
+    pub(super) fn deadline(&self) -> Moment {
+        self.sent.after(self.ttl())
+    }
+
+    fn next_at(&self) -> Duration {
+        self.sent.steady.saturating_add(self.ttl() / 3)
+    }
+
+    /// Renews the session until it has ended, and publishes its state under `key`.
+    pub(super) async fn keep_alive(mut self, cluster: Cluster, key: u64) {
+        let (published, mut next) = (&cluster.shared.published, self.next_at());
+        while cluster.shared.sleep_until(next).await.is_ok() {
+            // Every wait ends by the deadline, so that the holder is notified of a suspension in time.
+            published.notify_session(key);
+            let (now, deadline) = (published.now(), self.deadline().steady);
+            let limit = if now < deadline { deadline } else { now.saturating_add(self.ttl()) };
+            let call = Call { cluster: cluster.clone(), due: Deadline::after(limit, Duration::ZERO) };
+            match Self::renew(&call, self.id, Some(self.state.clone())).await {
+                Ok(renewed) => {
+                    published.extend_ttl(key, renewed.deadline());
+                    (next, self) = (renewed.next_at(), renewed);
+                }
+                Err(Error::LeaseEnded) => return published.forget_session(key),
+                Err(_) => next = published.now().saturating_add(RETRY).min(limit),
+            }
+        }
+    }
+}
+
+/// Reads the state of a TTL session.
+pub(super) async fn read(call: &Call, id: SessionId) -> Result<Option<Found>, Error> {
+    if !id.has_ttl() {
+        return Err(Error::invalid("this session has no TTL: it lasts as long as its node's connection"));
+    }
+    Ok(call.state(Op::Get { id: id.state_key() }).await?.found)
+}
+
+/// A node numbers its TTL sessions like its other leases, so that their ends share pages.
+fn new_id(cluster: &Cluster) -> SessionId {
+    let name = u128::from_be_bytes(cluster.name_of_lease());
+    let node = NodeId((name & !u128::from(u32::MAX)).to_be_bytes());
+    SessionId { incarnation: Incarnation { node, boot: SessionId::TTL_BOOT }, n: u64::from(name as u32) }
+}

@@ -1,0 +1,155 @@
+//! Changing the value of a mutable key.
+
+use std::future::{Future, IntoFuture};
+use std::pin::Pin;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::call::{BoxFuture, Caller, Target, bucket_method, timeout_method};
+use super::{Chosen, Cluster, IntoKey, IntoValue, Put};
+use crate::types::{Error, KeyVersion, Value};
+use crate::wire::Op;
+
+impl Cluster {
+    /// Replaces the value of a [mutable](Put::mutable) key if it still has `version`: a compare-and-swap.
+    ///
+    /// Resolves to `None` if the key is vacant. Otherwise [`Chosen::won`] says whether the swap took effect; if not,
+    /// the result has the current value and version. The entry keeps its generation and its leases.
+    ///
+    /// The node retries by itself, also at other seats, and the swap takes effect at most once. Without a timeout the
+    /// result is exact, unless the entry ends meanwhile.
+    ///
+    /// # Errors
+    /// * [`Error::WriteOnce`] if the key is not mutable.
+    /// * [`Error::LeaseEnded`] if the entry ended during the swap. The new value may have been visible briefly.
+    /// * [`Error::Unsupported`] if not all seats are upgraded.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// # use futures::executor::LocalPool;
+    /// # use futures::task::LocalSpawnExt;
+    /// # use paxoskv_core::{Cluster, memory};
+    /// # let (cluster, driver) = Cluster::builder("demo").cluster_size(1).seat(1)
+    /// #     .storage(memory::MemoryStorage::new()).timer(memory::SystemTimer::new()).entropy([7; 32]).build()?;
+    /// # let mut pool = LocalPool::new();
+    /// # pool.spawner().spawn_local(async { driver.await.expect("memory does not fail") })?;
+    /// # pool.run_until(async {
+    /// let first = cluster.set("limit", &10).await?.version();
+    /// assert!(cluster.swap("limit", first, &20).await?.is_some_and(|chosen| chosen.won()));
+    ///
+    /// let late = cluster.swap("limit", first, &30).await?.expect("the key exists");
+    /// assert_eq!((late.won(), late.value::<u32>()?), (false, 20));
+    ///
+    /// let next = cluster.update("limit", |limit: Option<u32>| limit.unwrap_or(0) + 1).await?;
+    /// assert_eq!((next.value::<u32>()?, next.revision()), (21, Some(2)));
+    /// # Ok::<(), paxoskv_core::Error>(())
+    /// # })?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn swap(&self, key: impl IntoKey, version: KeyVersion, value: impl IntoValue) -> Swap {
+        Swap {
+            caller: self.caller(),
+            target: Target::new(key.into_key()),
+            version,
+            value: value.into_value(),
+        }
+    }
+
+    /// Creates a [mutable](Put::mutable) key, or overwrites its value.
+    ///
+    /// # Errors
+    /// The errors of [`put`](Self::put) and [`swap`](Self::swap). Leases cannot change, so it is an
+    /// [`Error::InvalidArgument`] to request one that an existing entry does not have.
+    pub fn set(&self, key: impl IntoKey, value: impl IntoValue) -> Put {
+        self.put(key, value).overwriting()
+    }
+
+    /// Reads a key, applies `change` and swaps the result in, until a swap wins.
+    ///
+    /// For a vacant key, `change` gets `None` and the key is created as mutable. It may be called several times, and
+    /// only its last result takes effect. See [`swap`](Self::swap) for an example.
+    ///
+    /// # Errors
+    /// The errors of [`swap`](Self::swap), and [`Error::InvalidArgument`] if the value cannot be decoded as `T`. After
+    /// a timeout the change may still take effect, so a second update could apply it twice.
+    pub fn update<'a, T: Serialize + DeserializeOwned>(
+        &self,
+        key: impl IntoKey,
+        mut change: impl FnMut(Option<T>) -> T + Send + 'a,
+    ) -> Update<'a> {
+        let change = move |old: Option<&Value>| Value::new(&change(old.map(Value::decode).transpose()?));
+        Update { caller: self.caller(), target: Target::new(key.into_key()), change: Box::new(change) }
+    }
+}
+
+/// A compare-and-swap and its options. Created by [`Cluster::swap`].
+#[must_use = "a swap does nothing until it is awaited"]
+pub struct Swap {
+    caller: Caller,
+    target: Target,
+    version: KeyVersion,
+    value: Result<Value, Error>,
+}
+
+impl Swap {
+    timeout_method!(caller);
+    bucket_method!(target.bucket);
+}
+
+impl IntoFuture for Swap {
+    type Output = Result<Option<Chosen>, Error>;
+    type IntoFuture = BoxFuture<Option<Chosen>>;
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move {
+            let call = self.caller.begin();
+            call.swap(call.key_id(self.target)?, self.version, self.value?).await
+        })
+    }
+}
+
+type Change<'a> = Box<dyn FnMut(Option<&Value>) -> Result<Value, Error> + Send + 'a>;
+
+/// A read-modify-write and its options. Created by [`Cluster::update`].
+#[must_use = "an update does nothing until it is awaited"]
+pub struct Update<'a> {
+    caller: Caller,
+    target: Target,
+    change: Change<'a>,
+}
+
+impl Update<'_> {
+    timeout_method!(caller);
+    bucket_method!(target.bucket);
+
+    async fn run(mut self) -> Result<Chosen, Error> {
+        let call = self.caller.clone().begin();
+        let id = call.key_id(self.target.clone())?;
+        let mut current = call.state(Op::Get { id: id.clone() }).await?.found;
+        loop {
+            let chosen = match current {
+                Some(found) if found.revision().is_none() => return Err(Error::WriteOnce),
+                Some(found) => {
+                    call.swap(id.clone(), found.version(), (self.change)(Some(&found.entry().value))?).await?
+                }
+                None => {
+                    let put = Put::new(self.caller.clone(), self.target.clone(), (self.change)(None));
+                    Some(put.mutable().due(call.due).await?)
+                }
+            };
+            match chosen {
+                Some(chosen) if chosen.won() => return Ok(chosen),
+                lost => current = lost.map(|lost| lost.found().clone()),
+            }
+        }
+    }
+}
+
+impl<'a> IntoFuture for Update<'a> {
+    type Output = Result<Chosen, Error>;
+    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send + 'a>>;
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(self.run())
+    }
+}

@@ -1,0 +1,112 @@
+//! A pending swap, and what is known of its fate (`docs/internals/protocol.md#swaps`).
+
+use crate::rules::Rules;
+use crate::types::{Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Stamp, Value};
+use crate::wire::Outcome;
+
+/// A request to replace one version of a key.
+#[derive(Clone, Debug, Hash)]
+pub(crate) struct Swap {
+    pub(crate) expected: KeyVersion,
+    /// `None` for an erase, which writes a tombstone.
+    pub(crate) value: Option<Value>,
+    pub(crate) request: RequestId,
+    pub(crate) fate: Fate,
+}
+
+/// Whether a swap was chosen as the revision after the one that it expects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Fate {
+    /// No seat has proposed it, and no other seat has a copy.
+    Untried,
+    /// Some seat may have proposed it, or may still do so.
+    Unknown,
+    Chosen,
+    Lost,
+}
+
+impl Swap {
+    /// The swap that proposes `entry`.
+    pub(super) fn of(generation: Generation, entry: &Entry) -> Self {
+        Self {
+            expected: KeyVersion { generation, revision: entry.revision().saturating_sub(1) },
+            value: (!entry.is_tombstone()).then(|| entry.value.clone()),
+            request: entry.writer(),
+            fate: Fate::Untried,
+        }
+    }
+
+    /// The receipt to ask a quorum for, while the fate is unknown.
+    pub(super) fn missing_receipt(&self) -> Option<Lease> {
+        (self.fate == Fate::Unknown).then(|| Lease::own_latch(self.request))
+    }
+
+    /// The entry to propose after `base`, if that is the expected version.
+    pub(super) fn candidate(&self, rules: Rules, generation: Generation, base: &Entry) -> Option<Entry> {
+        let is_expected = base.version_in(generation) == self.expected || !rules.bind_to_revision();
+        let next = is_expected.then(|| base.successor(self.request, self.value.clone()))?;
+        (base.admits(&next) || !rules.write_once_stays()).then_some(next)
+    }
+
+    /// Settles the fate if `chosen` is the revision that this swap competes for.
+    pub(super) fn settle(&mut self, generation: Generation, chosen: &Entry) {
+        if chosen.version_in(generation) == self.expected.next() {
+            self.fate = if chosen.writer() == self.request { Fate::Chosen } else { Fate::Lost };
+        }
+    }
+
+    /// The outcome of a swap that has won. `entry` is any revision of its generation.
+    pub(super) fn victory(&self, entry: &Entry) -> Outcome {
+        let own = entry.successor(self.request, self.value.clone());
+        let stamp = own.stamp().map(|stamp| Stamp { revision: self.expected.next().revision, ..stamp });
+        Outcome::Value { entry: own.with_stamp(stamp), generation: self.expected.generation, won: true }
+    }
+
+    /// The outcome once the expected generation is over, unless the key's current state has to be read.
+    ///
+    /// Receipts cannot show that a value was never visible: its entry may have ended before a quorum learned it.
+    pub(super) fn after_end(&self) -> Option<Outcome> {
+        match (self.fate, &self.value) {
+            (Fate::Chosen, None) => Some(Outcome::Ended {}),
+            (Fate::Chosen | Fate::Unknown, Some(_)) => Some(Outcome::Failed { error: Error::LeaseEnded }),
+            _ => None,
+        }
+    }
+
+    /// The outcome, if any yet, given a state that the key had during the request: `entry` in force, or no entry.
+    ///
+    /// A quorum was asked for the receipt, at a time when the revision `known` was known to be chosen.
+    pub(super) fn outcome(
+        &self,
+        rules: Rules,
+        generation: Generation,
+        entry: Option<&Entry>,
+        known: u64,
+    ) -> Option<Outcome> {
+        let failed = |error| Some(Outcome::Failed { error });
+        let current = KeyVersion { generation, revision: entry.map_or(0, Entry::revision) };
+        if generation > self.expected.generation {
+            if let Some(outcome) = self.after_end() {
+                return Some(outcome);
+            }
+        } else if let Some(entry) = entry.filter(|_| current >= self.expected) {
+            // Only those that voted two revisions on must have learned this one, and so have its receipt.
+            let is_conclusive = known > self.expected.next().revision || !rules.receipts_after_next();
+            match self.fate {
+                _ if self.candidate(rules, generation, entry).is_some() => return None,
+                _ if current == self.expected => {}
+                Fate::Chosen => return Some(self.victory(entry)),
+                Fate::Unknown if !is_conclusive => return None,
+                Fate::Untried | Fate::Unknown | Fate::Lost => {}
+            }
+        } else if self.fate != Fate::Untried {
+            // The key has yet to reach the expected version, and another copy of this swap could win then.
+            return failed(Error::Timeout { effect: Effect::Unknown });
+        }
+        match entry {
+            None => Some(Outcome::Absent { generation }),
+            Some(entry) if self.value.is_some() && !entry.is_mutable() => failed(Error::WriteOnce),
+            Some(entry) => Some(Outcome::Value { entry: entry.clone(), generation, won: false }),
+        }
+    }
+}

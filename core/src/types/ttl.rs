@@ -1,0 +1,76 @@
+//! The state of a TTL session, which is a mutable key (`docs/internals/protocol.md#ttl-sessions`).
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use super::key::SESSIONS;
+use super::{Bucket, Entry, Key, KeyId, RequestId, SessionId, Value};
+use crate::codec::{decode, encode, wire_struct};
+
+/// The shortest and the longest TTL.
+pub(crate) const TTLS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3_600);
+
+/// What the cluster stores about a TTL session. See [`Cluster::session_info`](crate::Cluster::session_info).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SessionInfo {
+    /// How long the session lasts after each renewal.
+    pub ttl: Duration,
+    /// The [label](crate::OpenSession::label) that it was opened with.
+    pub label: Option<Value>,
+}
+
+struct Stored {
+    ttl_ms: u64,
+    label: Option<Value>,
+}
+
+wire_struct!(Stored { ttl_ms, label });
+
+impl SessionInfo {
+    /// A malformed state, which only a faulty client can write, has the shortest TTL.
+    pub(crate) fn of(state: &Entry) -> Self {
+        let Stored { ttl_ms, label } =
+            decode(state.value.cbor()).unwrap_or(Stored { ttl_ms: 0, label: None });
+        Self { ttl: Duration::from_millis(ttl_ms).clamp(*TTLS.start(), *TTLS.end()), label }
+    }
+}
+
+impl SessionId {
+    /// The boot number in the ID of a TTL session. Nodes count their boots from 1.
+    pub const TTL_BOOT: u64 = 0;
+
+    /// Returns whether this session has a [TTL](crate::OpenSession::ttl), and so belongs to no node.
+    pub fn has_ttl(self) -> bool {
+        self.incarnation.boot == Self::TTL_BOOT
+    }
+
+    /// Returns the key that holds the state of this TTL session.
+    pub fn state_key(self) -> KeyId {
+        KeyId::new(Bucket::system(SESSIONS), Key::from_canonical(encode(&self)))
+    }
+
+    /// Returns the entry that opens this TTL session when it is put in its [key](Self::state_key).
+    pub fn state_entry(self, ttl: Duration, label: Option<Value>, request: RequestId) -> Entry {
+        let ttl_ms = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
+        Entry { value: Value::from_wire(&Stored { ttl_ms, label }), leases: vec![self.lease()], request }
+            .into_mutable()
+    }
+
+    /// The TTL session whose state a key holds.
+    pub(crate) fn of_state(id: &KeyId) -> Option<Self> {
+        decode::<Self>(id.is_in(SESSIONS).then(|| id.key())?).ok().filter(|session| session.has_ttl())
+    }
+}
+
+impl Entry {
+    /// Whether the entry's stamp, or lack of one, is valid for this key.
+    pub(crate) fn has_valid_stamp(&self, id: &KeyId) -> bool {
+        let Some(stamp) = self.stamp() else { return !id.is_in(SESSIONS) };
+        let can_end = match SessionId::of_state(id) {
+            Some(session) => self.leases == [session.lease()],
+            None => !id.is_system() && self.is_erasable(),
+        };
+        can_end && (stamp.revision > 0 || !stamp.is_tombstone && stamp.writer == self.request)
+    }
+}

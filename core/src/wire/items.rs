@@ -1,0 +1,65 @@
+//! The structures that messages carry.
+
+use crate::codec::wire_struct;
+use crate::types::{Ballot, Ended, Entry, Epoch, KeyId, Lease, Register, Value, page_of};
+
+/// A decided register, as listed in a [`LearnedPage`](super::Message::LearnedPage).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decision {
+    /// The register.
+    pub register: Register,
+    /// The size of its value, in bytes.
+    pub bytes: u32,
+}
+
+wire_struct!(Decision { register, bytes });
+
+/// One page of the bitmap of ended leases (`docs/internals/protocol.md#ended-leases`).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EndedLeases {
+    /// The key of the page.
+    pub page: KeyId,
+    /// A byte string with one bit for each position on the page.
+    pub places: Value,
+}
+
+wire_struct!(EndedLeases { page, places });
+
+impl EndedLeases {
+    /// Returns whether this page marks `lease` as ended.
+    pub fn has(&self, lease: &Lease) -> bool {
+        let (page, place) = page_of(lease);
+        page == self.page && Ended::has(&self.places, place)
+    }
+
+    /// Returns the number of ended leases on this page.
+    pub fn count(&self) -> usize {
+        Ended::read(&self.places).unwrap_or_default().count()
+    }
+}
+
+/// An entry that an acceptor has accepted but does not know to be chosen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Undecided {
+    /// The register in which it was accepted.
+    pub register: Register,
+    /// The ballot at which it was accepted.
+    pub ballot: Ballot,
+    /// The accepted entry.
+    pub entry: Entry,
+}
+
+wire_struct!(Undecided { register, ballot, entry });
+
+/// The conditions under which a seat considers a session alive. Sent with each heartbeat acknowledgement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Terms {
+    /// The epoch in which the seat votes.
+    pub epoch: Epoch,
+    /// The number of that epoch's seats that must acknowledge a heartbeat.
+    pub quorum: u64,
+    /// The time without such a quorum after which a session is suspended, in milliseconds.
+    pub suspend_after: u64,
+}
+
+wire_struct!(Terms { epoch, quorum, suspend_after });
