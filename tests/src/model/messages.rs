@@ -56,6 +56,9 @@ impl fmt::Display for Shown<'_> {
             AcceptorState::Empty {} => "nothing".to_owned(),
             AcceptorState::Accepted { ballot, entry } => format!("{} at {ballot}", entry.request),
             AcceptorState::Learned { entry } => format!("{} learned", entry.request),
+            AcceptorState::Revising { entry, ballot, next } => {
+                format!("{} learned, {} at {ballot}", entry.writer(), next.writer())
+            }
         };
         let at = |register: &Register| {
             let Register { id, generation } = register;
