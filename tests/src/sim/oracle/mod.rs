@@ -126,7 +126,9 @@ impl Oracle {
         let register = Register { id, generation: row.generation };
         match row.state {
             AcceptorState::Empty {} => Ok(()),
-            AcceptorState::Learned { entry } => ledger.check_chosen(&register, &entry),
+            AcceptorState::Learned { entry } | AcceptorState::Revising { entry, .. } => {
+                ledger.check_chosen(&register, &entry)
+            }
             AcceptorState::Accepted { ballot, entry } => {
                 ledger.propose(&register, ballot, &entry)?;
                 // Any other entry may have been taken over. If it is a vote after all, the reply shows that.
