@@ -1,4 +1,4 @@
-//! An embeddable, replicated key-value store for leader election, locks and unique names.
+//! An embeddable, replicated key-value store for leader election, locks and configuration.
 //!
 //! This crate runs a PaxosKV node in a native process, and also builds the `paxoskv` binary. It re-exports the core API
 //! ([`Cluster`] and related types), which performs no I/O, and adds Tokio, durable storage, and WebSocket and libp2p
@@ -13,7 +13,7 @@
 //! let cluster = node.cluster();
 //! let chosen = cluster.put("leader", "me").await?;
 //! assert!(chosen.won());
-//! // Keys are write-once: a later put returns the first value.
+//! // Keys are write-once by default: a later put returns the first value.
 //! assert_eq!(cluster.put("leader", "you").await?.value::<String>()?, "me");
 //!
 //! node.leave().await;
@@ -69,11 +69,11 @@ pub use folder::data_folder;
 pub use native::{NativeBuilder, native};
 pub use paxoskv_core::{
     Backup, Bucket, BucketKind, Builder, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Effect,
-    Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key, Keys, Lease,
-    Listed, Loss, Monitor, NodeId, OpenSession, Opening, Owner, Put, RequestId, SavedKey, Seat, SeatState,
-    SeatStatus, Session, SessionId, SessionState, Settings, State, Status, StatusCall, Statuses, Storage,
-    Timer, Transport, Value, WallClock, Watch, WatchPrefix, codec, memory, recipes, replica::Contents,
-    transport,
+    Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key, KeyVersion,
+    Keys, Lease, Listed, Loss, Monitor, NodeId, OpenSession, Opening, Owner, Put, RequestId, SavedKey, Seat,
+    SeatState, SeatStatus, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings, Stamp,
+    State, Status, StatusCall, Statuses, Storage, Swap, Timer, Transport, Update, Value, WallClock, Watch,
+    WatchPrefix, codec, memory, recipes, replica::Contents, transport,
 };
 #[cfg(feature = "ws")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};

@@ -12,30 +12,43 @@ use serde_json::{Value as Json, json};
 
 use super::from_cbor;
 
-/// Formats the result of a put: `value`, `generation` and `won`.
+/// Formats the result of a put or a swap: the members of [`found`], and `won`.
 #[must_use]
 pub fn chosen(chosen: &Chosen) -> Json {
-    json!({ "value": from_cbor(chosen.cbor()), "generation": chosen.generation(), "won": chosen.won() })
+    let mut object = found(chosen.found());
+    object["won"] = chosen.won().into();
+    object
 }
 
-/// Formats the result of a get: `value` and `generation`.
+/// Formats the result of a get: `value`, `generation` and, for a mutable key, `revision`.
 #[must_use]
 pub fn found(found: &Found) -> Json {
-    json!({ "value": from_cbor(found.cbor()), "generation": found.generation() })
+    let mut object = json!({ "value": from_cbor(found.cbor()), "generation": found.generation() });
+    add_revision(&mut object, found);
+    object
 }
 
-/// Formats a listed key: `key`, `value`, `generation` and, if it is attached to a session, `owner`.
+fn add_revision(object: &mut Json, found: &Found) {
+    if let Some(revision) = found.revision() {
+        object["revision"] = revision.into();
+    }
+}
+
+/// Formats a listed key: `key`, the members of [`found`] and, if it is attached to a session, `owner`.
 #[must_use]
 pub fn listed(listed: &Listed) -> Json {
     let (key, value) = (from_cbor(listed.key.cbor()), from_cbor(listed.found.cbor()));
     let mut object = json!({ "key": key, "value": value, "generation": listed.found.generation() });
+    add_revision(&mut object, &listed.found);
     if let Some(owner) = listed.found.owner() {
         object["owner"] = owner.to_string().into();
     }
     object
 }
 
-/// Formats a watch event: `generation`, and either `value` or `vacant`. Prefix watches also pass the `key`.
+/// Formats a watch event: `generation`, `revision` for a mutable key, and either `value` or `vacant`.
+///
+/// Prefix watches also pass the `key`.
 #[must_use]
 pub fn state(key: Option<&Key>, state: &State) -> Json {
     let mut object = json!({});
@@ -44,7 +57,10 @@ pub fn state(key: Option<&Key>, state: &State) -> Json {
     }
     object["generation"] = json!(state.generation);
     match &state.found {
-        Some(found) => object["value"] = from_cbor(found.cbor()),
+        Some(found) => {
+            add_revision(&mut object, found);
+            object["value"] = from_cbor(found.cbor());
+        }
         None => object["vacant"] = true.into(),
     }
     object
