@@ -357,7 +357,7 @@ rules! {
     home_once_per_revision: HomeOncePerRevision,
     /// Learning a revision sets the receipt of its swap.
     keep_receipts: KeepReceipts,
-    /// A missing receipt counts only if the query was sent after a later revision was known to be chosen.
+    /// A missing receipt means a loss only once the revision after the swap's own is chosen.
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.
     retries_are_marked: RetriesAreMarked,

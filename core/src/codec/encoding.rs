@@ -81,6 +81,15 @@ impl Wire for Box<[u8]> {
     }
 }
 
+impl<T: Wire> Wire for Box<T> {
+    fn write(&self, w: &mut Writer) {
+        T::write(self, w);
+    }
+    fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
+        T::read(r).map(Self::new)
+    }
+}
+
 impl<T: Wire> Wire for Option<T> {
     fn write(&self, w: &mut Writer) {
         match self {

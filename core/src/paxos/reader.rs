@@ -74,7 +74,7 @@ impl Reader {
             return Verdict::Wait;
         }
         let learned = self.answers.iter().filter_map(|(_, state, _)| match state {
-            AcceptorState::Revising { next, .. } if !rules.finish_minority_revision() => Some(next),
+            AcceptorState::Revising { next, .. } if !rules.finish_minority_revision() => Some(&**next),
             state => state.learned(),
         });
         if let Some(entry) = learned.chain(&self.known).rev().max_by_key(|entry| entry.revision()) {

@@ -38,7 +38,7 @@ pub enum AcceptorState {
         /// The ballot at which `next` was accepted.
         ballot: Ballot,
         /// The accepted revision. The reply to a read leaves out its value.
-        next: Entry,
+        next: Box<Entry>,
     },
 }
 
@@ -71,9 +71,8 @@ impl AcceptorState {
     /// Returns the entry that is accepted but not known to be chosen, with its ballot.
     pub fn vote(&self) -> Option<(Ballot, &Entry)> {
         match self {
-            Self::Accepted { ballot, entry } | Self::Revising { ballot, next: entry, .. } => {
-                Some((*ballot, entry))
-            }
+            Self::Accepted { ballot, entry } => Some((*ballot, entry)),
+            Self::Revising { ballot, next, .. } => Some((*ballot, next)),
             Self::Empty {} | Self::Learned { .. } => None,
         }
     }

@@ -30,7 +30,7 @@
 //! | `dispatch` | Routes inputs, messages, timers and events to the components |
 //! | `maintenance` | Pauses, backups, compaction |
 //! | `reconfig` | Bootstrap, state transfer, waiting for a seat |
-//! | `liveness` | Sessions, the failure detector, mailboxes |
+//! | `liveness` | Sessions, the failure detector, TTL expiry, mailboxes |
 //! | `client` | Local and remote requests, listings, watches, status |
 //! | `durability` | The store and its batches, catching up, permission to use round 0 |
 //! | `registers` | Paxos for each key: the acceptor's state and the current attempt |
@@ -143,23 +143,17 @@ impl Replica {
             membership.restore(rules, rosters::decisions(registers.records(), Epoch(0)), store.voted_in())?;
         registers.table.records.resize(membership.seats());
         registers.table.raise_floor(rules, floor);
-        let round = match membership.cluster_id() {
-            Some(_) => Round(0),
-            // Before the bootstrap, several stores may claim the same seat, each in its first opening. A random round
-            // keeps their ballots distinct.
-            None => Round(random.number() >> 32),
-        };
         let cx = Context {
             me: store.identity(),
             rules,
             started: None,
             now: Duration::ZERO,
             unix: Duration::ZERO,
+            round: first_round(&membership, &mut random),
             random,
             timers: Timers::default(),
             outbox: Outbox::new(settings.max_frame, rules, seat.is_none()),
             events: VecDeque::new(),
-            round,
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
@@ -300,5 +294,14 @@ impl Replica {
     /// Returns the addresses that the node with this store has advertised.
     pub fn addresses(&self, store: StoreId) -> Vec<String> {
         self.peers.addresses_of(store)
+    }
+}
+
+fn first_round(membership: &Membership, random: &mut Random) -> Round {
+    match membership.cluster_id() {
+        Some(_) => Round(0),
+        // Before the bootstrap, several stores may claim the same seat, each in its first opening. A random round
+        // keeps their ballots distinct.
+        None => Round(random.number() >> 32),
     }
 }

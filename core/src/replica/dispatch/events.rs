@@ -64,7 +64,7 @@ impl Replica {
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
         let stamp = records.learned(slot, generation).and_then(Entry::stamp);
         if let Some(stamp) = stamp {
-            if stamp.is_tombstone && cx.rules.finish_tombstones() {
+            if stamp.is_tombstone {
                 self.registers.undecided.add_new(cx, slot, stamp.revision, 0);
             } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
                 self.expiry.renewed(cx, records, session);

@@ -111,8 +111,8 @@ impl AcceptorHandler<'_> {
             Some(Ok(mut state)) => {
                 if let AcceptorState::Revising { next, .. } = &mut state {
                     // Two values may not fit in a frame, and the reader only needs to know that there is a vote.
-                    *next =
-                        Entry { value: Value::yes(), leases: Vec::new(), ..*next }.with_stamp(next.stamp());
+                    **next =
+                        Entry { value: Value::yes(), leases: Vec::new(), ..**next }.with_stamp(next.stamp());
                 }
                 let ended = self.flagged(asked, &state);
                 query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });

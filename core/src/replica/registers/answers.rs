@@ -102,7 +102,7 @@ impl Known<'_> {
             return swap.after_end();
         }
         if version < Some(swap.expected) && !rules.read_when_behind() {
-            return swap.outcome(rules, generation, learned, 0);
+            return swap.outcome(rules, generation, learned);
         }
         let is_in_force =
             won == Some(swap.request) || swap.fate == Fate::Chosen && !rules.swap_must_be_in_force();
@@ -134,7 +134,7 @@ pub(super) fn answer_from_quorum(
         (LeaseCheck::Unknown, Some(known)) => (check(known), known),
         (check, _) => (check, entry),
     };
-    let known = reader.known().map_or(0, Entry::revision);
+
     let mut to_end: Vec<Lease> = Vec::new();
     retain(&mut attempt.pending, &mut |pending| {
         if pending.joined >= query || pending.fresh_from > Some(entry.revision()) {
@@ -153,7 +153,7 @@ pub(super) fn answer_from_quorum(
             Goal::Put { .. } if pending.waits() && !won && !entry.is_permanent() => None,
             Goal::Put { .. } => (is_in_force || !rules.put_checks_flags()).then(found),
             Goal::Get => (is_in_force || !rules.get_checks_flags()).then(found),
-            Goal::Swap(swap) if is_in_force => swap.outcome(rules, generation, Some(entry), known),
+            Goal::Swap(swap) if is_in_force => swap.outcome(rules, generation, Some(entry)),
             Goal::Swap(_) | Goal::End(_) | Goal::Finish(_) => None,
         };
         if let Some(outcome) = outcome.filter(|_| own_flagged.is_empty()) {
@@ -183,7 +183,7 @@ pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64)
             Goal::Put { within: Some(within), .. } if *within > generation && is_earlier => {
                 Outcome::Failed { error: Error::invalid("this put names a generation that has not begun") }
             }
-            Goal::Swap(swap) if is_earlier => match swap.outcome(cx.rules, generation, None, 0) {
+            Goal::Swap(swap) if is_earlier => match swap.outcome(cx.rules, generation, None) {
                 Some(outcome) => outcome,
                 None => return true,
             },

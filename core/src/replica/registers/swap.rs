@@ -43,6 +43,9 @@ impl Swap {
 
     /// The entry to propose after `base`, if that is the expected version.
     pub(super) fn candidate(&self, rules: Rules, generation: Generation, base: &Entry) -> Option<Entry> {
+        if self.fate == Fate::Unknown && !rules.receipts_after_next() {
+            return None;
+        }
         let is_expected = base.version_in(generation) == self.expected || !rules.bind_to_revision();
         let next = is_expected.then(|| base.successor(self.request, self.value.clone()))?;
         (base.admits(&next) || !rules.write_once_stays()).then_some(next)
@@ -75,13 +78,13 @@ impl Swap {
 
     /// The outcome, if any yet, given a state that the key had during the request: `entry` in force, or no entry.
     ///
-    /// A quorum was asked for the receipt, at a time when the revision `known` was known to be chosen.
+    /// A quorum was asked for the receipt, and replied after `entry` was chosen. If that is two revisions on, one of them
+    /// voted for it, and so has the receipt of the revision in between.
     pub(super) fn outcome(
         &self,
         rules: Rules,
         generation: Generation,
         entry: Option<&Entry>,
-        known: u64,
     ) -> Option<Outcome> {
         let failed = |error| Some(Outcome::Failed { error });
         let current = KeyVersion { generation, revision: entry.map_or(0, Entry::revision) };
@@ -90,13 +93,11 @@ impl Swap {
                 return Some(outcome);
             }
         } else if let Some(entry) = entry.filter(|_| current >= self.expected) {
-            // Only those that voted two revisions on must have learned this one, and so have its receipt.
-            let is_conclusive = known > self.expected.next().revision || !rules.receipts_after_next();
             match self.fate {
                 _ if self.candidate(rules, generation, entry).is_some() => return None,
                 _ if current == self.expected => {}
                 Fate::Chosen => return Some(self.victory(entry)),
-                Fate::Unknown if !is_conclusive => return None,
+
                 Fate::Untried | Fate::Unknown | Fate::Lost => {}
             }
         } else if self.fate != Fate::Untried {

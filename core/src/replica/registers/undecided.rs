@@ -118,7 +118,10 @@ impl UndecidedVotes {
             let Some(Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due) else {
                 return;
             };
-            let unfinished = records.get(slot).and_then(|record| record.held().unfinished());
+            let unfinished = records.get(slot).and_then(|record| match cx.rules.finish_tombstones() {
+                true => record.held().unfinished(),
+                false => record.held().voted_version(),
+            });
             let Some(version) = unfinished.filter(|version| version.revision <= revision) else { continue };
             let generation = version.generation;
             let total = || attempts.finishing().map(|slot| weight(records, slot)).sum::<usize>();
