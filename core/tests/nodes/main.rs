@@ -20,4 +20,6 @@ mod numbers;
 mod recipes;
 mod restore;
 mod sleep;
+mod swaps;
 mod timeouts;
+mod ttl;

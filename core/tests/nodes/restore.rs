@@ -116,3 +116,17 @@ fn tokens_exceed_those_of_the_original_cluster_whatever_the_clock_says() {
     highest = node.highest_token();
     Node::restored(&second, TODAY - Duration::from_millis(990)).exceeds(&mut highest);
 }
+
+#[test]
+fn no_version_from_after_the_backup_matches_a_value_of_the_restored_cluster() {
+    let mut old = Node::on(MemoryStorage::new(), World::new(), [1; 32]);
+    old.world.run(old.cluster.set("a", "saved")).unwrap();
+    let backup = old.backup();
+    let handed_out = old.world.run(old.cluster.set("a", "lost")).unwrap().version();
+
+    let Node { mut world, cluster } = Node::restored(&backup, TODAY);
+    assert_eq!(world.run(cluster.get("a")).unwrap().unwrap().value(), Ok("saved".to_owned()));
+    let new = world.run(cluster.set("a", "new")).unwrap().version();
+    assert!(new.generation == handed_out.generation && new > handed_out);
+    assert!(!world.run(cluster.swap("a", handed_out, "wrong")).unwrap().unwrap().won());
+}

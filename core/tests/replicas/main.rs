@@ -27,4 +27,5 @@ mod rules;
 mod slow_links;
 mod status;
 mod suspicion;
+mod swaps;
 mod upgrade;

@@ -328,6 +328,14 @@ impl World {
         rows.find(|(id, _)| id.bucket() == bucket).map(|(_, acceptor)| acceptor.state)
     }
 
+    /// Everything on a node's disk.
+    pub fn records(&self, name: u8) -> Vec<Record> {
+        self.disks[&name]
+            .iter()
+            .map(|(key, value)| Record { key: key.clone(), value: value.clone() })
+            .collect()
+    }
+
     /// The format of a node's store: the first item of the record `"meta"`.
     pub fn format(&self, name: u8) -> u8 {
         self.disks[&name][b"\x64meta".as_slice()][1]
@@ -350,9 +358,7 @@ impl World {
 
     /// The epoch in which a node's store votes, including a write that is not confirmed yet.
     pub fn voted_in(&self, name: u8) -> Option<Epoch> {
-        let mut records =
-            self.disks[&name].iter().map(|(key, value)| Record { key: key.clone(), value: value.clone() });
-        records.find_map(|record| stored_epoch(&record))
+        self.records(name).iter().find_map(stored_epoch)
     }
 
     /// Puts a number, and gives it time. Returns the number that is there then, and whether it is this one.

@@ -1,0 +1,146 @@
+//! Sessions with a TTL, and the claims that they hold.
+
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use paxoskv_core::recipes::Holding;
+use paxoskv_core::{Cluster, Error, Loss, SessionId};
+
+use crate::virtual_time::{World, test};
+
+const TTL: Duration = Duration::from_secs(6);
+const SECOND: Duration = Duration::from_secs(1);
+
+fn nodes(world: &mut World) -> [Cluster; 4] {
+    [world.seat(1), world.seat(2), world.seat(3), world.observer()]
+}
+
+fn leave(world: &mut World, node: &Cluster) {
+    let node = node.clone();
+    world.run(async move { node.leave().await });
+}
+
+#[test]
+fn a_lock_outlives_its_node_by_its_ttl_and_less_than_a_second_more() {
+    for holder in 0..4 {
+        let mut world = World::new();
+        let nodes = nodes(&mut world);
+        let other = &nodes[(holder + 1) % 3];
+        let session = world.run(nodes[holder].lock("a").ttl(TTL)).unwrap().detach();
+        let next = world.begin(other.lock("a"));
+        leave(&mut world, &nodes[holder]);
+        world.pass(TTL - SECOND);
+        assert_eq!(world.run(other.renew_session(session)), Ok(TTL));
+        world.pass(TTL);
+        assert!(!next.is_done());
+        world.pass(SECOND);
+        assert!(next.take().unwrap().is_held());
+        assert_eq!(world.run(other.renew_session(session)), Err(Error::LeaseEnded));
+        assert_eq!(world.run(other.session_info(session)), Ok(None));
+    }
+}
+
+#[test]
+fn holders_and_waiters_are_renewed_and_survive_a_pause() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let lock = world.run(nodes[3].lock("a").ttl(TTL)).unwrap();
+    let session = world.run(nodes[0].open_session().ttl(TTL)).unwrap();
+    let next = world.begin(nodes[0].lock("a").bound_to(&session));
+    world.timer.jump(TTL / 3);
+    world.pass(3 * TTL);
+    assert!(lock.is_held() && !next.is_done());
+    drop(lock);
+    world.settle();
+    assert!(next.take().unwrap().is_held());
+}
+
+#[test]
+fn the_holder_counts_the_ttl_from_when_it_sent_the_renewal() {
+    let mut world = World::new();
+    let node = world.slow(SECOND / 2);
+    let id = world.run(node.open_session().ttl(TTL)).unwrap().detach();
+    let session = world.run(node.resume_session(id)).unwrap();
+    assert!(!session.state().suspended);
+    world.timer.jump(TTL - SECOND / 2);
+    assert!(session.state().suspended, "the renewal itself took half a second");
+}
+
+#[test]
+fn a_holder_without_a_quorum_is_notified_at_the_ttl() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let lock: Holding = world.run(nodes[3].lock("a").ttl(TTL)).unwrap().into();
+    let lost = world.begin(lock.lost());
+    nodes[..2].iter().for_each(|seat| leave(&mut world, seat));
+    world.pass(TTL - SECOND);
+    assert!(!lost.is_done());
+    world.pass(SECOND);
+    assert_eq!(lost.take(), Loss::Suspended);
+}
+
+#[test]
+fn one_session_holds_several_claims_that_any_node_can_release() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let (node, other) = (&nodes[3], &nodes[0]);
+    let session = world.run(node.open_session().ttl(TTL).label("worker")).unwrap();
+    let label = world.run(other.session_info(session.id())).unwrap().unwrap().label.unwrap();
+    assert_eq!(label.decode(), Ok("worker".to_owned()));
+    let leadership = world.run(node.election("e").campaign(&1).bound_to(&session)).unwrap();
+    let kept = world.run(node.lock("kept").bound_to(&session)).unwrap();
+    for lock in [node.lock("a"), node.lock("a").shared(), node.lock("a")] {
+        let guard = world.run(lock.bound_to(&session)).unwrap();
+        let listed: Vec<_> = world.run(other.locks().try_collect()).unwrap();
+        assert_eq!(listed.iter().filter(|lock| lock.found.held_since().is_some()).count(), 2);
+        let release = |token| other.lock("a").release_for(session.id(), Some(token));
+        assert_eq!(world.run(release(guard.token().next())), Ok(false));
+        assert_eq!(world.run(release(guard.token())), Ok(true));
+        assert!(!guard.is_held() && kept.is_held());
+    }
+    assert_eq!(world.run(other.election("e").resign_for(session.id(), None)), Ok(true));
+    assert!(!leadership.is_held() && kept.is_held());
+    world.run(other.end_session(session.id())).unwrap();
+    assert!(!kept.is_held());
+    assert_eq!(world.run(node.lock("b").bound_to(&session)).unwrap_err(), Error::LeaseEnded);
+}
+
+#[test]
+fn dropping_a_claim_releases_it_and_keeps_its_session() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    for open in [nodes[3].open_session(), nodes[3].open_session().ttl(TTL)] {
+        let session = world.run(open).unwrap();
+        drop(world.run(nodes[3].lock("a").bound_to(&session)).unwrap());
+        drop(world.run(nodes[1].lock("a").timeout(SECOND)).unwrap());
+        assert!(!session.state().ended);
+    }
+}
+
+#[test]
+fn a_key_of_a_session_that_was_never_opened_expires() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let real = world.run(nodes[0].open_session().ttl(TTL)).unwrap();
+    let made_up = SessionId { n: 999, ..real.id() };
+    world.run(nodes[0].put("a", &1).bound_to_peer(made_up)).unwrap();
+    world.pass(2 * TTL);
+    assert_eq!(world.run(nodes[1].get("a")), Ok(None));
+    assert!(!real.state().ended);
+}
+
+#[test]
+fn refuses_what_a_ttl_session_cannot_do() {
+    let mut world = World::new();
+    let node = world.slow(Duration::ZERO);
+    let open = || node.open_session();
+    for wrong in
+        [open().ttl(Duration::ZERO), open().ttl(Duration::MAX), open().label(&1), node.session().ttl(TTL)]
+    {
+        assert_eq!(world.run(wrong).unwrap_err().code(), "InvalidArgument");
+    }
+    let (plain, timed) = (world.run(open()).unwrap(), world.run(open().ttl(TTL)).unwrap());
+    assert_eq!(world.run(node.renew_session(plain.id())).unwrap_err().code(), "InvalidArgument");
+    assert_eq!(world.run(node.lock("a").ttl(TTL).bound_to(&timed)).unwrap_err().code(), "InvalidArgument");
+    assert_eq!(world.run(node.call(timed.id(), &1)).unwrap_err().code(), "Refused");
+}

@@ -1,0 +1,65 @@
+//! Reads and watches of a key that changes.
+
+use paxoskv_core::wire::{Message, Op, write_frame};
+
+use super::{swap, version, with_key};
+use crate::rules::needs;
+use crate::stepped::{World, get, key_at};
+
+#[test]
+fn a_read_finds_a_revision_that_is_chosen_but_not_learned() {
+    needs!(VotesFlagReads, |world| {
+        let mut world = with_key(world);
+        world.swap_and_fail();
+        world.read(3) == Some(1)
+    });
+}
+
+#[test]
+fn a_revision_that_was_read_does_not_vanish() {
+    needs!(FinishMinorityRevision, |world| {
+        let mut world = with_key(world);
+        world.arrives =
+            Some(|from, to, message| to != 3 && !(from == 1 && matches!(message, Message::Accept { .. })));
+        world.call(1, swap(0, 1), None);
+        assert_eq!(world.read(2), Some(1));
+        world.kill(1);
+        world.arrives = None;
+        world.read(3) == Some(1)
+    });
+}
+
+#[test]
+fn a_busy_key_does_not_starve_a_slow_reader() {
+    needs!(LaterRevisionsAnswer, |world| {
+        let mut world = with_key(world);
+        (world.slow_disk, world.slow) = (Some(2), Some((3, 1_000)));
+        let read = world.call(3, get(&key_at(1)), None);
+        (0..30).for_each(|n| assert!(world.wins(1, swap(n.into(), n + 1))));
+        world.has_value(read)
+    });
+}
+
+#[test]
+fn a_read_does_not_return_a_revision_that_was_never_in_force() {
+    needs!(LeasesByRevision, |world| {
+        let mut world = with_key(world);
+        world.arrives = Some(|_, _, _| false);
+        let (read, query) =
+            world.capture(3, get(&key_at(1)), |message| matches!(message, Message::Read { .. }));
+        world.swap_after_end();
+        world.frame(3, 1, write_frame(&[query]));
+        world.pass(2);
+        world.outcome(read).is_some() && world.revision_of(read) != Some(1)
+    });
+}
+
+#[test]
+fn a_watcher_is_notified_of_a_swap() {
+    needs!(WatchRevisions, |world| {
+        let mut world = with_key(world);
+        let watch = world.call(2, Op::WatchRevision { id: key_at(1), after: version(0) }, None);
+        assert!(world.wins(1, swap(0, 1)));
+        world.revision_of(watch) == Some(1)
+    });
+}

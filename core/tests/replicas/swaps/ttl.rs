@@ -1,0 +1,86 @@
+//! Expiry of a session with a TTL of 4 s.
+
+use std::time::Duration;
+
+use paxoskv_core::wire::{Message, Op};
+use paxoskv_core::{Entry, Incarnation, NodeId, RequestId, SessionId};
+
+use super::version;
+use crate::rules::needs;
+use crate::stepped::{World, get};
+
+const SESSION: SessionId =
+    SessionId { incarnation: Incarnation { node: NodeId([9; 16]), boot: SessionId::TTL_BOOT }, n: 0 };
+
+fn state() -> Entry {
+    SESSION.state_entry(Duration::from_secs(4), None, RequestId([200; 16]))
+}
+
+fn with_session(world: World) -> World {
+    let mut world = world.begin();
+    assert!(world.wins(1, Op::Put { id: SESSION.state_key(), entry: state(), within: None, turn: None }));
+    world
+}
+
+fn renewal() -> Op {
+    let (id, value, request) = (SESSION.state_key(), Some(state().value), RequestId([1; 16]));
+    Op::Swap { id, expected: version(0), value, request, is_retry: false }
+}
+
+/// Whether the session lasts this many more seconds. It must have ended two seconds later.
+fn lasts(world: &mut World, seconds: u64) -> bool {
+    let [before, after] = [seconds, 2].map(|seconds| {
+        world.pass(seconds);
+        let call = world.finish(1, get(&SESSION.state_key()));
+        world.has_value(call)
+    });
+    assert!(!after, "it never expires");
+    before
+}
+
+#[test]
+fn a_session_needs_no_heartbeats() {
+    needs!(TtlSessionsAreNotSuspected, |world| lasts(&mut with_session(world), 4));
+}
+
+#[test]
+fn a_renewal_adds_no_record() {
+    needs!(RenewalsWithoutReceipts, |world| {
+        let mut world = with_session(world);
+        assert!(world.wins(1, renewal()));
+        world.pass(1);
+        world.stored(1, "$ended").is_none()
+    });
+}
+
+#[test]
+fn a_seat_that_has_missed_a_renewal_does_not_end_the_session() {
+    needs!(ExpireBySwap, |world| {
+        let mut world = with_session(world);
+        world.pass(2);
+        world.arrives = Some(|_, to, _| to != 3);
+        assert!(world.wins(1, renewal()));
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Pull { .. }));
+        lasts(&mut world, 4)
+    });
+}
+
+#[test]
+fn the_ttl_starts_again_after_an_outage() {
+    needs!(RestartTtlTimers, |world| {
+        let mut world = with_session(world);
+        [(1, 2), (1, 3), (2, 3)].into_iter().for_each(|(one, other)| world.unlink(one, other));
+        world.pass(10);
+        world.link_all(&[1, 2, 3]);
+        lasts(&mut world, 4)
+    });
+}
+
+#[test]
+fn a_session_survives_a_restart_of_all_seats() {
+    let mut world = with_session(World::default());
+    world.pass(3);
+    (1..=3).for_each(|seat| world.start(seat));
+    world.link_all(&[1, 2, 3]);
+    assert!(lasts(&mut world, 4));
+}
