@@ -3,7 +3,7 @@
 use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Terms, Undecided};
 use crate::codec::wire_enum;
 use crate::paxos::{AcceptorState, QueryId};
-use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, Lease, Register, Seat};
+use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat};
 
 /// One message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -372,6 +372,13 @@ pub enum Message {
         /// The learned revision of each item, or `u64::MAX` if its generation is over.
         revisions: Vec<u64>,
     },
+    /// A swap has lost, so seats should give all clients of its key a chance. Since version 8.
+    Contended {
+        /// The key.
+        id: KeyId,
+        /// The revision against which the swap lost.
+        revision: u64,
+    },
 }
 
 impl Message {
@@ -468,4 +475,5 @@ wire_enum!(Message, "a message" {
     61 => PrepareRevision { query, register, ballot, base },
     62 => DecidedRevision { register, revision, ballot, in_force },
     63 => RevisedPage { after, upto, more, items, ended, revisions },
+    64 => Contended { id, revision },
 });

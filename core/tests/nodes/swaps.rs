@@ -132,3 +132,19 @@ fn compaction_keeps_mutable_keys_and_deletes_ended_sessions() {
     assert!(world.run(nodes[0].status()).unwrap().epoch.0 > 0, "a compaction starts an epoch");
     assert!(nodes[0].counters().keys < 20);
 }
+
+#[test]
+fn clients_at_the_home_seat_do_not_starve_the_others() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    world.run(nodes[0].set("count", &0)).unwrap();
+    let clients = nodes.iter().cycle().take(16).cloned().map(|node| async move {
+        let mut wins = 0;
+        while node.update("count", increment).await.unwrap().revision() < Some(1_000) {
+            wins += 1;
+        }
+        wins
+    });
+    let wins = world.run(futures::future::join_all(clients.collect::<Vec<_>>()));
+    assert!(wins.iter().all(|wins| *wins > 0), "{wins:?}");
+}

@@ -277,6 +277,11 @@ impl Replica {
                 catch_up::handle_fetch(cx, registers.records(), link, wanted);
                 first.inspect(|id| registers.attempts.resend_revision(cx, registers.records(), id, link));
             }
+            Message::Contended { id, revision } => {
+                if let Some(slot) = registers.records().find(&id) {
+                    registers.contention.record_loss(slot, revision);
+                }
+            }
             // That seat drops what is forwarded to it, so this one proposes it itself.
             Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
             Message::Fence { query } if electorate.may_vote() => {

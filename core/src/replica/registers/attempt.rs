@@ -165,7 +165,7 @@ pub(super) enum Stage {
     Proposing { proposer: Proposer, asked: Vec<Lease>, base: Option<Box<Entry>> },
     /// The end of some lease is being decided.
     Ending,
-    /// The pending requests wait until the entry in force has ended.
+    /// The pending requests wait until the entry in force has ended, or for their turn to swap it.
     Waiting,
 }
 
@@ -237,6 +237,9 @@ impl Attempt {
         (self.forwarded, self.unsure) = (false, 0);
         if entry.revision() > 0 {
             self.tries = 0;
+            if matches!(self.stage, Stage::Waiting) {
+                self.stage = Stage::Idle;
+            }
             let generation = self.generation;
             self.swaps().for_each(|swap| swap.settle(generation, entry));
         }

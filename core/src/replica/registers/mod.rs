@@ -2,7 +2,7 @@
 //!
 //! A key is looked up once for each message. From then on it is identified by its [`Slot`].
 //!
-//! Five types own the state:
+//! Six types own the state:
 //!
 //! | Type | Owns |
 //! |---|---|
@@ -10,6 +10,7 @@
 //! | [`Attempts`] | For each key with pending requests: these requests, the current query, and the retry timer |
 //! | [`UndecidedVotes`] | Votes that this seat finishes itself unless it learns their outcome |
 //! | [`Fences`] | The round-0 ballots that restarted seats have fenced off |
+//! | [`Contention`] | The keys whose swaps have recently lost |
 //! | [`Sweep`] | The scan for vacant keys that compaction can delete |
 //!
 //! Four handlers implement the roles of Paxos. Each borrows only the state that it needs:
@@ -25,6 +26,7 @@ mod acceptor;
 mod answers;
 mod attempt;
 mod attempts;
+mod contention;
 mod end_waiters;
 mod fences;
 mod learner;
@@ -52,6 +54,7 @@ use acceptor::AcceptorHandler;
 pub(crate) use acceptor::Query;
 pub(crate) use attempt::{Attempt, Goal, retain};
 pub(crate) use attempts::Attempts;
+use contention::Contention;
 use fences::Fences;
 use learner::LearnerHandler;
 use proposer::ProposerHandler;
@@ -70,6 +73,7 @@ pub(crate) struct Registers {
     pub(crate) undecided: UndecidedVotes,
     pub(crate) fences: Fences,
     pub(crate) sweep: Sweep,
+    pub(crate) contention: Contention,
 }
 
 impl Registers {
@@ -80,6 +84,7 @@ impl Registers {
             undecided: UndecidedVotes::default(),
             fences: Fences::default(),
             sweep: Sweep::default(),
+            contention: Contention::default(),
         }
     }
 
@@ -116,13 +121,18 @@ impl Registers {
         cx: &'a mut Context,
         electorate: &'a Electorate,
     ) -> ReplyHandler<'a> {
-        let Self { table, attempts, fences, .. } = self;
-        ReplyHandler { cx, electorate, table, attempts, fences }
+        let Self { table, attempts, fences, contention, .. } = self;
+        ReplyHandler { cx, electorate, table, attempts, fences, contention }
     }
 
     /// Adds a request to the key's attempt, in the newest generation that this store knows.
     pub(crate) fn submit(&mut self, cx: &Context, id: &KeyId, origin: Origin, goal: Goal) {
         self.attempts.submit(cx, &mut self.table.records, id, origin, goal);
+    }
+
+    /// When a client's swap of this revision may be proposed, or `None` if it need not wait.
+    pub(crate) fn draw_turn(&self, cx: &mut Context, id: &KeyId, revision: u64) -> Option<Duration> {
+        self.contention.draw(cx, self.records().find(id)?, revision)
     }
 
     /// Removes a request that has timed out or was cancelled.

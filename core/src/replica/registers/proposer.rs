@@ -32,6 +32,8 @@ pub(crate) struct ProposerHandler<'a> {
 enum Step {
     /// All its requests are queued puts, and this entry is in force.
     WaitForEnd(Entry),
+    /// The same, except for swaps that are delayed at least until this time.
+    WaitForTurn(Duration),
     /// A quorum read, with the entry that is known to be chosen.
     Read(Option<Entry>),
     /// Both phases. Without an entry of its own it finishes what others have started.
@@ -70,6 +72,7 @@ impl ProposerHandler<'_> {
             match step {
                 Step::End(lease) => self.attempts.end_leases(self.cx, self.records, slot, &[lease]),
                 Step::WaitForEnd(entry) => self.wait_for_end(slot, &entry),
+                Step::WaitForTurn(at) => self.attempts.start(self.cx, slot, Stage::Waiting, at - self.cx.now),
                 Step::Read(known) => self.read(slot, register, known),
                 Step::Ballot(own) => self.prepare(slot, register, own),
                 Step::RoundZero(own) => self.propose_in_round_zero(slot, register, own),
@@ -123,8 +126,14 @@ impl ProposerHandler<'_> {
                 && pending.joined < attempt.in_force
                 && pending.entry().is_some_and(|own| own.request != entry.request)
         };
-        let Some(oldest) = attempt.pending.iter().find(|pending| !waits(pending)) else {
-            return Step::WaitForEnd(entry.clone());
+        let turn = |pending: &Pending| {
+            let swap = pending.swap().filter(|swap| swap.expected == entry.version_in(attempt.generation))?;
+            swap.not_before.filter(|at| self.cx.now < *at)
+        };
+        let Some(oldest) = attempt.pending.iter().find(|pending| !waits(pending) && turn(pending).is_none())
+        else {
+            let first_turn = attempt.pending.iter().filter_map(turn).min();
+            return first_turn.map_or_else(|| Step::WaitForEnd(entry.clone()), Step::WaitForTurn);
         };
         let Some(own) = oldest.swap().and_then(|swap| swap.candidate(rules, attempt.generation, entry))
         else {

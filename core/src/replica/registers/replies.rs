@@ -3,6 +3,7 @@
 use super::answers::{answer_absent, answer_from_quorum};
 use super::attempt::{Attempt, Pending, Stage, retain};
 use super::attempts::Attempts;
+use super::contention::Contention;
 use super::expected;
 use super::fences::Fences;
 use super::learner::LearnerHandler;
@@ -39,6 +40,7 @@ pub(crate) struct ReplyHandler<'a> {
     pub(super) table: &'a mut Table,
     pub(super) attempts: &'a mut Attempts,
     pub(super) fences: &'a mut Fences,
+    pub(super) contention: &'a mut Contention,
 }
 
 impl ReplyHandler<'_> {
@@ -161,6 +163,12 @@ impl ReplyHandler<'_> {
         self.learn(slot, generation, entry.clone());
         let records = &mut self.table.records;
         let Some((attempt, id)) = self.attempts.running_mut(slot).zip(records.id(slot)) else { return };
+        let revision = entry.revision();
+        if attempt.swaps().any(|swap| swap.expected.revision < revision)
+            && self.contention.record_loss(slot, revision)
+        {
+            self.cx.outbox.send(self.electorate.others(id), &Message::Contended { id: id.clone(), revision });
+        }
         let flagged =
             answer_from_quorum(self.cx, attempt, &reader, entry, records.next_generation(id, generation));
         let learned = records.learned(slot, generation).map_or(u64::MAX, Entry::revision);

@@ -1,5 +1,7 @@
 //! A pending swap, and what is known of its fate (`docs/internals/protocol.md#swaps`).
 
+use std::time::Duration;
+
 use crate::rules::Rules;
 use crate::types::{Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Stamp, Value};
 use crate::wire::Outcome;
@@ -12,6 +14,8 @@ pub(crate) struct Swap {
     pub(crate) value: Option<Value>,
     pub(crate) request: RequestId,
     pub(crate) fate: Fate,
+    /// When it may be proposed, if it is delayed for fairness.
+    pub(crate) not_before: Option<Duration>,
 }
 
 /// Whether a swap was chosen as the revision after the one that it expects.
@@ -33,6 +37,7 @@ impl Swap {
             value: (!entry.is_tombstone()).then(|| entry.value.clone()),
             request: entry.writer(),
             fate: Fate::Untried,
+            not_before: None,
         }
     }
 

@@ -190,6 +190,7 @@ impl Outbox {
             | Message::PrepareRevision { .. }
             | Message::DecidedRevision { .. }
             | Message::SwapsEnabled {}
+            | Message::Contended { .. }
             | Message::Accept { .. }
             | Message::Read { .. }
             | Message::Rejected { .. }
