@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use paxoskv_core::codec::Reader;
 use paxoskv_core::paxos::{Acceptor, AcceptorState};
 use paxoskv_core::replica::{Contents, stored_acceptor, stored_epoch, stored_key};
 use paxoskv_core::storage::{Batch, Loaded, Record};
@@ -10,6 +11,12 @@ use paxoskv_core::{
     Bootstrap, ClusterId, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Opening, RequestId, Rules,
     StoreId, Value,
 };
+
+/// The storage key of a store's metadata, which is "meta" in CBOR. The record starts with the store's format.
+const META: &[u8] = b"\x64meta";
+
+/// The first record format with swaps.
+const FORMAT_WITH_SWAPS: u64 = 6;
 
 /// A disk that several starts of a node share.
 #[derive(Clone, Debug, Default)]
@@ -73,6 +80,12 @@ impl Disk {
         self.rows.keys().any(|id| !id.bucket().starts_with('$'))
     }
 
+    /// Whether the store's format keeps releases without swaps from opening it.
+    pub fn has_swaps(&self) -> bool {
+        let Some(mut meta) = self.records.get(META).map(|meta| Reader::new(meta)) else { return false };
+        meta.array().and_then(|_| meta.uint()).is_ok_and(|format| format >= FORMAT_WITH_SWAPS)
+    }
+
     /// Applies a batch, and returns the rows that it changed.
     pub(super) fn write(&mut self, batch: Batch) -> Vec<(KeyId, Acceptor)> {
         if self.store.is_none() {
@@ -121,6 +134,11 @@ impl Disk {
 /// Whether this is the register that decides the bootstrap.
 pub(super) fn is_bootstrap(id: &KeyId) -> bool {
     id.bucket() == "$founding"
+}
+
+/// Whether this key holds the state of a TTL session.
+pub(super) fn is_session(id: &KeyId) -> bool {
+    id.bucket() == "$session"
 }
 
 /// The ended leases in a row, if the row is a page of them.

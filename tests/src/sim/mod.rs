@@ -13,7 +13,7 @@
 //! | [`dice`] | randomness |
 //! | [`disk`] | a disk and its decoded rows |
 //! | `world` | hosts, links, faults, clients, and the queue of events |
-//! | [`recipes`] | whole nodes that take, share and steal a lock |
+//! | [`recipes`] | whole nodes that take, share and steal a lock, and increment a counter |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
@@ -62,7 +62,7 @@ pub fn run(seed: u64, rules: Rules) -> Result<Report, String> {
 /// # Errors
 /// As [`run`].
 pub fn run_traced(seed: u64, rules: Rules, trace: bool) -> Result<Report, String> {
-    let plan = (seed < plan::RECIPES).then(|| Plan::new(seed));
+    let plan = (!(plan::RECIPES..plan::SWAPS).contains(&seed)).then(|| Plan::new(seed));
     let result = catch_unwind(|| match plan.clone() {
         Some(plan) => {
             let mut world = World::new(plan, rules);

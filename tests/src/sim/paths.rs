@@ -3,11 +3,14 @@
 
 use std::ops::BitOrAssign;
 
+use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::wire::{Message, Outcome, PROTOCOL, Undecided};
 use paxoskv_core::{Error, Generation, Lease};
 
+use super::disk::is_session;
+
 /// The rare paths, in words.
-pub const PATHS: [&str; 20] = [
+pub const PATHS: [&str; 27] = [
     "a seat is sealed while a put is under way",
     "a store votes under a new roster",
     "a store that was taken out hears that nobody needs it",
@@ -28,6 +31,13 @@ pub const PATHS: [&str; 20] = [
     "a store has taken over while another one joins",
     "the end of a lease is handed over undecided",
     "a message is about a generation below the floor",
+    "a vote for a revision is handed over undecided",
+    "a read meets a vote for the next revision",
+    "a revision is decided that is not in force",
+    "a key below the floor is swapped",
+    "a TTL session expires",
+    "a conditional erase is chosen",
+    "a swap is refused until all seats are upgraded",
 ];
 
 /// What goes on while a message is sent.
@@ -49,6 +59,18 @@ impl Taken {
     pub(super) fn record(&mut self, message: &Message, meanwhile: impl Fn() -> Meanwhile) {
         let is_end = |undecided: &Undecided| Lease::of_end(&undecided.register.id).is_some();
         let path = match message {
+            Message::State { undecided, .. } if undecided.iter().any(|vote| vote.entry.revision() > 0) => 20,
+            Message::ReadReply { state: AcceptorState::Revising { .. }, .. } => 21,
+            Message::DecidedRevision { in_force: false, .. } => 22,
+            Message::DecidedRevision { register, .. } if register.generation < meanwhile().floor => 23,
+            Message::PrepareRevision { register, base, .. } if base.is_tombstone() => {
+                if is_session(&register.id) {
+                    24
+                } else {
+                    25
+                }
+            }
+            Message::Response { outcome: Outcome::Failed { error: Error::Unsupported { .. } }, .. } => 26,
             Message::State { votes: false, undecided, .. } if undecided.iter().any(is_end) => 18,
             Message::State { votes: true, .. } if meanwhile().store_joins => 17,
             Message::Stale { generation, .. } if *generation == meanwhile().floor => 19,

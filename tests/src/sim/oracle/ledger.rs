@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use paxoskv_core::{Ballot, Bootstrap, Entry, Generation, KeyId, Lease, Register, StoreId};
+use paxoskv_core::{
+    Ballot, Bootstrap, Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, StoreId,
+};
 
 use super::rosters::Rosters;
-use crate::sim::disk::Disk;
+use crate::sim::disk::{Disk, is_session};
 
 /// One ballot that has reached phase 2.
 pub(super) struct Proposal {
@@ -26,21 +28,31 @@ pub struct Choice {
     number: u64,
 }
 
+impl Choice {
+    /// The generation and the revision.
+    pub fn version(&self) -> KeyVersion {
+        KeyVersion { generation: self.generation, revision: self.entry.revision() }
+    }
+}
+
 /// The proposals, votes and choices of one cluster.
 pub struct Ledger {
     pub(super) rosters: Rosters,
-    proposals: BTreeMap<Register, Vec<Proposal>>,
-    /// Each key's choices, by rising generation.
+    /// By register and revision. Each revision is an instance of Paxos.
+    proposals: BTreeMap<(Register, u64), Vec<Proposal>>,
+    /// Each key's choices, by rising version.
     chosen: BTreeMap<KeyId, Vec<Choice>>,
     /// Leases whose end is chosen, with the number of that choice.
     ended: BTreeMap<Lease, u64>,
+    /// The version that each mutable put or swap has written, by its own latch. TTL sessions are left out.
+    written: BTreeMap<Lease, KeyVersion>,
     choices: u64,
 }
 
 impl Ledger {
     pub(super) fn new(bootstrap: &Bootstrap) -> Self {
-        let (proposals, chosen, ended) = Default::default();
-        Self { rosters: Rosters::new(bootstrap), proposals, chosen, ended, choices: 0 }
+        let (proposals, chosen, ended, written) = Default::default();
+        Self { rosters: Rosters::new(bootstrap), proposals, chosen, ended, written, choices: 0 }
     }
 
     /// The number of choices so far. It serves as the cluster's logical time.
@@ -63,9 +75,30 @@ impl Ledger {
         self.chosen.get(id)?.last()
     }
 
+    /// One key's choices, by rising version.
+    pub fn choices_of(&self, id: &KeyId) -> &[Choice] {
+        self.chosen.get(id).map_or(&[], Vec::as_slice)
+    }
+
     /// The leases whose end is chosen.
     pub fn ended(&self) -> impl Iterator<Item = &Lease> {
         self.ended.keys()
+    }
+
+    /// The receipts of the chosen swaps, which share the pages of ended leases.
+    pub(super) fn receipts(&self) -> impl Iterator<Item = &Lease> {
+        self.written.iter().filter(|(_, version)| version.revision > 0).map(|(receipt, _)| receipt)
+    }
+
+    /// The version that a mutable put or a swap has written.
+    pub fn written_by(&self, request: RequestId) -> Option<KeyVersion> {
+        self.written.get(&Lease::own_latch(request)).copied()
+    }
+
+    /// The chosen revision that a client of an earlier release sees as `plain`.
+    pub fn with_stamp(&self, plain: &Entry) -> Option<&Entry> {
+        let mut entries = self.chosen.values().flatten().map(|choice| &choice.entry);
+        entries.find(|entry| entry.request == plain.request && (*entry).clone().with_stamp(None) == *plain)
     }
 
     /// Whether the end of a lease is chosen.
@@ -90,12 +123,14 @@ impl Ledger {
         working.is_some_and(|(_, members)| members.seat_of(disk).is_some())
     }
 
-    pub(super) fn proposals(&self, register: &Register) -> &[Proposal] {
-        self.proposals.get(register).map_or(&[], Vec::as_slice)
+    pub(super) fn proposals(&self, register: &Register, revision: u64) -> &[Proposal] {
+        self.proposals.get(&(register.clone(), revision)).map_or(&[], Vec::as_slice)
     }
 
-    fn choice(&self, register: &Register) -> Option<&Choice> {
-        self.chosen.get(&register.id)?.iter().rfind(|choice| choice.generation == register.generation)
+    /// The choice for one revision of a register.
+    pub fn choice(&self, register: &Register, revision: u64) -> Option<&Choice> {
+        let version = KeyVersion { generation: register.generation, revision };
+        self.chosen.get(&register.id)?.iter().rfind(|choice| choice.version() == version)
     }
 
     /// Checks a node's claim that an entry is chosen.
@@ -103,7 +138,7 @@ impl Ledger {
     /// # Errors
     /// If another entry is chosen, or none.
     pub fn check_chosen(&self, register: &Register, entry: &Entry) -> Result<(), String> {
-        match self.choice(register) {
+        match self.choice(register, entry.revision()) {
             Some(choice) if choice.entry == *entry => Ok(()),
             Some(_) => Err(format!("a node reports another entry than the chosen one in {register:?}")),
             None => Err(format!("a node reports an entry as chosen that has no quorum in {register:?}")),
@@ -116,7 +151,7 @@ impl Ledger {
     /// # Errors
     /// If it has not.
     pub fn check_begun(&self, register: &Register) -> Result<(), String> {
-        let all = self.chosen.get(&register.id).map_or(&[][..], Vec::as_slice);
+        let all = self.choices_of(&register.id);
         let previous = all.iter().rfind(|choice| choice.generation < register.generation);
         if previous.is_some_and(|choice| self.is_in_force(&choice.entry, self.choices)) {
             return Err(format!("{register:?} is used while the previous entry is in force"));
@@ -128,8 +163,26 @@ impl Ledger {
         Ok(())
     }
 
-    pub(super) fn check_decided(&self, register: &Register, ballot: Ballot) -> Result<(), String> {
-        match self.proposals(register).iter().any(|one| one.ballot == ballot && one.has_quorum) {
+    /// A revision is proposed only after the previous one is chosen, and keeps its leases. Only a tombstone follows a
+    /// write-once entry, and nothing follows a tombstone.
+    fn check_successor(&self, register: &Register, next: &Entry) -> Result<(), String> {
+        let Some(previous) = next.revision().checked_sub(1) else { return self.check_begun(register) };
+        let base = self.choice(register, previous).map(|choice| &choice.entry);
+        let may_follow = base.is_some_and(|base| {
+            let is_erasable = base.stamp().is_none() && base.leases.contains(&Lease::own_latch(base.request));
+            (base.is_mutable() || is_erasable && next.is_tombstone())
+                && (base.request, &base.leases) == (next.request, &next.leases)
+        });
+        if may_follow { Ok(()) } else { Err(format!("{next:?} is proposed after {base:?} in {register:?}")) }
+    }
+
+    pub(super) fn check_decided(
+        &self,
+        register: &Register,
+        revision: u64,
+        ballot: Ballot,
+    ) -> Result<(), String> {
+        match self.proposals(register, revision).iter().any(|one| one.ballot == ballot && one.has_quorum) {
             true => Ok(()),
             false => Err(format!("ballot {ballot} of {register:?} is announced as decided without a quorum")),
         }
@@ -142,25 +195,34 @@ impl Ledger {
         ballot: Ballot,
         entry: &Entry,
     ) -> Result<(), String> {
-        if let Some(known) = self.proposals(register).iter().find(|one| one.ballot == ballot) {
+        if let Some(known) =
+            self.proposals(register, entry.revision()).iter().find(|one| one.ballot == ballot)
+        {
             return match known.entry == *entry {
                 true => Ok(()),
                 false => Err(format!("ballot {ballot} of {register:?} was used for two entries")),
             };
         }
-        self.check_begun(register)?;
-        let proposals = self.proposals.entry(register.clone()).or_default();
+        self.check_successor(register, entry)?;
+        let proposals = self.proposals.entry((register.clone(), entry.revision())).or_default();
         proposals.push(Proposal { ballot, entry: entry.clone(), voters: Vec::new(), has_quorum: false });
         check_higher_ballots(register, proposals)
     }
 
     /// Counts a durable vote. Only a member of the ballot's epoch has one.
-    pub(super) fn vote(&mut self, register: &Register, ballot: Ballot, disk: &Disk) -> Result<(), String> {
+    pub(super) fn vote(
+        &mut self,
+        register: &Register,
+        revision: u64,
+        ballot: Ballot,
+        disk: &Disk,
+    ) -> Result<(), String> {
         let members = self.rosters.of(ballot.epoch).filter(|members| members.seat_of(disk).is_some());
         let (Some(members), Some(store)) = (members, disk.store) else {
             return Err(format!("a store without a seat in that epoch votes at {ballot} in {register:?}"));
         };
-        let proposals = self.proposals.get_mut(register).map_or(&mut [][..], Vec::as_mut_slice);
+        let proposals =
+            self.proposals.get_mut(&(register.clone(), revision)).map_or(&mut [][..], Vec::as_mut_slice);
         let Some(proposal) = proposals.iter_mut().find(|one| one.ballot == ballot) else {
             return Err(format!(
                 "a store votes at {ballot} in {register:?}, which its cluster never proposed"
@@ -179,18 +241,32 @@ impl Ledger {
     }
 
     fn choose(&mut self, register: &Register, entry: Entry) -> Result<(), String> {
-        if self.choice(register).is_some() {
+        if self.choice(register, entry.revision()).is_some() {
             return Ok(()); // The same entry, by `check_higher_ballots`.
         }
-        if self.newest_of(&register.id).is_some_and(|newest| newest.generation > register.generation) {
+        // Late votes can still choose a revision of an entry that has ended.
+        if entry.revision() == 0
+            && self.newest_of(&register.id).is_some_and(|newest| newest.generation > register.generation)
+        {
             return Err(format!("{register:?} is chosen after a later generation"));
         }
-        self.check_begun(register)?;
+        self.check_successor(register, &entry)?;
         self.choices += 1;
         self.rosters.record(&register.id, &entry)?;
         self.ended.extend(Lease::of_end(&register.id).map(|lease| (lease, self.choices)));
         let choice = Choice { generation: register.generation, entry, number: self.choices };
-        self.chosen.entry(register.id.clone()).or_default().push(choice);
+        if let Some(stamp) = choice.entry.stamp().filter(|_| !is_session(&register.id)) {
+            let earlier = self.written.insert(Lease::own_latch(stamp.writer), choice.version());
+            if let Some(earlier) = earlier.filter(|_| stamp.revision > 0) {
+                return Err(format!(
+                    "one swap has written {earlier} and {} of {:?}",
+                    choice.version(),
+                    register.id
+                ));
+            }
+        }
+        let all = self.chosen.entry(register.id.clone()).or_default();
+        all.insert(all.partition_point(|other| other.version() < choice.version()), choice);
         Ok(())
     }
 }
@@ -212,7 +288,7 @@ fn check_higher_ballots(register: &Register, proposals: &[Proposal]) -> Result<(
 
 #[cfg(test)]
 mod tests {
-    use paxoskv_core::{Bucket, Epoch, Key, NextRoster, Opening, RequestId, Round, Seat, Seated, Value};
+    use paxoskv_core::{Bucket, Epoch, Key, NextRoster, Opening, Round, Seat, Seated, Value};
 
     use super::*;
 
@@ -245,7 +321,27 @@ mod tests {
         let mut disk = Disk::default();
         disk.store = Some(StoreId([store; 16]));
         ledger.propose(&put.0, ballot, &put.1)?;
-        ledger.vote(&put.0, ballot, &disk)
+        ledger.vote(&put.0, put.1.revision(), ballot, &disk)
+    }
+
+    #[test]
+    fn each_revision_is_decided_separately_and_in_order() {
+        let (mut ledger, (register, entry)) = (ledger(), key());
+        let after = |(_, base): &(Register, Entry), writer| {
+            (register.clone(), base.successor(RequestId([writer; 16]), Some(base.value.clone())))
+        };
+        let put = (register.clone(), entry.into_mutable());
+        let swap = after(&put, 2);
+        vote(&mut ledger, &put, 0, 0, 1).unwrap();
+        assert!(vote(&mut ledger, &swap, 0, 0, 1).is_err(), "revision 0 is not chosen");
+        vote(&mut ledger, &put, 0, 0, 2).unwrap();
+        vote(&mut ledger, &swap, 0, 0, 1).unwrap();
+        assert!(ledger.check_chosen(&swap.0, &swap.1).is_err(), "votes for revision 0 do not count");
+        assert!(vote(&mut ledger, &after(&put, 3), 0, 0, 2).is_err(), "one ballot has two entries");
+        vote(&mut ledger, &swap, 0, 0, 2).unwrap();
+        assert!(vote(&mut ledger, &after(&put, 3), 0, 1, 2).is_err(), "revision 1 is chosen");
+        vote(&mut ledger, &after(&swap, 2), 0, 0, 1).unwrap();
+        assert!(vote(&mut ledger, &after(&swap, 2), 0, 0, 2).is_err(), "one swap is chosen twice");
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //!
 //! | module | invariants |
 //! |---|---|
-//! | `ledger` | agreement; one entry per ballot; a generation begins only after the previous entry has ended |
+//! | `ledger` | agreement; one entry per ballot; the order of generations and revisions; no swap is chosen twice |
 //! | `rosters` | which stores vote in which epoch |
 //! | `replies` | no reply leaves before it is durable; no `Fenced` leaves over an undecided round-0 vote |
 
@@ -27,8 +27,10 @@ pub use ledger::{Choice, Ledger};
 #[derive(Clone)]
 struct Question {
     register: Register,
+    /// The revision that the ballot is for.
+    revision: u64,
     epoch: Epoch,
-    /// `None` for a Read.
+    /// `None` for a Read, and after a tombstone, where nothing is promised.
     ballot: Option<Ballot>,
     is_accept: bool,
     /// The opening of each disk when the query was first sent.
@@ -118,24 +120,29 @@ impl Oracle {
         };
         if let Some(page) = ended_page(&id, &row) {
             let is_new = self.checked_pages.insert((cluster, id, page.places.cbor().to_vec()));
-            if is_new && ledger.ended().filter(|lease| page.has(lease)).count() != page.count() {
+            if is_new
+                && ledger.ended().chain(ledger.receipts()).filter(|lease| page.has(lease)).count()
+                    != page.count()
+            {
                 return Err(format!("a lease counts as ended whose end was not chosen: {:?}", page.page));
             }
             return Ok(());
         }
         let register = Register { id, generation: row.generation };
-        match row.state {
-            AcceptorState::Empty {} => Ok(()),
-            AcceptorState::Learned { entry } | AcceptorState::Revising { entry, .. } => {
-                ledger.check_chosen(&register, &entry)
-            }
-            AcceptorState::Accepted { ballot, entry } => {
-                ledger.propose(&register, ballot, &entry)?;
-                // Any other entry may have been taken over. If it is a vote after all, the reply shows that.
-                let is_vote = ballot.epoch == disk.voted_in && !disk.is_sealed(ballot.epoch);
-                if is_vote { ledger.vote(&register, ballot, disk) } else { Ok(()) }
-            }
+        let (learned, vote) = (row.state.learned(), row.state.vote());
+        let mut entries = learned.into_iter().chain(vote.map(|(_, entry)| entry));
+        if entries.any(|entry| entry.stamp().is_some()) && !disk.has_swaps() {
+            return Err(format!("a store that earlier releases can open has revisions of {register:?}"));
         }
+        learned.map_or(Ok(()), |entry| ledger.check_chosen(&register, entry))?;
+        let Some((ballot, entry)) = vote else { return Ok(()) };
+        if entry.revision() != replies::open_revision(&row) {
+            return Err(format!("a store votes before it has learned the previous revision: {row:?}"));
+        }
+        ledger.propose(&register, ballot, entry)?;
+        // Any other entry may have been taken over. If it is a vote after all, the reply shows that.
+        let is_vote = ballot.epoch == disk.voted_in && !disk.is_sealed(ballot.epoch);
+        if is_vote { ledger.vote(&register, entry.revision(), ballot, disk) } else { Ok(()) }
     }
 
     /// A seat sends a message.
@@ -159,7 +166,13 @@ impl Oracle {
                 ledger.propose(register, *ballot, entry)?;
             }
             (Message::Decided { register, ballot, .. }, Some(ledger)) => {
-                ledger.check_decided(register, *ballot)?;
+                ledger.check_decided(register, 0, *ballot)?;
+            }
+            (Message::DecidedRevision { register, revision, ballot, .. }, Some(ledger)) => {
+                ledger.check_decided(register, *revision, *ballot)?;
+            }
+            (Message::PrepareRevision { register, base, .. }, Some(ledger)) => {
+                ledger.check_chosen(register, base)?;
             }
             (Message::Chosen { register, entry }, Some(ledger)) => ledger.check_chosen(register, entry)?,
             (Message::Fenced { query, .. }, Some(ledger)) => {
@@ -171,12 +184,21 @@ impl Oracle {
     }
 
     fn record_question(&mut self, disks: &[Disk], from: usize, message: &Message) -> Result<(), String> {
-        let (query, register, epoch, ballot) = match message {
-            Message::Prepare { query, register, ballot, .. }
-            | Message::Accept { query, register, ballot, .. } => {
-                (*query, register, ballot.epoch, Some(*ballot))
+        let (query, register, revision, epoch, ballot) = match message {
+            Message::Prepare { query, register, ballot, .. } => {
+                (*query, register, 0, ballot.epoch, Some(*ballot))
             }
-            Message::Read { query, register, epoch, .. } => (*query, register, *epoch, None),
+            Message::PrepareRevision { query, register, ballot, base } => (
+                *query,
+                register,
+                base.revision() + 1,
+                ballot.epoch,
+                (!base.is_tombstone()).then_some(*ballot),
+            ),
+            Message::Accept { query, register, ballot, entry } => {
+                (*query, register, entry.revision(), ballot.epoch, Some(*ballot))
+            }
+            Message::Read { query, register, epoch, .. } => (*query, register, 0, *epoch, None),
             _ => return Ok(()),
         };
         if let Some(ballot) = ballot.filter(|_| is_bootstrap(&register.id))
@@ -186,7 +208,7 @@ impl Oracle {
         }
         let question = self.questions.entry((from, query)).or_insert_with(|| {
             let openings = disks.iter().map(|disk| disk.opening).collect();
-            Question { register: register.clone(), epoch, ballot, is_accept: false, openings }
+            Question { register: register.clone(), revision, epoch, ballot, is_accept: false, openings }
         });
         question.is_accept |= matches!(message, Message::Accept { .. });
         let unmatched = self.unmatched.remove(&(from, query)).unwrap_or_default();
@@ -217,12 +239,14 @@ fn count_reply(
     let ledger = disk.cluster_id.and_then(|cluster_id| ledgers.get_mut(&cluster_id));
     let Some(ledger) = ledger.filter(|_| !is_bootstrap(&question.register.id)) else { return Ok(()) };
     match (reply, question.ballot) {
-        (Message::Accepted { .. }, Some(ballot)) => ledger.vote(&question.register, ballot, disk),
+        (Message::Accepted { .. }, Some(ballot)) => {
+            ledger.vote(&question.register, question.revision, ballot, disk)
+        }
         (Message::ReadReply { state: AcceptorState::Accepted { ballot, entry }, .. }, _)
             if ballot.epoch == question.epoch =>
         {
             ledger.propose(&question.register, *ballot, entry)?;
-            ledger.vote(&question.register, *ballot, disk)
+            ledger.vote(&question.register, 0, *ballot, disk)
         }
         _ => Ok(()),
     }

@@ -29,14 +29,19 @@ pub(super) fn check_durable(reply: &Message, question: &Question, disk: &Disk) -
         Message::ReadReply { state, .. } => (accepted(state), None),
         _ => return Ok(()),
     };
+    let revision = match reply {
+        Message::ReadReply { state: AcceptorState::Revising { next, .. }, .. } => next.revision(),
+        _ => question.revision,
+    };
     // A row below the floor does not count, unless it is known to be chosen.
     let first = Acceptor { generation: disk.floor(), ..Acceptor::default() };
     let counts = |row: &&Acceptor| row.generation >= first.generation || is_learned(row);
     let row = disk.row(&register.id).filter(counts).unwrap_or(&first);
-    let is_over = row.generation > register.generation || is_learned(row);
+    let (durable, asked) = ((row.generation, open_revision(row)), (register.generation, revision));
+    let is_over = durable > asked || revision == 0 && is_learned(row);
     let holds = at.is_none_or(|at| accepted(&row.state).is_some_and(|durable| durable >= at));
     let promises = promise.is_none_or(|ballot| row.promised >= Some(ballot));
-    if is_over || row.generation == register.generation && holds && promises {
+    if is_over || durable == asked && holds && promises {
         return Ok(());
     }
     Err(format!("a reply left before it was durable: {reply:?} about {register:?}, on disk: {row:?}"))
@@ -59,9 +64,11 @@ pub(super) fn check_fenced(
     };
     for (id, row) in disk.rows().filter(|(_, row)| row.is_unlearned()) {
         let register = Register { id: id.clone(), generation: row.generation };
-        for proposal in ledger.proposals(&register) {
-            let may_vote =
-                |other: &Disk| has_voted(other, proposal) || !rejects(other, &register, proposal.ballot);
+        let revision = open_revision(row);
+        for proposal in ledger.proposals(&register, revision) {
+            let may_vote = |other: &Disk| {
+                has_voted(other, proposal) || !rejects(other, &register, revision, proposal.ballot)
+            };
             if is_fenced(proposal.ballot) && has_voted(disk, proposal) && members.is_quorum(disks, may_vote) {
                 return Err(format!(
                     "Fenced leaves disk {} with an undecided vote at {} in {register:?}, which can still be chosen",
@@ -78,21 +85,22 @@ fn has_voted(disk: &Disk, proposal: &Proposal) -> bool {
 }
 
 /// Whether a store's durable state keeps it from accepting a ballot.
-fn rejects(disk: &Disk, register: &Register, ballot: Ballot) -> bool {
+fn rejects(disk: &Disk, register: &Register, revision: u64, ballot: Ballot) -> bool {
     let is_past = |row: &Acceptor| {
-        row.generation > register.generation
-            || row.generation == register.generation && (is_learned(row) || row.promised > Some(ballot))
+        (row.generation, open_revision(row), row.promised) > (register.generation, revision, Some(ballot))
     };
     disk.is_sealed(ballot.epoch) || disk.row(&register.id).is_some_and(is_past)
 }
 
+/// The revision that a row's promise and vote are for.
+pub(super) fn open_revision(row: &Acceptor) -> u64 {
+    row.state.learned().map_or(0, |entry| entry.revision() + 1)
+}
+
 fn is_learned(row: &Acceptor) -> bool {
-    matches!(row.state, AcceptorState::Learned { .. })
+    row.state.learned().is_some()
 }
 
 fn accepted(state: &AcceptorState) -> Option<Ballot> {
-    match state {
-        AcceptorState::Accepted { ballot, .. } => Some(*ballot),
-        _ => None,
-    }
+    state.vote().map(|(ballot, _)| ballot)
 }

@@ -76,6 +76,7 @@ impl Plan {
             backup: 0,
             forget: 0,
             auto_replace: false,
+            swaps: None,
             swarm: Swarm::default(),
         };
         let calm = Self {

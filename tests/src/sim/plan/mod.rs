@@ -1,6 +1,7 @@
 //! What a seed makes of a run: each run has some kinds of faults and not others, so that rare combinations come up.
 
 mod kinds;
+mod swaps;
 mod swarm;
 
 use std::time::Duration;
@@ -8,6 +9,7 @@ use std::time::Duration;
 use paxoskv_core::Settings;
 
 pub use super::dice::Dice;
+pub use swaps::Swaps;
 pub use swarm::{Class, Fate, Hazard, Swarm};
 
 /// Seeds from here on are runs of a kind of their own: see [`Plan::new`].
@@ -49,8 +51,20 @@ pub const BACKLOGS: u64 = 1 << 51;
 /// From here on, whole nodes take, share and steal a lock: see [`recipes`](super::recipes).
 pub const RECIPES: u64 = 1 << 52;
 
+/// From here on, whole nodes hold that lock through TTL sessions, and increment a counter.
+pub const TTL_RECIPES: u64 = 1 << 53;
+
+/// From here on, runs of all kinds before [`RECIPES`] also have swaps and conditional erases.
+pub const SWAPS: u64 = 1 << 54;
+
+/// From here on, many clients swap one or two keys.
+pub const HOT_KEYS: u64 = 1 << 55;
+
+/// From here on, TTL sessions are renewed and expire, with keys attached to them.
+pub const TTL_SESSIONS: u64 = 1 << 56;
+
 /// The first seed of each kind, and its share of all runs.
-const KINDS: [(u64, u64); 14] = [
+const KINDS: [(u64, u64); 18] = [
     (0, 2),
     (LATE_ANSWERS, 1),
     (TAKE_OVERS, 1),
@@ -65,6 +79,10 @@ const KINDS: [(u64, u64); 14] = [
     (CYCLES, 3),
     (BACKLOGS, 1),
     (RECIPES, 1),
+    (TTL_RECIPES, 1),
+    (SWAPS, 3),
+    (HOT_KEYS, 2),
+    (TTL_SESSIONS, 1),
 ];
 
 /// The seed of run `n` when all kinds take turns.
@@ -154,6 +172,8 @@ pub struct Plan {
     pub upgrades: bool,
     /// Whether transports know for certain that a process has died.
     pub attested: bool,
+    /// `None` if all keys are write-once.
+    pub swaps: Option<Swaps>,
     /// Further faults, client behaviour and limits.
     pub swarm: Swarm,
 }
@@ -192,6 +212,9 @@ impl Plan {
     pub fn new(seed: u64) -> Self {
         let dice = &mut Dice::new(seed.rotate_left(16) ^ 0x5eed);
         match seed {
+            TTL_SESSIONS.. => Self::ttl_sessions(seed, dice),
+            HOT_KEYS.. => Self::hot_keys(seed, dice),
+            SWAPS.. => Self::any_with_swaps(seed, dice),
             BACKLOGS.. => Self::backlog(seed, dice),
             CYCLES.. => Self::cycles(seed, dice),
             _ if dice.chance(500) => Self { swarm: Swarm::random(dice), ..Self::basic(seed) },

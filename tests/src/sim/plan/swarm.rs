@@ -62,14 +62,16 @@ impl Class {
         match message {
             M::Hello { .. } | M::Refuse { .. } | M::Goodbye {} | M::Addresses { .. } => Self::Link,
             M::Ping { .. } | M::Pong { .. } | M::Voting { .. } | M::Part { .. } => Self::Link,
-            M::Prepare { .. } | M::Read { .. } => Self::Query,
+            M::Prepare { .. } | M::PrepareRevision { .. } | M::Read { .. } => Self::Query,
             M::Promise { .. } | M::Rejected { .. } => Self::Promise,
             M::ReadReply { .. } => Self::ReadReply,
             M::Accept { ballot, .. } if ballot.round == Round(0) => Self::FastProposal,
             M::Accept { .. } | M::Forward { .. } => Self::Proposal,
             M::Accepted { .. } => Self::Vote,
-            M::Decided { .. } | M::Chosen { .. } | M::Stale { .. } => Self::Decision,
-            M::Pull { .. } | M::LearnedPage { .. } | M::Fetch { .. } => Self::CatchUp,
+            M::Decided { .. } | M::DecidedRevision { .. } | M::Chosen { .. } | M::Stale { .. } => {
+                Self::Decision
+            }
+            M::Pull { .. } | M::LearnedPage { .. } | M::RevisedPage { .. } | M::Fetch { .. } => Self::CatchUp,
             M::Fence { .. } | M::Fenced { .. } => Self::Fence,
             M::Pause { .. } | M::Paused { .. } | M::Bind { .. } => Self::Pause,
             M::Heartbeat { .. } | M::HeartbeatAck { .. } | M::Left { .. } => Self::Lease,

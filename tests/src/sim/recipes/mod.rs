@@ -6,8 +6,11 @@
 //! * Conflicting holders never hold the lock at the same time, unless a thief was at work.
 //! * Fencing tokens are unique and rise, also when the lock is stolen.
 //! * A holder that was deposed learns of it, and every request returns once the faults are over.
+//!
+//! From [`TTL_RECIPES`] on, most requests use TTL sessions, and other clients increment a counter.
 
 mod clock;
+mod counter;
 mod holders;
 mod network;
 
@@ -24,11 +27,13 @@ use futures::future::{AbortHandle, Either, abortable, select};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::recipes::{Lock, LockGuard};
-use paxoskv_core::{Cluster, Error, Timer};
+use paxoskv_core::{Cluster, Error, Session, Timer};
 
 use super::Report;
 use super::dice::Dice;
+use super::plan::TTL_RECIPES;
 use clock::Clock;
+use counter::Counter;
 use holders::{Holders, Mode};
 use network::{Network, Port};
 
@@ -40,6 +45,8 @@ const FAULTS_END: Duration = Duration::from_secs(5);
 /// An observer sends a lost request for a lock again after 30 s, and a client makes several requests.
 const DEADLINE: Duration = Duration::from_secs(300);
 
+const TTL: Duration = Duration::from_secs(2);
+
 /// What the tasks of a run share.
 struct Run {
     clock: Clock,
@@ -48,6 +55,10 @@ struct Run {
     stores: [MemoryStorage; NODES],
     nodes: RefCell<[Option<(Cluster, AbortHandle)>; NODES]>,
     holders: RefCell<Holders>,
+    counter: RefCell<Counter>,
+    has_ttls: bool,
+    /// Sessions that outlive the claims made through them.
+    sessions: RefCell<Vec<Session>>,
     /// Tasks that have to finish.
     running: Cell<usize>,
     failure: RefCell<Option<String>>,
@@ -64,6 +75,9 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         stores: Default::default(),
         nodes: RefCell::default(),
         holders: RefCell::default(),
+        counter: RefCell::default(),
+        has_ttls: seed >= TTL_RECIPES,
+        sessions: RefCell::default(),
         running: Cell::new(0),
         failure: RefCell::default(),
         trace,
@@ -75,8 +89,15 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
     for _ in 0..dice.between(2, 5) {
         run.spawn(run.clone().client(Dice::new(dice.below(u64::MAX)), modes.clone()));
     }
+    if run.has_ttls {
+        (0..3).for_each(|_| run.spawn(run.clone().count(Dice::new(dice.below(u64::MAX)))));
+    }
     let fault_chance = dice.one_of([0, 30, 100]);
     let mut steps = run.until_done(&mut pool, &mut dice, fault_chance)?;
+    if run.has_ttls {
+        run.spawn(run.clone().check_total(dice.index(NODES)));
+        steps += run.until_done(&mut pool, &mut dice, 0)?;
+    }
     run.spawn(run.clone().rob_idle_holder(Dice::new(dice.below(u64::MAX))));
     steps += run.until_done(&mut pool, &mut dice, 0)?;
     let (tokens, now) = (run.holders.borrow().tokens(), run.clock.now());
@@ -193,6 +214,20 @@ impl Run {
         Ok(())
     }
 
+    /// Requests take turns: a TTL session of their own, one that stays open, and the default.
+    async fn choose_session(&self, cluster: &Cluster, lock: Lock, request: usize) -> Result<Lock, Error> {
+        match self.has_ttls.then_some(request % 3) {
+            Some(0) => Ok(lock.ttl(TTL)),
+            Some(1) => {
+                let session = cluster.open_session().ttl(TTL).await?;
+                let lock = lock.bound_to(&session);
+                self.sessions.borrow_mut().push(session);
+                Ok(lock)
+            }
+            _ => Ok(lock),
+        }
+    }
+
     /// Asks for the lock. `give_up` is a time in microseconds, and whether the request is then cancelled or times out.
     async fn request(
         &self,
@@ -204,21 +239,23 @@ impl Run {
         let at = self.holders.borrow_mut().begin(mode, self.clock.now());
         self.log(format_args!("request {at}: {mode:?} at node {node}, giving up: {give_up:?}"));
         let lock = cluster.lock("lock");
+        let take = async |lock| take(self.choose_session(&cluster, lock, at).await?, mode).await;
         let result = match give_up {
-            None => take(lock, mode).await,
-            Some((after, false)) => take(lock.timeout(Duration::from_micros(after)), mode).await,
-            Some((after, true)) => {
-                match select(pin!(take(lock, mode)), pin!(self.clock.sleep(after))).await {
-                    Either::Left((result, _)) => result,
-                    Either::Right(_) => Ok(None),
-                }
-            }
+            None => take(lock).await,
+            Some((after, false)) => take(lock.timeout(Duration::from_micros(after))).await,
+            Some((after, true)) => match select(pin!(take(lock)), pin!(self.clock.sleep(after))).await {
+                Either::Left((result, _)) => result,
+                Either::Right(_) => Ok(None),
+            },
         };
         self.log(format_args!(
             "request {at}: {:?}",
             result.as_ref().map(|guard| guard.as_ref().map(LockGuard::token))
         ));
-        let guard = result.or_else(|error| expected(error).map(|()| None))?.map(Rc::new);
+        let guard = match result {
+            Err(Error::Unsupported { .. } | Error::LeaseEnded) if self.has_ttls => None,
+            result => result.or_else(|error| expected(error).map(|()| None))?.map(Rc::new),
+        };
         self.holders.borrow_mut().end(at, self.clock.now(), guard.as_ref())?;
         Ok(guard.map(|guard| (at, guard)))
     }
@@ -238,6 +275,6 @@ async fn take(lock: Lock, mode: Mode) -> Result<Option<LockGuard>, Error> {
 fn expected(error: Error) -> Result<(), String> {
     match error {
         Error::Closed | Error::Timeout { .. } | Error::NoQuorum { .. } => Ok(()),
-        other => Err(format!("a request for the lock fails: {other}")),
+        other => Err(format!("a request fails: {other}")),
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use paxoskv_core::replica::{Input, Output, Replica, Setup, new_store_at};
 use paxoskv_core::storage::Loaded;
 use paxoskv_core::wire::{Op, Outcome};
-use paxoskv_core::{CallId, Generation, KeyId, Moment, Opening, SavedKey, Seat, Settings};
+use paxoskv_core::{CallId, Entry, Generation, KeyId, Moment, Opening, Register, SavedKey, Seat, Settings};
 
 use super::{Event, World};
 use crate::sim::oracle::Ledger;
@@ -92,7 +92,7 @@ fn difference(ledger: &Ledger, keys: &[SavedKey], at: u64) -> Option<String> {
     for (id, choice) in ledger.newest_at(at).filter(|(id, _)| is_client_key(id)) {
         let found = saved.remove(id).map_or((floor, None), |key| (key.generation, key.entry.as_ref()));
         let has_session = choice.entry.leases.iter().any(|lease| lease.session().is_some());
-        if has_session || !ledger.is_in_force(&choice.entry, at) {
+        if has_session || choice.entry.is_tombstone() || !ledger.is_in_force(&choice.entry, at) {
             if found.1.is_some() || found.0 <= choice.generation {
                 return Some(format!(
                     "{id:?} is vacant after generation {}, not {found:?}",
@@ -100,7 +100,7 @@ fn difference(ledger: &Ledger, keys: &[SavedKey], at: u64) -> Option<String> {
                 ));
             }
         } else if found != (choice.generation, Some(&choice.entry)) {
-            return Some(format!("{id:?} has an entry in generation {}, not {found:?}", choice.generation));
+            return Some(format!("{id:?} has version {}, not {found:?}", choice.version()));
         }
     }
     let invented = saved.into_values().find(|key| key.entry.is_some())?;
@@ -119,7 +119,7 @@ fn check_restore(ledger: &Ledger, keys: &[SavedKey], entropy: [u8; 32]) -> Resul
         let get = Input::Call { call: CallId(call), op: Op::Get { id: id.clone() }, timeout: None };
         match (saved, reply_to(&mut node, get)) {
             (Some(saved), Some(Outcome::Value { entry, generation, .. }))
-                if saved.entry.as_ref() == Some(&entry) && saved.generation == generation => {}
+                if is_restored(ledger, saved, &entry) && saved.generation == generation => {}
             // No fencing token is handed out again, not even one from after the backup.
             (None, Some(Outcome::Absent { generation })) if generation > newest.generation => {}
             (_, reply) => {
@@ -128,6 +128,17 @@ fn check_restore(ledger: &Ledger, keys: &[SavedKey], entropy: [u8; 32]) -> Resul
         }
     }
     Ok(())
+}
+
+/// Whether `entry` is the saved one, with a revision that the old cluster has not handed out if it is mutable.
+fn is_restored(ledger: &Ledger, saved: &SavedKey, entry: &Entry) -> bool {
+    let Some(old) = saved.entry.as_ref().filter(|old| old.is_mutable()) else {
+        return saved.entry.as_ref() == Some(entry);
+    };
+    let register = Register { id: saved.id.clone(), generation: saved.generation };
+    entry.is_mutable()
+        && ledger.choice(&register, entry.revision()).is_none()
+        && entry.clone().with_stamp(old.stamp()) == *old
 }
 
 /// Drives a single seat with an instant disk. Its clock stands still, so no deadline passes.

@@ -1,4 +1,4 @@
-//! What clients do: put, get and erase, with timeouts and cancellations.
+//! What clients do: put, get, swap and erase, with timeouts and cancellations.
 
 use std::time::Duration;
 
@@ -84,6 +84,8 @@ impl World {
         let latch = self.clients.seen[client].iter().rposition(|(of, ..)| *of == key);
         let (key, kind, op) = if roll < self.plan.gets {
             (key, Kind::Get, Op::Get { id: id(key) })
+        } else if let Some(swap) = self.swap(host, key) {
+            swap
         } else if let (true, Some(at)) = (roll < self.plan.gets + self.plan.erases, latch) {
             let (key, entry, mut lease) = self.clients.seen[client].swap_remove(at);
             if !self.rules.erase_what_was_seen() {
@@ -93,7 +95,8 @@ impl World {
             }
             (key, Kind::End(entry), Op::End { lease })
         } else {
-            self.put(client, key)
+            let is_mutable = self.swaps_at(host).is_some_and(|swaps| self.dice.chance(swaps.mutable));
+            self.put(client, key, is_mutable)
         };
         let call = self.clients.ask(self.now, host, key, kind, Some(client));
         let timeout =
@@ -101,15 +104,18 @@ impl World {
         self.submit(host, call, op, timeout)
     }
 
-    fn put(&mut self, client: usize, key: u64) -> (u64, Kind, Op) {
+    fn put(&mut self, client: usize, key: u64, is_mutable: bool) -> (u64, Kind, Op) {
         let entry = self.clients.next_entry();
         let usually = if self.plan.forget > 0 { 970 } else { 700 };
         let erasable = self.plan.erases > 0 && (self.plan.swarm.always_erasable || self.dice.chance(usually));
-        let mut leases = if erasable { vec![Lease::own_latch(request(entry))] } else { Vec::new() };
+        let mut leases =
+            if erasable || is_mutable { vec![Lease::own_latch(request(entry))] } else { Vec::new() };
         leases.extend(self.more_leases(client));
         let numbers = leases.iter().map(|lease| self.owners.number(lease, entry)).collect();
         self.clients.leases.insert(entry, numbers);
-        let op = Op::Put { id: id(key), entry: self.clients.entry(entry, leases), within: None, turn: None };
+        let plain = self.clients.entry(entry, leases);
+        let proposed = if is_mutable { plain.into_mutable() } else { plain };
+        let op = Op::Put { id: id(key), entry: proposed, within: None, turn: None };
         (key, Kind::Put(entry), op)
     }
 

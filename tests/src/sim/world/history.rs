@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use paxoskv_core::codec::Writer;
 use paxoskv_core::wire::Outcome;
-use paxoskv_core::{Bucket, CallId, ClusterId, Entry, Error, Key, KeyId, Lease, Register, RequestId, Value};
+use paxoskv_core::{
+    Bucket, CallId, ClusterId, Entry, Error, Generation, Key, KeyId, KeyVersion, Lease, Register, RequestId,
+    Value,
+};
 
 use super::Micros;
 use crate::linear::{self, Answer, Kind, Leases, Operation};
@@ -19,11 +22,22 @@ struct Asked {
     operation: Operation,
 }
 
+/// What a client has found at a version of a key.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Sighting {
+    Vacant,
+    WriteOnce,
+    Erasable,
+    Mutable,
+}
+
 pub(super) struct Clients {
     /// Operations that have not begun.
     pub(super) left: usize,
     /// The size of most values, in bytes.
     value_bytes: usize,
+    has_swaps: bool,
+    /// An operation's index is one less than the number of its entry and request.
     asked: Vec<Asked>,
     calls: BTreeMap<CallId, (usize, Option<usize>)>,
     next_call: u64,
@@ -33,6 +47,10 @@ pub(super) struct Clients {
     pub(super) seen: Vec<Vec<(u64, u64, Lease)>>,
     /// Which leases entries are bound to, by their numbers.
     pub(super) leases: Leases,
+    /// The versions of each key that any client has seen.
+    pub(super) sightings: BTreeMap<u64, BTreeMap<KeyVersion, Sighting>>,
+    /// Operations that were refused as having no effect, by their index in `asked`.
+    refused: BTreeSet<usize>,
 }
 
 /// The key that stands for the lock.
@@ -43,12 +61,15 @@ impl Clients {
         Self {
             left: plan.operations,
             value_bytes: plan.swarm.value_bytes,
+            has_swaps: plan.swaps.is_some(),
             asked: Vec::new(),
             calls: BTreeMap::new(),
             next_call: 0,
             at: vec![None; plan.clients],
             seen: vec![Vec::new(); plan.clients],
             leases: Leases::new(),
+            sightings: BTreeMap::new(),
+            refused: BTreeSet::new(),
         }
     }
 
@@ -144,29 +165,29 @@ impl Clients {
     ) -> Result<Option<usize>, String> {
         let Some((at, client)) = self.calls.remove(&call) else { return Ok(None) };
         if let Outcome::Value { entry, .. } = &outcome
-            && entry.value != self.entry(number_of(entry), Vec::new()).value
+            && entry.value.cbor() != self.entry(number_of(entry.writer()), Vec::new()).value.cbor()
         {
             return Err(format!("a value that nobody put: {entry:?}"));
         }
+        self.record_sighting(self.asked[at].key, client, &outcome);
         let asked = &mut self.asked[at];
         if let Some(cluster_id) = cluster_id {
             check_state(oracle, cluster_id, id(asked.key), &outcome)?;
+            check_swap_error(oracle, cluster_id, &asked.operation, &outcome)?;
         }
         asked.cluster_id = cluster_id;
+        let may_be_refused =
+            self.has_swaps && matches!(asked.operation.kind, Kind::Put(_) | Kind::Swap { .. });
         let answer = match outcome {
-            Outcome::Value { entry: found, generation, won } => {
-                let (leases, entry) = (&found.leases, number_of(&found));
-                if won != (asked.operation.kind == Kind::Put(entry)) {
+            Outcome::Value { entry, generation, won } => {
+                let value = number_of(entry.writer());
+                if won != (value == at as u64 + 1) {
                     return Err(format!(
-                        "{:?} is answered that it won: {won}, with entry {entry}",
+                        "{:?} is answered that it won: {won}, with {value}",
                         asked.operation
                     ));
                 }
-                let latch = Lease::own_latch(request(entry));
-                if let (Some(client), true) = (client, leases.contains(&latch)) {
-                    self.seen[client].push((asked.key, entry, latch));
-                }
-                Some(Answer::Entry(entry, generation.0))
+                Some(Answer::found(value, generation.0, entry.revision()))
             }
             Outcome::Absent { .. } => Some(Answer::Absent),
             Outcome::Ended {} => Some(Answer::Ended),
@@ -180,6 +201,10 @@ impl Clients {
                 }
                 return Ok(client);
             }
+            Outcome::Failed { error: Error::WriteOnce | Error::Unsupported { .. } } if may_be_refused => {
+                self.refused.insert(at);
+                None
+            }
             Outcome::Failed { error: Error::NoQuorum { .. } | Error::Timeout { .. } } => None,
             Outcome::Failed {
                 error: Error::Storage { .. } | Error::Refused { .. } | Error::Removed { .. } | Error::Closed,
@@ -188,6 +213,50 @@ impl Clients {
         };
         asked.operation.returned = answer.map(|answer| (now, answer));
         Ok(client)
+    }
+
+    fn record_sighting(&mut self, key: u64, client: Option<usize>, outcome: &Outcome) {
+        let (generation, revision, sighting) = match *outcome {
+            Outcome::Absent { generation } => (generation, 0, Sighting::Vacant),
+            Outcome::Value { ref entry, generation, .. }
+                if entry.leases.contains(&Lease::own_latch(entry.request)) =>
+            {
+                if let Some(client) = client {
+                    self.seen[client].push((key, number_of(entry.request), Lease::own_latch(entry.request)));
+                }
+                let sighting = if entry.is_mutable() { Sighting::Mutable } else { Sighting::Erasable };
+                (generation, entry.revision(), sighting)
+            }
+            Outcome::Value { generation, .. } => (generation, 0, Sighting::WriteOnce),
+            _ => return,
+        };
+        let known = self.sightings.entry(key).or_default().entry(KeyVersion { generation, revision });
+        known.and_modify(|known| *known = sighting.max(*known)).or_insert(sighting);
+    }
+
+    /// Compares answers with what was chosen, which also finds effects that no client has seen.
+    pub(super) fn check_effects(&self, oracle: &Oracle) -> Result<(), String> {
+        for (at, Asked { cluster_id, operation, .. }) in self.asked.iter().enumerate() {
+            let Some(ledger) = cluster_id.and_then(|id| oracle.ledger(id).ok()) else { continue };
+            let written = ledger.written_by(request(at as u64 + 1));
+            if let Some(written) = written.filter(|_| self.refused.contains(&at)) {
+                return Err(format!("{operation:?} was refused, but has written {written}"));
+            }
+            let Kind::Swap { generation, revision, value } = operation.kind else { continue };
+            let next = KeyVersion { generation: Generation(generation), revision: revision + 1 };
+            let victory =
+                value.map_or(Answer::Ended, |value| Answer::found(value, generation, next.revision));
+            let is_right = match operation.returned {
+                Some((_, answer)) if answer == victory => written == Some(next),
+                Some(_) if value.is_some() => written.is_none(),
+                // An erase may lose to the end of a lease although its tombstone is chosen.
+                _ => written.is_none_or(|written| written == next),
+            };
+            if !is_right {
+                return Err(format!("{operation:?} has written {written:?}"));
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn answered(&self) -> usize {
@@ -247,12 +316,37 @@ pub(super) fn check_state(
     reply: &Outcome,
 ) -> Result<(), String> {
     match *reply {
+        Outcome::Value { ref entry, .. } if entry.is_tombstone() => {
+            Err(format!("a client sees a tombstone of {id:?}"))
+        }
         Outcome::Value { ref entry, generation, .. } => {
             oracle.ledger(cluster)?.check_chosen(&Register { id, generation }, entry)
         }
         Outcome::Absent { generation } => oracle.ledger(cluster)?.check_begun(&Register { id, generation }),
         _ => Ok(()),
     }
+}
+
+/// Checks that the error of a swap is true.
+fn check_swap_error(
+    oracle: &Oracle,
+    cluster: ClusterId,
+    swap: &Operation,
+    reply: &Outcome,
+) -> Result<(), String> {
+    let (Kind::Swap { generation, .. }, Outcome::Failed { error }) = (swap.kind, reply) else {
+        return Ok(());
+    };
+    let Ok(ledger) = oracle.ledger(cluster) else { return Ok(()) };
+    let mut choices = ledger.choices_of(&id(swap.key)).iter();
+    let is_true = match error {
+        Error::WriteOnce => choices.any(|choice| choice.entry.stamp().is_none()),
+        Error::LeaseEnded => !choices.any(|choice| {
+            choice.generation.0 <= generation && ledger.is_in_force(&choice.entry, ledger.now())
+        }),
+        _ => true,
+    };
+    if is_true { Ok(()) } else { Err(format!("{swap:?} wrongly fails with {error:?}")) }
 }
 
 pub(super) fn id(key: u64) -> KeyId {
@@ -262,8 +356,8 @@ pub(super) fn id(key: u64) -> KeyId {
     KeyId::new(Bucket::default(), key)
 }
 
-fn number_of(entry: &Entry) -> u64 {
-    u64::try_from(u128::from_be_bytes(entry.request.0)).unwrap_or(0)
+fn number_of(request: RequestId) -> u64 {
+    u64::try_from(u128::from_be_bytes(request.0)).unwrap_or(0)
 }
 
 pub(super) fn request(entry: u64) -> RequestId {

@@ -8,6 +8,8 @@ mod links;
 mod owners;
 mod phases;
 mod roster;
+mod swaps;
+mod ttl;
 mod versions;
 mod watchers;
 mod writes;
@@ -29,6 +31,7 @@ use history::{Clients, LOCK};
 use links::{Held, Link};
 use owners::Owners;
 use roster::Change;
+use ttl::Tenants;
 use watchers::Watcher;
 use writes::Write;
 
@@ -84,6 +87,7 @@ pub(super) enum Event {
     Cancel { host: usize, start: u64, call: CallId },
     ReadBackup { host: usize, start: u64, call: CallId },
     Watch { watcher: usize },
+    Renew { tenant: usize },
     Connect { a: usize, b: usize },
     Start { host: usize },
     Restart { host: usize, start: u64 },
@@ -127,6 +131,7 @@ pub(super) struct World {
     pub(super) oracle: Oracle,
     clients: Clients,
     owners: Owners,
+    tenants: Tenants,
     backups: Backups,
     watchers: Vec<Watcher>,
     /// The change of the roster that is under way.
@@ -147,6 +152,7 @@ impl World {
             oracle: Oracle::default(),
             clients: Clients::new(&plan),
             owners: Owners::default(),
+            tenants: Tenants::default(),
             backups: Backups::default(),
             watchers: Vec::new(),
             change: None,
@@ -280,6 +286,7 @@ impl World {
             Event::Cancel { host, call, .. } => self.cancel(host, call),
             Event::ReadBackup { host, call, .. } => self.read_backup(host, call),
             Event::Watch { watcher } => self.watch(watcher),
+            Event::Renew { tenant } => self.renew(tenant),
             Event::Connect { a, b } => {
                 self.connect(a, b);
                 Ok(())
@@ -310,7 +317,7 @@ impl World {
         let open = self.hosts[host].seat.is_none() && self.dice.chance(500);
         // An observer that is told of another size than the cluster has by now is not let in.
         let changes = self.hosts[host].seat.is_none() && self.plan.resize > 0;
-        let (settings, version) = self.choose_release();
+        let (settings, version) = self.choose_release(host);
         let setup = Setup {
             cluster: (!open).then(|| "simulated".to_owned()),
             cluster_size: self.hosts[host].size.filter(|_| !open && !changes),
@@ -353,6 +360,7 @@ impl World {
         if self.trace {
             self.print(host, &input);
         }
+        self.check_readable(host, &input)?;
         self.sender = match &input {
             Input::Frame { link, .. } => self.other_end(host, *link),
             _ => None,
@@ -400,6 +408,10 @@ impl World {
     fn replied(&mut self, host: usize, call: CallId, outcome: Outcome) -> Result<(), String> {
         if self.trace {
             println!("{:>9} host {host} replies {call:?} {outcome:?}", self.now);
+        }
+        let outcome = self.restore_stamp(host, outcome);
+        if self.tenants.awaits(call) {
+            return self.record_renewal(host, call, outcome);
         }
         if self.backups.awaits(call) {
             return self.record_backup(host, call, outcome);

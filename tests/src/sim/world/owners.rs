@@ -281,7 +281,7 @@ impl World {
     }
 
     /// A lease that has to end once the faults are over, and has not: a closed session, or a deadline or abandoned
-    /// session of an entry in force.
+    /// session of an entry in force, or the lease of a tombstone.
     pub(super) fn lingering_lease(&self) -> Option<String> {
         let (_, ledger) = self.oracle.ledgers().next().filter(|_| !self.plan.double_seat)?;
         let runs = |owned: &&Owned| self.hosts[owned.host].start == owned.start && self.is_usable(owned.host);
@@ -295,8 +295,8 @@ impl World {
         };
         let entries = ledger.newest().map(|(_, choice)| &choice.entry);
         let mut in_force = entries.filter(|entry| ledger.is_in_force(entry, ledger.now()));
-        in_force.find_map(|Entry { leases, request, .. }| {
-            let lease = leases.iter().find(must_end)?;
+        in_force.find_map(|entry @ Entry { leases, request, .. }| {
+            let lease = leases.iter().find(|lease| must_end(lease) || entry.is_tombstone())?;
             Some(format!("{request:?} is still in force, although {lease:?} should have ended"))
         })
     }
@@ -316,7 +316,9 @@ impl World {
     /// The leases that a put is bound to, beside its own latch.
     pub(super) fn more_leases(&mut self, client: usize) -> Vec<Lease> {
         let mut leases = Vec::new();
-        if let Some(owned) = self.owners.of_client.get(&client)
+        if let Some(lease) = self.ttl_lease() {
+            leases.push(lease);
+        } else if let Some(owned) = self.owners.of_client.get(&client)
             && self.dice.chance(700)
         {
             leases.push(owned.id.lease());

@@ -2,7 +2,7 @@
 
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::Op;
-use paxoskv_core::{Bootstrap, KeyId, Lease};
+use paxoskv_core::{Bootstrap, Entry, KeyId, KeyVersion, Lease};
 
 use super::history::id;
 use super::watchers::MAX_PAUSE;
@@ -33,6 +33,7 @@ impl World {
         if self.dice.chance(20) {
             self.run_until(self.now + 12 * SECOND)?;
         }
+        self.enable_swaps(leases_end.max(self.now + 8 * SECOND))?;
         self.last_reads()?;
         self.wait(leases_end.max(self.now + 8 * SECOND), Self::unfinished_work)?;
         // An observer's watch turns to another seat after 10 s. With large values it then gets one key per page.
@@ -58,6 +59,7 @@ impl World {
             self.after(at, Event::Client { client });
         }
         self.add_watchers();
+        self.add_tenants();
         self.after(0, Event::Fault);
         while self.now < self.plan.faulty
             && (self.clients.left > 0 || self.clients.pending(|_| true).is_some())
@@ -126,6 +128,26 @@ impl World {
         self.clients.pending(|host| self.is_member(host))
     }
 
+    /// All seats are upgraded by now, so swaps must not stay refused. This one names a key that no client uses.
+    fn enable_swaps(&mut self, deadline: Micros) -> Result<(), String> {
+        while self.plan.swaps.is_some() && !self.plan.double_seat && !self.disks.iter().any(Disk::has_swaps) {
+            if self.now >= deadline {
+                return Err(format!("at {}, long after the last fault, swaps are not enabled", self.now));
+            }
+            let (host, call) = (self.dice.index(self.hosts.len()), self.clients.next_call());
+            let Entry { value, request, .. } = self.clients.entry(0, Vec::new());
+            let (id, expected) = (id(u64::MAX), KeyVersion::default());
+            self.call(
+                host,
+                call,
+                Op::Swap { id, expected, value: Some(value), request, is_retry: false },
+                None,
+            )?;
+            self.step()?;
+        }
+        Ok(())
+    }
+
     /// Every host reads every key that was used, and one that was not.
     fn last_reads(&mut self) -> Result<(), String> {
         let mut keys = self.clients.keys();
@@ -158,8 +180,11 @@ impl World {
                 None if self.plan.double_seat => continue,
                 None => return Some(format!("host {host} does not vote, or has no quorum")),
             };
-            if let Some((id, choice)) = ledger.newest().find(|(id, choice)| !self.knows(disk, id, choice)) {
-                return Some(format!("host {host} has not learned {id:?} generation {}", choice.generation));
+            // The last revision of an entry that has ended may be known to no seat.
+            let matters = |entry: &Entry| entry.revision() == 0 || ledger.is_in_force(entry, ledger.now());
+            let mut choices = ledger.newest().filter(|(_, choice)| matters(&choice.entry));
+            if let Some((id, choice)) = choices.find(|(id, choice)| !self.knows(disk, id, choice)) {
+                return Some(format!("host {host} has not learned {id:?} version {}", choice.version()));
             }
         }
         None
@@ -183,6 +208,7 @@ impl World {
         let deadlines =
             self.owners.deadlines.iter().map(|(lease, (_, at))| (*lease, at.saturating_sub(ahead)));
         let ends: Vec<(u64, Micros)> = sessions.chain(deadlines).collect();
+        self.clients.check_effects(&self.oracle)?;
         self.clients.check(&ends, |host| self.hosts[host].disk.is_none())
     }
 }

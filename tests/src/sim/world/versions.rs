@@ -1,8 +1,9 @@
 //! Nodes that are upgraded and downgraded. A node of an earlier release names its protocol version in its Hello, and
 //! neither sends nor receives newer messages.
 
-use paxoskv_core::Settings;
-use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, PROTOCOL, read_frame, write_frame};
+use paxoskv_core::replica::Input;
+use paxoskv_core::wire::{Message, OLDEST_PROTOCOL, Op, Outcome, PROTOCOL, read_frame, write_frame};
+use paxoskv_core::{Entry, Settings};
 
 use super::World;
 
@@ -12,9 +13,39 @@ pub(super) const SAYS_REMOVED: u32 = 7;
 /// The first protocol version with compactions.
 const COMPACTS: u32 = 7;
 
+/// The first protocol version with mutable keys.
+pub(super) const SWAPS: u32 = 8;
+
+/// Whether a message of an earlier version has contents that only a release with swaps can decode.
+fn has_revisions(message: &Message) -> bool {
+    let is_stamped = |entry: &Entry| entry.stamp().is_some();
+    match message {
+        Message::Accept { entry, .. }
+        | Message::Chosen { entry, .. }
+        | Message::Forward { entry, .. }
+        | Message::Request { op: Op::Put { entry, .. }, .. }
+        | Message::Response { outcome: Outcome::Value { entry, .. }, .. } => is_stamped(entry),
+        Message::Promise { state, .. } | Message::ReadReply { state, .. } => {
+            state.learned().is_some_and(is_stamped)
+                || state.vote().is_some_and(|(_, entry)| is_stamped(entry))
+        }
+        Message::State { undecided, .. } => undecided.iter().any(|vote| is_stamped(&vote.entry)),
+        Message::Request { op, .. } => matches!(op, Op::Swap { .. } | Op::WatchRevision { .. }),
+        Message::Response { outcome: Outcome::Changes { items, .. }, .. } => {
+            items.iter().flat_map(|item| &item.entry).any(is_stamped)
+        }
+        Message::Response { outcome: Outcome::Backup { keys, .. }, .. } => {
+            keys.iter().flat_map(|key| &key.entry).any(is_stamped)
+        }
+        _ => false,
+    }
+}
+
 /// The protocol version that introduced a message.
 fn first_version(message: &Message) -> u32 {
     match message {
+        Message::PrepareRevision { .. } | Message::DecidedRevision { .. } => SWAPS,
+        Message::RevisedPage { .. } | Message::SwapsEnabled {} => SWAPS,
         Message::Voting { .. } | Message::AskStatePart { .. } => 8,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
         _ => OLDEST_PROTOCOL,
@@ -30,12 +61,38 @@ impl World {
     }
 
     /// The settings and the protocol version of a process that starts now.
-    pub(super) fn choose_release(&mut self) -> (Settings, u32) {
-        let is_earlier = self.plan.upgrades && self.faulty && self.dice.chance(500);
+    pub(super) fn choose_release(&mut self, host: usize) -> (Settings, u32) {
+        let disk = self.hosts[host].disk.map(|disk| &self.disks[disk]);
+        let can_open = disk.is_none_or(|disk| !disk.has_swaps());
+        // Swaps need a moment in which no seat runs an earlier release.
+        let chance = if self.plan.swaps.is_some() && disk.is_some() { 250 } else { 500 };
+        let is_earlier = self.plan.upgrades && self.faulty && can_open && self.dice.chance(chance);
         let (settings, version) =
             (self.plan.settings(), if is_earlier { self.oldest_version() } else { PROTOCOL });
         let keep_names = if version < COMPACTS { 1 << 60 } else { settings.keep_names };
         (Settings { keep_names, ..settings }, version)
+    }
+
+    /// A node of an earlier release receives nothing that it would take for a malformed frame.
+    pub(super) fn check_readable(&self, host: usize, input: &Input) -> Result<(), String> {
+        if let Input::Frame { bytes, .. } = input
+            && self.hosts[host].version < SWAPS
+            && let Some(message) = read_frame(bytes).unwrap_or_default().into_iter().find(has_revisions)
+        {
+            return Err(format!("host {host} runs an earlier release, and receives {message:?}"));
+        }
+        Ok(())
+    }
+
+    /// A client of an earlier release gets no revisions. Values are unique, so the checks can look them up.
+    pub(super) fn restore_stamp(&self, host: usize, mut outcome: Outcome) -> Outcome {
+        if let Outcome::Value { entry, .. } = &mut outcome
+            && self.hosts[host].version < SWAPS
+            && let Some(stamped) = self.oracle.ledgers().find_map(|(_, ledger)| ledger.with_stamp(entry))
+        {
+            *entry = stamped.clone();
+        }
+        outcome
     }
 
     /// What one host gets of another's frame.

@@ -4,13 +4,28 @@
 use std::collections::BTreeMap;
 
 use paxoskv_core::wire::{Change, Cursor, Op, Outcome, Version};
-use paxoskv_core::{Bucket, CallId, KeyId};
+use paxoskv_core::{Bucket, CallId, Entry, Generation, KeyId, KeyVersion};
 
 use super::history::{LOCK, check_state, id};
 use super::{Event, Micros, World};
 
 /// The longest time between a response and a watcher's next request.
 pub(super) const MAX_PAUSE: Micros = 50_000;
+
+/// A state of a key, in the order in which a watcher must see them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Seen {
+    version: Version,
+    /// `None` unless the key is mutable.
+    revision: Option<u64>,
+}
+
+impl Seen {
+    fn new(generation: Generation, entry: Option<&Entry>) -> Self {
+        let revision = entry.and_then(Entry::stamp).map(|stamp| stamp.revision);
+        Self { version: Version { generation, valued: entry.is_some() }, revision }
+    }
+}
 
 pub(super) struct Watcher {
     /// `None` for all keys.
@@ -19,7 +34,7 @@ pub(super) struct Watcher {
     call: Option<CallId>,
     cursor: Option<Cursor>,
     /// The latest state seen of each key.
-    seen: BTreeMap<KeyId, Version>,
+    seen: BTreeMap<KeyId, Seen>,
 }
 
 impl Watcher {
@@ -28,10 +43,13 @@ impl Watcher {
     }
 
     /// The next request, as `Cluster::watch` and `Cluster::watch_prefix` make it.
-    fn request(&self) -> Op {
+    fn request(&self, has_swaps: bool) -> Op {
         match self.key.clone().map(|id| (self.seen.get(&id).copied(), id)) {
             Some((None, id)) => Op::Get { id },
-            Some((Some(after), id)) => Op::Watch { id, after },
+            Some((Some(Seen { version, revision: Some(revision) }), id)) if has_swaps => {
+                Op::WatchRevision { id, after: KeyVersion { generation: version.generation, revision } }
+            }
+            Some((Some(seen), id)) => Op::Watch { id, after: seen.version },
             None => Op::Changes { bucket: Bucket::default(), prefix: String::new(), after: self.cursor },
         }
     }
@@ -57,9 +75,10 @@ impl World {
             self.after(1_000, Event::Watch { watcher });
             return Ok(());
         }
+        let has_swaps = self.swaps_at(self.watchers[watcher].host).is_some();
         let (call, at) = (self.clients.next_call(), &mut self.watchers[watcher]);
         at.call = Some(call);
-        let (host, op) = (at.host, at.request());
+        let (host, op) = (at.host, at.request(has_swaps));
         self.call(host, call, op, None)
     }
 
@@ -111,8 +130,8 @@ impl World {
     /// Checks that a state is real, and returns whether it is later than all that the watcher has seen of the key.
     fn see(&mut self, watcher: usize, host: usize, id: KeyId, state: &Outcome) -> Result<bool, String> {
         let version = match *state {
-            Outcome::Value { generation, .. } => Version { generation, valued: true },
-            Outcome::Absent { generation } => Version { generation, valued: false },
+            Outcome::Value { generation, ref entry, .. } => Seen::new(generation, Some(entry)),
+            Outcome::Absent { generation } => Seen::new(generation, None),
             _ => return Err(format!("a watcher of {id:?} gets {state:?}")),
         };
         let cluster_id = self.cluster_id(host).ok_or("a watcher gets a state before there is a cluster")?;
@@ -133,7 +152,7 @@ impl World {
             // After a compaction, `watch_prefix` finds vacant keys by reads of its own.
             let sees_vacant = key.is_some() || self.plan.forget == 0;
             let (id, _) = ledger.newest().filter(|(id, _)| is_watched(id)).find(|(id, choice)| {
-                let (seen, last) = (seen.get(*id), Version { generation: choice.generation, valued: true });
+                let (seen, last) = (seen.get(*id), Seen::new(choice.generation, Some(&choice.entry)));
                 match ledger.is_in_force(&choice.entry, ledger.now()) {
                     true => seen != Some(&last),
                     false => sees_vacant && seen <= Some(&last),

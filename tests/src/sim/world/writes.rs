@@ -61,6 +61,7 @@ impl World {
             return Ok(Err(StorageError::TakenOver { found, expected: batch.opening }));
         }
         self.oracle.write(&mut self.disks, disk, batch, own_replies)?;
+        self.check_ttls()?;
         Ok(Ok(()))
     }
 }

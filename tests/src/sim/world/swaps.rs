@@ -1,0 +1,49 @@
+//! Clients' swaps and conditional erases, of current, old and future versions.
+
+use paxoskv_core::KeyVersion;
+use paxoskv_core::wire::Op;
+
+use super::World;
+use super::history::{Sighting, id, request};
+use super::versions::SWAPS;
+use crate::linear::Kind;
+use crate::sim::plan::Swaps;
+
+impl World {
+    /// How clients use mutable keys at a host, if the run has any and the host's release supports them.
+    pub(super) fn swaps_at(&self, host: usize) -> Option<Swaps> {
+        self.plan.swaps.filter(|_| self.hosts[host].version >= SWAPS)
+    }
+
+    /// A swap, unless the client is to do something else. Clients share the versions that they have seen.
+    pub(super) fn swap(&mut self, host: usize, key: u64) -> Option<(u64, Kind, Op)> {
+        let swaps = self.swaps_at(host).filter(|swaps| self.dice.chance(swaps.share))?;
+        let sightings = self.clients.sightings.get(&key)?;
+        let (&version, &sighting) = match self.dice.chance(swaps.wrong_version) {
+            true => sightings.iter().nth(self.dice.index(sightings.len()))?,
+            false => sightings.last_key_value()?,
+        };
+        // With two clusters, the version may have been seen in the other one.
+        let may_erase = sighting >= Sighting::Erasable && !self.plan.double_seat;
+        let is_erase = may_erase && self.dice.chance(swaps.erase);
+        if !is_erase && sighting != Sighting::Mutable && self.dice.chance(800) {
+            return None;
+        }
+        let expected = match !is_erase && self.dice.chance(swaps.wrong_version) {
+            true if self.dice.chance(250) => {
+                KeyVersion { generation: version.generation.next(), revision: 0 }
+            }
+            true => KeyVersion { revision: version.revision + self.dice.between(1, 2), ..version },
+            false => version,
+        };
+        let number = self.clients.next_entry();
+        let value = (!is_erase).then_some(number);
+        let kind = Kind::Swap { generation: expected.generation.0, revision: expected.revision, value };
+        let value = value.map(|number| self.clients.entry(number, Vec::new()).value);
+        Some((
+            key,
+            kind,
+            Op::Swap { id: id(key), expected, value, request: request(number), is_retry: false },
+        ))
+    }
+}
