@@ -16,7 +16,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[test]
 fn no_schedule_breaks_a_promise() {
     let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
-    let schedules = by_tier(2_100, 21_000);
+    let schedules = by_tier(2_800, 28_000);
     let paths = Mutex::new(Taken::default());
     let jobs = std::thread::available_parallelism().map_or(2, usize::from);
     std::thread::scope(|scope| {
@@ -46,7 +46,7 @@ fn no_schedule_breaks_a_promise() {
 
 #[test]
 fn a_seed_is_the_same_run_every_time() {
-    for seed in (0..21).map(plan::nth) {
+    for seed in (0..28).map(plan::nth) {
         let [one, two] = [(); 2].map(|()| sim::run(seed, Rules::default()).map(|report| report.digest));
         assert_eq!(one, two, "seed {seed}");
     }
