@@ -397,6 +397,6 @@ rules! {
     ///
     /// Counterexample: a seat that has missed a renewal ends the session, while its client relies on it.
     expire_by_swap: ExpireBySwap,
-    /// A seat that regains its quorum, or was paused, gives every TTL session a full TTL.
+    /// Time in which a seat was paused or had no quorum does not count towards a TTL.
     restart_ttl_timers: RestartTtlTimers,
 }

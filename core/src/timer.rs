@@ -18,6 +18,11 @@ impl Moment {
         Self { steady: self.steady.saturating_add(time), unix: self.unix.saturating_add(time) }
     }
 
+    /// The time until either clock reaches `deadline`.
+    pub(crate) fn until(self, deadline: Self) -> Duration {
+        deadline.steady.saturating_sub(self.steady).min(deadline.unix.saturating_sub(self.unix))
+    }
+
     /// Whether neither clock has reached `deadline`. The steady clock may stop while the machine sleeps, and the wall
     /// clock may be set back, so whichever is further on counts.
     pub(crate) fn is_before(self, deadline: Self) -> bool {

@@ -16,6 +16,9 @@ const MAX_LABEL: usize = 16 << 10;
 /// The delay after a renewal has failed.
 const RETRY: Duration = Duration::from_millis(100);
 
+/// How often the wall clock is checked, because the steady clock may stop while the machine sleeps.
+const MAX_SLEEP: Duration = Duration::from_secs(1);
+
 /// The latest successful renewal of a TTL session, or its opening.
 pub(super) struct Renewal {
     pub(super) id: SessionId,
@@ -37,7 +40,7 @@ impl Renewal {
                 Ok(Outcome::Value { entry, generation, won: true }) => {
                     let opened = Self { id, state: Found::new(entry, generation), sent };
                     // The put may have waited for a quorum for most of the TTL.
-                    if call.cluster.shared.published.now() < opened.next_at() {
+                    if call.cluster.shared.published.moment().is_before(opened.next_at()) {
                         return Ok(opened);
                     }
                     match Self::renew(call, id, Some(opened.state)).await {
@@ -74,31 +77,41 @@ impl Renewal {
         SessionInfo::of(self.state.entry()).ttl
     }
 
-    /// Until when the session certainly does not expire.
+    /// Until when the session does not expire, even if a seat's clock runs 0.1 % faster than this node's.
     pub(super) fn deadline(&self) -> Moment {
-        self.sent.after(self.ttl())
+        self.sent.after(self.ttl() - self.ttl() / 1_000)
     }
 
-    fn next_at(&self) -> Duration {
-        self.sent.steady.saturating_add(self.ttl() / 3)
+    fn next_at(&self) -> Moment {
+        self.sent.after(self.ttl() / 3)
     }
 
     /// Renews the session until it has ended, and publishes its state under `key`.
     pub(super) async fn keep_alive(mut self, cluster: Cluster, key: u64) {
         let (published, mut next) = (&cluster.shared.published, self.next_at());
-        while cluster.shared.sleep_until(next).await.is_ok() {
+        loop {
             // Every wait ends by the deadline, so that the holder is notified of a suspension in time.
-            published.notify_session(key);
-            let (now, deadline) = (published.now(), self.deadline().steady);
-            let limit = if now < deadline { deadline } else { now.saturating_add(self.ttl()) };
-            let call = Call { cluster: cluster.clone(), due: Deadline::after(limit, Duration::ZERO) };
+            let now = published.moment();
+            let mut limit = now.until(self.deadline());
+            if limit.is_zero() {
+                published.notify_session(key);
+                limit = self.ttl();
+            }
+            let wait = now.until(next).min(limit).min(MAX_SLEEP);
+            if !wait.is_zero() {
+                if cluster.shared.sleep_until(now.after(wait).steady).await.is_err() {
+                    return;
+                }
+                continue;
+            }
+            let call = Call { cluster: cluster.clone(), due: Deadline::after(now.steady, limit) };
             match Self::renew(&call, self.id, Some(self.state.clone())).await {
                 Ok(renewed) => {
                     published.extend_ttl(key, renewed.deadline());
                     (next, self) = (renewed.next_at(), renewed);
                 }
                 Err(Error::LeaseEnded) => return published.forget_session(key),
-                Err(_) => next = published.now().saturating_add(RETRY).min(limit),
+                Err(_) => next = published.moment().after(RETRY),
             }
         }
     }

@@ -77,6 +77,8 @@ pub struct Session {
     parts: Vec<Arc<Part>>,
     /// Whether the ends that the replica does not report are being watched.
     is_watched: AtomicBool,
+    /// Whether claims may be held within this session.
+    has_views: AtomicBool,
 }
 
 /// A claim's share of a session, which a latch can end earlier.
@@ -98,7 +100,17 @@ impl fmt::Debug for Session {
 impl Session {
     pub(super) fn new(cluster: &Cluster, id: SessionId, owned: bool) -> Self {
         let (cluster, parts, is_watched) = (cluster.clone(), Vec::new(), AtomicBool::new(false));
-        Self { id, cluster, owned, key: id.n, ttl: None, keeps_state: false, parts, is_watched }
+        Self {
+            id,
+            cluster,
+            owned,
+            key: id.n,
+            ttl: None,
+            keeps_state: false,
+            parts,
+            is_watched,
+            has_views: AtomicBool::new(false),
+        }
     }
 
     /// A TTL session that is renewed while this value exists.
@@ -113,6 +125,7 @@ impl Session {
 
     /// Another value for the same session, which neither renews nor ends it.
     pub(crate) fn view(&self) -> Self {
+        self.has_views.store(true, SeqCst);
         let mut view = Self::new(&self.cluster, self.id, false);
         (view.key, view.ttl, view.parts) = (self.key, self.ttl, self.parts.clone());
         view
@@ -161,10 +174,16 @@ impl Session {
         for part in self.parts.last().cloned().map(Some).into_iter().chain(self.ttl.map(|_| None)) {
             let (call, key, session) = (self.cluster.caller().begin(), self.key, self.id.lease());
             self.spawn(Box::pin(async move {
-                if call.ended(part.as_ref().map_or(&session, |part| &part.latch)).await.is_err() {
-                    return;
+                let (shared, published) = (&call.cluster.shared, &call.cluster.shared.published);
+                while call.ended(part.as_ref().map_or(&session, |part| &part.latch)).await.is_err() {
+                    if shared
+                        .sleep_until(published.now().saturating_add(shared.settings.retry_after))
+                        .await
+                        .is_err()
+                    {
+                        return;
+                    }
                 }
-                let published = &call.cluster.shared.published;
                 match part {
                     Some(part) => part.has_ended.store(true, SeqCst),
                     None => published.forget_session(key),
@@ -265,19 +284,28 @@ impl Session {
 
     /// Ends the session within another call's deadline.
     pub(crate) async fn close_until(self, due: Deadline) -> Result<(), Error> {
+        self.give_up();
         Call { cluster: self.cluster.clone(), due }.end(self.own_lease()).await
+    }
+
+    /// Publishes the end before it is proposed, so that no claim within this session counts as held once it is free.
+    fn give_up(&self) {
+        let published = &self.cluster.shared.published;
+        match self.parts.last() {
+            Some(part) => {
+                part.has_ended.store(true, SeqCst);
+                published.notify_session(self.key);
+            }
+            None if self.keeps_state || self.has_views.load(SeqCst) => published.forget_session(self.key),
+            None => {}
+        }
     }
 }
 
 impl Drop for Session {
     fn drop(&mut self) {
-        let shared = &self.cluster.shared;
-        if self.keeps_state {
-            match self.parts.last() {
-                Some(part) => part.has_ended.store(true, SeqCst),
-                None => shared.published.forget_session(self.key),
-            }
-            shared.published.notify_session(self.key);
+        if self.keeps_state || self.owned {
+            self.give_up();
         }
         if self.owned {
             // If the driver has stopped, the session ends anyway, at the latest after its TTL.
@@ -286,7 +314,7 @@ impl Drop for Session {
             } else {
                 Command::CloseSession { n: self.id.n }
             };
-            shared.send(end).ok();
+            self.cluster.shared.send(end).ok();
         }
     }
 }

@@ -139,7 +139,8 @@ impl Election {
     /// # Errors
     /// * [`Error::Timeout`] with [`Effect::Once`](crate::Effect::Once) if a leader that may have received the request
     ///   was lost.
-    /// * [`Error::Refused`] if the leader received the request but will not answer.
+    /// * [`Error::Refused`] if the leader received the request but will not answer, or if it campaigned with a
+    ///   [TTL](Campaign::ttl) or [within a session](Campaign::bound_to).
     /// * [`Error::Overloaded`] if too many requests are waiting for the leader.
     /// * [`Error::InvalidArgument`] or [`Error::TooLarge`] if the request cannot be encoded or is too large.
     pub fn call(&self, request: impl IntoValue) -> CallLeader {
@@ -207,6 +208,12 @@ impl CallLeader {
             else {
                 return Err(Error::invalid("cannot call the leader: its entry has no session"));
             };
+            if leader.leases().len() > 1 {
+                // Another claim within that session could receive the request.
+                return Err(Error::Refused {
+                    why: "a leader that shares its session cannot receive requests".into(),
+                });
+            }
             match call.cluster.call(session, request.clone()).due(call.due).await {
                 // The leader's session ended before it received the request, so try the next leader.
                 Err(Error::LeaseEnded) => {}

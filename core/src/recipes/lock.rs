@@ -157,6 +157,9 @@ impl Lock {
     /// This is for a guard that was [detached](LockGuard::detach). Pass its fencing token, so that a delayed call cannot
     /// release a later acquisition by the same session. A session that was opened for this lock alone ends with it.
     ///
+    /// If a node fails while it requests a lock [within](Self::bound_to) a TTL session, the session may hold the lock.
+    /// Release it without a token before requesting it again.
+    ///
     /// # Errors
     /// The errors of [`Cluster::lock`].
     pub async fn release_for(self, session: SessionId, token: Option<Generation>) -> Result<bool, Error> {
@@ -165,12 +168,11 @@ impl Lock {
         if found.as_ref().is_none_or(|found| found.owner().is_some()) {
             return release(&call, found, session, token).await;
         }
+        let mut released = false;
         for holder in holders(&call, &self.name).await? {
-            if release(&call, Some(holder), session, token).await? {
-                return Ok(true);
-            }
+            released |= release(&call, Some(holder), session, token).await?;
         }
-        Ok(false)
+        Ok(released)
     }
 
     /// Boxed to avoid duplicating the code in every caller.

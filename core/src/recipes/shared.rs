@@ -146,7 +146,8 @@ impl Shareable<'_> {
     }
 }
 
-/// Reads the holders of a shareable lock from a quorum, each with its fencing token as generation.
+/// Reads the holders of a shareable lock from a quorum, each with its fencing token as generation. A request that
+/// is still entering has the generation 0, which is no token of such a lock.
 pub(super) async fn holders(call: &Call, name: &str) -> Result<Vec<Found>, Error> {
     let (mut holders, mut key) = (Vec::new(), Key::new(&(name,))?);
     for place in 0_usize.. {
@@ -154,8 +155,10 @@ pub(super) async fn holders(call: &Call, name: &str) -> Result<Vec<Found>, Error
         if state.version() == Version::default() {
             break;
         }
-        holders
-            .extend(state.found.and_then(|found| holder(Listed { key, found })).map(|listed| listed.found));
+        holders.extend(state.found.map(|found| match holder(Listed { key, found: found.clone() }) {
+            Some(listed) => listed.found,
+            None => found.with_token(Generation(0)),
+        }));
         key = Key::new(&(name, place))?;
     }
     Ok(holders)

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Cluster, Error, Loss, SessionId};
+use paxoskv_core::{Cluster, Error, Loss, SessionId, Settings};
 
 use crate::virtual_time::{World, test};
 
@@ -143,4 +143,50 @@ fn refuses_what_a_ttl_session_cannot_do() {
     assert_eq!(world.run(node.renew_session(plain.id())).unwrap_err().code(), "InvalidArgument");
     assert_eq!(world.run(node.lock("a").ttl(TTL).bound_to(&timed)).unwrap_err().code(), "InvalidArgument");
     assert_eq!(world.run(node.call(timed.id(), &1)).unwrap_err().code(), "Refused");
+}
+
+#[test]
+fn a_claim_is_lost_before_the_end_of_its_session_is_chosen() {
+    let mut world = World::new();
+    let node = world.slow(SECOND / 100);
+    for open in [node.open_session(), node.open_session().ttl(TTL)] {
+        let session = world.run(open).unwrap();
+        let lock = world.run(node.lock("a").bound_to(&session)).unwrap();
+        let closed = world.begin(session.close());
+        assert!(!closed.is_done() && !lock.is_held());
+    }
+}
+
+#[test]
+fn renewals_continue_at_the_request_limit() {
+    let mut world = World::with(Settings { max_requests: 4, ..Settings::default() });
+    let node = world.slow(Duration::ZERO);
+    let session = world.run(node.open_session().ttl(TTL)).unwrap();
+    (0..4).for_each(|key| drop(world.begin(node.get(&key).wait())));
+    assert_eq!(world.run(node.get("more")).unwrap_err().code(), "Overloaded");
+    world.pass(2 * TTL);
+    assert!(!session.state().suspended);
+}
+
+#[test]
+fn a_holder_is_notified_soon_after_its_machine_wakes() {
+    let mut world = World::new();
+    let node = world.slow(Duration::ZERO);
+    let lock: Holding = world.run(node.lock("a").ttl(10 * TTL)).unwrap().into();
+    let lost = world.begin(lock.lost());
+    world.timer.step_wall_clock(3_600_000);
+    world.pass(SECOND);
+    assert_eq!(lost.take(), Loss::Suspended);
+}
+
+#[test]
+fn a_session_expires_although_the_seat_stalls_again_and_again() {
+    let mut world = World::new();
+    let node = world.slow(Duration::ZERO);
+    let session = world.run(node.open_session().ttl(TTL)).unwrap().detach();
+    for _ in 0..4 {
+        world.timer.jump(SECOND);
+        world.pass(TTL / 2);
+    }
+    assert_eq!(world.run(node.session_info(session)), Ok(None));
 }

@@ -12,7 +12,7 @@ use crate::replica::runtime::{Context, Event, Output, Timer, own_session, slow_l
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{CallId, Effect, Error, Generation, Lease, NodeId};
+use crate::types::{CallId, Effect, Error, Generation, Lease, NodeId, SESSIONS};
 use crate::wire::{Message, Op, Outcome};
 
 /// The timeout of the first seat. It doubles with each seat that times out, up to [`MAX_SEAT_TIMEOUT`]: the reply of an
@@ -46,6 +46,15 @@ fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
             first.saturating_mul(2u32.saturating_pow(timeouts)).min(MAX_SEAT_TIMEOUT.max(first))
         }
     }
+}
+
+fn is_renewal(op: &Op) -> bool {
+    matches!(op, Op::Get { id } | Op::Swap { id, .. } if id.is_in(SESSIONS))
+}
+
+/// How many requests may be in progress when this one starts. Other requests must not crowd out renewals.
+pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
+    cx.settings.max_requests.saturating_mul(if is_renewal(op) { 2 } else { 1 })
 }
 
 /// Whether a seat answers the operation from its own state, without a quorum.
@@ -104,6 +113,22 @@ struct Call {
 }
 
 impl Call {
+    /// Replaces an error that says that nothing happened, if that only holds for the last try of a swap.
+    fn overall(&self, outcome: Outcome) -> Outcome {
+        let is_misleading = match (&self.op, &outcome) {
+            (Op::Swap { value: Some(_), .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => true,
+            (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
+                compat::needs_swaps(&self.op)
+            }
+            _ => false,
+        };
+        if is_misleading && self.sent > 1 {
+            Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
+        } else {
+            outcome
+        }
+    }
+
     /// The operation for the next seat that executes it.
     fn next_try(&self, cx: &Context) -> Op {
         let mut op = self.op.clone();
@@ -158,7 +183,7 @@ impl Remote {
         op: Op,
         timeout: Option<Duration>,
     ) {
-        if self.calls.len() >= cx.settings.max_requests && call.0 < FIRST_INTERNAL {
+        if self.calls.len() >= request_limit(cx, &op) && call.0 < FIRST_INTERNAL {
             let error = Error::Overloaded { limit: cx.settings.max_requests as u64 };
             return cx.outbox.answer(Output::Reply { call, outcome: Outcome::Failed { error } });
         }
@@ -239,9 +264,14 @@ impl Remote {
         };
         call.next_seat = call.next_seat.wrapping_add(1);
         call.link = Some(link);
-        cx.timers.set(cx.after(seat_timeout(&call.op, call.timeouts)), Timer::TryAnotherSeat(id));
-        // The seat times out slightly before this node does, so that it can report the reason.
         let left = call.deadline.map(|at| at.saturating_sub(cx.now));
+        let mut timeout = seat_timeout(&call.op, call.timeouts);
+        if let Some(left) = left.filter(|_| call.timeouts == 0 && is_renewal(&call.op)) {
+            // One paused seat must not use up a short TTL.
+            timeout = timeout.min(left / 2);
+        }
+        cx.timers.set(cx.after(timeout), Timer::TryAnotherSeat(id));
+        // The seat times out slightly before this node does, so that it can report the reason.
         let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
         let patience = patience.map(millis);
         cx.outbox.send(&[link], &Message::Request { number, op: call.next_try(cx), patience });
@@ -341,14 +371,7 @@ impl Remote {
             if let Outcome::Backup { number, .. } = &outcome {
                 self.backup = Some((*number, link));
             }
-            let outcome = match (&call.op, outcome) {
-                // These errors say that nothing happened, which only holds for the last try.
-                (
-                    Op::Swap { value: Some(_), .. },
-                    Outcome::Failed { error: Error::Overloaded { .. } | Error::Unsupported { .. } },
-                ) if call.sent > 1 => Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } },
-                (_, outcome) => outcome,
-            };
+            let outcome = call.overall(outcome);
             self.remove_call(cx, id);
             self.finish(cx, id, outcome);
         }

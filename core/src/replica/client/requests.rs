@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::listing;
+use super::remote::request_limit;
 use super::watches::{Seen, Watches};
 use crate::codec::Quoted;
 use crate::replica::compat;
@@ -120,7 +121,7 @@ impl Requests {
             let why = "this node has no seat, so it cannot answer requests: connect to a seat".into();
             return Err(failed(Error::Refused { why }));
         }
-        if self.waiting.len() >= cx.settings.max_requests {
+        if self.waiting.len() >= request_limit(cx, &op) {
             return Err(failed(Error::Overloaded { limit: cx.settings.max_requests as u64 }));
         }
         match op {

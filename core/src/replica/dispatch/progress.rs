@@ -28,7 +28,7 @@ impl Replica {
         self.detector.set_quorum(has_quorum);
         if is_new {
             self.detector.restart_grace(&self.cx);
-            self.expiry.restart(&self.cx);
+            self.expiry.resume(&self.cx, self.registers.records());
             self.registers.wake_all();
             self.process_events();
         }

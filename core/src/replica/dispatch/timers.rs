@@ -22,7 +22,7 @@ impl Replica {
         } else if cx.now >= previous.saturating_add(pause_threshold(&cx.settings)) {
             // Peers only seemed silent, because this process was not listening.
             self.detector.restart_grace(cx);
-            self.expiry.restart(cx);
+            self.expiry.resume(cx, self.registers.records());
             self.peers.restart_silence(cx);
             self.spare.restart();
         }
@@ -49,7 +49,10 @@ impl Replica {
             Timer::ObserverRequest(link, number) => self.time_out(Origin::Observer(link, number)),
             Timer::CheckLeases => {
                 self.detector.check_all(cx, electorate, &mut self.registers, &self.watches);
-                self.expiry.check(cx, electorate, &mut self.registers, &self.watches);
+                // A quorum that has just returned counts only once the outage is discounted.
+                if self.detector.has_quorum() {
+                    self.expiry.check(cx, electorate, &mut self.registers, &self.watches);
+                }
             }
             Timer::TryAnotherSeat(call) => {
                 self.remote.ask_another(cx, electorate, call);

@@ -30,13 +30,17 @@ pub(crate) struct Expiry {
     /// When the latest learned revision of each session expires.
     due: Map<SessionId, Duration>,
     next_review: Duration,
+    /// When this seat last ran with a quorum.
+    checked: Duration,
 }
 
 impl Expiry {
-    /// Gives every session a full TTL, because its client may have had no way to renew it.
-    pub(crate) fn restart(&mut self, cx: &Context) {
-        if cx.rules.restart_ttl_timers() {
-            *self = Self::default();
+    /// Discounts an outage, in which clients may have had no way to renew. Starting each TTL again would keep a session
+    /// alive for ever if every seat stalls once per TTL.
+    pub(crate) fn resume(&mut self, cx: &Context, records: &Records) {
+        let outage = cx.now.saturating_sub(std::mem::replace(&mut self.checked, cx.now));
+        for (session, due) in self.due.iter_mut().filter(|_| cx.rules.restart_ttl_timers()) {
+            *due = due.saturating_add(outage).min(deadline(cx, records, *session));
         }
     }
 
@@ -56,6 +60,7 @@ impl Expiry {
         if !cx.has_swaps || !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
+        self.checked = cx.now;
         if cx.now >= self.next_review {
             self.review(cx, registers, watches);
         }

@@ -6,6 +6,7 @@ use super::answers::answer_from_store;
 use super::attempt::{Attempt, Pending, Stage};
 use super::attempts::Attempts;
 use super::expected;
+use super::swap::Fate;
 use super::table::{KeyRecord, Records};
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
@@ -152,8 +153,10 @@ impl ProposerHandler<'_> {
                 Step::Ballot(Some(own))
             };
         }
-        // A seat expires a session only after the home seat has failed to.
-        let home = self.electorate.voter(record.home()).filter(|_| oldest.origin != Origin::Cluster);
+        // A retry, or the expiry of a session, comes to this seat because the home seat has failed.
+        let is_first =
+            oldest.origin != Origin::Cluster && oldest.swap().is_some_and(|swap| swap.fate == Fate::Untried);
+        let home = self.electorate.voter(record.home()).filter(|_| is_first);
         self.forward_or_ballot(attempt, own, home)
     }
 

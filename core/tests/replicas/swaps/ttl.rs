@@ -66,7 +66,7 @@ fn a_seat_that_has_missed_a_renewal_does_not_end_the_session() {
 }
 
 #[test]
-fn the_ttl_starts_again_after_an_outage() {
+fn an_outage_does_not_count_towards_the_ttl() {
     needs!(RestartTtlTimers, |world| {
         let mut world = with_session(world);
         [(1, 2), (1, 3), (2, 3)].into_iter().for_each(|(one, other)| world.unlink(one, other));
@@ -83,4 +83,19 @@ fn a_session_survives_a_restart_of_all_seats() {
     (1..=3).for_each(|seat| world.start(seat));
     world.link_all(&[1, 2, 3]);
     assert!(lasts(&mut world, 4));
+}
+
+#[test]
+fn an_observer_renews_within_a_second_whichever_seat_is_paused() {
+    let pauses: [fn(u8, u8, &Message) -> bool; 3] =
+        [|_, to, _| to != 1, |_, to, _| to != 2, |_, to, _| to != 3];
+    for pause in pauses {
+        let mut world = with_session(World::default());
+        world.start(4);
+        world.link_all(&[1, 2, 3, 4]);
+        world.arrives = Some(pause);
+        let call = world.call(4, renewal(), Some(1));
+        world.pass(1);
+        assert!(world.has_won(call));
+    }
 }
