@@ -4,29 +4,35 @@ use std::time::Duration;
 
 use crate::api::call::Call;
 use crate::api::{Found, Session};
-use crate::types::{Error, Generation, Lease, SessionId};
+use crate::types::{Error, Generation, Lease, SessionId, Value};
 
 /// A request's choice of session. By default it opens one that is tied to the node's connection.
 #[derive(Default)]
 pub(super) struct Tenure {
     pub(super) ttl: Option<Duration>,
+    pub(super) label: Option<Result<Value, Error>>,
     pub(super) within: Option<Session>,
 }
 
 impl Tenure {
     /// Opens the session of one attempt. Ending it gives up exactly what that attempt has acquired.
     pub(super) async fn open(&self, call: &Call) -> Result<Session, Error> {
-        let open = call.cluster.open_session().due(call.due);
+        let mut open = call.cluster.open_session().due(call.due);
+        if let Some(label) = self.label.clone() {
+            open = open.label(label?);
+        }
         match (self.ttl, &self.within) {
             (None, None) => open.await,
             (Some(ttl), None) => open.ttl(ttl).await,
-            (None, Some(session)) => session.open_part(call).await,
-            (Some(_), Some(_)) => Err(Error::invalid("give either a TTL or a session, not both")),
+            (None, Some(session)) if self.label.is_none() => session.open_part(call).await,
+            (_, Some(_)) => Err(Error::invalid(
+                "give either a TTL or a session, not both: a session keeps its TTL and label",
+            )),
         }
     }
 }
 
-/// Defines a builder's `ttl` and `bound_to` methods.
+/// Defines a builder's `ttl`, `label` and `bound_to` methods.
 macro_rules! tenure_methods {
     () => {
         /// Holds the claim through a new [TTL session](crate::OpenSession::ttl), which ends on release.
@@ -34,6 +40,12 @@ macro_rules! tenure_methods {
         /// The claim then survives a disconnection or a pause, but passes on only after the TTL if this node fails.
         pub fn ttl(mut self, ttl: std::time::Duration) -> Self {
             self.tenure.ttl = Some(ttl);
+            self
+        }
+
+        /// Sets the [label](crate::OpenSession::label) of the session that [`ttl`](Self::ttl) opens.
+        pub fn label(mut self, label: impl $crate::api::IntoValue) -> Self {
+            self.tenure.label = Some(label.into_value());
             self
         }
 

@@ -19,7 +19,7 @@ impl fmt::Display for Effect {
         f.write_str(match self {
             Self::None => "try again with a longer timeout",
             Self::Once => "the message may have been delivered, and will not be sent again",
-            Self::Unknown => "the call may still take effect, and retrying is safe",
+            Self::Unknown => "the call may still take effect, and retrying is safe except for an update",
         })
     }
 }
