@@ -1,6 +1,7 @@
 import type { CallOptions, Chosen, Election, Found, Held, Iteration, Message, Milliseconds, PaxosError, State } from "./paxoskv.js";
+import type { Revised, Version } from "./paxoskv.js";
 
-export type { CallOptions, Chosen, Election, Found, Held, Iteration, Message, Milliseconds, State };
+export type { CallOptions, Chosen, Election, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
 export { PaxosError } from "./paxoskv.js";
 
 /** A key: a string, a number, a `Date`, bytes, or an array of such. */
@@ -17,6 +18,8 @@ export interface PutOptions extends CallOptions {
   expiresIn?: Milliseconds | undefined;
   /** Anyone may `erase` the entry. */
   erasable?: boolean | undefined;
+  /** The value can change, and the entry is erasable. `Unsupported` while a tab of a release without swaps is open. */
+  mutable?: boolean | undefined;
 }
 
 /** For `get`. */
@@ -50,7 +53,13 @@ export interface Cluster {
   /** The value of a key, if any. */
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /** Ends the entry of a key, if it was put as `erasable`; false where it has none. */
-  erase(key: Key, options?: CallOptions): Promise<boolean>;
+  erase(key: Key, options?: CallOptions & { ifVersion?: Version }): Promise<boolean>;
+  /** Replaces the value of a mutable key if it has `version`. Resolves to `undefined` if the key is vacant. */
+  swap<T>(key: Key, version: Version, value: T, options?: CallOptions): Promise<Revised<T> | undefined>;
+  /** Creates a mutable key, or overwrites its value. It cannot change the leases of an existing entry. */
+  set<T>(key: Key, value: T, options?: Omit<PutOptions, "erasable" | "mutable">): Promise<Revised<T>>;
+  /** Reads a key, applies `change` and swaps the result in, until a swap wins. Creates a vacant key. */
+  update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: CallOptions): Promise<Revised<T>>;
   /** The states of a key, now and as they change. */
   watch<T = unknown>(key: Key, options?: CallOptions): Iteration<State<T>>;
 
@@ -65,7 +74,7 @@ export interface Cluster {
     task: (held: Held | null) => R | PromiseLike<R>,
   ): Promise<R>;
   lock<R>(name: string, options: LockOptions | undefined, task: (held: Held) => R | PromiseLike<R>): Promise<R>;
-  /** The election of that name. Its calls take a `signal`, and no `timeout`. */
+  /** The election of that name. Its calls take a `signal`, and no `timeout`, `ttl` or `session`. */
   election<T = unknown>(name: string): Election<T>;
 
   /** Sends a message to a tab. Rejected with `LeaseEnded` where that is gone. */

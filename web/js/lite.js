@@ -2,7 +2,9 @@
 // their transactions. So IndexedDB decides, and Web Locks say who holds what, and which tabs are alive.
 
 import { warnIfAmbiguous } from "./lib/ambiguous_keys.js";
+import { updateFrom } from "./lib/update.js";
 import { Hold } from "./lite_lock.js";
+import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./lite_mutable.js";
 import { PaxosError, Tab, aborted, copied, iterate, sleep, unless } from "./lite_tab.js";
 
 export { PaxosError };
@@ -19,7 +21,7 @@ export async function join(name, options) {
   }
   const database = await (signal ? unless(signal, open(scope)) : open(scope));
   const tab = new Tab(scope);
-  await tab.live();
+  await tab.live(revisionsLock(scope));
   return new Cluster(name, tab, database);
 }
 
@@ -131,10 +133,10 @@ class Cluster {
     return { record, changed };
   }
 
-  /** Makes a key vacant, if it has that entry still. */
-  #vacate(id, { generation }) {
+  /** Makes a key vacant, if it has that entry still, and that revision if one is given. */
+  #vacate(id, { generation }, revision) {
     const vacated = { generation: generation + 1, vacant: true };
-    return this.#change(id, (record) => (record?.generation === generation && !record.vacant ? vacated : undefined));
+    return this.#change(id, (record) => (isAt(record, { generation, revision }) ? vacated : undefined));
   }
 
   async #isOver({ until, owner }) {
@@ -157,7 +159,7 @@ class Cluster {
       try {
         const changed = this.#tab.on(({ changed }) => changed && indexedDB.cmp(changed, id) === 0, turn.signal);
         const record = await this.#read(id);
-        if (seen?.generation !== record.generation || seen.vacant !== record.vacant) yield (seen = record);
+        if (["generation", "revision", "vacant"].some((name) => seen?.[name] !== record[name])) yield (seen = record);
         const ends = [changed, aborted(over, turn.signal)];
         // A timer stands still while the machine sleeps.
         if (record.until) ends.push(sleep(Math.min(record.until - Date.now(), 60_000), turn.signal));
@@ -177,14 +179,24 @@ class Cluster {
   #states(id, signal) {
     const records = (over) => this.#records(id, over);
     return iterate(this.#tab.with(signal), async function* (over) {
-      for await (const { generation, vacant = false, value } of records(over)) {
-        yield vacant ? { generation, vacant } : { generation, vacant, value };
+      for await (const record of records(over)) {
+        const { generation, vacant = false } = record;
+        yield { generation, vacant, ...(!vacant && shown(record)) };
       }
     });
   }
 
   async put(key, value, options) {
-    const { erasable, expiresIn, session, signal } = known(options, "erasable", "expiresIn", "session", "signal");
+    return this.#write(key, value, known(options, "erasable", "mutable", "expiresIn", "session", "signal"));
+  }
+
+  async set(key, value, options) {
+    return this.#write(key, value, { ...known(options, "expiresIn", "session", "signal"), mutable: true }, true);
+  }
+
+  #write(key, value, { erasable, mutable, expiresIn, session, signal }, overwrites) {
+    if (typeof (mutable ?? false) !== "boolean") throw invalid("options.mutable: expected true or false");
+    if (mutable && erasable === false) throw invalid("options.erasable: mutable keys are always erasable");
     const [id, copy] = [idOf(key), copied(value)];
     if (expiresIn !== undefined && !(typeof expiresIn === "number" && expiresIn >= 0)) {
       throw invalid("options.expiresIn: expected a non-negative number of milliseconds");
@@ -192,33 +204,79 @@ class Cluster {
     const until = expiresIn === undefined ? undefined : Date.now() + expiresIn;
     return this.#call(signal, async () => {
       const entry = { value: copy, erasable, until, owner: session && (await addressOf(session)) };
+      if (mutable) Object.assign(entry, { erasable: true, revision: 0 });
       for (;;) {
-        const put = (old) => (!old || old.vacant ? { ...entry, generation: old?.generation ?? 0 } : undefined);
-        const { record, changed: won } = await this.#change(id, put);
-        if (!(await this.#isOver(record))) return { value: record.value, generation: record.generation, won };
-        await this.#vacate(id, record);
-        if (won) throw new PaxosError("LeaseEnded", "the session has ended or the deadline has passed");
+        const chosen = (overwrites && (await this.#revise(id, undefined, entry))) || (await this.#create(id, entry));
+        if (chosen && (chosen.won || !overwrites)) return chosen;
       }
     });
+  }
+
+  /** Resolves to `undefined` if the entry that was in the way has ended. */
+  async #create(id, entry) {
+    if (entry.revision === 0) await refuseOlderTabs(`paxoskv-lite/${this.name}`, this.#tab);
+    return this.#choose(id, (old) => (!old || old.vacant ? { ...entry, generation: old?.generation ?? 0 } : undefined));
+  }
+
+  /** Changes a record, then checks its leases, which a transaction cannot wait for. */
+  async #choose(id, next) {
+    const { record, changed: won } = await this.#change(id, next);
+    if (record.vacant) return undefined;
+    if (!(await this.#isOver(record))) return { ...shown(record), won };
+    await this.#vacate(id, record);
+    if (won) throw new PaxosError("LeaseEnded", "the session has ended or the deadline has passed");
+    return undefined;
+  }
+
+  /** Replaces the value of an entry that has `version`, or of any. Resolves to `undefined` if the key is vacant. */
+  async #revise(id, version, { value, ...leases }) {
+    for (;;) {
+      const record = await this.#read(id);
+      if (record.vacant) return undefined;
+      checkRevisable(record, leases);
+      const expected = version ?? { generation: record.generation };
+      if (!isAt(record, expected)) return { ...shown(record), won: false };
+      const next = (old) => (isAt(old, expected) ? { ...old, value, revision: old.revision + 1 } : undefined);
+      const chosen = await this.#choose(id, next);
+      if (chosen?.won) return chosen;
+    }
+  }
+
+  async swap(key, version, value, options) {
+    const [id, expected, copy] = [idOf(key), versionOf(version, "version"), copied(value)];
+    return this.#call(known(options, "signal").signal, () => this.#revise(id, expected, { value: copy }));
+  }
+
+  async update(given, change, options) {
+    const [[, key], { signal }] = [idOf(given), known(options, "signal")];
+    if (typeof change !== "function") throw invalid("update: expected a function");
+    const steps = {
+      change,
+      create: (value) => this.put(key, value, { mutable: true, signal }),
+      swap: (version, value) => this.swap(key, version, value, { signal }),
+    };
+    return this.#call(signal, async () => updateFrom(await this.get(key, { signal }), steps, PaxosError));
   }
 
   async get(key, options) {
     const { wait, signal } = known(options, "wait", "signal");
     const id = idOf(key);
     return this.#call(signal, async (over) => {
-      const { vacant, value, generation } = wait ? await this.#first(id, over, isThere) : await this.#read(id);
-      return vacant ? undefined : { value, generation };
+      const record = wait ? await this.#first(id, over, isThere) : await this.#read(id);
+      return record.vacant ? undefined : shown(record);
     });
   }
 
   async erase(key, options) {
-    const { signal } = known(options, "signal");
+    const { signal, ifVersion } = known(options, "ifVersion", "signal");
+    // The result of a get that found nothing must not make the erase unconditional.
+    const version = options && "ifVersion" in options ? versionOf(ifVersion, "options.ifVersion") : undefined;
     const id = idOf(key);
     return this.#call(signal, async () => {
       const record = await this.#read(id);
-      if (record.vacant) return false;
+      if (!isAt(record, version ?? record)) return false;
       if (!record.erasable) throw invalid("this entry was not put as erasable");
-      return (await this.#vacate(id, record)).changed;
+      return (await this.#vacate(id, record, version?.revision)).changed;
     });
   }
 
@@ -263,6 +321,9 @@ class Cluster {
       signal: hold.lost,
       session: address,
       messages: (options) => this.#tab.messages(address, known(options, "signal").signal, hold.ended),
+      detach() {
+        throw invalid('detach needs a TTL: not supported by "paxoskv/lite"; import "paxoskv"');
+      },
       release: async () => {
         try {
           if (!hold.isFree && !this.#tab.over.aborted) await this.#vacate(id, record);

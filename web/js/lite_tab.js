@@ -36,11 +36,14 @@ export class Tab {
     if (globalThis.window) addEventListener("pagehide", () => this.leave(), { signal: this.over });
   }
 
-  /** Resolves when others can see that this tab is alive. */
-  live() {
+  /** Resolves when others can see that this tab is alive. It holds the shared Web Lock `marker` meanwhile. */
+  live(marker) {
     return new Promise((resolve, reject) => {
       const hold = () => (resolve(), aborted(this.over));
-      navigator.locks.request(this.#presence(this.id), hold).catch((error) => reject(new PaxosError("Refused", error.message)));
+      const appear = () => navigator.locks.request(this.#presence(this.id), hold);
+      navigator.locks
+        .request(marker, { mode: "shared" }, appear)
+        .catch((error) => reject(new PaxosError("Refused", error.message)));
     });
   }
 

@@ -37,10 +37,11 @@ export interface Leadership<T = unknown> {
 
 /**
  * Campaigns in the election of that name while the component is mounted, with a value that all can see, and resigns when it is
- * unmounted. A value that changes counts from the next campaign on.
+ * unmounted. A value that changes counts from the next campaign on. `ttl` is as in `campaign`.
  */
 export function useLeader<T = unknown>(
   cluster: Pick<Cluster, "election"> | undefined,
   name: string,
   value?: T,
+  options?: { ttl?: number | undefined },
 ): Leadership<T>;

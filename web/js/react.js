@@ -19,7 +19,7 @@ export function useKey(cluster, key, { bucket } = {}) {
   return state;
 }
 
-export function useLeader(cluster, name, value = null) {
+export function useLeader(cluster, name, value = null, { ttl } = {}) {
   const [held, setHeld] = useState();
   const [leader, setLeader] = useState();
   const latest = useRef(value);
@@ -30,14 +30,14 @@ export function useLeader(cluster, name, value = null) {
   useEffect(() => {
     if (!cluster) return undefined;
     const unmounted = new AbortController();
-    campaign(cluster.election(name), latest, unmounted.signal, setHeld).catch((error) => {
+    campaign(cluster.election(name), latest, ttl, unmounted.signal, setHeld).catch((error) => {
       if (!unmounted.signal.aborted) show(error, setHeld);
     });
     return () => {
       unmounted.abort();
       setHeld(undefined);
     };
-  }, [cluster, name]);
+  }, [cluster, name, ttl]);
   return { held, leader };
 }
 
@@ -122,9 +122,9 @@ function follow(states, setState) {
 }
 
 // Campaigns for as long as the component is there: again, where the office was lost.
-async function campaign(election, value, unmounted, setHeld) {
+async function campaign(election, value, ttl, unmounted, setHeld) {
   while (!unmounted.aborted) {
-    const held = await election.campaign(value.current, { signal: unmounted });
+    const held = await election.campaign(value.current, { ttl, signal: unmounted });
     if (!unmounted.aborted) {
       setHeld(held);
       await Promise.race([aborted(held.signal), aborted(unmounted)]);

@@ -3,6 +3,8 @@
 //! Each is one CBOR item, which JavaScript decodes like any stored value. A result therefore crosses the WebAssembly
 //! boundary once, and decodes directly to the object that the public API returns.
 
+use std::time::Duration;
+
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
     BucketKind, Chosen, Error, Found, Generation, Key, Listed, Loss, SeatState, SeatStatus, SessionId, State,
@@ -36,10 +38,20 @@ pub(crate) fn bytes(plain: &dyn Plain) -> JsValue {
 
 /// Writes a map that decodes to a JavaScript object.
 pub(crate) fn object(w: &mut Writer, properties: &[(&str, &dyn Plain)]) {
-    w.map(properties.len());
+    entry(w, properties, None);
+}
+
+/// Like [`object`], and adds `revision` if `found` is mutable.
+fn entry(w: &mut Writer, properties: &[(&str, &dyn Plain)], found: Option<&Found>) {
+    let revision = found.and_then(Found::revision);
+    w.map(properties.len() + usize::from(revision.is_some()));
     for (name, value) in properties {
         w.text(name);
         value.write(w);
+    }
+    if let Some(revision) = revision {
+        w.text("revision");
+        w.uint(revision);
     }
 }
 
@@ -77,6 +89,7 @@ plain! {
     bool: |yes, w| w.head(Head::boolean(*yes));
     u32: |number, w| w.uint((*number).into());
     u64: |number, w| w.uint(*number);
+    Duration: |time, w| w.uint(time.as_millis() as u64);
     &str: |text, w| w.text(text);
     String: |text, w| w.text(text);
     Raw<'_>: |raw, w| w.raw(raw.0);
@@ -109,13 +122,14 @@ impl Plain for Error {
 
 impl Plain for Found {
     fn write(&self, w: &mut Writer) {
-        object(w, &[("value", &Raw(self.cbor())), ("generation", &self.generation())]);
+        entry(w, &[("value", &Raw(self.cbor())), ("generation", &self.generation())], Some(self));
     }
 }
 
 impl Plain for Chosen {
     fn write(&self, w: &mut Writer) {
-        object(w, &[("value", &Raw(self.cbor())), ("generation", &self.generation()), ("won", &self.won())]);
+        let (value, generation) = (Raw(self.cbor()), self.generation());
+        entry(w, &[("value", &value), ("generation", &generation), ("won", &self.won())], Some(self.found()));
     }
 }
 
@@ -123,7 +137,11 @@ impl Plain for Listed {
     fn write(&self, w: &mut Writer) {
         let (key, value, found) = (Raw(self.key.cbor()), Raw(self.found.cbor()), &self.found);
         let (generation, owner) = (found.generation(), found.owner());
-        object(w, &[("key", &key), ("generation", &generation), ("value", &value), ("owner", &owner)]);
+        entry(
+            w,
+            &[("key", &key), ("generation", &generation), ("value", &value), ("owner", &owner)],
+            Some(found),
+        );
     }
 }
 
@@ -144,7 +162,7 @@ fn state(w: &mut Writer, key: Option<&Key>, State { generation, found }: &State)
     let (raw_key, value) = (key.map(|key| Raw(key.cbor())), found.as_ref().map(|found| Raw(found.cbor())));
     let all: [(&str, &dyn Plain); 4] =
         [("key", &raw_key), ("generation", generation), ("vacant", &found.is_none()), ("value", &value)];
-    object(w, &all[usize::from(key.is_none())..4 - usize::from(found.is_none())]);
+    entry(w, &all[usize::from(key.is_none())..4 - usize::from(found.is_none())], found.as_ref());
 }
 
 impl Plain for SeatStatus {

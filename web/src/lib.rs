@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `start`, `setup` | Node construction and options |
 //! | `node` | Operations on a node |
+//! | `claim` | Requests for locks, leaderships and names |
 //! | `owned` | Handles for sessions, holdings and received messages |
 //! | `call` | Cancellable futures and streams for JavaScript |
 //! | `answer` | CBOR encoding of results and errors |
@@ -19,6 +20,8 @@
 mod answer;
 #[cfg(target_family = "wasm")]
 mod call;
+#[cfg(target_family = "wasm")]
+mod claim;
 #[cfg(any(test, target_family = "wasm"))]
 mod entries;
 #[cfg(all(target_family = "wasm", feature = "ws"))]
@@ -41,6 +44,7 @@ pub use native::read_ticket;
 #[cfg(target_family = "wasm")]
 pub use {
     call::{Call, Items},
+    claim::Claim,
     node::Node,
     owned::{Holding, Received, Session},
     ports::checksum,

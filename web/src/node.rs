@@ -2,16 +2,16 @@
 //!
 //! Keys and values are CBOR bytes. Times are in milliseconds, and `Infinity` means no limit.
 
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use futures::future::LocalBoxFuture;
-use futures::{FutureExt, StreamExt, TryFutureExt};
-use paxoskv_core::{BucketKind, Cluster, Effect, Error, Generation, Key, Value};
+use futures::{FutureExt, StreamExt};
+use paxoskv_core::{BucketKind, Cluster, Effect, Error, Generation, Key, KeyVersion, Value};
 use wasm_bindgen::prelude::*;
 
 use crate::answer::{Answer, Thrown, bytes};
 use crate::call::{Call, Items};
-use crate::owned::Granted;
+use crate::claim::{Claim, Otherwise, Wanted};
 use crate::ports::duration;
 
 /// A node, as created by [`start`](crate::start()).
@@ -87,9 +87,13 @@ impl Node {
 
 #[wasm_bindgen]
 extern "C" {
-    /// The lease options of a put.
+    /// The leases and the mode of a put.
     pub type Leases;
 
+    #[wasm_bindgen(method, getter)]
+    fn mutable(this: &Leases) -> Option<bool>;
+    #[wasm_bindgen(method, getter)]
+    fn overwrites(this: &Leases) -> Option<bool>;
     #[wasm_bindgen(method, getter)]
     fn erasable(this: &Leases) -> Option<bool>;
     #[wasm_bindgen(method, getter, js_name = expiresIn)]
@@ -104,10 +108,14 @@ extern "C" {
     fn bound_to_bucket(this: &Leases) -> Option<String>;
 }
 
+fn version(generation: f64, revision: f64) -> KeyVersion {
+    KeyVersion { generation: Generation(generation as u64), revision: revision as u64 }
+}
+
 /// Keys.
 #[wasm_bindgen]
 impl Node {
-    /// Writes `value` if the key is vacant. Resolves to the chosen value, its generation and whether this put won.
+    /// Puts or sets `value`. Resolves to the chosen value, its version and whether this put won.
     pub fn put(
         &self,
         bucket: &str,
@@ -116,7 +124,15 @@ impl Node {
         #[wasm_bindgen(unchecked_param_type = "object")] leases: &Leases,
         timeout: f64,
     ) -> Result<Call, Thrown> {
-        let mut put = self.cluster.put(Key::from_cbor(key)?, Value::from_cbor(value)?).bucket(bucket);
+        let (key, value) = (Key::from_cbor(key)?, Value::from_cbor(value)?);
+        let put = match leases.overwrites() {
+            Some(true) => self.cluster.set(key, value),
+            _ => self.cluster.put(key, value),
+        };
+        let mut put = put.bucket(bucket);
+        if leases.mutable() == Some(true) {
+            put = put.mutable();
+        }
         if leases.erasable() == Some(true) {
             put = put.erasable();
         }
@@ -154,6 +170,35 @@ impl Node {
     /// Erases a key's entry.
     pub fn erase(&self, bucket: &str, key: &[u8], timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.erase(Key::from_cbor(key)?).bucket(bucket).timeout(duration(timeout))))
+    }
+
+    /// Erases a key's entry if it has this version.
+    #[wasm_bindgen(js_name = eraseVersion)]
+    pub fn erase_version(
+        &self,
+        bucket: &str,
+        key: &[u8],
+        generation: f64,
+        revision: f64,
+        timeout: f64,
+    ) -> Result<Call, Thrown> {
+        let erase = self.cluster.erase(Key::from_cbor(key)?).if_version(version(generation, revision));
+        Ok(Call::new(erase.bucket(bucket).timeout(duration(timeout))))
+    }
+
+    /// Replaces the value of a mutable key if it has this version. Resolves to `undefined` if the key is vacant.
+    pub fn swap(
+        &self,
+        bucket: &str,
+        key: &[u8],
+        generation: f64,
+        revision: f64,
+        value: Vec<u8>,
+        timeout: f64,
+    ) -> Result<Call, Thrown> {
+        let (key, value) = (Key::from_cbor(key)?, Value::from_cbor(value)?);
+        let swap = self.cluster.swap(key, version(generation, revision), value);
+        Ok(Call::new(swap.bucket(bucket).timeout(duration(timeout))))
     }
 
     /// Resolves to the ID of the session that a key is attached to, if any.
@@ -204,6 +249,24 @@ impl Node {
         Call::new(session.timeout(duration(timeout)))
     }
 
+    /// Opens a TTL session.
+    #[wasm_bindgen(js_name = ttlSession)]
+    pub fn ttl_session(&self, ttl: f64, timeout: f64) -> Call {
+        Call::new(self.cluster.open_session().ttl(duration(ttl)).timeout(duration(timeout)))
+    }
+
+    /// Renews a TTL session, and resolves to a handle that keeps renewing it.
+    #[wasm_bindgen(js_name = resumeSession)]
+    pub fn resume_session(&self, session: &str, timeout: f64) -> Result<Call, Thrown> {
+        Ok(Call::new(self.cluster.resume_session(session.parse()?).timeout(duration(timeout))))
+    }
+
+    /// Renews a TTL session once, and resolves to its TTL.
+    #[wasm_bindgen(js_name = renewSession)]
+    pub fn renew_session(&self, session: &str, timeout: f64) -> Result<Call, Thrown> {
+        Ok(Call::new(self.cluster.renew_session(session.parse()?).timeout(duration(timeout))))
+    }
+
     /// Resolves when a session has ended.
     pub fn monitor(&self, session: &str, timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.monitor(session.parse()?).timeout(duration(timeout))))
@@ -232,22 +295,10 @@ impl Node {
     }
 }
 
-/// What to do if a lock is already held.
-#[wasm_bindgen]
-#[derive(Clone, Copy)]
-pub enum Otherwise {
-    /// Wait until it is free.
-    Wait,
-    /// Resolve to `undefined`.
-    GiveUp,
-    /// Take it from its holder.
-    Steal,
-}
-
 /// Locks, elections, barriers and names.
 #[wasm_bindgen]
 impl Node {
-    /// Acquires a lock. `by` describes the holder in [`locks`](Self::locks).
+    /// Prepares a request for a lock. `by` describes the holder in [`locks`](Self::locks).
     pub fn lock(
         &self,
         name: String,
@@ -255,17 +306,10 @@ impl Node {
         shared: bool,
         otherwise: Otherwise,
         timeout: f64,
-    ) -> Result<Call, Thrown> {
+    ) -> Result<Claim, Thrown> {
         let lock = self.cluster.lock(name).held_by(Value::from_cbor(by)?).timeout(duration(timeout));
         let lock = if shared { lock.shared() } else { lock };
-        Ok(Call::new(async move {
-            let guard = match otherwise {
-                Otherwise::Wait => Some(lock.await?),
-                Otherwise::GiveUp => lock.try_now().await?,
-                Otherwise::Steal => Some(lock.steal().await?),
-            };
-            Ok(Granted(guard.map(Into::into)))
-        }))
+        Ok(Claim(Wanted::Lock(lock, otherwise)))
     }
 
     /// Streams the current lock holders, or only the holders of shared locks if `shared` is set.
@@ -274,11 +318,18 @@ impl Node {
         Items::new(holders.timeout(duration(timeout)))
     }
 
-    /// Campaigns with `value`, and resolves to a holding once elected.
-    pub fn campaign(&self, election: String, value: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
+    /// Prepares a campaign with `value`.
+    pub fn campaign(&self, election: String, value: Vec<u8>, timeout: f64) -> Result<Claim, Thrown> {
         let campaign = self.cluster.election(election).campaign(Value::from_cbor(value)?);
-        let office = campaign.timeout(duration(timeout)).into_future();
-        Ok(Call::new(office.map_ok(|office| Granted(Some(office.into())))))
+        Ok(Claim(Wanted::Leadership(campaign.timeout(duration(timeout)))))
+    }
+
+    /// Ends the leadership of `session`, and resolves to whether it was the leader.
+    #[wasm_bindgen(js_name = resignFor)]
+    pub fn resign_for(&self, election: String, session: &str) -> Result<Call, Thrown> {
+        Ok(Call::new(
+            self.cluster.election(election).resign_for(session.parse()?, None).timeout(Duration::MAX),
+        ))
     }
 
     /// Resolves to the current leader's value, or to `undefined` if there is no leader.
@@ -303,10 +354,10 @@ impl Node {
         Call::new(self.cluster.barrier(name, parties).wait().timeout(duration(timeout)))
     }
 
-    /// Registers a name. Resolves to a holding, or to `undefined` if the name is taken.
-    pub fn register(&self, name: String, value: Vec<u8>, timeout: f64) -> Result<Call, Thrown> {
+    /// Prepares the registration of a name.
+    pub fn register(&self, name: String, value: Vec<u8>, timeout: f64) -> Result<Claim, Thrown> {
         let register = self.cluster.register(name, Value::from_cbor(value)?).timeout(duration(timeout));
-        Ok(Call::new(register.try_now().map_ok(|name| Granted(name.map(Into::into)))))
+        Ok(Claim(Wanted::Name(register)))
     }
 
     /// Resolves to the value registered under `name`, if any.

@@ -9,7 +9,7 @@ use crate::call::{Call, Items};
 
 /// A session of this node.
 #[wasm_bindgen]
-pub struct Session(paxoskv_core::Session);
+pub struct Session(pub(crate) paxoskv_core::Session);
 
 impl Answer for paxoskv_core::Session {
     fn into_js(self) -> JsValue {
@@ -55,6 +55,16 @@ impl Session {
     /// if the session is suspended or has ended.
     pub fn hold(self) -> JsValue {
         Granted(recipes::Holding::by(self.0)).into_js()
+    }
+
+    /// Returns the TTL in milliseconds, or `undefined`, as CBOR.
+    pub fn ttl(&self) -> JsValue {
+        bytes(&self.0.ttl())
+    }
+
+    /// Frees this handle without ending the session.
+    pub fn detach(self) {
+        self.0.detach();
     }
 
     /// Ends the session.
@@ -103,6 +113,11 @@ impl Holding {
     /// Streams the messages sent to the holder's session, until ownership is released or lost.
     pub fn messages(&self) -> Items {
         messages(self.0.messages())
+    }
+
+    /// Frees this handle without releasing ownership.
+    pub fn detach(self) {
+        self.0.detach();
     }
 
     /// Releases ownership.

@@ -7,18 +7,21 @@ import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { Iteration } from "./calls.js";
 import { clock } from "./clock.js";
 import { encode } from "./encode.js";
-import { ignore } from "./errors.js";
+import { PaxosError, ignore, invalid } from "./errors.js";
 import { fromCluster, hold } from "./held.js";
 import { holders, lock, query } from "./locks.js";
-import { count, read, seatNumber, sessionId, text } from "./options.js";
+import { swap, update } from "./mutable.js";
+import { count, read, seatNumber, sessionId, text, version } from "./options.js";
 import { isUp } from "./seats.js";
-import { messages, openSession } from "./session.js";
+import { adoptSession, messages, openSession } from "./session.js";
 import { unlessAborted } from "./waiting.js";
 
 /** @typedef {import("../types/cluster.js").Cluster} Promised */
 
 const TIMED = "timeout signal";
 const KEY = `bucket ${TIMED}`;
+const LEASED = `session until expiresIn boundTo boundToBucket ${KEY}`;
+const HELD = `ttl session ${TIMED}`;
 const FOR_EVER = { timeout: Infinity, signal: undefined };
 
 /** How long new seats may take to copy all keys, in milliseconds, and how often that is looked at. After that the cluster says what it lacks. */
@@ -53,8 +56,27 @@ export class Cluster {
   }
 
   async put(key, value, options) {
+    const checked = read("put", options, `erasable mutable ${LEASED}`);
+    if (checked.mutable && checked.erasable === false) {
+      throw invalid("options.erasable: mutable keys are always erasable");
+    }
+    return this.#put(key, value, checked);
+  }
+
+  async set(key, value, options) {
+    return this.#put(key, value, { ...read("set", options, LEASED), overwrites: true });
+  }
+
+  async swap(key, expected, value, options) {
+    return swap(this.#tab, keyOf(key), version(expected, "version"), value, read("swap", options, KEY));
+  }
+
+  async update(key, change, options) {
+    return update(this.#tab, keyOf(key), change, read("update", options, KEY));
+  }
+
+  async #put(key, value, { bucket, timeout, signal, ...leases }) {
     const [bytes, item, tab] = [keyOf(key), encode(value), this.#tab];
-    const { bucket, timeout, signal, ...leases } = read("put", options, `session until expiresIn erasable boundTo boundToBucket ${KEY}`);
     const end = performance.now() + timeout;
     // It may be a promise, as `cluster.session` is, which waits for a quorum.
     if (leases.session?.then) {
@@ -70,7 +92,12 @@ export class Cluster {
   }
 
   async erase(key, options) {
-    const { bucket, timeout, signal } = read("erase", options, KEY);
+    const { bucket, timeout, signal } = read("erase", options, `ifVersion ${KEY}`);
+    // The result of a get that found nothing must not make the erase unconditional.
+    if (options && "ifVersion" in options) {
+      const { generation, revision } = version(options.ifVersion, "options.ifVersion");
+      return this.#tab.call((core) => core.eraseVersion(bucket, keyOf(key), generation, revision, timeout), signal);
+    }
     return this.#tab.call((core) => core.erase(bucket, keyOf(key), timeout), signal);
   }
 
@@ -126,9 +153,9 @@ export class Cluster {
   }
 
   async register(given, value, options) {
-    const [name, item] = [text(given, "name"), encode(value)];
-    const take = fromCluster(this.#tab, (core, timeout) => core.register(name, item, timeout));
-    const owner = await hold(this.#tab, take, read("register", options, TIMED));
+    const [name, item, checked] = [text(given, "name"), encode(value), read("register", options, HELD)];
+    const take = fromCluster(this.#tab, checked, (core, timeout) => core.register(name, item, timeout));
+    const owner = await hold(this.#tab, take, checked);
     return owner?.held;
   }
 
@@ -142,7 +169,24 @@ export class Cluster {
   }
 
   async openSession(options) {
-    return (await openSession(this.#tab, false, read("openSession", options, TIMED))).session;
+    return (await openSession(this.#tab, false, read("openSession", options, `ttl ${TIMED}`))).session;
+  }
+
+  async resumeSession(session, options) {
+    const [{ timeout, signal }, tab] = [read("resumeSession", options, TIMED), this.#tab];
+    return adoptSession(tab, await tab.call((core) => core.resumeSession(sessionId(session), timeout), signal)).session;
+  }
+
+  async renewSession(session, options) {
+    const { timeout, signal } = read("renewSession", options, TIMED);
+    return this.#tab.call((core) => core.renewSession(sessionId(session), timeout), signal);
+  }
+
+  async endSession(session, options) {
+    const [{ timeout, signal }, tab] = [read("endSession", options, TIMED), this.#tab];
+    const end = (late) => tab.call((core) => core.endSession(sessionId(session)), signal, late);
+    const timedOut = () => new PaxosError(tab.timedOut().code, "timed out: the session may still be ended");
+    return clock.within(timeout, timedOut, end);
   }
 
   async monitor(session, options) {
@@ -229,9 +273,9 @@ class Election {
   }
 
   async campaign(value, options) {
-    const item = encode(value);
-    const take = fromCluster(this.#tab, (core, timeout) => core.campaign(this.#name, item, timeout));
-    const owner = await hold(this.#tab, take, read("campaign", options, TIMED));
+    const [item, checked] = [encode(value), read("campaign", options, HELD)];
+    const take = fromCluster(this.#tab, checked, (core, timeout) => core.campaign(this.#name, item, timeout));
+    const owner = await hold(this.#tab, take, checked);
     this.#offices = [...this.#offices.filter((office) => this.#tab.holdings.has(office)), owner];
     return owner?.held;
   }

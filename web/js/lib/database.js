@@ -76,12 +76,12 @@ export class Database {
    * Does some work in a transaction, and resolves to its result once that is complete. `work` gets the object stores by their names, and
    * `commit`, which says that no more requests come. Otherwise the browser waits until the last one is answered here.
    */
-  async transact(mode, work) {
+  async transact(mode, work, durability = this.#durability) {
     if (this.end) throw new Error(`the browser's database is closed: ${this.end}`);
     let transaction;
     try {
       const names = [...this.#database.objectStoreNames];
-      transaction = this.#database.transaction(names, mode, { durability: this.#durability });
+      transaction = this.#database.transaction(names, mode, { durability });
       this.#transactions.add(transaction);
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));

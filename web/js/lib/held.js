@@ -4,9 +4,10 @@ import { Iteration } from "./calls.js";
 import { Channel, once } from "./channel.js";
 import { checkOnRead } from "./checked_signal.js";
 import { decode } from "./decode.js";
-import { PaxosError, ignore } from "./errors.js";
+import { PaxosError, ignore, invalid } from "./errors.js";
 import { read } from "./options.js";
 import { messages } from "./session.js";
+import { cannotDetach, hasTtl, startClaim } from "./tenure.js";
 import { unlessAborted } from "./waiting.js";
 import { held, post } from "./web_locks.js";
 
@@ -15,6 +16,9 @@ const LOSSES = {
   ended: "ownership lost: the session has ended",
   frozen: "ownership lost: the browser is freezing this page, so another tab may take over",
   stored: "ownership lost: the browser closed the lock database",
+  expired: "ownership lost: the session was not renewed within its TTL",
+  left: "this node has left, so ownership ends when the TTL runs out",
+  detached: "detached: ownership ends when the TTL runs out, unless the session is renewed",
 };
 
 /** The channel on which a frozen tab names the sessions that it has given up, and the beginning of the names of locks that say the same. */
@@ -59,7 +63,7 @@ export async function hold(tab, take, { timeout, signal }, lock, show) {
     show?.(over.signal);
     try {
       const owner = await take(end - performance.now(), signal, over.signal);
-      if (!owner || !over.signal.aborted) return owner;
+      if (!owner || !over.signal.aborted) return owner?.grant();
       owner.lose("frozen");
     } catch (error) {
       if (error !== over.signal.reason) throw error;
@@ -70,10 +74,10 @@ export async function hold(tab, take, { timeout, signal }, lock, show) {
   }
 }
 
-/** A function for `hold`, which has the cluster grant something. `begin` gets the node, and the time that is left. */
-export function fromCluster(tab, begin) {
+/** A function for `hold`, which has the cluster grant something. See `startClaim` for the arguments. */
+export function fromCluster(tab, tenure, prepare) {
   return async (timeout, ...signals) => {
-    const holding = await tab.call((core) => begin(core, timeout), ...signals);
+    const holding = await startClaim(tab, tenure, prepare, timeout, signals);
     return holding && new Owner(tab, holding);
   };
 }
@@ -89,11 +93,14 @@ export class Owner {
   #lost = new AbortController();
   #unwanted = new AbortController();
   #release;
+  #isDetached = false;
+  /** Whether it was granted with a TTL. It then stays held when the page is frozen or the tab leaves. */
+  outlivesTab = false;
 
   /** A place in the queue of `queue.js` is given up by `leave`. That gets the holding back, where its session need not end first. */
   constructor(tab, holding, leave) {
     [this.#tab, this.#holding, this.#leave] = [tab, holding, leave];
-    const session = decode(holding.session());
+    const session = (this.session = decode(holding.session()));
     const useSession = () => ((this.#usesSession = true), session);
     /** What callers get. */
     this.held = {
@@ -103,13 +110,48 @@ export class Owner {
         return useSession();
       },
       messages: (options) => this.#messages(read("messages", options, "signal")),
-      release: () => this.release(),
+      release: async () => {
+        if (this.#isDetached) throw invalid("cannot release after a detach: use endSession");
+        await this.release();
+      },
+      detach: () => {
+        if (!this.outlivesTab) throw cannotDetach();
+        this.detach();
+        this.check();
+        if (!this.#isDetached) throw new PaxosError("LeaseEnded", "cannot detach after a release");
+        return session;
+      },
     };
     tab.holdings.add(this);
     tab.call(() => holding.lost(), this.#unwanted.signal).then((loss) => this.lose(loss), ignore);
   }
 
+  /** Called when the holder gets it, as opposed to a place in the queue. */
+  grant() {
+    this.outlivesTab = hasTtl(this.session);
+    // A release in the background would be lost if the tab left right afterwards.
+    this.#usesSession ||= this.outlivesTab;
+    return this;
+  }
+
+  /** Leaves it held without this tab, unless it is already lost or released. */
+  detach() {
+    if (this.#lost.signal.aborted || !this.#holding) return;
+    this.#isDetached = true;
+    this.#letGo("detached");
+  }
+
+  /** The signal is aborted because nothing here would notice a loss any more. */
+  #letGo(why) {
+    this.#holding.detach();
+    [this.#holding, this.#release] = [undefined, Promise.resolve()];
+    this.#unwanted.abort();
+    this.#tab.holdings.delete(this);
+    this.#lost.abort(new PaxosError("LeaseEnded", LOSSES[why]));
+  }
+
   #messages({ signal }) {
+    if (this.outlivesTab) throw invalid("a session with a TTL cannot receive messages");
     this.#usesSession = true;
     return this.#holding ? messages(this.#tab, () => this.#holding.messages(), signal) : new Iteration(async () => {});
   }
@@ -117,13 +159,19 @@ export class Owner {
   /** Tells the holder, and only then releases it. */
   lose(loss) {
     if (!this.#holding) return;
+    if (this.outlivesTab) {
+      if (this.#tab.leaving.aborted) return this.#letGo("left");
+      // Freezing also closes the lock database.
+      if (this.#tab.isFrozen && ["frozen", "stored"].includes(loss)) return;
+      if (loss === "suspended") loss = "expired";
+    }
     this.#lost.abort(new PaxosError("LeaseEnded", LOSSES[loss]));
     this.release();
   }
 
   /** Throws if it was lost. */
   check() {
-    this.#lost.signal.throwIfAborted();
+    if (!this.#isDetached) this.#lost.signal.throwIfAborted();
   }
 
   /** Releases it; resolves when that is decided, or at once if it is lost. */

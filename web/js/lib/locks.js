@@ -24,10 +24,13 @@ export async function lock(tab, given, options, task) {
   const name = text(given, "name");
   if (typeof options === "function") [options, task] = [undefined, options];
   if (typeof task !== "function") throw invalid("lock: expected a callback function");
-  const { mode = "exclusive", ifAvailable, steal, by = true, ...timed } = read("lock", options, "mode ifAvailable steal by timeout signal");
+  const checked = read("lock", options, "mode ifAvailable steal by ttl session timeout signal");
+  const { mode = "exclusive", ifAvailable, steal, by = true, ttl, session, ...timed } = checked;
+  const tenure = ttl === undefined && session === undefined ? undefined : { ttl, session };
   if (ifAvailable && steal) throw invalid("lock: steal cannot be used with ifAvailable");
   if (steal && mode === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
-  const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, { name, mode, by, ifAvailable, steal }, timed);
+  const request = { name, mode, by, ifAvailable, steal, tenure };
+  const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, request, timed);
   if (!owner) return task(null);
   try {
     const result = await task(Object.assign(owner.held, { name, mode }));
@@ -40,10 +43,11 @@ export async function lock(tab, given, options, task) {
 
 const queueUp = (tab, request, timed) => hold(tab, (timeout, ...signals) => takeInTurn(tab, request, timeout, ...signals), timed);
 
-function askCluster(tab, { name, mode, by, ifAvailable, steal }, timed) {
+function askCluster(tab, { name, mode, by, ifAvailable, steal, tenure = {} }, timed) {
   const { Otherwise } = tab.plan.wasm;
   const otherwise = ifAvailable ? Otherwise.GiveUp : steal ? Otherwise.Steal : Otherwise.Wait;
-  const take = fromCluster(tab, (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout));
+  const prepare = (core, timeout) => core.lock(name, encode(by), mode === "shared", otherwise, timeout);
+  const take = fromCluster(tab, tenure, prepare);
   const request = { name, mode, clientId: tab.id };
   return hold(tab, take, timed, request, (over) => tab.plan.tabs && show(tab, request, over));
 }

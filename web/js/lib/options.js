@@ -3,6 +3,7 @@
 import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { encode, isBroken } from "./encode.js";
 import { invalid } from "./errors.js";
+import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 
 /** The most seats that a cluster can have. */
 export const SEATS = 31;
@@ -26,6 +27,7 @@ const TEXTS = many("a string or an array of strings", isText);
 const TIME = kind("a non-negative number of milliseconds", (value) => typeof value === "number" && value >= 0);
 const COUNT = kind("a non-negative integer", isWithin(0, Number.MAX_SAFE_INTEGER));
 const SEAT = kind(`a number from 1 to ${SEATS}`, isWithin(1, SEATS));
+const VERSION = { expected: EXPECTED_VERSION, read: parseVersion };
 
 /** Each option is of the same kind for all methods that have it. */
 const KINDS = {
@@ -40,6 +42,8 @@ const KINDS = {
   },
   expiresIn: TIME,
   erasable: FLAG,
+  mutable: FLAG,
+  ifVersion: ANY,
   boundTo: {
     expected: "a key",
     read(value) {
@@ -58,6 +62,7 @@ const KINDS = {
   ifAvailable: FLAG,
   steal: FLAG,
   by: TEXT,
+  ttl: kind("whole milliseconds, from 1,000 (1 second) to 86,400,000 (24 hours)", isWithin(1_000, 86_400_000)),
   // Seats.
   with: SEAT,
   // Joining.
@@ -120,6 +125,9 @@ export const text = (value, what) => argument(value, what, TEXT);
 
 /** An argument that must be the number of a seat, or of seats. */
 export const seatNumber = (value, what) => argument(value, what, SEAT);
+
+/** An argument that must be the version of a key. */
+export const version = (value, what) => argument(value, what, VERSION);
 
 /** An argument that must say how many there are. */
 export const count = (value, what) => argument(value, what, kind("a non-negative integer", isWithin(0, 2 ** 32 - 1)));

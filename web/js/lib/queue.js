@@ -8,7 +8,9 @@ import { decode } from "./decode.js";
 import { ignore } from "./errors.js";
 import { Owner } from "./held.js";
 import { outwaitOlderTabs } from "./lock_ways.js";
+import { NO_NODE, claimEnded, leaseOf, openClaim } from "./queue_claims.js";
 import { Rows } from "./queue_rows.js";
+import { hasTtl } from "./tenure.js";
 import { Tokens } from "./tokens.js";
 import { firstAborted, onAbort, unlessAborted } from "./waiting.js";
 import { isFree, whenFree } from "./web_locks.js";
@@ -29,7 +31,7 @@ function split(rows) {
 
 /** Whether a row counts: its tab is there, and its monitor has not heard at once that its session has ended. */
 async function isInForce(row, monitor) {
-  if (monitor && (await isFree(row.node))) return false;
+  if (monitor && row.node !== NO_NODE && (await isFree(row.node))) return false;
   const patience = monitor ? monitor.since + PATIENCE - performance.now() : 0;
   if (patience > 0) await clock.sleep(patience, row.over);
   return !row.over.aborted;
@@ -73,7 +75,7 @@ export class Queue {
   /** The requests that have no row yet, and how many of them wait for a session. A later one must not overtake these. */
   #unwritten = new Set();
   #opening = 0;
-  /** The owners of this tab's rows, by their sessions. */
+  /** The owners of this tab's rows, by `leaseOf`. */
   #owners = new Map();
   /** The sessions that were given back in this turn of the event loop, by the names of their locks. */
   #spare = new Map();
@@ -109,8 +111,10 @@ export class Queue {
   async request(request, signals) {
     this.#unwritten.add(request);
     try {
-      const holding = this.#takeSpare(request.name) ?? (await this.#openSession(signals));
-      if (holding && this.isOpen) return await this.#stand(request, holding, signals);
+      const { holding, claim } = request.tenure
+        ? await openClaim(this.#tab, request.tenure, signals)
+        : { holding: this.#takeSpare(request.name) ?? (await this.#openSession(signals)) };
+      if (holding && this.isOpen) return await this.#stand(request, holding, claim, signals);
       holding?.free();
       this.#rows.throwIfFailed();
       return INTERRUPTED;
@@ -120,19 +124,23 @@ export class Queue {
   }
 
   /** Adds a row, and waits for its turn. */
-  async #stand(request, holding, given) {
+  async #stand(request, holding, claim, given) {
     const [tab, { name, mode, by, ifAvailable, steal }, session] = [this.#tab, request, decode(holding.session())];
-    const place = this.#rows.add({ name, mode, by, session, node: tab.node.lockName });
+    const node = hasTtl(session) ? NO_NODE : tab.node.lockName;
+    const row = { name, mode, by, session, node, ...(claim && { claim }) };
+    const place = this.#rows.add(row);
     let isGranted = false;
     const owner = new Owner(tab, holding, (open) => {
-      this.#owners.delete(session);
+      this.#owners.delete(leaseOf(row));
       place.leave();
       // Another tab may be about to end the session of a lock that was lost.
-      if (open && isGranted && !lost.aborted) this.#keepSpare(name, open);
+      if (open && !claim && isGranted && !lost.aborted) this.#keepSpare(name, open);
       else open?.free();
     });
-    this.#owners.set(session, owner);
+    this.#owners.set(leaseOf(row), owner);
     const lost = owner.held.signal;
+    // A detached owner never leaves its place.
+    if (claim) onAbort([lost], () => this.#owners.delete(claim.name));
     const signals = [...given, lost];
     try {
       const { rows, at } = await unlessAborted(place.entered, ...signals);
@@ -140,7 +148,7 @@ export class Queue {
       // Another tab removes a row whose session has ended.
       onAbort([rows[at].over], () => owner.lose("ended"));
       await this.#tokens.reserve(rows[at].token, ...signals);
-      if (steal) await this.#depose(rows.slice(0, at), signals);
+      if (steal) await this.#depose(rows.slice(0, at), session, signals);
       else if (!(await this.#outwait(rows, at, ifAvailable, signals))) return void owner.release();
       owner.check();
       isGranted = true;
@@ -170,31 +178,39 @@ export class Queue {
   }
 
   /** Ends the sessions of these rows: first of those who wait, so that they do not get the lock in between. */
-  async #depose(rows, signals) {
-    for (const some of split(rows.filter(({ over }) => !over.aborted)).reverse()) {
-      await Promise.all(some.map(({ session }) => this.#tab.call((core) => core.endSession(session), ...signals)));
+  async #depose(rows, own, signals) {
+    const [holders, waiters] = split(rows.filter(({ over }) => !over.aborted));
+    for (const some of [waiters, holders]) {
+      // The given session of a waiter, or of the thief, loses only this claim.
+      const end = (core, { session, claim }) =>
+        claim && (some === waiters || session === own) ? core.resignFor(claim.name, session) : core.endSession(session);
+      await Promise.all(some.map((row) => this.#tab.call((core) => end(core, row), ...signals)));
       some.forEach((row) => this.#rows.remove(row));
     }
   }
 
   /**
    * Removes the rows of a session once that has ended. The monitor's signal `ended` is aborted then, or with the error that stops it. A row that
-   * has an owner here needs none.
+   * has an owner here needs none, unless it has a claim, which can be detached.
    */
-  #monitor({ session, node }) {
-    if (this.#owners.has(session)) return undefined;
-    if (!this.#monitors.has(session)) {
+  #monitor(row) {
+    const [{ session, node, claim }, lease] = [row, leaseOf(row)];
+    if (!claim && this.#owners.has(lease)) return undefined;
+    if (!this.#monitors.has(lease)) {
       const ended = new AbortController();
-      this.#monitors.set(session, { ended: ended.signal, since: performance.now() });
+      this.#monitors.set(lease, { ended: ended.signal, since: performance.now() });
       // Seats that have no link to the tab, or began long after it had crashed, would wait for the grace.
       const call = (work) => this.#tab.call(work, this.#rows.ended, ended.signal);
-      const gone = new Promise((resolve) => whenFree(node, resolve, ended.signal));
-      Promise.race([call((core) => core.monitor(session, Infinity)), gone.then(() => call((core) => core.endSession(session)))])
-        .then(() => this.#rows.removeAllOf(session))
+      const gone = new Promise((resolve) => node === NO_NODE || whenFree(node, resolve, ended.signal));
+      const over = claim
+        ? claimEnded(this.#tab, claim, this.#rows.ended)
+        : call((core) => core.monitor(session, Infinity));
+      Promise.race([over, gone.then(() => call((core) => core.endSession(session)))])
+        .then(() => this.#rows.removeAllOf(lease))
         .catch((error) => error)
-        .then((error) => (this.#monitors.delete(session), ended.abort(error)));
+        .then((error) => (this.#monitors.delete(lease), ended.abort(error)));
     }
-    return this.#monitors.get(session);
+    return this.#monitors.get(lease);
   }
 
   /** Resolves to `undefined` where this was closed meanwhile. */

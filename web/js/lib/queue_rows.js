@@ -3,12 +3,14 @@
 // Each request is a row of the database `paxoskv/<cluster>/queue`, and the key that the browser generates for it is its fencing token. A tab
 // that removes rows says so on a channel of the same name: at once, and again when they are deleted, for tabs that did not listen before.
 //
-// No write waits for the disk. What a power cut takes is of no use afterwards, but for the last key, and `tokens.js` makes up for that.
+// Only rows with a TTL wait for the disk. The others are of no use after a power cut, except for the last key, and
+// `tokens.js` makes up for that.
 
 import { Channel, randomHex } from "./channel.js";
 import { clock } from "./clock.js";
 import { Database, NEWER, result } from "./database.js";
 import { PaxosError, ignore } from "./errors.js";
+import { NO_NODE, leaseOf } from "./queue_claims.js";
 import { onAbort } from "./waiting.js";
 import { acquire, held } from "./web_locks.js";
 
@@ -18,7 +20,8 @@ const REMEMBERED = 1_000;
 const LATER = 50;
 
 /**
- * @typedef {{ name: string, mode: string, by: string | true, session: string, node: string }} Request `node` is the Web Lock of its tab's node.
+ * @typedef {{ name: string, mode: string, by: string | true, session: string, node: string,
+ *   claim?: import("./queue_claims.js").Claim }} Request `node` is the Web Lock of its tab's node.
  * @typedef {Request & { token: number, over: AbortSignal }} Row
  */
 
@@ -117,8 +120,8 @@ export class Rows {
     if (this.#removed.push(row) === 1) this.#turns.port2.postMessage(0);
   }
 
-  removeAllOf(session) {
-    [...this.#known.values()].filter(({ row }) => row.session === session).forEach(({ row }) => this.remove(row));
+  removeAllOf(lease) {
+    [...this.#known.values()].filter(({ row }) => leaseOf(row) === lease).forEach(({ row }) => this.remove(row));
   }
 
   /** @returns {Promise<Row[] | void>} The rows that are not over, unless this has ended. */
@@ -180,14 +183,15 @@ export class Rows {
       removed.forEach((row) => this.#news.push(idOf(row)));
       if (removed.length > 0) clock.set(this.#notify, performance.now() + LATER);
     };
-    this.#transact("readwrite", work, enter).catch((error) => this.#fail(error));
+    const durability = added.some(({ request }) => request.node === NO_NODE) ? "strict" : undefined;
+    this.#transact("readwrite", work, enter, durability).catch((error) => this.#fail(error));
   }
 
   /**
    * Makes requests, and hands their results to `use` once the transaction is complete. It ends without waiting for an answer, so a tab that stands
    * still in the middle holds nobody up.
    */
-  async #transact(mode, request, use = (results) => results) {
+  async #transact(mode, request, use = (results) => results, durability = undefined) {
     this.#reading += 1;
     try {
       const work = (stores, commit) => {
@@ -195,7 +199,7 @@ export class Rows {
         commit();
         return results;
       };
-      return use(await this.#database.transact(mode, work));
+      return use(await this.#database.transact(mode, work, durability));
     } finally {
       this.#reading -= 1;
       this.#forget();

@@ -4,6 +4,7 @@ import { follow } from "./calls.js";
 import { decode } from "./decode.js";
 import { encode } from "./encode.js";
 import { read } from "./options.js";
+import { cannotDetach } from "./tenure.js";
 
 /** A message that this tab has received. If its sender waits for an answer, it hears that there will be none when nobody has this any more. */
 class Message {
@@ -27,8 +28,13 @@ class Message {
 export const messages = (tab, begin, signal) => tab.iterate(begin, signal, (received) => new Message(tab, received));
 
 /** Opens a session, or gives the tab's own. There is one object for each, however often it is asked for. */
-export async function openSession(tab, isOwn, { timeout, signal }) {
-  const opened = await tab.call((core) => core.session(isOwn, timeout), signal);
+export async function openSession(tab, isOwn, { ttl = undefined, timeout, signal }) {
+  const open = (core) => (ttl === undefined ? core.session(isOwn, timeout) : core.ttlSession(ttl, timeout));
+  return adoptSession(tab, await tab.call(open, signal));
+}
+
+/** Takes ownership of a session of the WebAssembly. */
+export function adoptSession(tab, opened) {
   const id = decode(opened.id());
   if (tab.sessions.has(id)) opened.free();
   else tab.sessions.set(id, { session: new Session(tab, id, opened), opened });
@@ -45,6 +51,7 @@ class Session {
   constructor(tab, id, opened) {
     [this.#tab, this.#opened] = [tab, opened];
     this.id = id;
+    this.ttl = decode(opened.ttl());
     this.ended = this.#follow();
   }
 
@@ -53,15 +60,32 @@ class Session {
       this.#state = state;
       this.#tab.changes.notify();
     }
-    this.#tab.sessions.delete(this.id);
-    this.#opened?.free();
+    // A TTL session also gets here when the tab leaves, which must not end it.
+    if (this.ttl) this.#take()?.detach();
+    else this.#take()?.free();
+  }
+
+  #take() {
+    const opened = this.#opened;
     this.#opened = undefined;
+    // After a detach, another object may stand for the same session.
+    if (opened) this.#tab.sessions.delete(this.id);
+    return opened;
+  }
+
+  detach() {
+    if (!this.ttl) throw cannotDetach();
+    if (!this.#opened) return this.id;
+    this.#tab.holdings.forEach((owner) => owner.session === this.id && owner.outlivesTab && owner.detach());
+    this.#take()?.detach();
+    this.#state = "ended";
+    return this.id;
   }
 
   get state() {
     // The node asks its clock, since a busy thread may not have let it say that it is suspended.
     const state = this.#opened?.state() ?? this.#state;
-    return state === "active" && this.#tab.isFrozen ? "suspended" : state;
+    return state === "active" && this.#tab.isFrozen && !this.ttl ? "suspended" : state;
   }
 
   states(options) {
@@ -71,10 +95,9 @@ class Session {
   }
 
   async close() {
-    const opened = this.#opened;
-    this.#opened = undefined;
-    this.#tab.sessions.delete(this.id);
+    const opened = this.#take();
     if (opened) this.#closing = this.#tab.call(() => opened.close()).then(() => this.ended);
+    else if (this.ttl) this.#closing ??= this.#tab.call((core) => core.endSession(this.id));
     await this.#closing;
   }
 

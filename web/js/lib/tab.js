@@ -105,7 +105,7 @@ export class Tab {
     [this.node, ...((this.seats ?? this.spare)?.nodes ?? [])].forEach((node) => node?.stop());
   }
 
-  /** A page that is frozen can neither use what it holds nor learn of its loss. So it gives that up before. */
+  /** A frozen page can neither use what it holds nor learn of its loss, so it gives up everything without a TTL. */
   #freeze(isFrozen) {
     this.isFrozen = isFrozen;
     this.changed();

@@ -7,6 +7,9 @@ export type Milliseconds = number;
 /** A session, or the `id` of one, of any node. */
 export type SessionLike = Session | string;
 
+/** A key's version: `"G.R"`, or an object such as an earlier result. A missing `revision` counts as 0. */
+export type Version = string | { readonly generation: number; readonly revision?: number | undefined };
+
 /** The code of an error. The error's `message` says what happened and what to do. */
 export type ErrorCode =
   /**
@@ -14,7 +17,7 @@ export type ErrorCode =
    * of this site, the message says so.
    */
   | "NoQuorum"
-  /** The time ran out though a quorum was up. A put may or may not have happened; trying again is safe. */
+  /** The time ran out though a quorum was up. A write may have happened: repeating an `update` can apply it twice. */
   | "Timeout"
   /** A lease of the entry has ended, so it is not in force; or a lock, office or name was lost. */
   | "LeaseEnded"
@@ -30,12 +33,16 @@ export type ErrorCode =
   | "Outdated"
   /** The call makes no sense as it stands, or has an option that its method does not have. */
   | "InvalidArgument"
+  /** `swap`, `set` or `update` found a key that is not mutable. */
+  | "WriteOnce"
+  /** Mutable keys and TTL sessions need every seat to run a release that has them. */
+  | "Unsupported"
   /** More requests are in flight than the node takes. */
   | "Overloaded";
 
 /**
  * The reason of this package's rejected promises, with two exceptions: an aborted call is rejected with its signal's reason,
- * and `lock` with an error that its task threw.
+ * and `lock` and `update` with an error that their function threw.
  */
 export class PaxosError extends Error {
   private constructor();
@@ -81,10 +88,45 @@ export interface PutOptions extends KeyOptions {
   expiresIn?: Milliseconds | undefined;
   /** Anyone may `erase` the entry. */
   erasable?: boolean | undefined;
+  /** The value can change through `swap`, `set` and `update`. A mutable entry is always erasable. */
+  mutable?: boolean | undefined;
   /** The key is vacant once the entry that this key has now is over. Rejected with `LeaseEnded` where it has none. */
   boundTo?: Key;
   /** The bucket of the key in `boundTo`, if it is not the one without a name. */
   boundToBucket?: string | undefined;
+}
+
+/** For `set`. The leases apply when it creates the key. */
+export type SetOptions = Omit<PutOptions, "erasable" | "mutable">;
+
+/** For `erase`. */
+export interface EraseOptions extends KeyOptions {
+  /**
+   * Erase only this version. Of all erases and swaps of one version, at most one wins. `undefined` is refused, so that
+   * the result of a `get` that found nothing cannot make the erase unconditional.
+   */
+  ifVersion?: Version;
+}
+
+/** For `openSession`. */
+export interface SessionOptions extends TimedOptions {
+  /**
+   * The cluster keeps the session for this long after each renewal, even if this tab is busy, frozen, disconnected or
+   * closed. From 1 second to 24 hours. The tab renews it three times per TTL. It cannot receive messages.
+   */
+  ttl?: Milliseconds | undefined;
+}
+
+/**
+ * For `lock`, `campaign` and `register`. With `ttl`, they open a TTL session that ends on release. A leader with `ttl`
+ * or `session` cannot answer `election.call`.
+ */
+export interface HoldOptions extends SessionOptions {
+  /**
+   * Hold it through a session that this member has opened or resumed; not together with `ttl`. A release keeps the
+   * session, but stealing the lock ends it.
+   */
+  session?: Session | Promise<Session> | undefined;
 }
 
 /** For `get`. */
@@ -120,6 +162,8 @@ export interface Found<T = unknown> {
   value: T;
   /** The fencing token: higher for each new owner of the key. */
   generation: number;
+  /** Increases with each swap, starting at 0. Only mutable entries have it. */
+  revision?: number;
 }
 
 /** The result of a put: the value that the key has, of this put or of another one. */
@@ -128,10 +172,15 @@ export interface Chosen<T = unknown> extends Found<T> {
   won: boolean;
 }
 
+/** The result of a write to a mutable key. A swap that lost has the current value and version. */
+export interface Revised<T = unknown> extends Chosen<T> {
+  revision: number;
+}
+
 /** A key's state, as a watch reports it. `generation` is that of the value, or of the next one. */
 export type State<T = unknown> =
-  | { generation: number; vacant: false; value: T }
-  | { generation: number; vacant: true; value?: undefined };
+  | { generation: number; vacant: false; value: T; revision?: number }
+  | { generation: number; vacant: true; value?: undefined; revision?: undefined };
 
 /** The state of one of several keys. */
 export type KeyState<T = unknown> = State<T> & { key: Key };
@@ -192,6 +241,9 @@ export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknow
 /**
  * A session of this node. Keys that are bound to it become vacant, all in one instant, when it ends: it is closed, its node
  * leaves, or a quorum of seats has suspected the node for as long as `sessionGrace`.
+ *
+ * A session with a `ttl` ends only when it is closed or not renewed in time, and is suspended once a TTL has passed
+ * without a renewal. After `detach` or `leave` this object reports `ended`, although the session may live on.
  */
 export interface Session {
   /** Its id, with which any node can bind keys to it and `monitor` it. */
@@ -202,6 +254,10 @@ export interface Session {
   states(options?: CallOptions): Iteration<"active" | "suspended" | "ended">;
   /** Resolves when it has ended, for ever. */
   readonly ended: Promise<void>;
+  /** Its TTL, if it has one. */
+  readonly ttl: Milliseconds | undefined;
+  /** Stops renewing a TTL session without ending it, and detaches everything that it holds. Returns its `id`. */
+  detach(): string;
   /** Ends it; resolves when that is decided. */
   close(): Promise<void>;
   /** Its `id`. */
@@ -228,7 +284,7 @@ export interface Held {
   readonly fencingToken: number;
   /**
    * Aborted when it is lost, with a `PaxosError` of code `LeaseEnded`: before another node can be granted the same, unless it is stolen. A
-   * page that the browser freezes loses it just before.
+   * page that the browser freezes loses it just before, unless it has a TTL.
    */
   readonly signal: AbortSignal;
   /** The `id` of the session that it is bound to. Once this was read, a release waits until the cluster has ended the session. */
@@ -237,6 +293,11 @@ export interface Held {
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
   /** Releases it; resolves when another can be granted it. */
   release(): Promise<void>;
+  /**
+   * Leaves it held until its TTL session ends, even after the task of `lock` returns. Returns the session's `id`, and
+   * aborts `signal`. Throws `InvalidArgument` without a TTL, and `LeaseEnded` if it is already lost or released.
+   */
+  detach(): string;
 }
 
 /** A lock that is held. */
@@ -249,12 +310,12 @@ export interface HeldLock extends Held {
 export interface LockInfo {
   name: string;
   mode: "exclusive" | "shared";
-  /** The member: the `id` of each of its sessions begins with this. */
+  /** The member: the `id` of each of its sessions begins with this. Its TTL sessions have another one. */
   clientId: string;
 }
 
 /** For `lock`. */
-export interface LockOptions extends TimedOptions {
+export interface LockOptions extends HoldOptions {
   /**
    * `"shared"` is for tasks that only read: all that want the lock so have it together. `"exclusive"` unless set. With native nodes
    * or `memory`, everybody who takes a lock needs some round trips more once it was wanted shared.
@@ -275,7 +336,7 @@ export interface LockOptions extends TimedOptions {
 /** One leader at a time, whose value all can see. */
 export interface Election<T = unknown> {
   /** Campaigns, and waits until elected. `signal` ends the waiting, not the office. */
-  campaign(value: T, options?: TimedOptions): Promise<Held>;
+  campaign(value: T, options?: HoldOptions): Promise<Held>;
   /** The leader's value, with its fencing token as the generation. */
   leader(options?: TimedOptions): Promise<Found<T> | undefined>;
   /**
@@ -318,9 +379,22 @@ export interface Cluster {
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /**
    * Ends the entry that a key has, if it was put as `erasable`; false where it has none. The key may be put again then,
-   * with a higher generation. Where the entry is not erasable, `InvalidArgument`.
+   * with a higher generation. Where the entry is not erasable, `InvalidArgument`. Without `ifVersion`, several
+   * concurrent erases of one entry can all resolve to true.
    */
-  erase(key: Key, options?: KeyOptions): Promise<boolean>;
+  erase(key: Key, options?: EraseOptions): Promise<boolean>;
+  /**
+   * Replaces the value of a mutable key if it still has `version`. Resolves to `undefined` if the key is vacant. The
+   * entry keeps its generation and leases. After a timeout, an abort or `LeaseEnded`, the effect is unknown.
+   */
+  swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
+  /** Creates a mutable key, or overwrites its value. `InvalidArgument` if an existing entry lacks a requested lease. */
+  set<T>(key: Key, value: T, options?: SetOptions): Promise<Revised<T>>;
+  /**
+   * Reads a key, applies `change` and swaps the result in, until a swap wins. For a vacant key, `change` gets
+   * `undefined` and the key is created as mutable. It may run several times, and only its last result takes effect.
+   */
+  update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: KeyOptions): Promise<Revised<T>>;
   /** The `id` of the session that a key is bound to, if any. */
   owner(key: Key, options?: KeyOptions): Promise<string | undefined>;
   /** The text keys that begin with `prefix`, or all keys, as far as one seat has learned them. */
@@ -371,14 +445,20 @@ export interface Cluster {
    */
   barrier(name: string, parties: number, options?: TimedOptions): Promise<number>;
   /** Registers a name, with a value that says where its holder is found; `undefined` where another node has the name. */
-  register<T>(name: string, value: T, options?: TimedOptions): Promise<Held | undefined>;
+  register<T>(name: string, value: T, options?: HoldOptions): Promise<Held | undefined>;
   /** The value that a name was registered with. */
   whereis<T = unknown>(name: string, options?: TimedOptions): Promise<Found<T> | undefined>;
 
   /** This tab's own session, which all its calls can share. It is opened when it is first read, and again after it has ended. */
   readonly session: Promise<Session>;
   /** Opens a session, to bind keys to; resolves once a quorum of seats has answered this tab. */
-  openSession(options?: TimedOptions): Promise<Session>;
+  openSession(options?: SessionOptions): Promise<Session>;
+  /** Renews a TTL session of any node, now and in the background. `LeaseEnded` if it has ended. */
+  resumeSession(session: SessionLike, options?: TimedOptions): Promise<Session>;
+  /** Renews a TTL session once. Resolves to its TTL, counted from the call's start. `LeaseEnded` if it is gone. */
+  renewSession(session: SessionLike, options?: TimedOptions): Promise<Milliseconds>;
+  /** Ends a session of any node, which releases its locks and keys. Its owner finds out only afterwards. */
+  endSession(session: SessionLike, options?: TimedOptions): Promise<void>;
   /** Resolves when a session, of any node, has ended. */
   monitor(session: SessionLike, options?: TimedOptions): Promise<void>;
 
@@ -408,6 +488,9 @@ export interface Cluster {
   status(options?: TimedOptions): Promise<Status>;
   /** The state of the cluster as this tab knows it, now and as it changes. Ends when the tab has left. */
   statuses(options?: CallOptions): Iteration<Status>;
-  /** Leaves: sessions end, locks and the seat are released. A page that is left does this by itself. */
+  /**
+   * Leaves: sessions end, locks and the seat are released. A page that is left does this by itself. TTL sessions and
+   * what they hold remain until they expire.
+   */
   leave(): Promise<void>;
 }

@@ -17,7 +17,8 @@ function App() {
     <main>
       <p id="leader">{held ? `This tab leads, token ${held.fencingToken}` : `${leader?.value ?? "Nobody"} leads`}</p>
       <p id="theme">{theme?.vacant === false ? `The theme is ${theme.value}` : "There is no theme"}</p>
-      <button onClick={() => cluster.put("theme", "dark")}>Dark</button>
+      <button onClick={() => cluster.set("theme", "dark")}>Dark</button>
+      <button onClick={() => cluster.set("theme", "light")}>Light</button>
     </main>
   );
 }

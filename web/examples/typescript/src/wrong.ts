@@ -21,6 +21,12 @@ export async function wrong(cluster: Cluster): Promise<void> {
   for await (const state of cluster.watch<number>("k")) state.value.toFixed();
   // @ts-expect-error where it is not waited for, there may be no lock
   await cluster.lock("l", { ifAvailable: true }, (held) => held.fencingToken);
+  // @ts-expect-error a generation alone is not a version
+  await cluster.swap("k", 0, 1);
+  // @ts-expect-error the key may be vacant
+  await cluster.update<number>("k", (count) => count + 1);
+  // @ts-expect-error an ID must be resumed first
+  await cluster.lock("l", { session: "id" }, () => {});
   // @ts-expect-error the seat is not to be set
   cluster.seat = 1;
   // @ts-expect-error errors are not made by callers

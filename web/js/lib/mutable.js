@@ -1,0 +1,46 @@
+// `swap` and `update`, on a key that is already encoded.
+
+import { clock } from "./clock.js";
+import { encode } from "./encode.js";
+import { PaxosError, invalid } from "./errors.js";
+import { updateFrom } from "./update.js";
+import { unlessAborted } from "./waiting.js";
+
+/** @typedef {import("./tab.js").Tab} Tab */
+/** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal }} Options */
+
+/**
+ * @param {Tab} tab
+ * @param {Uint8Array} key
+ * @param {{ generation: number, revision?: number }} version
+ * @param {unknown} value
+ * @param {Options} options
+ */
+export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal }) {
+  return tab.call((core) => core.swap(bucket, key, generation, revision, encode(value), timeout), signal);
+}
+
+/**
+ * The timeout and the signal cover all attempts, including the time that `change` takes.
+ *
+ * @param {Tab} tab
+ * @param {Uint8Array} key
+ * @param {(value: unknown) => unknown} change
+ * @param {Options} options
+ */
+export async function update(tab, key, change, { bucket, timeout, signal }) {
+  if (typeof change !== "function") throw invalid("update: expected a function");
+  const end = performance.now() + timeout;
+  const left = () => end - performance.now();
+  const timedOut = () => new PaxosError("Timeout", "the function of update took too long; nothing was changed");
+  /** @type {Parameters<typeof updateFrom>[1]} */
+  const steps = {
+    change(value) {
+      const run = (/** @type {AbortSignal} */ late) => unlessAborted(change(value), signal, late, tab.leaving);
+      return clock.within(left(), timedOut, run);
+    },
+    create: (value) => tab.call((core) => core.put(bucket, key, encode(value), { mutable: true }, left()), signal),
+    swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal }),
+  };
+  return updateFrom(await tab.call((core) => core.get(bucket, key, false, false, timeout), signal), steps, PaxosError);
+}
