@@ -3,7 +3,7 @@
 import { $, code, each, el, isUsable, duration, replay, setText, setUsable, strong, svg } from "./dom.js";
 import { hue } from "./peers_panel.js";
 import { log, showError } from "./timeline.js";
-import { identity, parse, show } from "./value.js";
+import { identity, parse, show, version, versionLabel } from "./value.js";
 
 /** Rows in the table at most. */
 const ROWS = 500;
@@ -31,8 +31,9 @@ export class Keys {
     this.#changed = changed;
     $("put-form").addEventListener("submit", (event) => {
       event.preventDefault();
-      this.#call("Put", () => this.#put());
+      this.#call("Put", () => this.#put("put"));
     });
+    $("set").addEventListener("click", () => this.#call("Set", () => (ifVersion() ? this.#swap() : this.#put("set"))));
     $("get").addEventListener("click", () => this.#call("Get", () => this.#get()));
     $("erase").addEventListener("click", () => this.#call("Erase", () => this.#erase()));
     $("give-up").addEventListener("click", () => {
@@ -171,7 +172,7 @@ export class Keys {
     const shown = state.vacant ? "vacant" : show(state.value);
     setText(value.firstElementChild, shown);
     value.title = shown;
-    setText(generation, String(state.generation));
+    setText(generation, version(state));
     lease.replaceChildren(...this.#lease(state));
     key.lastElementChild.replaceChildren(...this.#lease(state));
   }
@@ -182,7 +183,8 @@ export class Keys {
     const parts = [];
     if (state.owner) parts.push("with ", this.#owner(state.owner), " ");
     if (until) parts.push(`until ${until.toLocaleTimeString([], { hour12: false })} `);
-    if (erasable) parts.push("until erased");
+    if (state.revision !== undefined) parts.push("mutable");
+    else if (erasable) parts.push("until erased");
     if (parts.length) return parts;
     if (!("owner" in state)) return ["…"];
     return [known ? "permanent" : "no session"];
@@ -233,15 +235,15 @@ export class Keys {
       key,
       " is ",
       code(show(state.value, 60)),
-      ", generation ",
-      strong(String(state.generation)),
+      `, ${versionLabel(state)} `,
+      strong(version(state)),
       ...whose,
     );
   }
 
   /** One call at a time, which can be given up: without a quorum it waits for as long as it takes. */
   async #call(doing, run) {
-    const buttons = [$("put"), $("get"), $("erase")];
+    const buttons = [$("put"), $("set"), $("get"), $("erase")];
     if (!isUsable(buttons[0])) return;
     if (!this.#cluster) {
       this.#outcome("wrong", "This tab is not in the cluster.");
@@ -283,22 +285,34 @@ export class Keys {
     else result.removeAttribute("tabindex");
   }
 
-  async #put() {
+  async #put(method) {
+    if (ifVersion()) return ["wrong", "Put takes no version. Use Set, or clear “if version”."];
     const key = parse($("key").value).value;
     const { value, kind } = parse($("value").value);
     const seconds = Number($("until").value);
-    const options = { bucket: this.#bucket(), erasable: $("erasable").checked, signal: this.#calling.signal };
+    const options = { bucket: this.#bucket(), signal: this.#calling.signal };
+    if (method === "put" && $("erasable").checked) options.erasable = true;
+    if (method === "put" && $("mutable").checked) options.mutable = true;
     if (seconds) options.until = new Date(Date.now() + seconds * 1000);
     if ($("bound").checked) options.session = this.#cluster.session;
     const began = performance.now();
-    const chosen = await this.#cluster.put(key, value, options);
+    const chosen = await this.#cluster[method](key, value, options);
     const took = performance.now() - began;
-    this.#record(took);
-    const now = [code(show(chosen.value, 80)), `, generation ${chosen.generation}, ${duration(took)}`];
-    if (chosen.won) this.#remember({ key, generation: chosen.generation }, options);
-    if (chosen.won) return ["won", "Won: ", ...now, ` (read as ${kind})`];
+    if (method === "put") this.#record(took);
+    const now = [...describe(chosen), `, ${duration(took)}`];
+    if (chosen.won && !chosen.revision) this.#remember({ key, generation: chosen.generation }, options);
+    if (chosen.won) return ["won", method === "set" ? "Set: " : "Won: ", ...now, ` (read as ${kind})`];
     log("call", "Put ", code(show(key, 60)), " lost: ", code(show(chosen.value, 60)), " was chosen first");
     return ["lost", "Already set: ", ...now];
+  }
+
+  async #swap() {
+    if ($("bound").checked || $("until").value) return ["wrong", "A swap cannot add leases. Clear those options."];
+    const [key, value] = [parse($("key").value).value, parse($("value").value).value];
+    const options = { bucket: this.#bucket(), signal: this.#calling.signal };
+    const chosen = await this.#cluster.swap(key, ifVersion(), value, options);
+    if (!chosen) return ["absent", "No value for ", code(show(key, 60))];
+    return chosen.won ? ["won", "Swapped: ", ...describe(chosen)] : ["lost", "Not swapped: ", ...describe(chosen)];
   }
 
   #remember(state, { until, erasable }) {
@@ -314,16 +328,23 @@ export class Keys {
     const found = await this.#cluster.get(key, { bucket: this.#bucket(), signal: this.#calling.signal });
     const took = duration(performance.now() - began);
     if (!found) return ["absent", "No value for ", code(show(key, 60)), `, ${took}`];
-    return ["found", "Found: ", code(show(found.value, 80)), `, generation ${found.generation}, ${took}`];
+    return ["found", "Found: ", ...describe(found), `, ${took}`];
   }
 
   async #erase() {
     const key = parse($("key").value).value;
-    const erased = await this.#cluster.erase(key, { bucket: this.#bucket(), signal: this.#calling.signal });
+    const options = { bucket: this.#bucket(), signal: this.#calling.signal };
+    if (ifVersion()) options.ifVersion = ifVersion();
+    const erased = await this.#cluster.erase(key, options);
+    if (!erased && options.ifVersion) return ["lost", code(show(key, 60)), ` is not at version ${options.ifVersion}`];
     if (!erased) return ["absent", "Nothing to erase for ", code(show(key, 60))];
     return ["erased", code(show(key, 60)), " is erased and can be put again"];
   }
 }
+
+const ifVersion = () => $("if-version").value.trim();
+
+const describe = (found) => [code(show(found.value, 80)), `, ${versionLabel(found)} ${version(found)}`];
 
 function eye() {
   return svg(

@@ -107,7 +107,8 @@ export class LocksPanel {
     setText($("lock-token"), "–");
     let held = null;
     try {
-      await this.#cluster.lock(name, { signal }, async (lock) => {
+      const ttl = $("lock-ttl").checked ? 10_000 : undefined;
+      await this.#cluster.lock(name, { ttl, signal }, async (lock) => {
         held = lock;
         setText($("lock-token"), String(lock.fencingToken));
         holding.show("held", `This tab holds ${name}`);

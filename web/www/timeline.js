@@ -23,8 +23,10 @@ export function log(kind, ...parts) {
 }
 
 const ADVICE = {
-  NoQuorum: "More than half of the seats must be up. Open this page in another tab, then retry. Retrying is safe.",
-  Timeout: "The request may have taken effect. Keys are write-once, so retrying is safe.",
+  NoQuorum: "More than half of the seats must be up. Open this page in another tab, then retry.",
+  Timeout: "The request may have taken effect. Get the key to find out.",
+  WriteOnce: "Use Set on a new key, or put one as mutable.",
+  Unsupported: "Start or upgrade all nodes, and reload older tabs.",
   LeaseEnded: "The session or key to attach to has ended. Retry to use a new session of this tab.",
   TooLarge: "Keys are limited to 4 KiB and values to 1 MiB. Store large data elsewhere and put its address.",
   Closed: "This tab has left the cluster. Reload the page to join again.",

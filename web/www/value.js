@@ -30,6 +30,11 @@ export function show(value, most = 300) {
   return text.length > most ? `${text.slice(0, most)}…` : text;
 }
 
+/** `G` for a write-once or vacant key, and `G.R` for a mutable one. */
+export const version = ({ generation, revision }) => `${generation}${revision === undefined ? "" : `.${revision}`}`;
+
+export const versionLabel = ({ revision }) => (revision === undefined ? "generation" : "version");
+
 /** A text that is different for different keys. */
 export const identity = (key) => literal(key, 0);
 

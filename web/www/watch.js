@@ -2,7 +2,7 @@
 
 import { $, code, each, el, isUsable, setUsable, strong } from "./dom.js";
 import { showError } from "./timeline.js";
-import { parse, show } from "./value.js";
+import { parse, show, version } from "./value.js";
 
 const STATES = 50;
 
@@ -44,7 +44,7 @@ export class Watch {
           el(
             "li",
             { "data-vacant": String(Boolean(state.vacant)), "data-generation": state.generation },
-            strong(String(state.generation)),
+            strong(version(state)),
             el("span", {}, what),
           ),
         );
