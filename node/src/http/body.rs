@@ -4,19 +4,20 @@ use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Query;
-use axum::http::{HeaderMap, HeaderName, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::codec::{Head, Reader};
 use paxoskv_core::{Found, Value};
 use serde::de::DeserializeOwned;
 
+use super::condition::tagged;
 use super::problem::Problem;
-use crate::json;
+use crate::json::{self, objects};
 
 /// The time limit for receiving a request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The header that reports whether a put won.
+/// The header that reports whether a put or swap won.
 pub(super) const WON: HeaderName = HeaderName::from_static("paxoskv-won");
 
 /// The header that carries the fencing token when the body is a bare value.
@@ -88,6 +89,22 @@ pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Resu
         }
     };
     Ok(Value::from_cbor(cbor)?)
+}
+
+/// The response to a put or swap: the key's value, and whether this request wrote it.
+pub(super) fn written(found: &Found, won: bool, form: Form) -> Response {
+    // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
+    let bare = match form {
+        Form::Json => None,
+        form => bare(found, form).ok(),
+    };
+    let mut response = bare.unwrap_or_else(|| {
+        let mut object = objects::found(found);
+        object["won"] = won.into();
+        Json(object).into_response()
+    });
+    response.headers_mut().insert(WON, HeaderValue::from_static(if won { "true" } else { "false" }));
+    tagged(response, found)
 }
 
 /// A response whose body is the bare value, with the fencing token in a header.

@@ -1,4 +1,4 @@
-//! Sessions, locks and leaderships that this node holds on behalf of HTTP clients.
+//! Sessions, locks and leaderships that this node holds for HTTP clients while the cluster has no TTL sessions.
 //!
 //! Each ends when its TTL passes without a renewal, or when this node stops.
 
@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Error, Session, SessionId};
+use paxoskv_core::{Error, Generation, Session, SessionId};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::TIMEOUT;
+use super::Deadline;
+use super::label::check_scope;
 use super::problem::Problem;
 use crate::pass::Pass;
 
@@ -132,7 +133,7 @@ impl Held {
     pub(super) fn renew(&self, id: SessionId, pass: &Pass) -> Result<Duration, Problem> {
         let clients = self.clients();
         let client = clients.get(&id).filter(|client| client.what.is_held()).ok_or_else(gone)?;
-        client.check(pass)?;
+        check_scope(pass, &client.pass)?;
         let until = Instant::now() + client.ttl;
         // A released hold cannot be renewed.
         let renewed = client.hold.send_if_modified(|hold| {
@@ -145,16 +146,23 @@ impl Held {
         if renewed { Ok(client.ttl) } else { Err(gone()) }
     }
 
-    /// Releases a hold and waits until the release is chosen.
-    pub(super) async fn give_up(&self, id: SessionId, path: &str, pass: &Pass) -> Result<(), Problem> {
+    /// Releases a hold and waits until the release is chosen. If `claim` is given, its path and token must match.
+    pub(super) async fn give_up(
+        &self,
+        id: SessionId,
+        claim: Option<(&str, Option<Generation>)>,
+        pass: &Pass,
+        deadline: Deadline,
+    ) -> Result<(), Problem> {
         let mut done = {
             let clients = self.clients();
-            let client = clients.get(&id).filter(|client| client.path == path).ok_or_else(gone)?;
-            client.check(pass)?;
+            let is_meant = |client: &&Client| claim.is_none_or(|(path, token)| client.holds(path, token));
+            let client = clients.get(&id).filter(is_meant).ok_or_else(gone)?;
+            check_scope(pass, &client.pass)?;
             client.hold.send_replace(Hold::GivenUp);
             client.done.clone()
         };
-        timeout(TIMEOUT, done.changed()).await.map(drop).map_err(|_| {
+        timeout(deadline.left(), done.changed()).await.map(drop).map_err(|_| {
             let why = "the release timed out, but will take effect once there is a quorum";
             Problem::new(StatusCode::GATEWAY_TIMEOUT, "Timeout", why)
         })
@@ -166,12 +174,9 @@ async fn give_up(what: Arc<What>) -> Option<Result<(), Error>> {
 }
 
 impl Client {
-    /// Requires a write pass that is unrestricted or has the holder's scope.
-    fn check(&self, pass: &Pass) -> Result<(), Problem> {
-        match pass.covers(&self.pass) {
-            true => Ok(()),
-            false => Err(Problem::forbidden("this session belongs to a pass with different permissions")),
-        }
+    fn holds(&self, path: &str, token: Option<Generation>) -> bool {
+        let What::Holding(holding) = &*self.what else { return false };
+        self.path == path && token.is_none_or(|token| token == holding.token())
     }
 }
 

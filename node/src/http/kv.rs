@@ -1,7 +1,7 @@
 //! `/v1/kv/{key}` and `/v1/keys`.
 
 use axum::extract::{Path, Request, State};
-use axum::http::{HeaderValue, StatusCode, Uri};
+use axum::http::Uri;
 use axum::response::{IntoResponse, Json, Response};
 use futures::StreamExt;
 use paxoskv_core::codec::{Hex, Reader};
@@ -10,8 +10,10 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::body::{self, Form};
+use super::condition::{IfMatch, refuse_if_none_match, tagged};
 use super::problem::Problem;
-use super::{Flag, MOST_BYTES, Served, Time, within};
+use super::swap::Conditional;
+use super::{Deadline, Flag, MOST_BYTES, Served, Time, within};
 use crate::json::{self as cbor, objects};
 use crate::pass::Action;
 
@@ -24,24 +26,46 @@ pub(super) struct PutQuery {
     bucket: String,
     until: Option<Time>,
     erasable: Flag,
+    mutable: Flag,
+    set: Flag,
     session: Option<String>,
     bound_to: Option<String>,
     #[serde(alias = "wait")]
     timeout: Option<Time>,
 }
 
-/// Puts a value unless the key has one, and returns the key's value.
+/// Puts, sets or swaps a value, and returns the key's value.
 pub(super) async fn put(
     State(served): State<Served>,
-    Path(key): Path<String>,
+    Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
     let query: PutQuery = body::query(request.uri())?;
     let (head, body) = request.into_parts();
-    let key = served.access.key(&head.headers, Action::Write, &query.bucket, &key)?;
+    let key = served.access.key(&head.headers, Action::Write, &query.bucket, &name)?;
     let _room = served.room.for_request()?;
     let value = body::value(&head.headers, body, served.max_value).await?;
-    let mut put = served.cluster.put(key, value).bucket(&query.bucket).timeout(within(query.timeout));
+    let (cluster, bucket, form) = (&served.cluster, &query.bucket, Form::wanted(&head.headers));
+    if let Some(condition) = IfMatch::of(&head.headers)? {
+        if query.set.0 || query.until.is_some() || query.session.is_some() || query.bound_to.is_some() {
+            let why = "a swap changes only the value: If-Match cannot be combined with set, until, session or bound_to";
+            return Err(Problem::invalid(why));
+        }
+        let deadline = Deadline::after(query.timeout);
+        return Conditional { cluster, bucket, key, name: &name, condition, deadline }
+            .swap(value, form)
+            .await;
+    }
+    let put = if query.set.0 {
+        refuse_if_none_match(&head.headers)?;
+        cluster.set(key, value)
+    } else {
+        cluster.put(key, value)
+    };
+    let mut put = put.bucket(bucket).timeout(within(query.timeout));
+    if query.mutable.0 {
+        put = put.mutable();
+    }
     if query.erasable.0 {
         put = put.erasable();
     }
@@ -55,17 +79,8 @@ pub(super) async fn put(
         let parent = served.access.key(&head.headers, Action::Read, &query.bucket, &parent)?;
         put = put.bound_to_key_in(&query.bucket, parent);
     }
-    let chosen = put.await.map_err(Problem::of_change)?;
-    // The put has taken effect, so fall back to JSON if the value cannot be sent in the requested format.
-    let bare = match Form::wanted(&head.headers) {
-        Form::Json => None,
-        form => body::bare(chosen.found(), form).ok(),
-    };
-    let mut answer = bare.unwrap_or_else(|| Json(objects::chosen(&chosen)).into_response());
-    answer
-        .headers_mut()
-        .insert(body::WON, HeaderValue::from_static(if chosen.won() { "true" } else { "false" }));
-    Ok(answer)
+    let chosen = put.await.map_err(if query.set.0 { Problem::of_entry } else { Problem::of_change })?;
+    Ok(body::written(chosen.found(), chosen.won(), form))
 }
 
 #[derive(Default, Deserialize)]
@@ -97,10 +112,11 @@ pub(super) async fn get(
         };
     }
     let found = found.ok_or_else(|| Problem::absent(format!("{name} has no value")))?;
-    match Form::wanted(request.headers()) {
-        Form::Json => Ok(Json(objects::found(&found)).into_response()),
-        form => body::bare(&found, form),
-    }
+    let response = match Form::wanted(request.headers()) {
+        Form::Json => Json(objects::found(&found)).into_response(),
+        form => body::bare(&found, form)?,
+    };
+    Ok(tagged(response, &found))
 }
 
 #[derive(Default, Deserialize)]
@@ -121,18 +137,18 @@ pub(super) async fn delete(
     let query: DeleteQuery = body::query(request.uri())?;
     let key = served.access.key(request.headers(), Action::Write, &query.bucket, &name)?;
     let _room = served.room.for_request()?;
+    if let Some(condition) = IfMatch::of(request.headers())? {
+        let (cluster, bucket, deadline) = (&served.cluster, &query.bucket, Deadline::after(query.timeout));
+        let conditional = Conditional { cluster, bucket, key, name: &name, condition, deadline };
+        return conditional.erase(query.generation).await;
+    }
     let mut erase = served.cluster.erase(key).bucket(&query.bucket).timeout(within(query.timeout));
     if let Some(generation) = query.generation {
         erase = erase.only(Generation(generation));
     }
-    match erase.await {
-        Ok(true) => Ok(Json(json!({ "erased": true })).into_response()),
-        Ok(false) => Err(Problem::absent(format!("{name} has no value"))),
-        // The key is valid, so the error means that the entry is not erasable.
-        Err(Error::InvalidArgument { why }) => {
-            Err(Problem::new(StatusCode::CONFLICT, "InvalidArgument", why))
-        }
-        Err(error) => Err(Problem::of_change(error)),
+    match erase.await.map_err(Problem::of_entry)? {
+        true => Ok(Json(json!({ "erased": true })).into_response()),
+        false => Err(Problem::absent(format!("{name} has no value"))),
     }
 }
 

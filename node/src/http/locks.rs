@@ -1,91 +1,46 @@
-//! `/v1/sessions`, `/v1/locks` and `/v1/elections`.
+//! Acquiring and releasing locks and leaderships.
 
 use std::time::Duration;
 
 use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
-use futures::StreamExt;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Error, Keys, SessionId};
-use serde::Deserialize;
+use paxoskv_core::{Error, Generation, Session, SessionId, Value};
 use serde_json::json;
+use tokio::time::Instant;
 
-use super::body;
 use super::held::What;
+use super::label::{Label, authorise};
 use super::problem::Problem;
-use super::{MOST_BYTES, Served, TIMEOUT, Time, within};
-use crate::json::objects;
+use super::sessions::{HoldQuery, gone, millis};
+use super::{Deadline, Served, TIMEOUT, body, within};
 use crate::pass::{Action, Pass};
-
-/// The default, minimum and maximum TTL.
-const USUAL: Duration = Duration::from_secs(10);
-const SHORTEST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(3600);
 
 /// A request with a shorter `wait` than this tries once and does not queue.
 const NO_WAIT: Duration = Duration::from_secs(1);
 
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct HoldQuery {
-    ttl: Option<Time>,
-    wait: Option<Time>,
-    session: Option<String>,
-    /// A label for the holder, shown in listings.
-    by: Option<String>,
-    /// Whether to take the lock in shared mode.
-    shared: bool,
+/// A request that took longer than this renews its session before it responds, so that the client gets a full TTL.
+const PROMPT: Duration = Duration::from_millis(50);
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Lock,
+    Election,
 }
 
-impl HoldQuery {
-    fn ttl(&self) -> Duration {
-        self.ttl.map_or(USUAL, |Time(ttl)| ttl.clamp(SHORTEST, LONGEST))
+impl Kind {
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Lock => "lock",
+            Self::Election => "election",
+        }
     }
 
-    fn session(&self) -> Result<SessionId, Problem> {
-        let session =
-            self.session.as_ref().ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
-        Ok(session.parse()?)
+    /// Identifies a claim among those that the node holds.
+    fn path(self, name: &str) -> String {
+        format!("{} {name}", self.noun())
     }
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct SessionsQuery {
-    bucket: String,
-}
-
-/// Opens a session that keys can be attached to.
-pub(super) async fn open(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    let query: HoldQuery = body::query(request.uri())?;
-    let pass = served.access.writer(request.headers())?;
-    let _room = served.room.for_request()?;
-    served.held.check_room()?;
-    let session = served.cluster.open_session().timeout(within(query.wait)).await?;
-    let id = served.held.keep("session".into(), pass, What::Session(session), query.ttl());
-    Ok((StatusCode::CREATED, Json(json!({ "session": id.to_string(), "ttl_ms": millis(query.ttl()) })))
-        .into_response())
-}
-
-/// Renews a session. Each lock and leadership has its own session, and is renewed in the same way.
-pub(super) async fn renew(
-    State(served): State<Served>,
-    Path(id): Path<String>,
-    request: Request,
-) -> Result<Response, Problem> {
-    let ttl = served.held.renew(id.parse()?, &served.access.writer(request.headers())?)?;
-    Ok(Json(json!({ "session": id, "ttl_ms": millis(ttl) })).into_response())
-}
-
-/// Closes a session, which makes its keys vacant.
-pub(super) async fn close(
-    State(served): State<Served>,
-    Path(id): Path<String>,
-    request: Request,
-) -> Result<Response, Problem> {
-    served.held.give_up(id.parse()?, "session", &served.access.writer(request.headers())?).await?;
-    Ok(StatusCode::NO_CONTENT.into_response())
 }
 
 /// Acquires a lock, queueing behind other waiters.
@@ -94,84 +49,11 @@ pub(super) async fn lock(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query: HoldQuery = body::query(request.uri())?;
+    let query = HoldQuery::of_post(request.uri())?;
     let pass = served.access.check(request.headers(), Action::Write, "", &name)?;
     let _room = served.room.for_request()?;
-    served.held.check_room()?;
-    let by = query.by.as_deref().unwrap_or("an HTTP client");
-    let (mut lock, wait) = (served.cluster.lock(&name).held_by(by), within(query.wait));
-    if query.shared {
-        lock = lock.shared();
-    }
-    let guard = if wait < NO_WAIT {
-        lock.timeout(TIMEOUT).try_now().await?
-    } else {
-        match lock.timeout(wait).await {
-            Err(Error::Timeout { .. }) => None,
-            guard => Some(guard?),
-        }
-    };
-    let taken = || Problem::new(StatusCode::CONFLICT, "Taken", format!("the lock {name:?} is already held"));
-    Ok(hold(&served, format!("lock {name}"), pass, guard.ok_or_else(taken)?.into(), &query))
-}
-
-/// Lists the held locks with their fencing tokens.
-pub(super) async fn locks(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", "")?;
-    list(served.cluster.locks(), "locks").await
-}
-
-/// Lists the elections that have a leader.
-pub(super) async fn elections(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", "")?;
-    list(served.cluster.elections(), "elections").await
-}
-
-/// Lists the sessions that hold locks, leaderships, or keys of a bucket.
-pub(super) async fn sessions(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    let SessionsQuery { bucket } = body::query(request.uri())?;
-    served.access.check(request.headers(), Action::Read, &bucket, "")?;
-    let _room = served.room.for_request()?;
-    let (mut held, mut bytes) = (Vec::new(), 0);
-    let keys = served.cluster.keys("").bucket(&bucket);
-    for (kind, keys) in
-        [("lock", served.cluster.locks()), ("election", served.cluster.elections()), ("key", keys)]
-    {
-        let mut keys = keys.timeout(TIMEOUT);
-        while let Some(listed) = keys.next().await {
-            let listed = listed?;
-            // Keys without an owner count towards the limit, because scanning them takes time too.
-            bytes += listed.key.cbor().len() + listed.found.cbor().len();
-            if bytes > MOST_BYTES {
-                break;
-            }
-            held.extend(listed.found.owner().map(|_| (kind, listed)));
-        }
-    }
-    Ok(Json(json!({ "sessions": objects::sessions(held), "more": bytes > MOST_BYTES })).into_response())
-}
-
-/// Lists the entries, truncated to `MOST_BYTES` of values.
-async fn list(keys: Keys, what: &str) -> Result<Response, Problem> {
-    let (mut keys, mut all, mut bytes) = (keys.timeout(TIMEOUT), Vec::new(), 0);
-    while let Some(listed) = keys.next().await {
-        let listed = listed?;
-        bytes += listed.found.cbor().len();
-        if bytes > MOST_BYTES {
-            break;
-        }
-        all.push(objects::held(&listed));
-    }
-    Ok(Json(json!({ what: all })).into_response())
-}
-
-/// Releases a lock.
-pub(super) async fn unlock(
-    State(served): State<Served>,
-    Path(name): Path<String>,
-    request: Request,
-) -> Result<Response, Problem> {
-    give_up(&served, Path(name), "lock", request).await
+    let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
+    Claim { served: &served, kind: Kind::Lock, name, value, query, pass, started: Instant::now() }.run().await
 }
 
 /// Campaigns with a value and waits until elected.
@@ -180,37 +62,174 @@ pub(super) async fn campaign(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query: HoldQuery = body::query(request.uri())?;
+    let query = HoldQuery::of_post(request.uri())?;
     let (head, body) = request.into_parts();
     let pass = served.access.check(&head.headers, Action::Write, "", &name)?;
     let _room = served.room.for_request()?;
-    served.held.check_room()?;
     let value = body::value(&head.headers, body, served.max_value).await?;
-    let (election, mut wait) = (served.cluster.election(&name), within(query.wait));
-    let taken =
-        || Problem::new(StatusCode::CONFLICT, "Taken", format!("the election {name:?} already has a leader"));
-    if wait < NO_WAIT {
-        if election.leader().timeout(TIMEOUT).await?.is_some() {
-            return Err(taken());
+    Claim { served: &served, kind: Kind::Election, name, value, query, pass, started: Instant::now() }
+        .run()
+        .await
+}
+
+/// The session through which a claim is held.
+#[derive(Clone, Copy)]
+enum Through<'a> {
+    /// A new TTL session, which ends with the claim.
+    Own(&'a Label),
+    /// The client's session, which outlasts the claim.
+    Given(&'a Session),
+    /// A new session that is tied to this node.
+    Node,
+}
+
+/// A request for a lock or leadership. Its session is renewed while it waits.
+///
+/// If the client disconnects, dropping the request releases what it acquired. A repeated request must therefore never
+/// adopt a claim that its session already holds.
+struct Claim<'a> {
+    served: &'a Served,
+    kind: Kind,
+    name: String,
+    /// The holder's description, or the leader's value.
+    value: Value,
+    query: HoldQuery,
+    pass: Pass,
+    started: Instant,
+}
+
+impl Claim<'_> {
+    async fn run(self) -> Result<Response, Problem> {
+        match self.query.session()? {
+            Some(id) => self.with_session(id).await,
+            None => self.with_new_session().await,
         }
-        wait = TIMEOUT;
     }
-    match election.campaign(value).timeout(wait).await {
-        Err(Error::Timeout { .. }) => Err(taken()),
-        office => Ok(hold(&served, format!("election {name}"), pass, office?.into(), &query)),
+
+    async fn with_new_session(&self) -> Result<Response, Problem> {
+        let (Served { cluster, quota, held, .. }, ttl) = (self.served, self.query.ttl());
+        quota.check(cluster, self.deadline()).await?;
+        match self.acquire(Through::Own(&Label::new(self.kind.noun(), &self.pass))).await {
+            Err(Error::Unsupported { .. }) => {
+                held.check_room()?;
+                let holding = self.acquire(Through::Node).await?.ok_or_else(|| self.taken())?;
+                let (token, path) = (holding.token(), self.kind.path(&self.name));
+                Ok(granted(token, held.keep(path, self.pass.clone(), What::Holding(holding), ttl), ttl))
+            }
+            Err(Error::LeaseEnded) => Err(ended()),
+            holding => {
+                let holding = holding?.ok_or_else(|| self.taken())?;
+                quota.add(holding.session().id());
+                Ok(granted(holding.token(), holding.detach(), ttl))
+            }
+        }
+    }
+
+    async fn with_session(&self, id: SessionId) -> Result<Response, Problem> {
+        if !id.has_ttl() {
+            let why = "this session is tied to one node and cannot hold further locks: omit it, or open a new one \
+                       once all seats are upgraded";
+            return Err(Problem::new(StatusCode::CONFLICT, "Unsupported", why));
+        }
+        let cluster = &self.served.cluster;
+        authorise(cluster, id, &self.pass, self.deadline(), ended).await?;
+        let session = match cluster.resume_session(id).timeout(self.deadline().left()).await {
+            Err(Error::LeaseEnded) => return Err(ended()),
+            session => session?,
+        };
+        let ttl = session.ttl().unwrap_or_default();
+        if self.query.ttl.is_some() && self.query.ttl() != ttl {
+            let why = format!("this session has a TTL of {ttl:?}, which cannot change: omit ttl");
+            return Err(Problem::new(StatusCode::CONFLICT, "InvalidArgument", why));
+        }
+        let holding = match self.acquire(Through::Given(&session)).await {
+            Err(Error::LeaseEnded) => return Err(ended()),
+            holding => holding.map_err(Problem::of_change)?.ok_or_else(|| self.taken())?,
+        };
+        Ok(granted(holding.token(), holding.detach(), ttl))
+    }
+
+    /// Returns `None` if someone else still holds the claim after the wait.
+    async fn acquire(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
+        let holding = match self.kind {
+            Kind::Lock => self.lock(through).await?,
+            Kind::Election => self.campaign(through).await?,
+        };
+        let id = holding.as_ref().map(|holding| holding.session().id());
+        if let Some(id) = id.filter(|id| id.has_ttl() && self.started.elapsed() > PROMPT) {
+            self.served.cluster.renew_session(id).timeout(TIMEOUT).await?;
+        }
+        Ok(holding)
+    }
+
+    async fn lock(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
+        let lock = self.served.cluster.lock(&self.name).held_by(self.value.clone());
+        let lock = if self.query.shared { lock.shared() } else { lock }.timeout(self.deadline().left());
+        let lock = match through {
+            Through::Own(label) => lock.ttl(self.query.ttl()).label(label),
+            Through::Given(session) => lock.bound_to(session),
+            Through::Node => lock,
+        };
+        if self.queues() {
+            unless_timed_out(lock.await)
+        } else {
+            Ok(lock.try_now().await?.map(Holding::from))
+        }
+    }
+
+    async fn campaign(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
+        let election = self.served.cluster.election(&self.name);
+        if !self.queues() && election.leader().timeout(self.deadline().left()).await?.is_some() {
+            return Ok(None);
+        }
+        let campaign = election.campaign(self.value.clone()).timeout(self.deadline().left());
+        let campaign = match through {
+            Through::Own(label) => campaign.ttl(self.query.ttl()).label(label),
+            Through::Given(session) => campaign.bound_to(session),
+            Through::Node => campaign,
+        };
+        unless_timed_out(campaign.await)
+    }
+
+    fn queues(&self) -> bool {
+        within(self.query.wait) >= NO_WAIT
+    }
+
+    fn deadline(&self) -> Deadline {
+        Deadline(self.started + if self.queues() { within(self.query.wait) } else { TIMEOUT })
+    }
+
+    fn taken(&self) -> Problem {
+        let why = match self.kind {
+            Kind::Lock => format!("the lock {:?} is already held", self.name),
+            Kind::Election => format!("the election {:?} already has a leader", self.name),
+        };
+        Problem::new(StatusCode::CONFLICT, "Taken", why)
     }
 }
 
-/// Returns the leader's value and fencing token.
-pub(super) async fn leader(
+fn unless_timed_out(result: Result<impl Into<Holding>, Error>) -> Result<Option<Holding>, Error> {
+    match result {
+        Err(Error::Timeout { .. }) => Ok(None),
+        guard => Ok(Some(guard?.into())),
+    }
+}
+
+fn granted(token: Generation, id: SessionId, ttl: Duration) -> Response {
+    Json(json!({ "token": token, "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
+}
+
+fn ended() -> Problem {
+    Problem::new(StatusCode::CONFLICT, "LeaseEnded", "the session has ended: try again with a new one")
+}
+
+/// Releases a lock.
+pub(super) async fn unlock(
     State(served): State<Served>,
     Path(name): Path<String>,
     request: Request,
-) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", &name)?;
-    let found = served.cluster.election(&name).leader().timeout(TIMEOUT).await?;
-    let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;
-    Ok(Json(objects::found(&found)).into_response())
+) -> Result<StatusCode, Problem> {
+    release(&served, Kind::Lock, &name, request).await
 }
 
 /// Resigns a leadership.
@@ -218,28 +237,28 @@ pub(super) async fn resign(
     State(served): State<Served>,
     Path(name): Path<String>,
     request: Request,
-) -> Result<Response, Problem> {
-    give_up(&served, Path(name), "election", request).await
+) -> Result<StatusCode, Problem> {
+    release(&served, Kind::Election, &name, request).await
 }
 
-fn hold(served: &Served, path: String, pass: Pass, holding: Holding, query: &HoldQuery) -> Response {
-    let (token, ttl) = (holding.token(), query.ttl());
-    let id = served.held.keep(path, pass, What::Holding(holding), ttl);
-    Json(json!({ "token": token, "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
-}
-
-async fn give_up(
-    served: &Served,
-    Path(name): Path<String>,
-    kind: &str,
-    request: Request,
-) -> Result<Response, Problem> {
+async fn release(served: &Served, kind: Kind, name: &str, request: Request) -> Result<StatusCode, Problem> {
     let query: HoldQuery = body::query(request.uri())?;
-    let pass = served.access.check(request.headers(), Action::Write, "", &name)?;
-    served.held.give_up(query.session()?, &format!("{kind} {name}"), &pass).await?;
-    Ok(StatusCode::NO_CONTENT.into_response())
-}
-
-fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+    let pass = served.access.check(request.headers(), Action::Write, "", name)?;
+    let id = query.session()?.ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
+    let (token, deadline) = (query.token.map(Generation), Deadline::after(query.timeout));
+    if !id.has_ttl() {
+        served.held.give_up(id, Some((&kind.path(name), token)), &pass, deadline).await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    let _room = served.room.for_holder()?;
+    authorise(&served.cluster, id, &pass, deadline, gone).await?;
+    let released = match kind {
+        Kind::Lock => served.cluster.lock(name).timeout(deadline.left()).release_for(id, token).await,
+        Kind::Election => served.cluster.election(name).resign_for(id, token).timeout(deadline.left()).await,
+    };
+    if released.map_err(Problem::of_change)? {
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    let with = token.map(|token| format!(" with token {}", token.0)).unwrap_or_default();
+    Err(Problem::absent(format!("this session does not hold the {} {name:?}{with}", kind.noun())))
 }

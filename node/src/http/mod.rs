@@ -2,7 +2,7 @@
 //!
 //! | Request | Purpose |
 //! |---|---|
-//! | `PUT /v1/kv/{key}` | Put a value unless the key has one |
+//! | `PUT /v1/kv/{key}` | Put a value unless the key has one; overwrite with `?set`; swap with `If-Match` |
 //! | `GET /v1/kv/{key}` | Get a value |
 //! | `DELETE /v1/kv/{key}` | Erase an erasable entry |
 //! | `GET /v1/keys` | List keys by prefix |
@@ -19,14 +19,20 @@
 
 mod access;
 mod body;
+mod condition;
 mod held;
+mod holders;
 mod kv;
+mod label;
 mod locks;
 mod metrics;
 mod page;
 mod problem;
+mod quota;
 mod room;
+mod sessions;
 mod status;
+mod swap;
 mod watch;
 
 use std::fmt::Display;
@@ -35,7 +41,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
-use axum::http::{HeaderName, Method, StatusCode, header};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
@@ -43,12 +49,14 @@ use paxoskv_core::Cluster;
 use paxoskv_links::Secret;
 use paxoskv_links::outstanding::Outstanding;
 use serde::{Deserialize, Deserializer};
+use tokio::time::Instant;
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
 use access::Access;
 use held::Held;
 use metrics::Metrics;
 use problem::Problem;
+use quota::Quota;
 use room::Room;
 
 /// The header in which a reconnecting watcher names the last event that it received.
@@ -67,6 +75,7 @@ struct Served {
     cluster: Cluster,
     access: Access,
     held: Held,
+    quota: Arc<Quota>,
     room: Arc<Room>,
     metrics: Arc<Metrics>,
     /// The maximum value size in bytes.
@@ -82,24 +91,31 @@ pub(crate) fn routes(
 ) -> Router {
     let (access, room) = (Access(secret), Arc::new(Room::new()));
     let metrics = Arc::new(Metrics::new(outstanding));
-    let served = Served { cluster, access, held: Held::default(), room, metrics, max_value };
+    let served =
+        Served { cluster, access, held: Held::default(), quota: Arc::default(), room, metrics, max_value };
     // The origin has already been checked, so CORS can mirror it.
     let cors = CorsLayer::new()
         .allow_origin(AllowOrigin::mirror_request())
         .allow_methods([Method::GET, Method::PUT, Method::POST, Method::DELETE])
-        .allow_headers([header::AUTHORIZATION, header::CONTENT_TYPE, header::ACCEPT, LAST_EVENT])
-        .expose_headers([body::GENERATION, body::WON]);
+        .allow_headers([
+            header::AUTHORIZATION,
+            header::CONTENT_TYPE,
+            header::ACCEPT,
+            header::IF_MATCH,
+            LAST_EVENT,
+        ])
+        .expose_headers([body::GENERATION, body::WON, header::ETAG]);
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))
         .route("/v1/keys", get(kv::keys))
         .route("/v1/watch", get(watch::many))
         .route("/v1/watch/{*key}", get(watch::one))
-        .route("/v1/sessions", get(locks::sessions).post(locks::open))
-        .route("/v1/sessions/{id}", put(locks::renew).delete(locks::close))
-        .route("/v1/locks", get(locks::locks))
-        .route("/v1/elections", get(locks::elections))
+        .route("/v1/sessions", get(holders::sessions).post(sessions::open))
+        .route("/v1/sessions/{id}", put(sessions::renew).delete(sessions::close))
+        .route("/v1/locks", get(holders::locks))
+        .route("/v1/elections", get(holders::elections))
         .route("/v1/locks/{*name}", post(locks::lock).delete(locks::unlock))
-        .route("/v1/elections/{*name}", get(locks::leader).post(locks::campaign).delete(locks::resign))
+        .route("/v1/elections/{*name}", get(holders::leader).post(locks::campaign).delete(locks::resign))
         .route("/v1/status", get(status::status))
         .route("/healthz", get(status::health))
         .route("/readyz", get(status::ready))
@@ -109,6 +125,7 @@ pub(crate) fn routes(
         .route("/page.js", get(page::script))
         .route("/page.css", get(page::style))
         .layer(map_response(explain))
+        .layer(map_response(forbid_caching))
         .layer(from_fn_with_state(served.clone(), metrics::count))
         .layer(DefaultBodyLimit::disable())
         .layer(cors)
@@ -133,6 +150,12 @@ async fn explain(mut response: Response) -> Response {
     explained
 }
 
+/// A cache would otherwise be free to serve an outdated value, or an outdated 404.
+async fn forbid_caching(mut response: Response) -> Response {
+    response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    response
+}
+
 /// Builds an error response in the API's format.
 pub(crate) fn problem(status: StatusCode, code: &'static str, why: String) -> Response {
     Problem::new(status, code, why).into_response()
@@ -141,6 +164,20 @@ pub(crate) fn problem(status: StatusCode, code: &'static str, why: String) -> Re
 /// The requested timeout, capped at `LONGEST`, or the default.
 fn within(time: Option<Time>) -> Duration {
     time.map_or(TIMEOUT, |Time(time)| time.min(LONGEST))
+}
+
+/// The time limit of a request that makes several calls.
+#[derive(Clone, Copy)]
+struct Deadline(Instant);
+
+impl Deadline {
+    fn after(timeout: Option<Time>) -> Self {
+        Self(Instant::now() + within(timeout))
+    }
+
+    fn left(self) -> Duration {
+        self.0.saturating_duration_since(Instant::now())
+    }
 }
 
 /// A duration in a query string, such as `30s` or `2h`.

@@ -46,6 +46,29 @@ impl Problem {
         if is_unsure { Self { status: StatusCode::GATEWAY_TIMEOUT, ..problem } } else { problem }
     }
 
+    /// Converts the error of an erase or a set. The key is valid, so an invalid argument is a conflict with the entry:
+    /// it is not erasable, or has other leases.
+    pub(super) fn of_entry(error: Error) -> Self {
+        match error {
+            Error::InvalidArgument { why } => Self::new(StatusCode::CONFLICT, "InvalidArgument", why),
+            error => Self::of_change(error),
+        }
+    }
+
+    /// Converts the error of a swap. A repeated request cannot tell its own earlier win from a loss.
+    pub(super) fn of_swap(error: Error) -> Self {
+        let detail = match error {
+            Error::LeaseEnded => {
+                "the entry ended during the swap: the new value may have been visible briefly"
+            }
+            Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {
+                "no quorum answered in time: the swap may still take effect, and repeating it then returns 412"
+            }
+            error => return Self::of_change(error),
+        };
+        Self::new(StatusCode::GATEWAY_TIMEOUT, error.code(), detail)
+    }
+
     /// The named resource does not exist.
     pub(super) fn absent(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, "Absent", detail)
@@ -57,7 +80,7 @@ impl From<Error> for Problem {
         let status = match &error {
             Error::InvalidArgument { .. } => StatusCode::BAD_REQUEST,
             Error::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
-            Error::LeaseEnded => StatusCode::CONFLICT,
+            Error::LeaseEnded | Error::WriteOnce => StatusCode::CONFLICT,
             Error::Overloaded { .. } => StatusCode::TOO_MANY_REQUESTS,
             // 504 means that the outcome is unknown.
             Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {

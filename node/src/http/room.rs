@@ -11,6 +11,10 @@ use super::problem::Problem;
 /// The limit on concurrent requests that may block. The server accepts 512 connections.
 const REQUESTS: usize = 384;
 
+/// Further permits for renewals and releases, so that waiters cannot lock holders out. These block without a quorum, so
+/// they need a limit too.
+const HOLDERS: usize = 96;
+
 /// The limit on single-key watches. Each counts towards the core's request limit, which defaults to 16,384.
 const WATCHERS: usize = 12_000;
 
@@ -20,6 +24,7 @@ const WATCHERS_OF_MANY: usize = 256;
 /// Permits for requests and watches.
 pub(super) struct Room {
     requests: Semaphore,
+    holders: Semaphore,
     watchers: Arc<Semaphore>,
     most_watchers: usize,
     watchers_of_many: Arc<Semaphore>,
@@ -29,16 +34,21 @@ impl Room {
     pub(super) fn new() -> Self {
         // Leave half of the file descriptors for the store and other uses.
         let most_watchers = most_files().map_or(WATCHERS, |files| WATCHERS.min(files / 2));
-        let [requests, watchers, watchers_of_many] =
-            [REQUESTS, most_watchers, WATCHERS_OF_MANY].map(Semaphore::new);
+        let [requests, holders, watchers, watchers_of_many] =
+            [REQUESTS, HOLDERS, most_watchers, WATCHERS_OF_MANY].map(Semaphore::new);
         let (watchers, watchers_of_many) = (Arc::new(watchers), Arc::new(watchers_of_many));
-        Self { requests, watchers, most_watchers, watchers_of_many }
+        Self { requests, holders, watchers, most_watchers, watchers_of_many }
     }
 
     /// Acquires a permit to hold while a request is served.
     pub(super) fn for_request(&self) -> Result<SemaphorePermit<'_>, Problem> {
         let full = |_| Error::Overloaded { limit: REQUESTS as u64 }.into();
         self.requests.try_acquire().map_err(full)
+    }
+
+    /// Acquires a permit for a renewal or a release.
+    pub(super) fn for_holder(&self) -> Result<SemaphorePermit<'_>, Problem> {
+        self.holders.try_acquire().or_else(|_| self.for_request())
     }
 
     /// Acquires a permit for a single-key watch or, with `of_many`, a prefix watch.

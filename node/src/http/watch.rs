@@ -96,9 +96,13 @@ fn events(
     Ok(Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response())
 }
 
-/// An event's ID: the generation, followed by `-` if the key is vacant.
+/// An event's ID: `G.R` for a mutable entry, `G` for a write-once entry and `G-` for a vacant key.
 fn id(state: &paxoskv_core::State) -> String {
-    format!("{}{}", state.generation.0, if state.found.is_some() { "" } else { "-" })
+    match &state.found {
+        Some(found) if found.revision().is_some() => found.version().to_string(),
+        Some(_) => state.generation.0.to_string(),
+        None => format!("{}-", state.generation.0),
+    }
 }
 
 fn last_event(headers: &HeaderMap) -> Option<&str> {

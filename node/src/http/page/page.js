@@ -7,15 +7,18 @@ let pass = sessionStorage.getItem("pass");
 
 class Problem extends Error {}
 
-async function ask(method, path, body) {
+async function ask(method, path, body, version) {
   const headers = pass ? { authorization: `Bearer ${pass}` } : {};
   // As `curl -d` says it: JSON where it is JSON, else text.
   if (body !== undefined) headers["content-type"] = "application/x-www-form-urlencoded";
+  if (version !== undefined) headers["if-match"] = `"${version}"`;
   const response = await fetch(path, { method, body, headers });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({ detail: response.statusText }));
   if (response.status === 401) $("pass-form").hidden = false;
-  throw Object.assign(new Problem(problem.detail), { status: response.status });
+  // A conditional write that loses returns the current entry.
+  const detail = problem.detail ?? `Not changed: the current value is ${described(problem)}`;
+  throw Object.assign(new Problem(detail), { status: response.status });
 }
 
 const json = async (...request) => (await ask(...request)).json();
@@ -32,6 +35,17 @@ const shown = (value) => {
     return value;
   }
 };
+
+const versionOf = ({ generation, revision }) => (revision === undefined ? "" : `${generation}.${revision}`);
+
+const described = (found) =>
+  `${shown(found.value)}, ${versionOf(found) ? `version ${versionOf(found)}` : `token ${found.generation}`}`;
+
+// Reports an entry, and offers its version for the next swap.
+function report(key, found) {
+  $("version").value = versionOf(found);
+  return `${key} is ${described(found)}`;
+}
 
 function element(name, text, properties = {}) {
   return Object.assign(document.createElement(name), { textContent: text }, properties);
@@ -53,7 +67,7 @@ const doing = (action) => async (event) => {
   }
 };
 
-function show({ key, value, generation, vacant }) {
+function show({ key, value, generation, revision, vacant }) {
   const id = JSON.stringify(key);
   keys.get(id)?.remove();
   keys.delete(id);
@@ -63,10 +77,11 @@ function show({ key, value, generation, vacant }) {
   const erase = element("button", "Erase", { className: "quiet", type: "button" });
   erase.setAttribute("aria-label", `Erase ${shown(key)}`);
   erase.onclick = doing(async () => {
-    await ask("DELETE", path("kv", shown(key)));
+    await ask("DELETE", path("kv", shown(key)), undefined, `${generation}.${revision ?? 0}`);
     return `${shown(key)} is erased`;
   });
-  row.append(element("td", shown(key)), element("td", shown(value)), element("td", generation), element("td"));
+  const cells = [shown(key), shown(value), generation, versionOf({ generation, revision }), ""];
+  row.append(...cells.map((text) => element("td", text)));
   // A number that has lost digits here would name another key.
   if (typeof key !== "number" || Number.isSafeInteger(key) || !Number.isInteger(key)) row.lastChild.append(erase);
   const after = [...keys.entries()].filter(([other]) => other > id).sort(([a], [b]) => (a < b ? -1 : 1))[0];
@@ -156,13 +171,25 @@ function lockItem({ name, token, value, since }) {
 
 $("put-form").onsubmit = doing(async () => {
   const key = $("key").value;
-  const put = await json("PUT", `${path("kv", key)}?erasable=${$("erasable").checked}`, $("value").value || '""');
-  return `${put.won ? "Put" : "Already set"}: ${key} is ${shown(put.value)}, token ${put.generation}`;
+  const options = `erasable=${$("erasable").checked}&mutable=${$("mutable").checked}`;
+  const put = await json("PUT", `${path("kv", key)}?${options}`, $("value").value || '""');
+  return `${put.won ? "Put" : "Already set"}: ${report(key, put)}`;
+});
+$("set").onclick = doing(async () => {
+  if (!$("put-form").reportValidity()) return;
+  const key = $("key").value;
+  return `Set: ${report(key, await json("PUT", `${path("kv", key)}?set`, $("value").value || '""'))}`;
+});
+$("swap").onclick = doing(async () => {
+  if (!$("put-form").reportValidity()) return;
+  const [key, version] = [$("key").value, $("version").value.trim()];
+  if (!/^\d+\.\d+$/.test(version)) throw new Problem("A swap needs a version such as 0.3: get a mutable key first");
+  return `Swapped: ${report(key, await json("PUT", path("kv", key), $("value").value || '""', version))}`;
 });
 $("get").onclick = doing(async () => {
   const key = $("key").value;
   const found = await json("GET", path("kv", key));
-  return `${key} is ${shown(found.value)}, token ${found.generation}`;
+  return report(key, found);
 });
 $("lock-form").onsubmit = doing(async () => {
   const name = $("lock-name").value;

@@ -1,0 +1,53 @@
+//! The label of a session that was opened over HTTP, from which any node can tell who may use the session.
+
+use paxoskv_core::{Cluster, SessionId};
+use serde::{Deserialize, Serialize};
+
+use super::Deadline;
+use super::problem::Problem;
+use crate::pass::Pass;
+
+/// The scope of the opening request's pass, without its signature. Labels are stored and read by other releases, so
+/// only optional fields may be added.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Label {
+    /// What the request asked for: `session`, `lock` or `election`.
+    http: String,
+    bucket: String,
+    prefixes: Vec<String>,
+}
+
+impl Label {
+    pub(super) fn new(kind: &str, pass: &Pass) -> Self {
+        Self { http: kind.into(), bucket: pass.bucket.clone(), prefixes: pass.prefixes.clone() }
+    }
+}
+
+/// Checks that `pass` may use a TTL session, and fails with `ended` if the check finds no such session.
+///
+/// A session that was not opened over HTTP needs an unrestricted pass.
+pub(super) async fn authorise(
+    cluster: &Cluster,
+    id: SessionId,
+    pass: &Pass,
+    deadline: Deadline,
+    ended: fn() -> Problem,
+) -> Result<(), Problem> {
+    if pass.covers(&Pass::full()) {
+        return Ok(());
+    }
+    let info = cluster.session_info(id).timeout(deadline.left()).await?.ok_or_else(ended)?;
+    let owner = match info.label.and_then(|label| label.decode().ok()) {
+        Some(Label { bucket, prefixes, .. }) => Pass { bucket, prefixes, ..Pass::full() },
+        None => Pass::full(),
+    };
+    check_scope(pass, &owner)
+}
+
+/// Requires a write pass that is unrestricted or has the owner's scope.
+pub(super) fn check_scope(pass: &Pass, owner: &Pass) -> Result<(), Problem> {
+    match pass.covers(owner) {
+        true => Ok(()),
+        false => Err(Problem::forbidden("this session belongs to a pass with different permissions")),
+    }
+}

@@ -1,0 +1,140 @@
+//! Opening, renewing and closing sessions.
+//!
+//! The cluster holds them as TTL sessions, so any node serves any of them. While the cluster does not support those,
+//! the opening node [holds](super::held) them instead. A session's ID says which kind it is.
+
+use std::time::Duration;
+
+use axum::extract::{Path, Request, State};
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse, Json, Response};
+use paxoskv_core::{Effect, Error, SessionId};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::held::What;
+use super::label::{Label, authorise};
+use super::problem::Problem;
+use super::{Deadline, Served, Time, body};
+
+/// The default, minimum and maximum TTL.
+const USUAL: Duration = Duration::from_secs(10);
+const SHORTEST: Duration = Duration::from_secs(1);
+const LONGEST: Duration = Duration::from_secs(3600);
+
+/// The parameters for opening a session, and for acquiring or releasing a lock or leadership.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct HoldQuery {
+    pub(super) ttl: Option<Time>,
+    pub(super) wait: Option<Time>,
+    session: Option<String>,
+    /// A label for the holder, shown in listings.
+    pub(super) by: Option<String>,
+    /// Whether to take the lock in shared mode.
+    pub(super) shared: bool,
+    /// The fencing token of the acquisition to release.
+    pub(super) token: Option<u64>,
+    pub(super) timeout: Option<Time>,
+}
+
+impl HoldQuery {
+    pub(super) fn of_post(uri: &Uri) -> Result<Self, Problem> {
+        let query: Self = body::query(uri)?;
+        match query.token.is_some() || query.timeout.is_some() {
+            true => Err(Problem::invalid("POST takes neither token nor timeout: use wait to limit its time")),
+            false => Ok(query),
+        }
+    }
+
+    pub(super) fn ttl(&self) -> Duration {
+        self.ttl.map_or(USUAL, |Time(ttl)| ttl.clamp(SHORTEST, LONGEST))
+    }
+
+    pub(super) fn session(&self) -> Result<Option<SessionId>, Problem> {
+        Ok(self.session.as_deref().map(str::parse).transpose()?)
+    }
+}
+
+/// Other parameters are accepted, because existing clients may send them.
+#[derive(Deserialize)]
+struct TimeoutQuery {
+    timeout: Option<Time>,
+}
+
+/// Opens a session that keys, locks and leaderships can be attached to.
+pub(super) async fn open(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
+    let query = HoldQuery::of_post(request.uri())?;
+    let pass = served.access.writer(request.headers())?;
+    let _room = served.room.for_request()?;
+    // `wait=0s` means "do not queue" on the other routes, and opening needs a round of consensus.
+    let wait = query.wait.map(|Time(wait)| Time(wait.max(SHORTEST)));
+    let (ttl, deadline) = (query.ttl(), Deadline::after(wait));
+    served.quota.check(&served.cluster, deadline).await?;
+    let open = || served.cluster.open_session().timeout(deadline.left());
+    let id = match open().ttl(ttl).label(&Label::new("session", &pass)).await {
+        Ok(session) => {
+            served.quota.add(session.id());
+            session.detach()
+        }
+        Err(Error::Unsupported { .. }) => {
+            served.held.check_room()?;
+            served.held.keep("session".into(), pass, What::Session(open().await?), ttl)
+        }
+        Err(error) => return Err(error.into()),
+    };
+    Ok((StatusCode::CREATED, described(id, ttl)).into_response())
+}
+
+/// Renews a session, and with it everything that it holds.
+pub(super) async fn renew(
+    State(served): State<Served>,
+    Path(id): Path<String>,
+    request: Request,
+) -> Result<Response, Problem> {
+    let (id, pass) = (id.parse::<SessionId>()?, served.access.writer(request.headers())?);
+    let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
+    if !id.has_ttl() {
+        return Ok(described(id, served.held.renew(id, &pass)?));
+    }
+    let _room = served.room.for_holder()?;
+    authorise(&served.cluster, id, &pass, deadline, gone).await?;
+    match served.cluster.renew_session(id).timeout(deadline.left()).await {
+        Err(Error::LeaseEnded) => Err(gone()),
+        ttl => Ok(described(id, ttl?)),
+    }
+}
+
+/// Closes a session, which releases everything that it holds.
+pub(super) async fn close(
+    State(served): State<Served>,
+    Path(id): Path<String>,
+    request: Request,
+) -> Result<StatusCode, Problem> {
+    let (id, pass) = (id.parse::<SessionId>()?, served.access.writer(request.headers())?);
+    let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
+    if !id.has_ttl() {
+        served.held.give_up(id, None, &pass, deadline).await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    let _room = served.room.for_holder()?;
+    authorise(&served.cluster, id, &pass, deadline, gone).await?;
+    // Ending an ID that was never issued would store an end for it.
+    served.cluster.session_info(id).timeout(deadline.left()).await?.ok_or_else(gone)?;
+    let ended = tokio::time::timeout(deadline.left(), served.cluster.end_session(id)).await;
+    ended.unwrap_or(Err(Error::Timeout { effect: Effect::Unknown })).map_err(Problem::of_change)?;
+    served.quota.remove(id);
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub(super) fn gone() -> Problem {
+    Problem::absent("no such session: it was closed, or not renewed in time")
+}
+
+fn described(id: SessionId, ttl: Duration) -> Response {
+    Json(json!({ "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
+}
+
+pub(super) fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
