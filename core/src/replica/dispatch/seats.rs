@@ -275,7 +275,8 @@ impl Replica {
             Message::Fetch { registers: wanted } if electorate.is_bootstrapped() => {
                 let first = wanted.first().map(|register| register.id.clone());
                 catch_up::handle_fetch(cx, registers.records(), link, wanted);
-                first.inspect(|id| registers.attempts.resend_revision(cx, registers.records(), id, link));
+                first
+                    .inspect(|id| registers.attempts.resend_revision(cx, &registers.table.records, id, from));
             }
             Message::Contended { id, revision } => {
                 if let Some(slot) = registers.records().find(&id) {

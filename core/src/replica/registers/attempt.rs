@@ -12,7 +12,7 @@ use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, Round, Value};
+use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, Value};
 use crate::wire::{Message, Turn};
 
 /// The operation that a request performs on a key.
@@ -140,6 +140,8 @@ pub(crate) struct Attempt {
     pub(super) seen: Round,
     /// Whether the put has been forwarded to the home seat. If that times out, this seat proposes it itself.
     pub(super) forwarded: bool,
+    /// The seats that were sent the Accept again after a Fetch, in this stage.
+    pub(super) resent: Seats,
     /// The number of inconclusive reads. From two on, the attempt runs a ballot instead.
     pub(super) unsure: u32,
     /// The request whose entry was in force when a quorum accepted it.
@@ -182,6 +184,7 @@ impl Hash for Attempt {
             seen,
             forwarded,
             unsure,
+            resent,
             won_in_force,
             in_force,
             // The remaining time is hashed separately, relative to the replica's clock.
@@ -192,7 +195,7 @@ impl Hash for Attempt {
             ends: _,
         } = self;
         (generation, stage, query, pending, queued, tries, seen).hash(hasher);
-        (forwarded, unsure, won_in_force, in_force).hash(hasher);
+        (forwarded, unsure, resent, won_in_force, in_force).hash(hasher);
     }
 }
 
@@ -210,6 +213,7 @@ impl Attempt {
             tries: 0,
             seen: Round(0),
             forwarded: false,
+            resent: Seats::default(),
             unsure: 0,
             won_in_force: None,
             in_force: 0,

@@ -11,10 +11,10 @@ use super::end_waiters::EndWaiters;
 use super::expected;
 use super::table::Records;
 use crate::paxos::QueryId;
-use crate::replica::runtime::{Context, Origin, Slot};
+use crate::replica::runtime::{Context, Origin, Sender, Slot};
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, KeyId, Lease, Seat};
+use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -218,7 +218,7 @@ impl Attempts {
     /// Moves an attempt to a stage, which times out after `timeout`.
     pub(super) fn start(&mut self, cx: &Context, slot: Slot, stage: Stage, timeout: Duration) {
         if let Some(attempt) = self.running_mut(slot) {
-            (attempt.stage, attempt.since) = (stage, cx.now);
+            (attempt.stage, attempt.since, attempt.resent) = (stage, cx.now, Seats::default());
             self.set_timer(slot, cx.after(timeout));
         }
     }
@@ -287,14 +287,16 @@ impl Attempts {
     }
 
     /// Repeats the Accept of a revision for a seat that has fetched the one before, and could not vote without it.
-    pub(crate) fn resend_revision(&self, cx: &mut Context, records: &Records, id: &KeyId, link: LinkId) {
+    /// It does so only once, because a seat that has missed the reply would fetch again at once.
+    pub(crate) fn resend_revision(&mut self, cx: &mut Context, records: &Records, id: &KeyId, to: Sender) {
         if let Some((attempt, record)) =
-            records.find(id).and_then(|slot| self.get(slot).zip(records.get(slot)))
+            records.find(id).and_then(|slot| self.get_mut(slot).zip(records.get(slot)))
             && attempt.has_proposed()
             && record.held().learned(attempt.generation).is_some()
+            && attempt.resent.insert(to.seat)
             && let Some(accept) = attempt.current_query(cx, id)
         {
-            cx.outbox.send(&[link], &accept);
+            to.reply(cx, accept);
         }
     }
 

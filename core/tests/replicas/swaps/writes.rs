@@ -124,3 +124,18 @@ fn a_swap_at_the_home_seat_takes_one_round_trip() {
     assert!(world.wins(1, swap(0, 1)));
     assert_eq!(world.sent.0 - before, 6, "Accept, Accepted and DecidedRevision for each other seat");
 }
+
+#[test]
+fn a_seat_that_cannot_fetch_the_previous_revision_causes_no_storm() {
+    let mut world = with_key(World::default());
+    world.arrives = Some(|_, to, _| to != 3);
+    assert!(world.wins(1, swap(0, 1)));
+    world.kill(2);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Chosen { .. }));
+    let before = world.sent.0;
+    let call = world.call(1, swap(1, 2), None);
+    assert!(world.sent.0 - before < 10);
+    world.arrives = None;
+    world.pass(3);
+    assert!(world.has_won(call));
+}
