@@ -203,7 +203,8 @@ async fn overwrite(call: &Call, id: KeyId, entry: Entry) -> Result<Chosen, Error
         }
         if entry.leases.iter().any(|lease| *lease != own_latch && !chosen.found().leases().contains(lease)) {
             return Err(Error::invalid(
-                "this key exists with another session, parent or expiry, which set cannot change: erase it first",
+                "this key exists with another session, parent or expiry, which set cannot change: omit that option, \
+                 or erase the key first",
             ));
         }
         swapped = call.swap(id.clone(), chosen.version(), entry.value.clone()).await?;

@@ -198,6 +198,18 @@ impl Session {
         self.ttl
     }
 
+    /// Returns how long a TTL session lasts without another renewal, or `None` if the session has no TTL.
+    ///
+    /// It is suspended at zero, just before its claims can pass on. Work that takes time to stop should stop earlier.
+    pub fn time_left(&self) -> Option<Duration> {
+        self.ttl.map(|_| match self.state() {
+            SessionState { suspended: false, ended: false, .. } => {
+                self.cluster.shared.published.ttl_left(self.key)
+            }
+            _ => Duration::ZERO,
+        })
+    }
+
     /// Drops this value without ending the session, and returns the session's ID.
     ///
     /// A TTL session is no longer renewed, until some node [resumes](Cluster::resume_session) it. Any other session lasts

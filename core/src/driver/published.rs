@@ -183,6 +183,13 @@ impl Published {
         });
     }
 
+    pub(crate) fn ttl_left(&self, n: u64) -> Duration {
+        self.state()
+            .ttl_sessions
+            .get(&n)
+            .map_or(Duration::ZERO, |session| self.moment().until(session.deadline))
+    }
+
     /// Has a session's waiters check its state again.
     pub(crate) fn notify_session(&self, n: u64) {
         self.change(Some(Topic::Session(n)), |_| {});

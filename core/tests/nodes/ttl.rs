@@ -61,6 +61,7 @@ fn the_holder_counts_the_ttl_from_when_it_sent_the_renewal() {
     let node = world.slow(SECOND / 2);
     let id = world.run(node.open_session().ttl(TTL)).unwrap().detach();
     let session = world.run(node.resume_session(id)).unwrap();
+    assert!((TTL / 2..TTL - SECOND / 2).contains(&session.time_left().unwrap()));
     assert!(!session.state().suspended);
     world.timer.jump(TTL - SECOND / 2);
     assert!(session.state().suspended, "the renewal itself took half a second");
