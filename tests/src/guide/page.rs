@@ -113,6 +113,7 @@ fn file((_, language, lines): &Block) -> Option<&str> {
     let (first, second) = (lines.first()?, lines.get(1)?);
     match &**language {
         "toml" | "yaml" => first.strip_prefix("# "),
+        "python" => first.strip_prefix("# ")?.split(':').next(),
         "sh" if first.starts_with("#!") => second.strip_prefix("# ")?.split(':').next(),
         "html" => second.strip_prefix("<!-- ")?.strip_suffix(" -->"),
         _ => None,

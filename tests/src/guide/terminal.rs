@@ -37,8 +37,9 @@ const END: &str = "\u{1e}end";
 
 /// Whether a command changes nothing, and so can be repeated: what it prints may come true a little later.
 fn only_reads(command: &str) -> bool {
-    let gets = command.starts_with("curl ") && !command.contains(" -X ") && !command.ends_with('&');
-    gets || READING.iter().any(|start| command.starts_with(start))
+    let gets = command.starts_with("curl ") && !command.contains(" -X ");
+    // Each repetition of a background command would leave another job running.
+    !command.ends_with('&') && (gets || READING.iter().any(|start| command.starts_with(start)))
 }
 
 /// Whether a line is the expected one, in which `…` stands for anything.
