@@ -37,14 +37,13 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let mut settings = follow(cluster);
     let timeout = Duration::from_secs(20);
 
-    cluster.put("colour", "blue").bucket("settings").erasable().timeout(timeout).await?;
-    cluster.put("size", "large").bucket("settings").timeout(timeout).await?;
+    cluster.set("colour", "blue").bucket("settings").timeout(timeout).await?;
+    cluster.set("size", "large").bucket("settings").timeout(timeout).await?;
     let both = settings.wait_for(|settings| settings.len() == 2).await?.clone();
     println!("{both:?}");
 
-    // Keys are write-once, so erase the old value before putting a new one.
-    cluster.erase("colour").bucket("settings").timeout(timeout).await?;
-    cluster.put("colour", "green").bucket("settings").erasable().timeout(timeout).await?;
+    // The cache goes straight from the old value to the new one: the key is never vacant.
+    cluster.set("colour", "green").bucket("settings").timeout(timeout).await?;
     let green = settings.wait_for(|settings| settings.get("colour").is_some_and(|colour| colour == "green"));
     println!("{:?}", *green.await?);
 

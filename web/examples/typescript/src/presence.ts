@@ -1,4 +1,4 @@
-// The code of docs/recipes/names.md.
+// The code of docs/recipes/discovery.md.
 
 import { join } from "paxoskv/ws";
 
