@@ -1,5 +1,8 @@
 //! Exit statuses and error messages.
 
+use std::ffi::OsStr;
+use std::io;
+
 #[cfg(feature = "libp2p")]
 use paxoskv::libp2p::SetupError;
 use paxoskv::storage::StorageError;
@@ -21,6 +24,8 @@ pub(crate) enum Exit {
     Absent = 3,
     Unavailable = 4,
     LeaseEnded = 5,
+    /// The key does not have the expected version.
+    Conflict = 6,
     /// The command exists but cannot be executed, as in a shell.
     CannotRun = 126,
     /// The command was not found, as in a shell.
@@ -44,6 +49,7 @@ impl Failure {
             Exit::Absent => "Absent",
             Exit::Unavailable => "Timeout",
             Exit::LeaseEnded => "LeaseEnded",
+            Exit::Conflict => "Conflict",
             Exit::Done | Exit::Error | Exit::CannotRun | Exit::NoCommand => "Failed",
         };
         Self { exit, message: message.into(), code }
@@ -53,11 +59,22 @@ impl Failure {
         Self::new(Exit::Error, message)
     }
 
+    pub(crate) fn absent(key: &str) -> Self {
+        Self::new(Exit::Absent, format!("{key} has no value; set one with `put`"))
+    }
+
+    /// Converts a spawn error, with the exit status that a shell would use.
+    pub(crate) fn cannot_run(program: &OsStr, error: &io::Error) -> Self {
+        let exit = if error.kind() == io::ErrorKind::NotFound { Exit::NoCommand } else { Exit::CannotRun };
+        Self::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
+    }
+
     /// Formats the line for standard error, or returns `None` if the status is success.
     pub(crate) fn line(&self, as_json: bool) -> Option<String> {
         let kind = match self.exit {
             Exit::Done => return None,
             Exit::Absent => "absent",
+            Exit::Conflict => "conflict",
             _ => "error",
         };
         let message = redact_tickets(&self.message.replace('\n', " "));

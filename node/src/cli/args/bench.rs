@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use super::call::CallArgs;
 use super::connection::ConnectionArgs;
-use super::operation::CallArgs;
 use super::parse::seconds;
 
 #[derive(Args, Clone, Debug)]
@@ -27,14 +27,18 @@ pub(crate) struct BenchArgs {
     /// Prefix for the keys of --keys [default: unique to the run]
     #[arg(long, env = "PAXOSKV_KEYS_PREFIX", requires = "keys")]
     pub(crate) prefix: Option<String>,
-    /// Percentage of gets
-    #[arg(long, env = "PAXOSKV_GETS", value_name = "PERCENT", default_value_t = 50,
+    /// Percentage of gets [default: 50, or less to make room for --swaps]
+    #[arg(long, env = "PAXOSKV_GETS", value_name = "PERCENT",
           value_parser = clap::value_parser!(u8).range(0..=100))]
-    pub(crate) gets: u8,
+    pub(crate) gets: Option<u8>,
     /// Percentage of erases; above 0, puts are erasable
     #[arg(long, env = "PAXOSKV_ERASES", value_name = "PERCENT", default_value_t = 0,
           value_parser = clap::value_parser!(u8).range(0..=100))]
     pub(crate) erases: u8,
+    /// Percentage of swaps; above 0, puts are mutable and half of the erases are conditional
+    #[arg(long, env = "PAXOSKV_SWAPS", value_name = "PERCENT", default_value_t = 0,
+          value_parser = clap::value_parser!(u8).range(0..=100))]
+    pub(crate) swaps: u8,
     /// Record every request and its result as JSON lines
     #[arg(long, env = "PAXOSKV_HISTORY", value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,

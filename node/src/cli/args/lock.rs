@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 
 use super::connection::ConnectionArgs;
-use super::parse::time;
+use super::parse::{time, ttl};
 
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -14,6 +14,10 @@ The command receives the fencing token in PAXOSKV_FENCING_TOKEN. Tokens increase
 reject earlier holders. If the lock is lost, the command gets SIGTERM, then SIGKILL before the lock can expire; its \
 child processes get neither. Signals sent to this process are forwarded to the command. If this process is killed, \
 the command is killed too on Linux, but keeps running on other systems.
+
+With --ttl, the lock is renewed every third of the TTL. It survives lost connections and restarts of the cluster, but \
+stays held until the TTL runs out if this process is killed. If renewals fail, the command gets SIGTERM when a fifth \
+of the TTL is left, and SIGKILL at a tenth.
 
 The exit status is the command's, or 128 plus the number of the signal that ended it. It is 5 if the lock was lost, \
 126 if the command cannot be run, and 127 if it is not found.")]
@@ -29,6 +33,9 @@ pub(crate) struct LockArgs {
     /// Take a shared (read) lock
     #[arg(long, env = "PAXOSKV_SHARED", action = ArgAction::SetTrue, conflicts_with = "steal")]
     pub(crate) shared: bool,
+    /// Hold the lock for this long after each renewal, even without a connection; 1s to 24h
+    #[arg(long, env = "PAXOSKV_TTL", value_name = "TIME", value_parser = ttl, conflicts_with = "session_grace")]
+    pub(crate) ttl: Option<Duration>,
     /// The seats' --session-grace; the lock is lost after half of it without a quorum [default: 1s]
     #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", value_parser = time)]
     pub(crate) session_grace: Option<Duration>,

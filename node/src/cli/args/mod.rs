@@ -12,6 +12,7 @@
 
 mod backup;
 mod bench;
+mod call;
 mod check;
 pub(super) mod config;
 mod connection;
@@ -24,6 +25,7 @@ mod parse;
 mod reference;
 mod ticket;
 pub(super) mod usage;
+mod write;
 
 use std::path::PathBuf;
 
@@ -31,6 +33,7 @@ use clap::{Parser, Subcommand, ValueEnum};
 
 pub(crate) use backup::{InspectArgs, RestoreArgs};
 pub(crate) use bench::BenchArgs;
+pub(crate) use call::CallArgs;
 pub(crate) use check::{CheckArgs, CompletionsArgs, ManArgs};
 pub(crate) use connection::ConnectionArgs;
 #[cfg(target_os = "linux")]
@@ -38,13 +41,14 @@ pub(crate) use lock::BecomeArgs;
 pub(crate) use lock::LockArgs;
 pub(crate) use node::{BootstrapArgs, DemoArgs, NodeArgs, SeatArg, TransportArg};
 pub(crate) use operation::{
-    BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, OneShot,
-    Operation, OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs,
-    WatchArgs,
+    BackupArgs, CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, LocksArgs, OneShot, Operation,
+    OwnerArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs, WatchArgs,
 };
+pub(crate) use parse::Condition;
 pub(crate) use ticket::{PassArgs, TicketArgs};
+pub(crate) use write::{EraseArgs, FormArgs, LeaseArgs, PutArgs, SetArgs, SwapArgs, UpdateArgs};
 
-/// A replicated write-once key-value store for leader election, locks and unique names.
+/// A replicated key-value store for leader election, locks and configuration.
 #[derive(Parser, Debug)]
 #[command(name = "paxoskv", version, max_term_width = 100)]
 pub(crate) struct Cli {
@@ -80,9 +84,15 @@ pub(crate) enum Command {
     Bootstrap(BootstrapArgs),
     /// Set a key unless it has a value, and print the chosen value
     Put(OneShot<PutArgs>),
+    /// Create a mutable key or overwrite its value
+    Set(OneShot<SetArgs>),
+    /// Replace the value of a mutable key if it has a given version (compare-and-swap)
+    Swap(OneShot<SwapArgs>),
+    /// Change the value of a mutable key atomically by piping it through a command
+    Update(OneShot<UpdateArgs>),
     /// Print the value of a key
     Get(OneShot<GetArgs>),
-    /// Erase a value that was put with --erasable
+    /// Erase a value that is mutable or was put with --erasable
     Erase(OneShot<EraseArgs>),
     /// Print the session that a key is attached to
     Owner(OneShot<OwnerArgs>),

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgAction, Args};
-use paxoskv::SessionId;
 
+use super::call::CallArgs;
 use super::connection::ConnectionArgs;
 use super::parse::{sizes, time};
+use super::write::{EraseArgs, PutArgs, SetArgs, SwapArgs, UpdateArgs};
 
 /// The arguments of a one-shot command: its operation and its connection options.
 #[derive(Args, Debug)]
@@ -22,6 +23,9 @@ pub(crate) struct OneShot<T: Args> {
 #[derive(Debug)]
 pub(crate) enum Operation {
     Put(PutArgs),
+    Set(SetArgs),
+    Swap(SwapArgs),
+    Update(UpdateArgs),
     Get(GetArgs),
     Erase(EraseArgs),
     Owner(OwnerArgs),
@@ -56,72 +60,10 @@ macro_rules! operation {
 }
 operation!(
     PutArgs => Put, GetArgs => Get, EraseArgs => Erase, OwnerArgs => Owner, WatchArgs => Watch, KeysArgs => Keys,
-    LocksArgs => Locks, SessionsArgs => Sessions,
+    SetArgs => Set, SwapArgs => Swap, UpdateArgs => Update, LocksArgs => Locks, SessionsArgs => Sessions,
     StatusArgs => Status, SeatsArgs => Seats, ReplaceArgs => Replace, ResizeArgs => Resize,
     BackupArgs => Backup, CreateBucketArgs => CreateBucket, DropBucketArgs => DropBucket, SessionArgs => Session
 );
-
-#[derive(Args, Clone, Debug)]
-pub(crate) struct CallArgs {
-    /// Time limit for the whole command; 0 tries once, for up to 1s [default: 10s; none for a backup or in the shell]
-    #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
-    pub(crate) timeout: Option<Duration>,
-    /// Print JSON
-    #[arg(long, env = "PAXOSKV_JSON", action = ArgAction::SetTrue)]
-    pub(crate) json: bool,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct PutArgs {
-    /// Key: JSON if it parses, otherwise a string
-    #[arg(allow_negative_numbers = true)]
-    pub(crate) key: String,
-    /// Value: JSON if it parses, otherwise a string; `-` reads standard input and `@FILE` a file, before --timeout
-    /// starts
-    #[arg(allow_negative_numbers = true)]
-    pub(crate) value: String,
-    /// Reject a value that is not JSON
-    #[arg(long, env = "PAXOSKV_STRICT_JSON", action = ArgAction::SetTrue, conflicts_with_all = ["text", "raw"])]
-    pub(crate) strict_json: bool,
-    /// Store the value as a string
-    #[arg(long, env = "PAXOSKV_TEXT", action = ArgAction::SetTrue, conflicts_with = "raw")]
-    pub(crate) text: bool,
-    /// Store the value as bytes, unchanged
-    #[arg(long, env = "PAXOSKV_RAW", action = ArgAction::SetTrue)]
-    pub(crate) raw: bool,
-    /// Accept an empty file or empty standard input
-    #[arg(long, env = "PAXOSKV_ALLOW_EMPTY", action = ArgAction::SetTrue)]
-    pub(crate) allow_empty: bool,
-    /// Allow anyone to erase the value
-    #[arg(long, env = "PAXOSKV_ERASABLE", action = ArgAction::SetTrue)]
-    pub(crate) erasable: bool,
-    /// Expire the value after at least this long, by the seats' clocks
-    #[arg(long, env = "PAXOSKV_UNTIL", value_name = "TIME", value_parser = time)]
-    pub(crate) until: Option<Duration>,
-    /// Expire the value atomically with that of another key
-    #[arg(long, env = "PAXOSKV_BOUND_TO", value_name = "KEY", allow_negative_numbers = true)]
-    pub(crate) bound_to: Option<String>,
-    /// Bucket of the --bound-to key [default: the unnamed bucket]
-    #[arg(
-        long,
-        env = "PAXOSKV_BOUND_TO_BUCKET",
-        value_name = "NAME",
-        default_value = "",
-        hide_default_value = true
-    )]
-    pub(crate) bound_to_bucket: String,
-    /// Expire the value when this session ends
-    #[arg(long, env = "PAXOSKV_BOUND_TO_SESSION", value_name = "ID")]
-    pub(crate) bound_to_session: Option<SessionId>,
-    /// In the shell only: expire the value when this node's session ends
-    #[arg(long, env = "PAXOSKV_EPHEMERAL", action = ArgAction::SetTrue)]
-    pub(crate) ephemeral: bool,
-    /// Bucket of the key
-    #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
-    pub(crate) bucket: String,
-    #[command(flatten)]
-    pub(crate) call: CallArgs,
-}
 
 #[derive(Args, Debug)]
 pub(crate) struct GetArgs {
@@ -131,6 +73,10 @@ pub(crate) struct GetArgs {
     /// Print bytes or text unchanged, without a trailing newline
     #[arg(long, env = "PAXOSKV_RAW", action = ArgAction::SetTrue, conflicts_with = "json")]
     pub(crate) raw: bool,
+    /// Print the version, as G.R, before the value
+    #[arg(long, env = "PAXOSKV_SHOW_VERSION", action = ArgAction::SetTrue,
+          conflicts_with_all = ["json", "raw", "default"])]
+    pub(crate) show_version: bool,
     /// Value to print if the key is vacant
     #[arg(long, env = "PAXOSKV_DEFAULT", value_name = "VALUE", allow_negative_numbers = true)]
     pub(crate) default: Option<String>,
@@ -140,18 +86,6 @@ pub(crate) struct GetArgs {
     /// Wait until the key has a value, up to --timeout
     #[arg(long, env = "PAXOSKV_WAIT", action = ArgAction::SetTrue, conflicts_with = "local")]
     pub(crate) wait: bool,
-    /// Bucket of the key
-    #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
-    pub(crate) bucket: String,
-    #[command(flatten)]
-    pub(crate) call: CallArgs,
-}
-
-#[derive(Args, Debug)]
-pub(crate) struct EraseArgs {
-    /// Key: JSON if it parses, otherwise a string
-    #[arg(allow_negative_numbers = true)]
-    pub(crate) key: String,
     /// Bucket of the key
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,

@@ -1,10 +1,11 @@
 //! Parsers for option values.
 
+use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use paxoskv::Secret;
 use paxoskv::ticket::Ticket;
+use paxoskv::{Generation, KeyVersion, Secret};
 use tracing::warn;
 
 use crate::cli::system::secret;
@@ -15,6 +16,40 @@ pub(super) fn sizes() -> clap::builder::RangedI64ValueParser<u8> {
 
 pub(super) fn time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|e| format!("{e}; expected a time like 500ms, 10s or 1m"))
+}
+
+pub(super) fn ttl(text: &str) -> Result<Duration, String> {
+    let allowed = Duration::from_secs(1)..=Duration::from_secs(24 * 3_600);
+    Some(time(text)?).filter(|ttl| allowed.contains(ttl)).ok_or_else(|| "expected 1s to 24h".into())
+}
+
+pub(super) fn version(text: &str) -> Result<KeyVersion, &'static str> {
+    text.parse().map_err(|_| "expected GENERATION.REVISION, like 0.3; `get --show-version` prints it")
+}
+
+/// The value of `erase --if-version`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Condition {
+    /// Any revision of this generation.
+    Generation(Generation),
+    Version(KeyVersion),
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Generation(generation) => write!(f, "generation {generation}"),
+            Self::Version(version) => version.fmt(f),
+        }
+    }
+}
+
+pub(super) fn condition(text: &str) -> Result<Condition, &'static str> {
+    let generation = |_| text.parse().map(|number| Condition::Generation(Generation(number)));
+    version(text)
+        .map(Condition::Version)
+        .or_else(generation)
+        .map_err(|_| "expected GENERATION or GENERATION.REVISION, like 0.3; `get --show-version` prints it")
 }
 
 pub(super) fn seconds(text: &str) -> Result<f64, String> {

@@ -7,9 +7,9 @@ use std::path::Path;
 
 use clap::{Arg, ArgAction, Args, Command, CommandFactory};
 
+use super::call::CallArgs;
 use super::config;
-use super::operation::CallArgs;
-use super::{Cli, ConnectionArgs};
+use super::{Cli, ConnectionArgs, FormArgs, LeaseArgs};
 
 const BEGIN: &str =
     "<!-- BEGIN GENERATED: edit node/src/cli/args, then test with PAXOSKV_UPDATE_DOCS=1 -->\n";
@@ -88,8 +88,11 @@ fn section(name: &str, command: &Command, shared: &[(&str, Vec<String>)]) -> Str
             links.push(format!("[{0}](#{0}-options)", title.to_lowercase()));
         }
     }
-    if !links.is_empty() {
-        text += &format!("Takes {} options.\n", links.join(" and "));
+    match links.as_slice() {
+        [] => {}
+        [only] => text += &format!("Takes {only} options.\n"),
+        [first, last] => text += &format!("Takes {first} and {last} options.\n"),
+        [others @ .., last] => text += &format!("Takes {}\nand {last} options.\n", others.join(", ")),
     }
     text + &table(&own)
 }
@@ -98,6 +101,8 @@ fn cli_reference(root: &Command) -> String {
     let shared = [
         ("Connection", rows(&ConnectionArgs::augment_args(Command::new("connection")))),
         ("Request", rows(&CallArgs::augment_args(Command::new("request")))),
+        ("Value", rows(&FormArgs::augment_args(Command::new("value")))),
+        ("Lease", rows(&LeaseArgs::augment_args(Command::new("lease")))),
     ];
     let mut text = format!("\n## Global options\n{}", table(&rows(root)));
     for (title, group) in &shared {

@@ -41,6 +41,18 @@ impl Deadline {
     }
 }
 
+/// Sets a request's timeout to the remaining time, if there is a limit.
+macro_rules! timed {
+    ($call:expr, $deadline:expr) => {
+        match $deadline.left() {
+            Some(left) => $call.timeout(left),
+            None => $call,
+        }
+    };
+}
+
+pub(crate) use timed;
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,8 +3,10 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `oneshot` | Connecting as an observer for one operation |
-//! | `operation` | `put`, `get`, `watch` and the other operations |
-//! | `value` | Reading the value of a put |
+//! | `operation` | Dispatch, and `get`, `watch` and the other small operations |
+//! | `write` | `put`, `set`, `swap` and `erase` |
+//! | `update` | `update` and its command |
+//! | `value` | Reading the value of a write |
 //! | `holders` | `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
 //! | `deadline` | A command's time limit |
@@ -16,4 +18,6 @@ mod holders;
 pub(super) mod oneshot;
 pub(super) mod operation;
 mod unreachable;
+mod update;
 pub(super) mod value;
+mod write;

@@ -5,42 +5,54 @@ use std::time::Duration;
 use futures::StreamExt;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::json::{self, objects};
-use paxoskv::{
-    Bucket, BucketKind, ChangeSeats, Cluster, Error, Generation, Key, SeatState, SeatStatus, Value,
-};
+use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, Generation, SeatState, SeatStatus, Value};
 
-use super::deadline::Deadline;
-use super::value::{self, Dash};
-use super::{backup, holders};
+use super::deadline::{Deadline, timed};
+use super::value::{self, Dash, key};
+use super::{backup, holders, update, write};
 use crate::cli::args::{
-    CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, Operation, OwnerArgs, PutArgs, SeatsArgs,
-    SessionArgs, StatusArgs, WatchArgs,
+    CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, Operation, OwnerArgs, PutArgs, SeatsArgs,
+    SessionArgs, SetArgs, StatusArgs, SwapArgs, WatchArgs,
 };
 use crate::cli::failure::{Exit, Failure};
-use crate::cli::output;
+use crate::cli::output::{self, Style};
 
 /// Rejects options that work only in the shell.
 pub(crate) fn check(operation: &Operation) -> Result<(), Failure> {
     match operation {
-        Operation::Put(args) if args.ephemeral => Err(Failure::new(
-            Exit::Usage,
-            "--ephemeral attaches the key to this command's session, which ends immediately; put it in a node's \
+        Operation::Put(PutArgs { leases, .. }) | Operation::Set(SetArgs { leases, .. })
+            if leases.ephemeral =>
+        {
+            Err(Failure::new(
+                Exit::Usage,
+                "--ephemeral attaches the key to this command's session, which ends immediately; put it in a node's \
              shell, use --bound-to-session, or run a command with `paxoskv lock`",
-        )),
+            ))
+        }
         _ => Ok(()),
     }
 }
 
 /// An operation's input other than its arguments.
 pub(crate) struct Input {
-    /// The value of a put.
+    /// The value of a put, set or swap.
     value: Option<Value>,
+}
+
+impl Input {
+    fn value(self) -> Result<Value, Failure> {
+        self.value.ok_or_else(|| Failure::error("missing value"))
+    }
 }
 
 /// Reads an operation's input. This can wait for a user or a pipe, so the time limit starts afterwards.
 pub(crate) async fn read_input(operation: &Operation, dash: Dash) -> Result<Input, Failure> {
     match operation {
-        Operation::Put(args) => Ok(Input { value: Some(value::read(args, dash).await?) }),
+        Operation::Put(PutArgs { value, form, .. })
+        | Operation::Set(SetArgs { value, form, .. })
+        | Operation::Swap(SwapArgs { value, form, .. }) => {
+            Ok(Input { value: Some(value::read(value, form, dash).await?) })
+        }
         _ => Ok(Input { value: None }),
     }
 }
@@ -53,9 +65,12 @@ pub(crate) async fn run(
     deadline: Deadline,
 ) -> Result<(), Failure> {
     match operation {
-        Operation::Put(args) => put(cluster, args, deadline, input.value).await,
+        Operation::Put(args) => write::put(cluster, args, deadline, input.value()?).await,
+        Operation::Set(args) => write::set(cluster, args, deadline, input.value()?).await,
+        Operation::Swap(args) => write::swap(cluster, args, deadline, input.value()?).await,
+        Operation::Update(args) => update::run(cluster, args, deadline).await,
         Operation::Get(args) => get(cluster, args, deadline).await,
-        Operation::Erase(args) => erase(cluster, args, deadline).await,
+        Operation::Erase(args) => write::erase(cluster, args, deadline).await,
         Operation::Owner(args) => owner(cluster, args, deadline).await,
         Operation::Keys(args) => keys(cluster, args, deadline).await,
         Operation::Locks(args) => holders::locks(cluster, args, deadline).await,
@@ -89,57 +104,6 @@ pub(crate) async fn run(
     }
 }
 
-/// Sets a request's timeout to the remaining time, if there is a limit.
-macro_rules! timed {
-    ($call:expr, $deadline:expr) => {
-        match $deadline.left() {
-            Some(left) => $call.timeout(left),
-            None => $call,
-        }
-    };
-}
-
-async fn put(
-    cluster: &Cluster,
-    args: &PutArgs,
-    deadline: Deadline,
-    value: Option<Value>,
-) -> Result<(), Failure> {
-    let value = value.ok_or_else(|| Failure::error("missing value"))?;
-    let mut put = cluster.put(key(&args.key)?, value).bucket(&args.bucket);
-    if args.erasable {
-        put = put.erasable();
-    }
-    if let Some(until) = args.until {
-        put = put.expires_in(until);
-    }
-    if let Some(parent) = &args.bound_to {
-        put = put.bound_to_key_in(&args.bound_to_bucket, key(parent)?);
-    }
-    if let Some(session) = args.bound_to_session {
-        put = put.bound_to_peer(session);
-    }
-    if args.ephemeral {
-        put = put.bound_to(&timed!(cluster.session(), deadline).await?);
-    }
-    let chosen = timed!(put, deadline).await.map_err(|error| put_failure(error, args))?;
-    output::line(&output::chosen(&chosen, args.call.json))
-}
-
-/// Converts a put's error, naming the `--bound-to` key if that is the cause.
-fn put_failure(error: Error, args: &PutArgs) -> Failure {
-    match (&error, &args.bound_to) {
-        (Error::LeaseEnded, Some(parent)) if args.bound_to_session.is_none() && !args.ephemeral => {
-            let message = format!(
-                "{} was not put: {parent}, the --bound-to key, is vacant or its value has ended; put that key first",
-                args.key
-            );
-            Failure { message, ..error.into() }
-        }
-        _ => error.into(),
-    }
-}
-
 async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<(), Failure> {
     let default = args.default.as_deref().map(json::from_argument).transpose()?;
     let mut get = timed!(cluster.get(key(&args.key)?), deadline).bucket(&args.bucket);
@@ -158,33 +122,15 @@ async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<()
     };
     match (found, default) {
         (Some(found), _) if args.raw => output::content(found.cbor()),
-        (Some(found), _) => output::line(&output::found(&found, args.call.json)),
+        (Some(found), _) => output::line(&output::found(&found, Style::new(&args.call, args.show_version))),
         (None, Some(default)) if args.raw => output::content(&default),
         (None, Some(default)) => output::line(&output::default(&default, args.call.json)),
         (None, None) => {
             if args.call.json {
                 output::line("null")?;
             }
-            Err(absent(&args.key, args.local))
+            Err(if args.local { not_learned(&args.key) } else { Failure::absent(&args.key) })
         }
-    }
-}
-
-async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadline) -> Result<(), Failure> {
-    // Validate the arguments first, so that a later `InvalidArgument` means that the entry cannot be erased.
-    let key = key(&args.key)?;
-    Bucket::new(&args.bucket)?;
-    match timed!(cluster.erase(key), deadline).bucket(&args.bucket).await {
-        Ok(true) if args.call.json => output::line(r#"{"erased":true}"#),
-        Ok(true) => Ok(()),
-        Ok(false) => {
-            if args.call.json {
-                output::line(r#"{"erased":false}"#)?;
-            }
-            Err(absent(&args.key, false))
-        }
-        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
-        Err(error) => Err(error.into()),
     }
 }
 
@@ -199,7 +145,7 @@ async fn owner(cluster: &Cluster, args: &OwnerArgs, deadline: Deadline) -> Resul
             }
             Err(match found {
                 Some(_) => Failure::new(Exit::Absent, format!("{} is not attached to a session", args.key)),
-                None => absent(&args.key, false),
+                None => Failure::absent(&args.key),
             })
         }
     }
@@ -326,15 +272,7 @@ async fn change_seats(
     }
 }
 
-fn key(text: &str) -> Result<Key, Error> {
-    Key::from_cbor(&json::from_argument(text)?)
-}
-
-fn absent(key: &str, local: bool) -> Failure {
-    let message = if local {
-        format!("this seat has not learned a value for {key}; omit --local to read from a quorum")
-    } else {
-        format!("{key} has no value; set one with `put`")
-    };
+fn not_learned(key: &str) -> Failure {
+    let message = format!("this seat has not learned a value for {key}; omit --local to read from a quorum");
     Failure::new(Exit::Absent, message)
 }

@@ -1,15 +1,15 @@
-//! Reads a put's value from the command line, standard input or a file.
+//! Reads keys and values from the command line, standard input, a file or a command.
 
 use std::io::Read;
 
 use paxoskv::json;
-use paxoskv::{Error, Value};
+use paxoskv::{Error, Key, Value};
 
-use crate::cli::args::PutArgs;
+use crate::cli::args::FormArgs;
 use crate::cli::failure::{Exit, Failure};
 
 /// The maximum bytes to read for a value, regardless of the cluster's limit.
-const MAX_INPUT_LEN: u64 = 64 << 20;
+pub(super) const MAX_INPUT_LEN: u64 = 64 << 20;
 
 /// What `-` as a value stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,8 +33,8 @@ pub(crate) enum Form {
     Bytes,
 }
 
-impl PutArgs {
-    fn form(&self) -> Form {
+impl FormArgs {
+    pub(super) fn form(&self) -> Form {
         match (self.strict_json, self.text, self.raw) {
             (true, ..) => Form::Json,
             (_, true, _) => Form::Text,
@@ -44,9 +44,13 @@ impl PutArgs {
     }
 }
 
+pub(super) fn key(text: &str) -> Result<Key, Error> {
+    Key::from_cbor(&json::from_argument(text)?)
+}
+
 /// Reads the value on a blocking thread, so that the command can be cancelled meanwhile.
-pub(crate) async fn read(args: &PutArgs, dash: Dash) -> Result<Value, Failure> {
-    let (text, form, allow_empty) = (args.value.clone(), args.form(), args.allow_empty);
+pub(crate) async fn read(text: &str, args: &FormArgs, dash: Dash) -> Result<Value, Failure> {
+    let (text, form, allow_empty) = (text.to_owned(), args.form(), args.allow_empty);
     let reading = tokio::task::spawn_blocking(move || {
         let cbor = read_value(&text, dash, form, allow_empty)?;
         Ok(Value::from_cbor(cbor)?)
@@ -70,15 +74,25 @@ fn read_value(text: &str, dash: Dash, form: Form, allow_empty: bool) -> Result<V
         }
         None => return encode_text(text, form),
     };
-    let is_empty = bytes.is_empty() || form == Form::Auto && without_newline(&bytes).is_empty();
+    encode_input(name, &bytes, form, allow_empty)
+}
+
+/// Like `encode_bytes`, but rejects empty input, which usually means that its producer failed.
+pub(super) fn encode_input(
+    name: &str,
+    bytes: &[u8],
+    form: Form,
+    allow_empty: bool,
+) -> Result<Vec<u8>, Failure> {
+    let is_empty = bytes.is_empty() || form == Form::Auto && without_newline(bytes).is_empty();
     if is_empty && !allow_empty {
         let message = format!("{name} is empty; check that its producer succeeded, or add --allow-empty");
         return Err(Failure::new(Exit::Usage, message));
     }
-    encode_bytes(name, &bytes, form)
+    encode_bytes(name, bytes, form)
 }
 
-fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
+pub(super) fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
     Ok(match form {
         Form::Auto => json::from_argument(text)?,
         Form::Json => json::from_text(text)?,
@@ -107,10 +121,14 @@ fn without_newline(bytes: &[u8]) -> &[u8] {
 
 fn read_all<R: Read>(name: &str, open: impl FnOnce() -> std::io::Result<R>) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    let size = open()
+    open()
         .and_then(|input| input.take(MAX_INPUT_LEN + 1).read_to_end(&mut bytes))
-        .map_err(|e| Failure::error(format!("cannot read the value from {name}: {e}")))?
-        as u64;
+        .map_err(|e| Failure::error(format!("cannot read the value from {name}: {e}")))?;
+    within_limit(bytes)
+}
+
+pub(super) fn within_limit(bytes: Vec<u8>) -> Result<Vec<u8>, Failure> {
+    let size = bytes.len() as u64;
     if size > MAX_INPUT_LEN {
         return Err(Error::TooLarge { what: "value".into(), size, limit: MAX_INPUT_LEN }.into());
     }

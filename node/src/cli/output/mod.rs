@@ -14,6 +14,7 @@ use paxoskv::json::{self, objects};
 use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status};
 use serde_json::{Value as Json, json as object};
 
+use super::args::CallArgs;
 use super::failure::{Exit, Failure};
 
 /// Prints one line. If the pipe is closed, as in `paxoskv keys | head`, returns a failure with status 0, which ends the
@@ -45,20 +46,40 @@ pub(crate) async fn line_async(text: String) -> Result<(), Failure> {
     printing.await.unwrap_or_else(|e| Err(Failure::error(format!("cannot write to standard output: {e}"))))
 }
 
-/// The result of a put.
-pub(crate) fn chosen(chosen: &Chosen, as_json: bool) -> String {
-    if !as_json {
-        return json::display(chosen.cbor());
+/// How to print a key's value.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Style {
+    Plain,
+    /// `G.R VALUE`, so that a script gets both from one read.
+    Versioned,
+    Json,
+}
+
+impl Style {
+    pub(crate) fn new(call: &CallArgs, show_version: bool) -> Self {
+        match (call.json, show_version) {
+            (true, _) => Self::Json,
+            (_, true) => Self::Versioned,
+            _ => Self::Plain,
+        }
     }
-    objects::chosen(chosen).to_string()
+}
+
+/// The result of a write.
+pub(crate) fn chosen(chosen: &Chosen, style: Style) -> String {
+    match style {
+        Style::Json => objects::chosen(chosen).to_string(),
+        Style::Plain | Style::Versioned => found(chosen.found(), style),
+    }
 }
 
 /// The value that a get found.
-pub(crate) fn found(found: &Found, as_json: bool) -> String {
-    if !as_json {
-        return json::display(found.cbor());
+pub(crate) fn found(found: &Found, style: Style) -> String {
+    match style {
+        Style::Plain => json::display(found.cbor()),
+        Style::Versioned => format!("{} {}", found.version(), json::display(found.cbor())),
+        Style::Json => objects::found(found).to_string(),
     }
-    objects::found(found).to_string()
 }
 
 /// The default value of a get; it has no generation.
@@ -84,7 +105,12 @@ pub(crate) fn saved(saved: &SavedKey, as_json: bool) -> String {
     }
     let value = saved.entry.as_ref().map(|entry| json::from_cbor(entry.value.cbor()));
     let (key, generation) = (json::from_cbor(saved.id.key()), saved.generation);
-    object!({ "bucket": saved.id.bucket(), "key": key, "value": value, "generation": generation }).to_string()
+    let mut object =
+        object!({ "bucket": saved.id.bucket(), "key": key, "value": value, "generation": generation });
+    if let Some(entry) = saved.entry.as_ref().filter(|entry| entry.is_mutable()) {
+        object["revision"] = entry.revision().into();
+    }
+    object.to_string()
 }
 
 /// A session ID.

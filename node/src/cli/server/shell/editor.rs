@@ -19,7 +19,7 @@ use crate::cli::output::logs;
 const PROMPT: &str = "paxoskv> ";
 
 /// Commands whose first argument is a key.
-const KEYED: [&str; 5] = ["put", "get", "erase", "owner", "watch"];
+const KEYED: [&str; 8] = ["put", "set", "swap", "update", "get", "erase", "owner", "watch"];
 
 /// The number of history lines to keep.
 const HISTORY: usize = 1000;

@@ -4,8 +4,8 @@ use clap::{Parser, Subcommand};
 
 use crate::cli::args::{
     BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, Operation,
-    OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs, WatchArgs,
-    environment, usage,
+    OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, SetArgs, StatusArgs,
+    SwapArgs, UpdateArgs, WatchArgs, environment, usage,
 };
 use crate::cli::failure::{Exit, Failure};
 
@@ -36,9 +36,15 @@ struct Grammar {
 enum Commands {
     /// Set a key unless it has a value, and print the chosen value
     Put(PutArgs),
+    /// Create a mutable key or overwrite its value
+    Set(SetArgs),
+    /// Replace the value of a mutable key if it has a given version (compare-and-swap)
+    Swap(SwapArgs),
+    /// Change the value of a mutable key atomically by piping it through a command
+    Update(UpdateArgs),
     /// Print the value of a key
     Get(GetArgs),
-    /// Erase a value that was put with --erasable
+    /// Erase a value that is mutable or was put with --erasable
     Erase(EraseArgs),
     /// Print the session that a key is attached to
     Owner(OwnerArgs),
@@ -81,9 +87,9 @@ enum BucketCommand {
 }
 
 /// The command names, for completion.
-pub(super) const COMMANDS: [&str; 17] = [
-    "put", "get", "erase", "owner", "watch", "keys", "locks", "sessions", "bucket", "session", "status",
-    "seats", "replace", "resize", "backup", "help", "exit",
+pub(super) const COMMANDS: [&str; 20] = [
+    "put", "set", "swap", "update", "get", "erase", "owner", "watch", "keys", "locks", "sessions", "bucket",
+    "session", "status", "seats", "replace", "resize", "backup", "help", "exit",
 ];
 
 /// Splits typed or pasted text into commands. An open quote or a trailing backslash continues a command on the next
@@ -120,6 +126,9 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
     }
     match environment::parse::<Grammar>(words).map(|line| line.command) {
         Ok(Commands::Put(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Set(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Swap(args)) => Ok(Line::Operation(args.into())),
+        Ok(Commands::Update(args)) => Ok(Line::Operation(args.into())),
         Ok(Commands::Get(args)) => Ok(Line::Operation(args.into())),
         Ok(Commands::Erase(args)) => Ok(Line::Operation(args.into())),
         Ok(Commands::Owner(args)) => Ok(Line::Operation(args.into())),

@@ -133,11 +133,11 @@ impl Shell<'_> {
                         return Ok(false);
                     }
                     // This has to be printed before the next prompt.
-                    if matches!(operation, Operation::Watch(_)) {
-                        logs::print_now("");
-                    } else {
-                        logs::print_now("\ncancelled; a put may still take effect");
-                    }
+                    logs::print_now(match operation {
+                        Operation::Watch(_) => "",
+                        Operation::Put(_) => "\ncancelled; a put may still take effect",
+                        _ => "\ncancelled; a write may still take effect",
+                    });
                     return Ok(true);
                 }
             }

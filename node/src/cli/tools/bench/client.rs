@@ -4,13 +4,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use paxoskv::{Cluster, Error, Generation, NativeNode, json};
-use serde_json::Value as Json;
+use paxoskv::{Chosen, Cluster, Error, KeyVersion, NativeNode};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::history::{Answer, Line, Writer};
-use super::plan::{Call, Calls, Plan};
+use super::history::{Answer, Expected, Line, Writer};
+use super::plan::{Call, Calls, Mode, Plan};
 use super::report::{Kind, Report};
 
 /// The delay after an immediate error, to avoid a busy loop.
@@ -49,26 +48,32 @@ impl Client {
             };
             let returned = Instant::now();
             self.done.fetch_add(1, Ordering::Relaxed);
-            let failed = result.as_ref().err().cloned();
-            self.record(&call, returned - called, failed.as_deref());
+            let failed = result.is_err();
+            self.record(&call, returned - called, &result);
+            if let Ok(answer) = &result {
+                calls.observe(&call, answer.version());
+            }
             if let Some(history) = &self.history {
                 history.write(self.line(call, called, returned, result));
             }
-            if failed.is_some() && returned - called < ERROR_BACKOFF {
+            if failed && returned - called < ERROR_BACKOFF {
                 tokio::time::sleep(ERROR_BACKOFF).await;
             }
         }
     }
 
-    fn record(&self, call: &Call, took: Duration, error: Option<&str>) {
-        self.report.lock().unwrap_or_else(PoisonError::into_inner).record(kind(call), took, error);
+    fn record(&self, call: &Call, took: Duration, result: &Result<Answer, String>) {
+        let mut report = self.report.lock().unwrap_or_else(PoisonError::into_inner);
+        report.record(kind(call), took, result.as_ref().err().map(String::as_str));
+        report.lost_swaps += u64::from(matches!(result, Ok(Answer { won: Some(false), .. })));
     }
 
     fn line(&self, call: Call, called: Instant, returned: Instant, result: Result<Answer, String>) -> Line {
-        let (op, key, value) = match call {
-            Call::Put { key, value, .. } => ("put", key, Some(value)),
-            Call::Get { key } => ("get", key, None),
-            Call::Erase { key } => ("erase", key, None),
+        let (op, key, value, expected) = match call {
+            Call::Put { key, value, .. } => ("put", key, Some(value), None),
+            Call::Get { key } => ("get", key, None, None),
+            Call::Erase { key, expected } => ("erase", key, None, expected),
+            Call::Swap { key, value, expected } => ("swap", key, Some(value), Some(expected)),
         };
         let nanoseconds = |at: Instant| u64::try_from((at - self.start).as_nanos()).unwrap_or(u64::MAX);
         let (ok, error) = match result {
@@ -80,6 +85,7 @@ impl Client {
             op,
             key,
             value,
+            expected: expected.map(|KeyVersion { generation, revision }| Expected { generation, revision }),
             call_ns: nanoseconds(called),
             return_ns: nanoseconds(returned),
             ok,
@@ -93,31 +99,33 @@ fn kind(call: &Call) -> Kind {
         Call::Put { .. } => Kind::Put,
         Call::Get { .. } => Kind::Get,
         Call::Erase { .. } => Kind::Erase,
+        Call::Swap { .. } => Kind::Swap,
     }
 }
 
 async fn perform(cluster: &Cluster, call: &Call, timeout: Duration) -> Result<Answer, Error> {
-    let value = |cbor: &[u8], generation: Generation| Answer {
-        value: json::from_cbor(cbor),
-        generation: Some(generation),
-        erased: None,
-    };
     match call {
-        Call::Put { key, value: put, erasable } => {
-            let mut call = cluster.put(key, put).timeout(timeout);
-            if *erasable {
-                call = call.erasable();
+        Call::Put { key, value, mode } => {
+            let put = cluster.put(key, value).timeout(timeout);
+            let put = match mode {
+                Mode::Permanent => put,
+                Mode::Erasable => put.erasable(),
+                Mode::Mutable => put.mutable(),
+            };
+            Ok(Answer::found(Some(put.await?.found())))
+        }
+        Call::Get { key } => Ok(Answer::found(cluster.get(key).timeout(timeout).await?.as_ref())),
+        Call::Erase { key, expected } => {
+            let mut erase = cluster.erase(key).timeout(timeout);
+            if let Some(version) = expected {
+                erase = erase.if_version(*version);
             }
-            let chosen = call.await?;
-            Ok(value(chosen.cbor(), chosen.generation()))
+            Ok(Answer { erased: Some(erase.await?), ..Answer::default() })
         }
-        Call::Get { key } => {
-            let found = cluster.get(key).timeout(timeout).await?;
-            Ok(found.map_or_else(Answer::default, |found| value(found.cbor(), found.generation())))
-        }
-        Call::Erase { key } => {
-            let erased = cluster.erase(key).timeout(timeout).await?;
-            Ok(Answer { value: Json::Null, generation: None, erased: Some(erased) })
+        Call::Swap { key, value, expected } => {
+            let chosen = cluster.swap(key, *expected, value).timeout(timeout).await?;
+            let won = Some(chosen.as_ref().is_some_and(Chosen::won));
+            Ok(Answer { won, ..Answer::found(chosen.as_ref().map(Chosen::found)) })
         }
     }
 }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread::JoinHandle;
 
-use paxoskv::Generation;
+use paxoskv::{Found, Generation, KeyVersion, json};
 use serde::Serialize;
 use serde_json::Value as Json;
 
@@ -21,8 +21,10 @@ pub(super) struct Line {
     pub(super) client: u32,
     pub(super) op: &'static str,
     pub(super) key: String,
-    /// The value of a put.
+    /// The value of a put or a swap.
     pub(super) value: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) expected: Option<Expected>,
     /// Nanoseconds since the start of the run, on a monotonic clock that all clients share.
     pub(super) call_ns: u64,
     pub(super) return_ns: u64,
@@ -30,14 +32,42 @@ pub(super) struct Line {
     pub(super) error: Option<String>,
 }
 
+/// The version that a swap or a conditional erase names.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Expected {
+    pub(super) generation: Generation,
+    pub(super) revision: u64,
+}
+
 /// The result of a successful request.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Answer {
     pub(super) value: Json,
     pub(super) generation: Option<Generation>,
-    /// For an erase, whether there was a value.
+    /// Only for a mutable entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) revision: Option<u64>,
+    /// For a swap, whether it took effect.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) won: Option<bool>,
+    /// For an erase, whether there was a value; for a conditional one, whether it won.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) erased: Option<bool>,
+}
+
+impl Answer {
+    pub(super) fn found(found: Option<&Found>) -> Self {
+        Self {
+            value: found.map_or(Json::Null, |found| json::from_cbor(found.cbor())),
+            generation: found.map(Found::generation),
+            revision: found.and_then(Found::revision),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn version(&self) -> Option<KeyVersion> {
+        Some(KeyVersion { generation: self.generation?, revision: self.revision.unwrap_or(0) })
+    }
 }
 
 /// The history file. A dedicated thread writes it, so that clients never wait for the disk.
@@ -96,12 +126,14 @@ mod tests {
 
     #[test]
     fn line_format_is_stable() {
-        let answer = Answer { value: "v".into(), generation: Some(Generation::default()), erased: None };
+        let answer =
+            Answer { value: "v".into(), generation: Some(Generation::default()), ..Answer::default() };
         let line = Line {
             client: 3,
             op: "put",
             key: "k".into(),
             value: Some("v".into()),
+            expected: None,
             call_ns: 1,
             return_ns: 2,
             ok: Some(answer),
@@ -126,6 +158,7 @@ mod tests {
                 op: "get",
                 key: "k".into(),
                 value: None,
+                expected: None,
                 call_ns: 0,
                 return_ns: 0,
                 ok: Some(Answer::default()),

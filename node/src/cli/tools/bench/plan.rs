@@ -1,12 +1,17 @@
 //! Generates the workload.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+
+use paxoskv::KeyVersion;
 
 use crate::cli::args::BenchArgs;
 use crate::cli::failure::{Exit, Failure};
 
-/// How many of its own keys a client remembers, to get and erase them.
+/// How many of its own keys a client remembers, to get and erase them, and how many versions.
 const REMEMBERED: usize = 1024;
+
+/// The default percentage of gets.
+const GETS: u8 = 50;
 
 /// The lengths of generated keys and values, in bytes.
 const KEY_LEN: usize = 16;
@@ -19,6 +24,7 @@ pub(super) struct Plan {
     prefix: String,
     gets: u8,
     erases: u8,
+    swaps: u8,
     /// A random ID that makes this run's values unique.
     run: u64,
 }
@@ -26,20 +32,32 @@ pub(super) struct Plan {
 /// One request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Call {
-    Put { key: String, value: String, erasable: bool },
+    Put { key: String, value: String, mode: Mode },
     Get { key: String },
-    Erase { key: String },
+    Erase { key: String, expected: Option<KeyVersion> },
+    Swap { key: String, value: String, expected: KeyVersion },
+}
+
+/// What can happen to an entry after its put.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mode {
+    Permanent,
+    Erasable,
+    Mutable,
 }
 
 impl Plan {
     pub(super) fn new(args: &BenchArgs) -> Result<Self, Failure> {
-        if args.gets + args.erases > 100 {
-            let why = "--gets and --erases are percentages and must add up to at most 100";
+        let (erases, swaps) = (args.erases, args.swaps);
+        let rest = 100_u8.saturating_sub(erases + swaps);
+        let gets = args.gets.unwrap_or(if swaps > 0 { GETS.min(rest) } else { GETS });
+        if gets.saturating_add(erases + swaps) > 100 {
+            let why = "--gets and --erases are percentages and, with --swaps, must add up to at most 100";
             return Err(Failure::new(Exit::Usage, why));
         }
         let run = fastrand::u64(..);
         let prefix = args.prefix.clone().unwrap_or_else(|| format!("bench-{:08x}-", run >> 32));
-        Ok(Self { keys: args.keys, prefix, gets: args.gets, erases: args.erases, run })
+        Ok(Self { keys: args.keys, prefix, gets, erases, swaps, run })
     }
 }
 
@@ -47,27 +65,58 @@ impl Plan {
 pub(super) struct Calls {
     plan: Plan,
     client: u32,
-    puts: u64,
+    writes: u64,
     own_keys: VecDeque<String>,
+    /// The versions that this client saw last, which its swaps expect.
+    versions: BTreeMap<String, KeyVersion>,
 }
 
 impl Calls {
     pub(super) fn new(plan: Plan, client: u32) -> Self {
-        Self { plan, client, puts: 0, own_keys: VecDeque::new() }
+        Self { plan, client, writes: 0, own_keys: VecDeque::new(), versions: BTreeMap::new() }
     }
 
     pub(super) fn next(&mut self) -> Call {
-        let percent = fastrand::u8(0..100);
-        if percent < self.plan.gets {
-            if let Some(key) = self.pick_key() {
-                return Call::Get { key };
-            }
-        } else if percent < self.plan.gets + self.plan.erases
-            && let Some(key) = self.pick_key()
-        {
-            return Call::Erase { key };
+        let Plan { gets, erases, swaps, .. } = self.plan;
+        let call = match fastrand::u8(0..100) {
+            percent if percent < gets => self.pick_key().map(|key| Call::Get { key }),
+            percent if percent < gets + erases => self.pick_key().map(|key| {
+                let expected = self.versions.get(&key).copied().filter(|_| fastrand::bool());
+                Call::Erase { key, expected }
+            }),
+            percent if percent < gets + erases + swaps => self.pick_key().map(|key| self.swap(key)),
+            _ => None,
+        };
+        call.unwrap_or_else(|| self.put())
+    }
+
+    /// Remembers the version in the answer to `call`, or forgets the key if the answer has none.
+    pub(super) fn observe(&mut self, call: &Call, version: Option<KeyVersion>) {
+        let (Call::Put { key, .. } | Call::Get { key } | Call::Erase { key, .. } | Call::Swap { key, .. }) =
+            call;
+        let Some(version) = version.filter(|_| self.plan.swaps > 0) else {
+            self.versions.remove(key);
+            return;
+        };
+        // This is the key itself, or the one that makes room for it.
+        if let Some((replaced, _)) = self.remembered(key) {
+            self.versions.remove(&replaced);
         }
-        self.put()
+        self.versions.insert(key.clone(), version);
+    }
+
+    /// Looks a key up. If it is missing and there is no room for more versions, returns the next key instead.
+    fn remembered(&self, key: &str) -> Option<(String, KeyVersion)> {
+        let (next, version) = self.versions.range(key.to_owned()..).chain(&self.versions).next()?;
+        (next == key || self.versions.len() == REMEMBERED).then(|| (next.clone(), *version))
+    }
+
+    /// Without a version to expect, this returns a put, which creates the key or reveals its version.
+    fn swap(&mut self, key: String) -> Call {
+        match self.remembered(&key) {
+            Some((key, expected)) => Call::Swap { key, value: self.value(), expected },
+            None => Call::Put { key, value: self.value(), mode: Mode::Mutable },
+        }
     }
 
     /// Picks a key that may have a value: one from the `--keys` pool, or one that this client has put.
@@ -80,7 +129,6 @@ impl Calls {
     }
 
     fn put(&mut self) -> Call {
-        self.puts += 1;
         let key = match self.plan.keys {
             Some(keys) => self.numbered(fastrand::u64(..keys)),
             None => {
@@ -92,8 +140,19 @@ impl Calls {
                 key
             }
         };
-        let value = format!("{:016x}-{}-{}-", self.plan.run, self.client, self.puts);
-        Call::Put { key, value: format!("{value:.<VALUE_LEN$}"), erasable: self.plan.erases > 0 }
+        let mode = match (self.plan.swaps, self.plan.erases) {
+            (0, 0) => Mode::Permanent,
+            (0, _) => Mode::Erasable,
+            _ => Mode::Mutable,
+        };
+        Call::Put { key, value: self.value(), mode }
+    }
+
+    /// Returns a value that no other request writes.
+    fn value(&mut self) -> String {
+        self.writes += 1;
+        let value = format!("{:016x}-{}-{}-", self.plan.run, self.client, self.writes);
+        format!("{value:.<VALUE_LEN$}")
     }
 
     fn numbered(&self, n: u64) -> String {
@@ -106,7 +165,7 @@ mod tests {
     use super::*;
 
     fn plan(keys: Option<u64>, gets: u8, erases: u8) -> Plan {
-        Plan { keys, prefix: "k".into(), gets, erases, run: 7 }
+        Plan { keys, prefix: "k".into(), gets, erases, swaps: 0, run: 7 }
     }
 
     #[test]
@@ -114,7 +173,7 @@ mod tests {
         let mut calls = Calls::new(plan(None, 0, 0), 3);
         let mut seen = std::collections::BTreeSet::new();
         for _ in 0..100 {
-            let Call::Put { key, value, erasable: false } = calls.next() else { panic!("a put") };
+            let Call::Put { key, value, mode: Mode::Permanent } = calls.next() else { panic!("a put") };
             assert_eq!((key.len(), value.len()), (16, 64));
             assert!(seen.insert(key) && seen.insert(value));
         }
@@ -126,13 +185,28 @@ mod tests {
         let mut seen = std::collections::BTreeSet::new();
         for _ in 0..300 {
             match calls.next() {
-                Call::Put { key, erasable: true, .. } | Call::Get { key } | Call::Erase { key } => {
+                Call::Put { key, mode: Mode::Erasable, .. }
+                | Call::Get { key }
+                | Call::Erase { key, expected: None } => {
                     seen.insert(key);
                 }
-                Call::Put { .. } => panic!("erases need erasable puts"),
+                other => panic!("unexpected {other:?}"),
             }
         }
         assert_eq!(seen.into_iter().collect::<Vec<_>>(), ["k0", "k1", "k2"]);
+    }
+
+    #[test]
+    fn swaps_in_a_huge_pool_use_bounded_memory() {
+        let mut calls = Calls::new(Plan { swaps: 50, ..plan(Some(u64::MAX), 0, 0) }, 0);
+        let mut swaps = 0;
+        for _ in 0..5 * REMEMBERED {
+            let call = calls.next();
+            swaps += usize::from(matches!(call, Call::Swap { .. }));
+            calls.observe(&call, Some(KeyVersion::default()));
+        }
+        assert!(swaps > REMEMBERED, "{swaps}");
+        assert_eq!(calls.versions.len(), REMEMBERED);
     }
 
     #[test]

@@ -13,9 +13,11 @@ pub(super) enum Kind {
     Put,
     Get,
     Erase,
+    Swap,
 }
 
-const KINDS: [(Kind, &str); 3] = [(Kind::Put, "puts"), (Kind::Get, "gets"), (Kind::Erase, "erases")];
+const KINDS: [(Kind, &str); 4] =
+    [(Kind::Put, "puts"), (Kind::Get, "gets"), (Kind::Erase, "erases"), (Kind::Swap, "swaps")];
 
 /// Statistics for one kind of request.
 #[derive(Default)]
@@ -41,6 +43,8 @@ impl Stats {
 #[derive(Default)]
 pub(super) struct Report {
     stats: [Stats; KINDS.len()],
+    /// Swaps that found another version or a vacant key. They count as successful requests.
+    pub(super) lost_swaps: u64,
 }
 
 impl Report {
@@ -70,6 +74,9 @@ impl Report {
         object.insert("seconds".into(), round(seconds).into());
         for ((kind, name), stats) in KINDS.iter().zip(&self.stats) {
             let (count, failed) = (stats.count(), stats.failed);
+            if *kind == Kind::Swap && count + failed == 0 {
+                continue;
+            }
             let (per_second, p50, p99) = (count as f64 / seconds, stats.quantile(0.5), stats.quantile(0.99));
             object.insert(
                 (*name).into(),
@@ -80,6 +87,10 @@ impl Report {
             if *kind != Kind::Erase || count + failed > 0 {
                 let mut line =
                     format!("{name:6} {per_second:>9.0}/s   p50 {p50:>8.3} ms   p99 {p99:>8.3} ms");
+                if *kind == Kind::Swap {
+                    object[*name]["lost"] = self.lost_swaps.into();
+                    line += &format!("   {} lost", self.lost_swaps);
+                }
                 if let Some(error) = &stats.error {
                     line += &format!("   {failed} failed: {error}");
                 }

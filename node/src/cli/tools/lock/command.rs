@@ -19,7 +19,7 @@ impl Running {
         let (program, arguments) = command.split_first().ok_or_else(|| Failure::error("no command given"))?;
         let mut command = build_command(program);
         command.args(arguments).env(variable.0, variable.1).kill_on_drop(true);
-        command.spawn().map(Self).map_err(|error| cannot_run(program, &error))
+        command.spawn().map(Self).map_err(|error| Failure::cannot_run(program, &error))
     }
 
     /// Waits for the command to exit, and returns its status as a shell would.
@@ -74,12 +74,6 @@ impl Running {
     }
 }
 
-/// Converts a spawn error, with the exit status that a shell would use.
-fn cannot_run(program: &OsString, error: &io::Error) -> Failure {
-    let exit = if error.kind() == io::ErrorKind::NotFound { Exit::NoCommand } else { Exit::CannotRun };
-    Failure::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
-}
-
 #[cfg(unix)]
 fn exit_code(status: ExitStatus) -> i32 {
     use std::os::unix::process::ExitStatusExt;
@@ -129,5 +123,5 @@ pub(crate) fn become_command(parent: i32, command: &[OsString]) -> Failure {
     if let Err(error) = super::signals::unblock() {
         return Failure::error(format!("cannot unblock signals for the command: {error}"));
     }
-    cannot_run(program, &std::process::Command::new(program).args(arguments).exec())
+    Failure::cannot_run(program, &std::process::Command::new(program).args(arguments).exec())
 }

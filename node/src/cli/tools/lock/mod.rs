@@ -2,18 +2,19 @@
 
 mod command;
 mod signals;
+mod ttl;
 
 use std::time::{Duration, SystemTime};
 
 use paxoskv::recipes::LockGuard;
-use paxoskv::{Error, Loss, NativeNode, Settings};
+use paxoskv::{Cluster, Error, Loss, NativeNode, Session, Settings};
 use tokio::time::Instant;
 
 #[cfg(target_os = "linux")]
 pub(crate) use command::become_command;
 
 use crate::cli::args::{ConnectionArgs, LockArgs};
-use crate::cli::client::deadline::Deadline;
+use crate::cli::client::deadline::{Deadline, timed};
 use crate::cli::client::oneshot;
 use crate::cli::failure::{Exit, Failure};
 use command::Running;
@@ -36,46 +37,40 @@ pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
     let addresses = oneshot::addresses(&args.connection);
     let connection = ConnectionArgs { session_grace: args.session_grace, ..args.connection.clone() };
     let node = deadline.limit(oneshot::observer(&connection, &addresses)).await?;
-    let done = match hold(&node, &args, deadline, &mut signals).await {
+    let mut session = None;
+    let done = match hold(&node, &args, deadline, &mut signals, &mut session).await {
         Err(failure) if failure.exit == Exit::Unavailable => {
             Err(oneshot::explain(&node, failure, &addresses).await)
         }
         done => done,
     };
+    // Leaving does not end a TTL session, and even a cancelled request may have been granted the lock.
+    if let Some(session) = session {
+        tokio::time::timeout(LEAVE_TIMEOUT, session.close()).await.ok();
+    }
     // If leaving fails, the seats detect the disconnection.
     tokio::time::timeout(LEAVE_TIMEOUT, node.leave()).await.ok();
     done
 }
 
+/// With `--ttl`, stores the session in `session` for the caller to close.
 async fn hold(
     node: &NativeNode,
     args: &LockArgs,
     deadline: Deadline,
     signals: &mut Signals,
+    session: &mut Option<Session>,
 ) -> Result<i32, Failure> {
-    let mut lock = node.cluster().lock(&args.name).held_by(&whoami());
-    if args.shared {
-        lock = lock.shared();
-    }
-    if let Some(left) = deadline.left() {
-        lock = lock.timeout(left);
-    }
-    let tries_once = args.timeout.is_some_and(|timeout| timeout.is_zero());
-    if tries_once && args.steal {
+    if tries_once(args) && args.steal {
         return Err(Failure::new(
             Exit::Usage,
             "--timeout 0 takes only a free lock, so it cannot be combined with --steal",
         ));
     }
-    let acquire = async {
-        match (args.steal, tries_once) {
-            (true, _) => lock.steal().await.map(Some),
-            (_, true) => lock.try_now().await,
-            _ => lock.await.map(Some),
-        }
-    };
     let guard = tokio::select! {
-        guard = acquire => guard.map_err(|error| explain(error, args))?.ok_or_else(|| not_free(args))?,
+        guard = acquire(node.cluster(), args, deadline, session) => {
+            guard.map_err(|error| explain(error, args))?.ok_or_else(|| not_free(args))?
+        }
         refused = node.cluster().refused() => return Err(refused.into()),
         signal = signals.next() => return Ok(signal.status()),
     };
@@ -87,9 +82,54 @@ async fn hold(
             return Err(lost(loss, args));
         }
     };
-    // If the release times out, leaving the cluster also releases the lock.
-    tokio::time::timeout(LEAVE_TIMEOUT, guard.release()).await.ok();
+    match session.take() {
+        Some(session) => ttl::release(session, &args.name).await,
+        // If the release times out, leaving the cluster also releases the lock.
+        None => drop(tokio::time::timeout(LEAVE_TIMEOUT, guard.release()).await),
+    }
     ended.map_err(|e| Failure::error(format!("cannot wait for the command: {e}")))
+}
+
+fn tries_once(args: &LockArgs) -> bool {
+    args.timeout.is_some_and(|timeout| timeout.is_zero())
+}
+
+async fn acquire(
+    cluster: &Cluster,
+    args: &LockArgs,
+    deadline: Deadline,
+    session: &mut Option<Session>,
+) -> Result<Option<LockGuard>, Error> {
+    let Some(ttl) = args.ttl else { return request(cluster, args, deadline, None).await };
+    loop {
+        let session = session.insert(timed!(cluster.open_session().ttl(ttl), deadline).await?);
+        match request(cluster, args, deadline, Some(session)).await {
+            // The session expired during the wait, or leaves no time to run the command.
+            Err(Error::LeaseEnded) => {}
+            Ok(Some(_)) if ttl::is_expiring(session) => {}
+            result => return result,
+        }
+    }
+}
+
+async fn request(
+    cluster: &Cluster,
+    args: &LockArgs,
+    deadline: Deadline,
+    session: Option<&Session>,
+) -> Result<Option<LockGuard>, Error> {
+    let mut lock = timed!(cluster.lock(&args.name), deadline).held_by(&whoami());
+    if args.shared {
+        lock = lock.shared();
+    }
+    if let Some(session) = session {
+        lock = lock.bound_to(session);
+    }
+    match (args.steal, tries_once(args)) {
+        (true, _) => lock.steal().await.map(Some),
+        (_, true) => lock.try_now().await,
+        _ => lock.await.map(Some),
+    }
 }
 
 /// How long the command has to exit after the lock is lost. Half of the session grace has passed by then, and the next
@@ -113,10 +153,13 @@ async fn supervise(
             // Check for a loss first: the command must not continue without the lock.
             biased;
             loss = guard.lost() => {
-                let time = if loss == Loss::Ended { Duration::ZERO } else { exit_timeout };
+                // A TTL session is suspended only when its whole TTL has passed.
+                let is_over = loss == Loss::Ended || guard.session().ttl().is_some();
+                let time = if is_over { Duration::ZERO } else { exit_timeout };
                 return Err((loss, time.saturating_sub(last_tick.elapsed())));
             }
             ended = command.wait() => return Ok(ended),
+            time = ttl::expiring(guard.session()) => return Err((Loss::Suspended, time)),
             signal = signals.next() => command.forward(signal),
             () = tokio::time::sleep_until(last_tick.monotonic + tick) => last_tick = Tick::now(),
         }
@@ -164,6 +207,7 @@ fn not_free(args: &LockArgs) -> Failure {
 
 fn lost(loss: Loss, args: &LockArgs) -> Failure {
     let why = match loss {
+        Loss::Suspended if args.ttl.is_some() => "it could not be renewed in time",
         Loss::Suspended => "out of contact with a quorum for too long",
         Loss::Ended => "its session has ended",
     };

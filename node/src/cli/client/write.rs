@@ -1,0 +1,156 @@
+//! `put`, `set`, `swap` and `erase`.
+
+use std::fmt::Display;
+
+use paxoskv::{Bucket, Chosen, Cluster, Error, Found, Put, Value};
+
+use super::deadline::{Deadline, timed};
+use super::value::key;
+use crate::cli::args::{CallArgs, Condition, EraseArgs, LeaseArgs, PutArgs, SetArgs, SwapArgs};
+use crate::cli::failure::{Exit, Failure};
+use crate::cli::output::{self, Style};
+
+pub(super) async fn put(
+    cluster: &Cluster,
+    args: &PutArgs,
+    deadline: Deadline,
+    value: Value,
+) -> Result<(), Failure> {
+    let mut put = cluster.put(key(&args.key)?, value).bucket(&args.write.bucket);
+    if args.erasable {
+        put = put.erasable();
+    }
+    if args.mutable {
+        put = put.mutable();
+    }
+    let chosen = put_with_leases(cluster, put, &args.leases, deadline).await;
+    let chosen = chosen.map_err(|error| put_failure(error, args))?;
+    output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)))
+}
+
+pub(super) async fn set(
+    cluster: &Cluster,
+    args: &SetArgs,
+    deadline: Deadline,
+    value: Value,
+) -> Result<(), Failure> {
+    let set = cluster.set(key(&args.key)?, value).bucket(&args.write.bucket);
+    let chosen =
+        put_with_leases(cluster, set, &args.leases, deadline).await.map_err(|error| match error {
+            Error::LeaseEnded => {
+                let message = format!(
+                    "{} was erased or expired meanwhile, or the key or session that it is bound to has ended",
+                    args.key
+                );
+                Failure { message, ..error.into() }
+            }
+            error => swap_failure(error, &args.key),
+        })?;
+    output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)))
+}
+
+async fn put_with_leases(
+    cluster: &Cluster,
+    mut put: Put,
+    leases: &LeaseArgs,
+    deadline: Deadline,
+) -> Result<Chosen, Error> {
+    if let Some(until) = leases.until {
+        put = put.expires_in(until);
+    }
+    if let Some(parent) = &leases.bound_to {
+        put = put.bound_to_key_in(&leases.bound_to_bucket, key(parent)?);
+    }
+    if let Some(session) = leases.bound_to_session {
+        put = put.bound_to_peer(session);
+    }
+    if leases.ephemeral {
+        put = put.bound_to(&timed!(cluster.session(), deadline).await?);
+    }
+    timed!(put, deadline).await
+}
+
+/// Converts a put's error, naming the `--bound-to` key if that is the cause.
+fn put_failure(error: Error, args: &PutArgs) -> Failure {
+    let leases = &args.leases;
+    match (&error, &leases.bound_to) {
+        (Error::LeaseEnded, Some(parent)) if leases.bound_to_session.is_none() && !leases.ephemeral => {
+            let message = format!(
+                "{} was not put: {parent}, the --bound-to key, is vacant or its value has ended; put that key first",
+                args.key
+            );
+            Failure { message, ..error.into() }
+        }
+        _ => error.into(),
+    }
+}
+
+pub(super) async fn swap(
+    cluster: &Cluster,
+    args: &SwapArgs,
+    deadline: Deadline,
+    value: Value,
+) -> Result<(), Failure> {
+    let swap = cluster.swap(key(&args.key)?, args.if_version, value).bucket(&args.write.bucket);
+    let Some(chosen) = timed!(swap, deadline).await.map_err(|error| swap_failure(error, &args.key))? else {
+        return Err(vacant(&args.key, &args.call, "create it with `set` or `put --mutable`"));
+    };
+    let printed = output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)));
+    // A closed pipe has status 0, which must not hide a loss.
+    if chosen.won() { printed } else { Err(conflict(&args.key, chosen.found(), args.if_version)) }
+}
+
+/// Converts the error of a swap of `key`.
+pub(super) fn swap_failure(error: Error, key: &str) -> Failure {
+    let message = match error {
+        Error::WriteOnce => {
+            format!("{key} is write-once; only a key created by `set` or `put --mutable` can change")
+        }
+        Error::LeaseEnded => {
+            format!("{key} was erased or expired meanwhile; the new value may have been visible briefly")
+        }
+        _ => return error.into(),
+    };
+    Failure { message, ..error.into() }
+}
+
+/// Reports that there is no value to change. With `--json` this prints `null`, as `get` does.
+pub(super) fn vacant(key: &str, call: &CallArgs, advice: &str) -> Failure {
+    if call.json {
+        output::line("null").ok();
+    }
+    Failure::new(Exit::Absent, format!("{key} has no value; {advice}"))
+}
+
+fn conflict(key: &str, current: &Found, expected: impl Display) -> Failure {
+    Failure::new(Exit::Conflict, format!("{key} has version {}, not {expected}", current.version()))
+}
+
+pub(super) async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadline) -> Result<(), Failure> {
+    // Validate the arguments first, so that a later `InvalidArgument` means that the entry cannot be erased.
+    let key = key(&args.key)?;
+    Bucket::new(&args.bucket)?;
+    let erase = timed!(cluster.erase(key.clone()), deadline).bucket(&args.bucket);
+    let erase = match args.if_version {
+        None => erase,
+        Some(Condition::Generation(generation)) => erase.only(generation),
+        Some(Condition::Version(version)) => erase.if_version(version),
+    };
+    match erase.await {
+        Ok(true) if args.call.json => output::line(r#"{"erased":true}"#),
+        Ok(true) => Ok(()),
+        Ok(false) => {
+            if args.call.json {
+                output::line(r#"{"erased":false}"#).ok();
+            }
+            if let Some(expected) = args.if_version
+                && let Some(current) = timed!(cluster.get(key), deadline).bucket(&args.bucket).await?
+            {
+                return Err(conflict(&args.key, &current, expected));
+            }
+            Err(Failure::absent(&args.key))
+        }
+        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(error) => Err(error.into()),
+    }
+}
