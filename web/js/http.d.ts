@@ -7,12 +7,23 @@ export type Milliseconds = number;
 /** The value of a key. Values are whatever JSON carries; anything else is `{ $cbor: "…" }`, with its bytes in hexadecimal. */
 export interface Found<T = unknown> {
   value: T;
-  /** The fencing token: higher for each new value of the key. */
+  /** The fencing token: higher for each new entry of the key. A swap does not change it. */
   generation: number;
+  /** Present only for a mutable key. It increases with each swap. */
+  revision?: number;
 }
 
+/** The result of a write to a mutable key. A swap that lost has the current value and version. */
+export interface Revised<T = unknown> extends Found<T> {
+  revision: number;
+  won: boolean;
+}
+
+/** A key's version: `"G.R"`, or an object such as an earlier result. A missing `revision` counts as 0. */
+export type Version = string | { readonly generation: number; readonly revision?: number | undefined };
+
 /** A key's state: `vacant` is there, and true, where it has no value. */
-export type State<T = unknown> = { generation: number; value?: T; vacant?: true };
+export type State<T = unknown> = { generation: number; revision?: number; value?: T; vacant?: true };
 
 /** The reason of rejected promises. An aborted call is rejected with its signal's reason. */
 export class PaxosError extends Error {
@@ -22,20 +33,26 @@ export class PaxosError extends Error {
   readonly code: string;
   /** The status of HTTP; `undefined` where no node has answered. */
   readonly status: number | undefined;
+  /** Whether the write may have taken effect, or may still do so. Repeating an `update` could then apply it twice. */
+  readonly outcomeUnknown: boolean;
 }
 
 /** For all calls. */
 export interface CallOptions {
-  /** Cancels the call. A put may have happened all the same. */
+  /** Cancels the call. A write may still take effect. */
   signal?: AbortSignal | undefined;
 }
 
+/** For calls with a time limit. */
+export interface TimedOptions extends CallOptions {
+  /** The time limit, which can start again after a failover. Defaults to 10 s. */
+  timeout?: Milliseconds | undefined;
+}
+
 /** For calls about a key. */
-export interface KeyOptions extends CallOptions {
+export interface KeyOptions extends TimedOptions {
   /** The name space of the key. The one without a name unless set. */
   bucket?: string | undefined;
-  /** The time for the call. 10 s unless set. */
-  timeout?: Milliseconds | undefined;
 }
 
 /** For `put`. Without these options a value stays for ever. */
@@ -46,17 +63,38 @@ export interface PutOptions extends KeyOptions {
   erasable?: boolean | undefined;
   /** The key is vacant once this session has ended: that of a lock, for example. */
   session?: string | undefined;
+  /** Allows `swap`, `set`, `update` and `erase`. */
+  mutable?: boolean | undefined;
+}
+
+/** `PutOptions` that also accept a `Session`. */
+export type WriteOptions = Omit<PutOptions, "session"> & { session?: Session | string | undefined };
+
+/** For `erase`. */
+export interface EraseOptions extends KeyOptions {
+  /** Erases only this version. Of several such calls, only one resolves to `true`. */
+  ifVersion?: Version;
+}
+
+/** For `lock` and `campaign`. */
+export interface HoldOptions extends CallOptions {
+  /**
+   * How long the claim lasts after each renewal. Defaults to 10 s, and is clamped to between 1 s and 1 hour. Browsers
+   * run the timers of hidden pages once a minute, so those need more.
+   */
+  ttl?: Milliseconds | undefined;
+  /**
+   * Holds the claim through this session instead of a new one with `ttl`. If the call is aborted, or rejects with
+   * `outcomeUnknown`, the session may hold the claim until it is closed. Processes that share a session must not
+   * request the same claim through it.
+   */
+  session?: Session | string | undefined;
+  /** How long to wait before rejecting with `Taken`. Defaults to one hour. */
+  wait?: Milliseconds | undefined;
 }
 
 /** For `lock`. */
-export interface LockOptions extends CallOptions {
-  /**
-   * The lock is lost when the node has heard nothing of this page for so long. 10 s unless set, 1 s to 1 hour. Browsers let hidden
-   * pages run once a minute only, so those need more.
-   */
-  ttl?: Milliseconds | undefined;
-  /** How long to wait for the lock. One hour unless set. */
-  wait?: Milliseconds | undefined;
+export interface LockOptions extends HoldOptions {
   /** A name, for people who look who holds the lock. */
   by?: string | undefined;
 }
@@ -71,14 +109,68 @@ export interface Held {
   readonly session: string;
 }
 
-/** A cluster, by way of one of its nodes. */
+/** A lock or a leadership, with the means to end it. */
+export interface Holding extends Held {
+  /** Releases it. A session that was opened for it ends too. */
+  release(): Promise<void>;
+  /** Leaves it held, and returns the ID of its session, which the caller must then renew. Do not use `signal` again. */
+  detach(): string;
+}
+
+/** A session with a TTL, which this client renews until it is closed, detached or lost. */
+export interface Session {
+  readonly id: string;
+  /** How long the session lasts after each renewal. */
+  readonly ttl: Milliseconds;
+  /**
+   * Aborted when the session is closed, detached or found to have ended, and at the latest a TTL after the last
+   * successful renewal was sent. Renewals then stop, but `resumeSession` works until the cluster has ended it.
+   */
+  readonly signal: AbortSignal;
+  /** `ended` once `signal` is aborted. */
+  readonly state: "active" | "ended";
+  /** Resolves when `signal` is aborted. */
+  readonly ended: Promise<void>;
+  /** Ends the session, which releases its keys, locks and leaderships. */
+  close(): Promise<void>;
+  /** Stops renewing the session without ending it, and returns its `id`. */
+  detach(): string;
+  /** Its `id`. */
+  toString(): string;
+  /** Its `id`. */
+  toJSON(): string;
+}
+
+/** A named election. */
+export interface Election<T = unknown> {
+  /** Waits until elected. `signal` cancels the wait, not the leadership. */
+  campaign(value: T, options?: HoldOptions): Promise<Holding>;
+  /** The leader's value, with its fencing token as the generation. */
+  leader(options?: CallOptions): Promise<Found<T> | undefined>;
+  /** Releases the leadership that this object has won, if any. */
+  resign(): Promise<void>;
+}
+
+/** A client of a cluster. */
 export interface Client {
   /** Associates a key with a value, once: a later put gets the value that was chosen. `won`: whether that is this one. */
-  put<T>(key: Key, value: T, options?: PutOptions): Promise<Found<T> & { won: boolean }>;
+  put<T>(key: Key, value: T, options?: WriteOptions): Promise<Found<T> & { won: boolean }>;
+  /** Creates a mutable key or overwrites its value. It cannot change the `session` or `until` of an existing key. */
+  set<T>(key: Key, value: T, options?: WriteOptions): Promise<Revised<T>>;
+  /**
+   * Replaces a mutable key's value if it still has `version`. Resolves to `undefined` if the key is vacant, and rejects
+   * with `WriteOnce` if it is not mutable. If the response is lost, it rejects with `outcomeUnknown`.
+   */
+  swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
+  /**
+   * Reads the key, calls `change` and swaps the result in, until a swap wins or a given `timeout` has passed. A vacant
+   * key is created. `change` may run several times, but at most one result takes effect.
+   */
+  update<T>(key: Key, change: (old: T | undefined) => T | PromiseLike<T>, options?: KeyOptions): Promise<Revised<T>>;
   /** The value of a key, if it has one. With `wait`, waits for it for so long. */
   get<T = unknown>(key: Key, options?: KeyOptions & { wait?: Milliseconds }): Promise<Found<T> | undefined>;
-  /** Makes a key vacant that was put as `erasable`; false where it has no value. */
-  erase(key: Key, options?: KeyOptions): Promise<boolean>;
+  /** Erases an erasable or mutable key. Resolves to `false` if it is vacant or does not have `ifVersion`. */
+  erase(key: Key, options?: EraseOptions): Promise<boolean>;
   /** The text keys that begin with `prefix`, or all keys. */
   keys<T = unknown>(
     prefix?: string,
@@ -92,8 +184,18 @@ export interface Client {
     options?: CallOptions & { bucket?: string },
   ): AsyncGenerator<State<T> & { key: Key }, never>;
   /** Calls `task` while this page holds the lock of that name. Rejected with `LeaseEnded` where the lock was lost before it was done. */
-  lock<R>(name: string, task: (held: Held) => R | PromiseLike<R>): Promise<R>;
-  lock<R>(name: string, options: LockOptions, task: (held: Held) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, task: (held: Holding) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, options: LockOptions, task: (held: Holding) => R | PromiseLike<R>): Promise<R>;
+  /** The election of that name. */
+  election<T = unknown>(name: string): Election<T>;
+  /** Opens a session for keys, locks and leaderships. */
+  openSession(options?: TimedOptions & Pick<HoldOptions, "ttl">): Promise<Session>;
+  /** Renews a session now and in the background. Rejects with `LeaseEnded` if it has ended. */
+  resumeSession(session: Session | string, options?: TimedOptions): Promise<Session>;
+  /** Renews a session once and resolves to its TTL, which counts from this call's start. Rejects like `resumeSession`. */
+  renewSession(session: Session | string, options?: TimedOptions): Promise<Milliseconds>;
+  /** Ends a session, unless it has already ended. */
+  endSession(session: Session | string, options?: TimedOptions): Promise<void>;
   /** The state of the cluster, as the node sees it. */
   status(options?: CallOptions): Promise<{
     cluster: string;
@@ -106,7 +208,8 @@ export interface Client {
 }
 
 /**
- * A client of the node at that address, like `http://127.0.0.1:7401`. The node must have been started with `--allow-origin` and the
- * page's origin. A cluster with a secret wants a pass: `paxoskv ticket --read-only --prefix config/ --for 30d` prints one.
+ * Creates a client for a node's address, such as `http://127.0.0.1:7401`, or for several nodes of one cluster, between
+ * which it fails over. A page's origin must be in the nodes' `--allow-origin`. A cluster with a secret requires a pass
+ * (access token), which `paxoskv ticket --for 30d` prints.
  */
-export function connect(address: string, options?: { pass?: string | undefined }): Client;
+export function connect(address: string | readonly string[], options?: { pass?: string | undefined }): Client;

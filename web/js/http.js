@@ -1,97 +1,55 @@
-// The module "paxoskv/http": the cluster by way of one node's HTTP, for pages and scripts that are no members of it. It is small,
-// and has no WebAssembly.
+// The module "paxoskv/http": a client for the nodes' HTTP API. It does not join the cluster and needs no WebAssembly.
 
-import { isAlteredByJson, warnIfAmbiguous } from "./lib/ambiguous_keys.js";
-import { Expiry, now } from "./lib/expiry.js";
+import { erase, get, put, swap, update } from "./lib/http_keys.js";
+import { election, lock } from "./lib/http_locks.js";
+import { Nodes } from "./lib/http_nodes.js";
+import { PaxosError, invalid, query, written } from "./lib/http_request.js";
+import { end, open, renew, resume } from "./lib/http_session.js";
 
-export class PaxosError extends Error {
-  name = "PaxosError";
-
-  constructor({ code = "Refused", detail }, status) {
-    super(detail);
-    Object.assign(this, { code, status });
-  }
-}
+export { PaxosError };
 
 export function connect(address, options) {
-  if (typeof address === "string") return new Client(address, options);
-  throw new PaxosError({ code: "InvalidArgument", detail: "expected a node's address, like http://127.0.0.1:7401" });
+  const addresses = [address].flat();
+  if (addresses.length > 0 && addresses.every((one) => typeof one === "string")) return new Client(addresses, options);
+  throw invalid("expected a node's address, like http://127.0.0.1:7401, or a list of addresses");
 }
-
-// Keys are JSON where they are JSON, else text.
-function written(key) {
-  warnIfAmbiguous(key, isAlteredByJson);
-  if (typeof key !== "string" || key === "") return encodeURIComponent(JSON.stringify(key));
-  try {
-    JSON.parse(key);
-    return encodeURIComponent(JSON.stringify(key));
-  } catch {
-    return encodeURIComponent(key);
-  }
-}
-
-function query(options) {
-  const given = Object.entries(options).filter(([, value]) => value !== undefined && value !== false);
-  return given.length === 0 ? "" : `?${new URLSearchParams(given)}`;
-}
-
-const time = (milliseconds) => (milliseconds === undefined ? undefined : `${Math.ceil(milliseconds)}ms`);
 
 class Client {
-  #address;
-  #headers;
+  #nodes;
 
-  constructor(address, { pass } = {}) {
-    this.#address = address.replace(/\/$/, "");
-    this.#headers = pass ? { authorization: `Bearer ${pass}` } : {};
+  constructor(addresses, { pass } = {}) {
+    this.#nodes = new Nodes(addresses, pass);
   }
 
-  async #ask(method, path, { body, signal, headers } = {}) {
-    const init = { method, body, signal, headers: { ...this.#headers, ...headers } };
-    let response;
-    try {
-      response = await fetch(this.#address + path, init);
-    } catch (error) {
-      if (signal?.aborted) throw error;
-      throw new PaxosError({ code: "Closed", detail: `${this.#address} is unreachable or blocks this origin` });
-    }
-    if (response.ok) return response;
-    const problem = await response.json().catch(() => ({ detail: response.statusText }));
-    throw new PaxosError(problem, response.status);
+  put(key, value, options = {}) {
+    return put(this.#nodes, key, value, options);
   }
 
-  async put(key, value, { bucket, until, erasable, session, timeout, signal } = {}) {
-    const body = JSON.stringify(value);
-    const options = { bucket, until: time(until), erasable, session, timeout: time(timeout) };
-    const headers = { "content-type": "application/json" };
-    const path = `/v1/kv/${written(key)}${query(options)}`;
-    return (await this.#ask("PUT", path, { body, signal, headers })).json();
+  set(key, value, options = {}) {
+    return put(this.#nodes, key, value, options, { set: true });
   }
 
-  async get(key, { bucket, wait, timeout, signal } = {}) {
-    const path = `/v1/kv/${written(key)}${query({ bucket, wait: time(wait), timeout: time(timeout) })}`;
-    return this.#unlessAbsent("GET", path, signal);
+  swap(key, version, value, options = {}) {
+    return swap(this.#nodes, key, version, value, options);
   }
 
-  async erase(key, { bucket, timeout, signal } = {}) {
-    const path = `/v1/kv/${written(key)}${query({ bucket, timeout: time(timeout) })}`;
-    return (await this.#unlessAbsent("DELETE", path, signal)) !== undefined;
+  update(key, change, options = {}) {
+    return update(this.#nodes, key, change, options);
   }
 
-  async #unlessAbsent(method, path, signal) {
-    try {
-      return await (await this.#ask(method, path, { signal })).json();
-    } catch (error) {
-      if (error.code === "Absent") return undefined;
-      throw error;
-    }
+  get(key, options = {}) {
+    return get(this.#nodes, key, options);
+  }
+
+  erase(key, options = {}) {
+    return erase(this.#nodes, key, options);
   }
 
   async *keys(prefix = "", { bucket, signal } = {}) {
     let after;
     do {
       const path = `/v1/keys${query({ prefix, bucket, after })}`;
-      const page = await (await this.#ask("GET", path, { signal })).json();
+      const page = await this.#nodes.send({ method: "GET", path, signal });
       yield* page.keys;
       after = page.next ?? undefined;
     } while (after !== undefined);
@@ -110,11 +68,10 @@ class Client {
     let last;
     for (;;) {
       const ended = new AbortController();
-      const both = signal ? AbortSignal.any([signal, ended.signal]) : ended.signal;
       try {
         const headers = last === undefined ? {} : { "last-event-id": last };
-        const response = await this.#ask("GET", path, { signal: both, headers });
-        for await (const [id, data] of events(response.body)) {
+        const body = await this.#nodes.open({ method: "GET", path, signal, headers }, ended.signal, ({ body }) => body);
+        for await (const [id, data] of events(body)) {
           last = id;
           yield JSON.parse(data);
         }
@@ -129,33 +86,31 @@ class Client {
 
   async lock(name, options, task) {
     if (typeof options === "function") [options, task] = [{}, options];
-    const { by, ttl = 10_000, wait = 3_600_000, signal } = options;
-    const path = `/v1/locks/${encodeURIComponent(name)}`;
-    const taken = await this.#ask("POST", path + query({ ttl: time(ttl), wait: time(wait), by }), { signal });
-    const { token, session } = await taken.json();
-    const expiry = new Expiry(ttl, new PaxosError({ code: "LeaseEnded", detail: `lock ${name} was lost` }));
-    const renew = async () => {
-      const sent = now();
-      await this.#ask("PUT", `/v1/sessions/${session}`);
-      expiry.renewed(sent);
-    };
-    let renewing;
-    try {
-      await renew();
-      expiry.signal.throwIfAborted();
-      renewing = setInterval(() => renew().catch((error) => error.status === 404 && expiry.expire()), ttl / 4);
-      const done = await task({ fencingToken: token, session, signal: expiry.signal });
-      expiry.signal.throwIfAborted();
-      return done;
-    } finally {
-      clearInterval(renewing);
-      expiry.stop();
-      await this.#ask("DELETE", `${path}?session=${session}`).catch(() => {});
-    }
+    return lock(this.#nodes, name, options, task);
+  }
+
+  election(name) {
+    return election(this.#nodes, name);
+  }
+
+  openSession(options = {}) {
+    return open(this.#nodes, options);
+  }
+
+  async resumeSession(session, { timeout, signal } = {}) {
+    return resume(this.#nodes, String(session), { timeout, signal });
+  }
+
+  async renewSession(session, { timeout, signal } = {}) {
+    return (await renew(this.#nodes, String(session), { timeout, signal })).ttl;
+  }
+
+  async endSession(session, { timeout, signal } = {}) {
+    return end(this.#nodes, String(session), { timeout, signal });
   }
 
   async status({ signal } = {}) {
-    return (await this.#ask("GET", "/v1/status", { signal })).json();
+    return this.#nodes.send({ method: "GET", path: "/v1/status", signal });
   }
 }
 
