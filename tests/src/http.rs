@@ -85,3 +85,21 @@ pub fn ask(address: &str, request: &str, headers: &[(&str, &str)], body: &[u8]) 
     reader.read_to_end(&mut body).unwrap_or_else(|e| panic!("{request}: {e}"));
     Answer { status: status.unwrap_or_else(|| panic!("{request}: no status")), headers, body }
 }
+
+/// Reads the next server-sent event, and returns its ID and its JSON data.
+///
+/// # Panics
+///
+/// If the stream ends first, or the data is not JSON.
+pub fn next_event(events: &mut impl BufRead) -> (String, Json) {
+    let mut id = String::new();
+    for line in events.lines() {
+        let line = line.unwrap_or_else(|e| panic!("no event: {e}"));
+        if let Some(of) = line.strip_prefix("id: ") {
+            id = of.to_owned();
+        } else if let Some(data) = line.strip_prefix("data: ") {
+            return (id, serde_json::from_str(data).unwrap_or_else(|e| panic!("{e}: {data}")));
+        }
+    }
+    panic!("the stream has ended");
+}

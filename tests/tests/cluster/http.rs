@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
-use paxoskv_tests::http::{Answer, ask, send};
+use paxoskv_tests::http::{Answer, ask, next_event, send};
 use paxoskv_tests::processes::{Cluster, Signal, run, until, write_secret};
 use serde_json::{Value as Json, json};
 
@@ -11,20 +11,6 @@ const NONE: &[(&str, &str)] = &[];
 
 fn kind(kind: &str) -> [(&str, &str); 1] {
     [("content-type", kind)]
-}
-
-/// The next state that a stream of events tells of, with its id.
-fn next(events: &mut impl BufRead) -> (String, Json) {
-    let mut id = String::new();
-    for line in events.lines() {
-        let line = line.unwrap();
-        if let Some(of) = line.strip_prefix("id: ") {
-            id = of.to_owned();
-        } else if let Some(data) = line.strip_prefix("data: ") {
-            return (id, serde_json::from_str(data).unwrap());
-        }
-    }
-    panic!("the stream has ended");
 }
 
 #[test]
@@ -184,22 +170,23 @@ fn keys_that_are_bound_to_a_client_s_session_are_vacant_once_it_is_silent() {
     let session = at("POST /v1/sessions?ttl=1s", b"").is(201).json()["session"].as_str().unwrap().to_owned();
     at(&format!("PUT /v1/kv/here?session={session}"), b"1").is(200).json();
     let mut events = send(&cluster.address(2), "GET /v1/watch/here", NONE, b"");
-    assert_eq!(next(&mut events), ("0".into(), json!({ "generation": 0, "value": 1 })));
-    assert_eq!(next(&mut events), ("1-".into(), json!({ "generation": 1, "vacant": true })));
+    assert_eq!(next_event(&mut events), ("0".into(), json!({ "generation": 0, "value": 1 })));
+    assert_eq!(next_event(&mut events), ("1-".into(), json!({ "generation": 1, "vacant": true })));
     at(&format!("PUT /v1/kv/here?session={session}"), b"2").is(409).json();
 
     at("PUT /v1/kv/here", b"3").is(200).json();
     // Who comes back is told of what is new alone.
     let mut events = send(&cluster.address(3), "GET /v1/watch/here", &[("last-event-id", "1-")], b"");
-    assert_eq!(next(&mut events), ("1".into(), json!({ "generation": 1, "value": 3 })));
+    assert_eq!(next_event(&mut events), ("1".into(), json!({ "generation": 1, "value": 3 })));
     let mut events = send(&cluster.address(3), "GET /v1/watch?prefix=he", NONE, b"");
-    let (seen, state) = next(&mut events);
+    let (seen, state) = next_event(&mut events);
     assert_eq!(state, json!({ "key": "here", "generation": 1, "value": 3 }));
     at("PUT /v1/kv/help", b"4").is(200).json();
     let mut events =
         send(&cluster.address(3), "GET /v1/watch?prefix=he", &[("last-event-id", seen.as_str())], b"");
     // It is told of all keys again, in whatever order.
-    let mut keys = [next(&mut events).1, next(&mut events).1].map(|state| state["key"].to_string());
+    let mut keys =
+        [next_event(&mut events).1, next_event(&mut events).1].map(|state| state["key"].to_string());
     keys.sort_unstable();
     assert_eq!(keys, [r#""help""#, r#""here""#]);
     // A client can end its session itself.

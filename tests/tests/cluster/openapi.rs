@@ -3,17 +3,34 @@
 use std::path::Path;
 use std::process::Command;
 
+use paxoskv_tests::http::ask;
 use paxoskv_tests::processes::Cluster;
 
 #[test]
 fn a_node_answers_whatever_its_description_permits_as_it_says() {
     let cluster = Cluster::up(&[]);
+    let url = format!("http://{}", cluster.address(1));
+    check(&cluster, &[&format!("{url}/openapi.json")]);
+
+    // Most generated writes have every optional header, so unconditional ones need a run without `If-Match`.
+    let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
+    for method in ["put", "delete"] {
+        let parameters = description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();
+        parameters.retain(|parameter| parameter["name"] != "If-Match");
+    }
+    std::fs::write(cluster.folder().join("unconditional.json"), description.to_string()).unwrap();
+    check(&cluster, &["unconditional.json", "--url", &url, "--include-path-regex", "^/v1/kv"]);
+}
+
+fn check(cluster: &Cluster, arguments: &[&str]) {
     let settings = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemathesis.toml");
-    let description = format!("http://{}/openapi.json", cluster.address(1));
     let output = Command::new("schemathesis")
+        .env("SCHEMATHESIS_HOOKS", settings.with_file_name("schemathesis_hooks.py"))
+        .env("PYTHONDONTWRITEBYTECODE", "1")
         .arg("--config-file")
         .arg(settings)
-        .args(["run", &description, "--max-examples", "10"])
+        .args(["run", "--max-examples", "10"])
+        .args(arguments)
         .current_dir(cluster.folder())
         .output()
         .unwrap_or_else(|e| panic!("schemathesis does not start: {e}; `cargo xtask setup` installs it"));
