@@ -4,6 +4,8 @@
 
 #![allow(clippy::unwrap_used)] // what is written here is known to be sound
 
+use std::time::Duration;
+
 use futures::executor::block_on;
 use paxoskv_core::codec::Hex;
 use paxoskv_core::memory::MemoryStorage;
@@ -16,8 +18,8 @@ use paxoskv_core::wire::{
 };
 use paxoskv_core::{
     Ballot, Bucket, CallId, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId,
-    Lease, Moment, NodeId, Opening, Register, RequestId, Round, SavedKey, Seat, SeatState, SeatStatus,
-    SessionId, Settings, Status, Storage, StoreId, Value,
+    KeyVersion, Lease, Moment, NodeId, Opening, Register, RequestId, Round, SavedKey, Seat, SeatState,
+    SeatStatus, SessionId, Settings, Status, Storage, StoreId, Value,
 };
 
 fn hex(bytes: &[u8]) -> String {
@@ -198,11 +200,61 @@ fn messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn mutable_entry() -> Entry {
+    Entry { leases: vec![Lease::own_latch(entry().request)], ..entry() }.into_mutable()
+}
+
+fn swap(revision: u64, value: Option<Value>, request: u8) -> Op {
+    let expected = KeyVersion { generation: Generation(0), revision };
+    Op::Swap { id: register().id, expected, value, request: RequestId([request; 16]), is_retry: false }
+}
+
+fn open_ttl_session() -> Op {
+    let session =
+        SessionId { incarnation: Incarnation { node: NodeId([6; 16]), boot: SessionId::TTL_BOOT }, n: 3 };
+    let entry = session.state_entry(Duration::from_secs(30), Value::new("label").ok(), RequestId([7; 16]));
+    Op::Put { id: session.state_key(), entry, within: None, turn: None }
+}
+
+fn swap_messages() -> Vec<(&'static str, Message)> {
+    let (query, ballot, base) = (QueryId { opening: Opening(4), number: 5 }, ballot(), mutable_entry());
+    let next = base.successor(RequestId([10; 16]), Value::new("new").ok());
+    let tombstone = next.successor(RequestId([11; 16]), None);
+    let state = AcceptorState::Revising { entry: base.clone(), ballot, next: Box::new(next.clone()) };
+    let (items, revisions) = (vec![Decision { register: register(), bytes: 5 }], vec![2]);
+    let after = KeyVersion { generation: Generation(3), revision: 1 };
+    let request = |op| Message::Request { number: 8, op, patience: Some(9_800) };
+    let fail = |error| Message::Response { number: 8, outcome: Outcome::Failed { error } };
+    vec![
+        ("swaps enabled", Message::SwapsEnabled {}),
+        ("prepare revision", Message::PrepareRevision { query, register: register(), ballot, base }),
+        ("accept revision", Message::Accept { query, register: register(), ballot, entry: next }),
+        (
+            "decided revision",
+            Message::DecidedRevision { register: register(), revision: 1, ballot, in_force: true },
+        ),
+        ("chosen tombstone", Message::Chosen { register: register(), entry: tombstone }),
+        ("read reply revising", Message::ReadReply { query, state, ended: vec![] }),
+        (
+            "revised",
+            Message::RevisedPage { after: 17, upto: 18, more: false, items, ended: vec![], revisions },
+        ),
+        ("request swap", request(swap(1, Value::new("new").ok(), 10))),
+        ("request conditional erase", request(swap(2, None, 11))),
+        ("request watch revision", request(Op::WatchRevision { id: register().id, after })),
+        ("request open ttl session", request(open_ttl_session())),
+        ("response write once", fail(Error::WriteOnce)),
+        ("response unsupported", fail(Error::Unsupported { why: "no".into() })),
+        ("contended", Message::Contended { id: register().id, revision: 9 }),
+    ]
+}
+
 #[test]
 fn each_message_has_its_bytes() {
     let golden = include_str!("golden-messages.txt");
     let written: String = messages()
         .iter()
+        .chain(&swap_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))
         .collect();
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN") {
@@ -213,13 +265,13 @@ fn each_message_has_its_bytes() {
 
 #[test]
 fn each_message_is_read_again() {
-    let all: Vec<Message> = messages().into_iter().map(|(_, message)| message).collect();
+    let all: Vec<Message> =
+        messages().into_iter().chain(swap_messages()).map(|(_, message)| message).collect();
     assert_eq!(read_frame(&write_frame(&all)).unwrap(), all);
 }
 
-/// A cluster of one puts one erasable key; what is then in its store, in the order of keys.
-#[test]
-fn a_store_has_its_bytes() {
+/// Runs operations in a new cluster of one. Returns its store, and every record that it wrote after the bootstrap.
+fn run(ops: Vec<Op>) -> (Loaded, Vec<Record>) {
     let mut storage = MemoryStorage::new();
     let setup = Setup {
         cluster: Some("demo".into()),
@@ -229,29 +281,46 @@ fn a_store_has_its_bytes() {
         entropy: [7; 32],
     };
     let mut node = Replica::new(setup, block_on(storage.open()).unwrap()).unwrap();
-    let id = register().id;
-    let put = Input::Call {
-        call: CallId(1),
-        op: Op::Put { id, entry: entry(), within: None, turn: None },
-        timeout: None,
-    };
-    for input in [Input::Tick, put, Input::Leave] {
+    let calls = (1..).zip(ops).map(|(call, op)| Input::Call { call: CallId(call), op, timeout: None });
+    let mut written = Vec::new();
+    for input in [Input::Tick].into_iter().chain(calls).chain([Input::Leave]) {
+        let is_bootstrapped = node.votes();
         node.handle(Moment::default(), input);
         node.end_turn();
         while let Some(output) = node.next_output() {
             if let Output::Persist(batch) = output {
+                written.extend(batch.puts.iter().filter(|_| is_bootstrapped).cloned());
                 block_on(storage.apply(batch)).unwrap();
                 node.handle(Moment::default(), Input::Persisted);
                 node.end_turn();
             }
         }
     }
-    let loaded = block_on(storage.open()).unwrap();
-    let written: String = loaded
-        .records
-        .iter()
-        .map(|record| format!("{}: {}\n", hex(&record.key), hex(&record.value)))
-        .collect();
+    (block_on(storage.open()).unwrap(), written)
+}
+
+fn lines(records: &[Record]) -> String {
+    records.iter().map(|record| format!("{}: {}\n", hex(&record.key), hex(&record.value))).collect()
+}
+
+/// All writes are compared, because votes for revisions and tombstones do not stay in the store.
+#[test]
+fn swaps_write_their_bytes() {
+    let put = Op::Put { id: register().id, entry: mutable_entry(), within: None, turn: None };
+    let (_, records) =
+        run(vec![put, swap(0, Value::new("new").ok(), 10), open_ttl_session(), swap(1, None, 11)]);
+    let written = lines(&records);
+    if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN_SWAPS") {
+        std::fs::write(path, &written).unwrap();
+    }
+    assert_eq!(written, include_str!("golden-store-swaps.txt"), "the records of swaps have changed");
+}
+
+/// A cluster of one puts one erasable key; what is then in its store, in the order of keys.
+#[test]
+fn a_store_has_its_bytes() {
+    let (loaded, _) = run(vec![Op::Put { id: register().id, entry: entry(), within: None, turn: None }]);
+    let written = lines(&loaded.records);
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN_STORE") {
         std::fs::write(path, &written).unwrap();
     }

@@ -1,5 +1,9 @@
 //! Any message that a node can say, for property tests of the codec and for hostile frames.
+//!
+//! Large and much-used strategies are boxed, or unoptimised builds would overflow the stack.
 #![allow(clippy::unwrap_used)]
+
+mod swaps;
 
 use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::wire::{
@@ -19,7 +23,7 @@ use proptest::{prop_compose, prop_oneof};
 
 /// Any message.
 pub fn message() -> impl Strategy<Value = Message> {
-    prop_oneof![links(), votes(), incarnations(), requests()]
+    prop_oneof![links(), votes().boxed(), swaps::messages(), incarnations(), requests().boxed()]
 }
 
 /// A frame's messages.
@@ -200,6 +204,7 @@ fn op() -> impl Strategy<Value = Op> {
             after
         }),
         Just(Op::Status {}),
+        swaps::op(),
         Just(Op::Clock {}),
         (incarnation(), incarnation(), number(), value(), any::<[bool; 2]>()).prop_map(
             |(to, from, n, value, [asks, relay])| {
@@ -217,6 +222,7 @@ fn op() -> impl Strategy<Value = Op> {
             after
         }),
     ]
+    .boxed()
 }
 
 fn outcome() -> impl Strategy<Value = Outcome> {
@@ -249,6 +255,7 @@ fn outcome() -> impl Strategy<Value = Outcome> {
         generation().prop_map(|generation| Outcome::Moved { generation }),
         error().prop_map(|error| Outcome::Failed { error }),
     ]
+    .boxed()
 }
 
 fn error() -> impl Strategy<Value = Error> {
@@ -263,6 +270,8 @@ fn error() -> impl Strategy<Value = Error> {
         Just(Error::LeaseEnded),
         (text(), number(), number()).prop_map(|(what, size, limit)| Error::TooLarge { what, size, limit }),
         Just(Error::Closed),
+        Just(Error::WriteOnce),
+        text().prop_map(|why| Error::Unsupported { why }),
         text().prop_map(|why| Error::Storage { why }),
         text().prop_map(|why| Error::Refused { why }),
         text().prop_map(|why| Error::InvalidArgument { why }),
@@ -275,6 +284,7 @@ fn held() -> impl Strategy<Value = AcceptorState> {
         Just(AcceptorState::Empty {}),
         (ballot(), entry()).prop_map(|(ballot, entry)| AcceptorState::Accepted { ballot, entry }),
         entry().prop_map(|entry| AcceptorState::Learned { entry }),
+        swaps::revising(),
     ]
 }
 
@@ -293,10 +303,11 @@ fn leases() -> impl Strategy<Value = Vec<Lease>> {
 /// Any size of number is encoded in its own way.
 fn number() -> impl Strategy<Value = u64> {
     prop_oneof![0..30_u64, any::<u8>().prop_map(u64::from), any::<u32>().prop_map(u64::from), any::<u64>()]
+        .boxed()
 }
 
 fn text() -> impl Strategy<Value = String> {
-    prop_oneof![any::<String>(), "[a-z0-9.:$/-]{0,40}".prop_map(String::from)]
+    prop_oneof![any::<String>(), "[a-z0-9.:$/-]{0,40}".prop_map(String::from)].boxed()
 }
 
 /// Few are the same, so that some are.
@@ -326,6 +337,7 @@ fn key() -> impl Strategy<Value = Key> {
         proptest::collection::btree_map(text(), option::of(any::<bool>()), 0..4)
             .prop_map(|key| Key::new(&key).unwrap()),
     ]
+    .boxed()
 }
 
 fn value() -> impl Strategy<Value = Value> {
@@ -334,6 +346,7 @@ fn value() -> impl Strategy<Value = Value> {
         vec(number(), 0..100).prop_map(|value| Value::new(&value).unwrap()),
         any::<f32>().prop_map(|value| Value::new(&value).unwrap()),
     ]
+    .boxed()
 }
 
 prop_compose! {
@@ -355,8 +368,8 @@ prop_compose! {
 }
 
 prop_compose! {
-    fn ended()(register in register(), entry in entry()) -> EndedLeases {
-        EndedLeases { page: register.id, places: entry.value }
+    fn ended()(register in register(), places in value()) -> EndedLeases {
+        EndedLeases { page: register.id, places }
     }
 }
 
@@ -378,10 +391,10 @@ prop_compose! {
     }
 }
 
-prop_compose! {
-    fn entry()(value in value(), leases in leases(), request in id()) -> Entry {
-        Entry { value, leases, request: RequestId(request) }
-    }
+fn entry() -> impl Strategy<Value = Entry> {
+    (value(), leases(), id().prop_map(RequestId), swaps::stamp())
+        .prop_map(|(value, leases, request, stamp)| Entry { value, leases, request }.with_stamp(stamp))
+        .boxed()
 }
 
 prop_compose! {

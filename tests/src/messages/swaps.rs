@@ -1,0 +1,61 @@
+//! The messages, operations and states that only swaps use.
+
+use paxoskv_core::paxos::AcceptorState;
+use paxoskv_core::wire::{Message, Op};
+use paxoskv_core::{KeyVersion, RequestId, Stamp};
+use proptest::arbitrary::any;
+use proptest::collection::vec;
+use proptest::strategy::{Just, Strategy};
+use proptest::{option, prop_oneof};
+
+use super::{ballot, decision, ended, entry, generation, id, key_id, number, query, register, value};
+
+pub(super) fn messages() -> impl Strategy<Value = Message> {
+    let lists = (vec(decision(), 0..4), vec(ended(), 0..4), vec(number(), 0..4));
+    prop_oneof![
+        Just(Message::SwapsEnabled {}),
+        (key_id(), number()).prop_map(|(id, revision)| Message::Contended { id, revision }),
+        (query(), register(), ballot(), entry()).prop_map(|(query, register, ballot, base)| {
+            Message::PrepareRevision { query, register, ballot, base }
+        }),
+        (register(), number(), ballot(), any::<bool>()).prop_map(|(register, revision, ballot, in_force)| {
+            Message::DecidedRevision { register, revision, ballot, in_force }
+        }),
+        (number(), number(), any::<bool>(), lists).prop_map(
+            |(after, upto, more, (items, ended, revisions))| Message::RevisedPage {
+                after,
+                upto,
+                more,
+                items,
+                ended,
+                revisions
+            }
+        ),
+    ]
+    .boxed()
+}
+
+pub(super) fn op() -> impl Strategy<Value = Op> {
+    prop_oneof![
+        (key_id(), version(), option::of(value()), id().prop_map(RequestId), any::<bool>()).prop_map(
+            |(id, expected, value, request, is_retry)| Op::Swap { id, expected, value, request, is_retry }
+        ),
+        (key_id(), version()).prop_map(|(id, after)| Op::WatchRevision { id, after }),
+    ]
+}
+
+pub(super) fn revising() -> impl Strategy<Value = AcceptorState> {
+    (entry(), ballot(), entry())
+        .prop_map(|(entry, ballot, next)| AcceptorState::Revising { entry, ballot, next: Box::new(next) })
+        .boxed()
+}
+
+pub(super) fn stamp() -> impl Strategy<Value = Option<Stamp>> {
+    let fields = (number(), id().prop_map(RequestId), any::<bool>());
+    option::of(fields.prop_map(|(revision, writer, is_tombstone)| Stamp { revision, writer, is_tombstone }))
+        .boxed()
+}
+
+fn version() -> impl Strategy<Value = KeyVersion> {
+    (generation(), number()).prop_map(|(generation, revision)| KeyVersion { generation, revision })
+}
