@@ -3,33 +3,50 @@
 //! A byte decides one thing, and when there are no more, all decisions are 0: so the fuzzer can change one decision
 //! without changing what those after it mean.
 
+/// The first byte of inputs that include swaps. All others decode without them, so saved regressions keep their meaning.
+const WITH_SWAPS: &[u8] = b"S";
+
 /// Bytes that are read from the start.
 #[derive(Clone, Copy, Debug)]
-pub struct Bytes<'a>(&'a [u8]);
+pub struct Bytes<'a> {
+    rest: &'a [u8],
+    has_swaps: bool,
+}
 
 impl<'a> Bytes<'a> {
     /// From the start of these.
     #[must_use]
     pub fn new(bytes: &'a [u8]) -> Self {
-        Self(bytes)
+        Self { rest: bytes, has_swaps: false }
+    }
+
+    /// Like [`new`](Self::new), for targets whose first byte can turn swaps on.
+    #[must_use]
+    pub fn with_mode(bytes: &'a [u8]) -> Self {
+        bytes.strip_prefix(WITH_SWAPS).map_or(Self::new(bytes), |rest| Self { rest, has_swaps: true })
+    }
+
+    /// Whether the next item is about swaps: usually, if they are on. Otherwise no byte is consumed.
+    pub fn picks_swaps(&mut self) -> bool {
+        self.has_swaps && self.below(4) < 3
     }
 
     /// Whether there are any left.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.rest.is_empty()
     }
 
     /// All that are left.
     #[must_use]
     pub fn rest(&mut self) -> &'a [u8] {
-        std::mem::take(&mut self.0)
+        std::mem::take(&mut self.rest)
     }
 
     /// The next byte.
     pub fn byte(&mut self) -> u8 {
-        let Some((first, rest)) = self.0.split_first() else { return 0 };
-        self.0 = rest;
+        let Some((first, rest)) = self.rest.split_first() else { return 0 };
+        self.rest = rest;
         *first
     }
 
@@ -50,15 +67,17 @@ impl<'a> Bytes<'a> {
 
     /// A string that begins with its length.
     pub fn string(&mut self) -> &'a [u8] {
-        let len = usize::from(self.byte()).min(self.0.len());
-        let (string, rest) = self.0.split_at(len);
-        self.0 = rest;
+        let len = usize::from(self.byte()).min(self.rest.len());
+        let (string, rest) = self.rest.split_at(len);
+        self.rest = rest;
         string
     }
 
     /// Any number: small ones, the largest, and those beside powers of two are likely.
     pub fn number(&mut self) -> u64 {
         match self.byte() {
+            // A swap gets nowhere unless both its generation and its revision match.
+            n @ 0..=179 if self.has_swaps => [0, 0, 0, 1, 1, 2][usize::from(n % 6)],
             n @ 0..=199 => n.into(),
             200..=219 => u64::MAX - u64::from(self.byte()),
             220..=239 => (1 << (self.byte() % 64)) - 1,

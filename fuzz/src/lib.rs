@@ -23,4 +23,5 @@ pub mod node;
 pub mod peers;
 pub mod records;
 pub mod rules;
+mod swaps;
 pub mod wire;

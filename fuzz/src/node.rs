@@ -318,7 +318,7 @@ impl Node {
                 let op = self.calls.remove(&call);
                 assert!(self.answered.insert(call), "a call is answered twice: {call:?}");
                 let id = match op {
-                    Some(Op::Put { id, .. } | Op::Get { id } | Op::Peek { id }) => id,
+                    Some(Op::Put { id, .. } | Op::Swap { id, .. } | Op::Get { id } | Op::Peek { id }) => id,
                     _ => return,
                 };
                 self.chosen(id, &outcome);
@@ -329,7 +329,7 @@ impl Node {
 
     fn chosen(&mut self, id: KeyId, outcome: &Outcome) {
         if let Outcome::Value { entry, generation, .. } = outcome {
-            self.watched.chosen(&Register { id, generation: *generation }, entry.request);
+            self.watched.chosen(&Register { id, generation: *generation }, entry);
         }
     }
 

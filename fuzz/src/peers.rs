@@ -23,14 +23,23 @@ struct Acceptor {
     generation: Generation,
     promised: Option<Ballot>,
     held: Option<(Option<Ballot>, Entry)>,
+    /// The vote for the revision after the learned one.
+    next: Option<(Ballot, Entry)>,
 }
 
 impl Acceptor {
+    fn learned(&self) -> Option<&Entry> {
+        self.held.as_ref().filter(|(ballot, _)| ballot.is_none()).map(|(_, entry)| entry)
+    }
+
     fn state(&self) -> AcceptorState {
         match self.held.clone() {
             None => AcceptorState::Empty {},
             Some((Some(ballot), entry)) => AcceptorState::Accepted { ballot, entry },
-            Some((None, entry)) => AcceptorState::Learned { entry },
+            Some((None, entry)) => match self.next.clone() {
+                Some((ballot, next)) => AcceptorState::Revising { entry, ballot, next: Box::new(next) },
+                None => AcceptorState::Learned { entry },
+            },
         }
     }
 
@@ -118,6 +127,9 @@ impl Peer {
             Message::Prepare { query, register, ballot, asked } if self.votes_on(&register) => {
                 self.prepare(query, register, ballot, &asked)
             }
+            Message::PrepareRevision { query, register, ballot, base } if self.votes_on(&register) => {
+                self.prepare_revision(query, register, ballot, &base)
+            }
             Message::Accept { query, register, ballot, entry } if self.votes_on(&register) => {
                 if ballot.round == Round(0) && ballot.opening < self.fence {
                     return;
@@ -126,7 +138,7 @@ impl Peer {
             }
             Message::Fence { query } => {
                 self.fence = self.fence.max(query.opening);
-                if self.rows.values().any(|row| matches!(row.held, Some((Some(_), _)))) {
+                if self.rows.values().any(|row| row.state().vote().is_some()) {
                     return;
                 }
                 Message::Fenced { query, learned: self.log.len() as u64 }
@@ -142,14 +154,10 @@ impl Peer {
                 }
             }
             Message::Chosen { register, entry } => return self.learn(&register, &entry),
-            Message::Decided { register, ballot, .. } => match self.rows.get(&register.id).cloned() {
-                Some(Acceptor { generation, held: Some((Some(at), entry)), .. })
-                    if generation == register.generation && at == ballot =>
-                {
-                    return self.learn(&register, &entry);
-                }
-                _ => Message::Fetch { registers: vec![register] },
-            },
+            Message::Decided { register, ballot, .. } => return self.decided(register, 0, ballot),
+            Message::DecidedRevision { register, revision, ballot, .. } => {
+                return self.decided(register, revision, ballot);
+            }
             Message::Pull { after } => self.learned(after),
             Message::Fetch { registers } => {
                 let wanted = self.log.iter().filter(|register| registers.contains(register));
@@ -173,6 +181,18 @@ impl Peer {
             _ => return,
         };
         self.outbox.push_back(answer);
+    }
+
+    fn decided(&mut self, register: Register, revision: u64, ballot: Ballot) {
+        let state = self
+            .rows
+            .get(&register.id)
+            .filter(|row| row.generation == register.generation)
+            .map(Acceptor::state);
+        match state.as_ref().and_then(AcceptorState::vote) {
+            Some((at, entry)) if (at, entry.revision()) == (ballot, revision) => self.learn(&register, entry),
+            _ => self.outbox.push_back(Message::Fetch { registers: vec![register] }),
+        }
     }
 
     /// A store votes on nothing but the bootstrap before it has learned of it.
@@ -205,19 +225,51 @@ impl Peer {
         }
     }
 
+    fn prepare_revision(
+        &mut self,
+        query: QueryId,
+        register: Register,
+        ballot: Ballot,
+        base: &Entry,
+    ) -> Message {
+        self.learn(&register, base);
+        match self.prepare(query, register.clone(), ballot, &[]) {
+            Message::Promise { .. } => {}
+            stale => return stale,
+        }
+        let row = self.rows.entry(register.id.clone()).or_default();
+        if let Some(entry) = row.learned().filter(|entry| entry.revision() > base.revision()).cloned() {
+            return Message::Chosen { register, entry };
+        }
+        if let Some(promised) = row.promised.filter(|promised| *promised > ballot) {
+            return Message::Rejected { query, promised };
+        }
+        let state = row
+            .next
+            .clone()
+            .map_or(AcceptorState::Empty {}, |(ballot, entry)| AcceptorState::Accepted { ballot, entry });
+        Message::Promise { query, state, ended: Vec::new() }
+    }
+
     fn accept(&mut self, query: QueryId, register: Register, ballot: Ballot, entry: &Entry) -> Message {
         let row = self.rows.entry(register.id.clone()).or_default();
         if !row.enter(register.generation) {
             return Message::Stale { generation: row.generation, register };
         }
-        if let Some((None, entry)) = row.held.clone() {
+        if let Some(entry) = row.learned().filter(|known| known.revision() >= entry.revision()).cloned() {
             return Message::Chosen { register, entry };
+        }
+        if row.learned().map(Entry::revision) != entry.revision().checked_sub(1) {
+            return Message::Fetch { registers: vec![register] };
         }
         match row.promised {
             Some(promised) if promised > ballot => Message::Rejected { query, promised },
             _ => {
                 row.promised = Some(ballot);
-                row.held = Some((Some(ballot), entry.clone()));
+                match entry.revision() {
+                    0 => row.held = Some((Some(ballot), entry.clone())),
+                    _ => row.next = Some((ballot, entry.clone())),
+                }
                 let state = row.state();
                 Message::Accepted { query, flagged: !self.ended(&state, &[]).is_empty() }
             }
@@ -227,7 +279,10 @@ impl Peer {
     /// Takes in that an entry was chosen.
     pub fn learn(&mut self, register: &Register, entry: &Entry) {
         let row = self.rows.entry(register.id.clone()).or_default();
-        if row.enter(register.generation) && !matches!(row.held, Some((None, _))) {
+        if row.enter(register.generation)
+            && row.learned().is_none_or(|known| known.revision() < entry.revision())
+        {
+            (row.promised, row.next) = (None, None);
             row.held = Some((None, entry.clone()));
             self.log.push(register.clone());
         }
@@ -240,13 +295,18 @@ impl Peer {
     fn learned(&self, after: u64) -> Message {
         let upto = self.log.len() as u64;
         let new = self.log.iter().skip(usize::try_from(after).unwrap_or(usize::MAX));
-        let items = new
+        let (items, revisions): (_, Vec<u64>) = new
             .filter_map(|register| {
-                let bytes = self.rows.get(&register.id)?.held.as_ref()?.1.value.cbor().len() as u32;
-                Some(Decision { register: register.clone(), bytes })
+                let (_, entry) = self.rows.get(&register.id)?.held.as_ref()?;
+                let bytes = entry.value.cbor().len() as u32;
+                Some((Decision { register: register.clone(), bytes }, entry.revision()))
             })
             .collect();
-        Message::LearnedPage { after, upto: upto.max(after), more: false, items, ended: Vec::new() }
+        let (upto, more, ended) = (upto.max(after), false, Vec::new());
+        match revisions.iter().all(|revision| *revision == 0) {
+            true => Message::LearnedPage { after, upto, more, items, ended },
+            false => Message::RevisedPage { after, upto, more, items, ended, revisions },
+        }
     }
 
     /// Sends how much it has learned.
@@ -273,6 +333,11 @@ pub enum Far {
     Notify,
 }
 
+impl Far {
+    /// Every variant.
+    pub const ALL: [Self; 4] = [Self::Prepare, Self::Accept, Self::Choose, Self::Notify];
+}
+
 /// One of the two proposes something at a ballot of its own, with the promise of the other; what the node answers goes
 /// unheard. Returns what was chosen then, if the two have accepted it.
 pub fn propose(
@@ -282,51 +347,100 @@ pub fn propose(
     value: Value,
     leases: Vec<Lease>,
     far: Far,
-) -> Option<(Register, RequestId)> {
-    if peers.iter().any(|peer| peer.cluster_id.is_none()) {
-        return None;
-    }
-    let row = |peer: &Peer| peer.rows.get(&id).cloned().unwrap_or_default();
-    let rows = [row(&peers[0]), row(&peers[1])];
-    let generation = rows[0].generation.max(rows[1].generation);
-    let round = rows.iter().filter_map(|row| row.promised).map(|ballot| ballot.round).max();
-    let round = round.unwrap_or(Round(0)).next();
-    let seat = Seat::new(peers[first].seat)?;
-    // The end of the numbers: it is never used twice.
-    if round.0 > 1 << 62 {
-        return None;
-    }
-    let ballot = Ballot { epoch: Epoch(0), round, seat, opening: Opening(1) };
-    let register = Register { id, generation };
-    let request = RequestId([seat.get() + 0x10 * (round.0 % 15) as u8; 16]);
+) -> Option<(Register, Entry)> {
+    let proposal = Proposal::new(peers, first, id)?;
     // The entry of the highest ballot, if there is any.
-    let held = rows.iter().filter(|row| row.generation == generation).filter_map(|row| row.held.clone());
+    let held = proposal.rows.iter().filter_map(|row| row.held.clone());
     let held = held.max_by_key(|(ballot, _)| (ballot.is_none(), *ballot));
-    let entry = held.map_or(Entry { value, leases, request }, |(_, entry)| entry);
-    peers[first].queries += 1;
-    let query = QueryId { opening: Opening(peers[first].boot), number: peers[first].queries };
-    let message = match far {
-        Far::Prepare => Message::Prepare { query, register: register.clone(), ballot, asked: Vec::new() },
-        _ => Message::Accept { query, register: register.clone(), ballot, entry: entry.clone() },
-    };
-    for peer in peers.iter_mut() {
-        peer.prepare(query, register.clone(), ballot, &[]);
+    let entry = held.map_or(Entry { value, leases, request: proposal.request() }, |(_, entry)| entry);
+    proposal.run(peers, None, entry, far)
+}
+
+/// Like [`propose`], for the revision after the newest that the two have learned. No value means a tombstone.
+pub fn revise(
+    peers: &mut [Peer; 2],
+    first: usize,
+    id: KeyId,
+    value: Option<Value>,
+    far: Far,
+) -> Option<(Register, Entry)> {
+    let proposal = Proposal::new(peers, first, id)?;
+    let base = proposal.rows.iter().filter_map(Acceptor::learned).max_by_key(|entry| entry.revision());
+    let base = base.filter(|base| base.is_mutable())?.clone();
+    let votes = proposal.rows.iter().filter_map(|row| row.next.clone());
+    let vote = votes.filter(|(_, next)| next.revision() > base.revision()).max_by_key(|(ballot, _)| *ballot);
+    let entry = vote.map_or(base.successor(proposal.request(), value), |(_, next)| next);
+    proposal.run(peers, Some(base), entry, far)
+}
+
+/// A ballot of one peer that is above the promises of both.
+struct Proposal {
+    first: usize,
+    register: Register,
+    ballot: Ballot,
+    /// What the peers hold of the register.
+    rows: Vec<Acceptor>,
+}
+
+impl Proposal {
+    fn new(peers: &[Peer; 2], first: usize, id: KeyId) -> Option<Self> {
+        let mut rows: Vec<Acceptor> = peers.iter().filter_map(|peer| peer.rows.get(&id).cloned()).collect();
+        let generation = rows.iter().map(|row| row.generation).max().unwrap_or_default();
+        let round = rows.iter().filter_map(|row| row.promised).map(|ballot| ballot.round).max();
+        let round = round.unwrap_or(Round(0)).next();
+        // Rounds saturate, and none may be used twice.
+        if round.0 > 1 << 62 || !peers.iter().all(Peer::is_bootstrapped) {
+            return None;
+        }
+        rows.retain(|row| row.generation == generation);
+        let ballot =
+            Ballot { epoch: Epoch(0), round, seat: Seat::new(peers[first].seat)?, opening: Opening(1) };
+        Some(Self { first, register: Register { id, generation }, ballot, rows })
     }
-    if far != Far::Notify {
-        peers[first].outbox.push_back(message);
+
+    fn request(&self) -> RequestId {
+        RequestId([self.ballot.seat.get() + 0x10 * (self.ballot.round.0 % 15) as u8; 16])
     }
-    if far == Far::Prepare {
-        return None;
+
+    fn run(
+        self,
+        peers: &mut [Peer; 2],
+        base: Option<Entry>,
+        entry: Entry,
+        far: Far,
+    ) -> Option<(Register, Entry)> {
+        let Self { first, register, ballot, .. } = self;
+        peers[first].queries += 1;
+        let query = QueryId { opening: Opening(peers[first].boot), number: peers[first].queries };
+        for peer in peers.iter_mut() {
+            match &base {
+                Some(base) => peer.prepare_revision(query, register.clone(), ballot, base),
+                None => peer.prepare(query, register.clone(), ballot, &[]),
+            };
+        }
+        let message = match (far, base, register.clone()) {
+            (Far::Prepare, Some(base), register) => {
+                Message::PrepareRevision { query, register, ballot, base }
+            }
+            (Far::Prepare, None, register) => Message::Prepare { query, register, ballot, asked: Vec::new() },
+            (_, _, register) => Message::Accept { query, register, ballot, entry: entry.clone() },
+        };
+        if far != Far::Notify {
+            peers[first].outbox.push_back(message);
+        }
+        if far == Far::Prepare {
+            return None;
+        }
+        let voters = if far == Far::Accept { 1 } else { 2 };
+        for n in 0..voters {
+            let peer = &mut peers[(first + n) % 2];
+            let answer = peer.accept(query, register.clone(), ballot, &entry);
+            peer.outbox.push_back(answer);
+        }
+        if far == Far::Notify {
+            peers[first].learn(&register, &entry);
+            peers[first].notify(&register, &entry);
+        }
+        (voters == 2).then_some((register, entry))
     }
-    let voters = if far == Far::Accept { 1 } else { 2 };
-    for n in 0..voters {
-        let peer = &mut peers[(first + n) % 2];
-        let answer = peer.accept(query, register.clone(), ballot, &entry);
-        peer.outbox.push_back(answer);
-    }
-    if far == Far::Notify {
-        peers[first].learn(&register, &entry);
-        peers[first].notify(&register, &entry);
-    }
-    (voters == 2).then_some((register, entry.request))
 }

@@ -4,6 +4,7 @@ use paxoskv_core::storage::Record;
 
 use crate::bytes::Bytes;
 use crate::cbor::{Item, deterministic, plain};
+use crate::swaps;
 
 /// The cluster of all targets.
 pub const CLUSTER: &str = "demo";
@@ -14,7 +15,7 @@ pub const SIZE: u8 = 3;
 /// The seat that is looked at.
 pub const SEAT: u8 = 1;
 
-fn name(name: [u8; 16]) -> Item {
+pub(crate) fn name(name: [u8; 16]) -> Item {
     Item::Bytes(name.to_vec())
 }
 
@@ -23,7 +24,8 @@ fn name(name: [u8; 16]) -> Item {
 pub fn meta(bytes: &mut Bytes<'_>) -> Record {
     let is_ours = !bytes.byte().is_multiple_of(8);
     let (format, size, seat) = if is_ours {
-        (1 + u64::from(bytes.flag()), SIZE.into(), Item::Unsigned(SEAT.into()))
+        let format = if bytes.picks_swaps() { 6 } else { 1 + u64::from(bytes.flag()) };
+        (format, SIZE.into(), Item::Unsigned(SEAT.into()))
     } else {
         (bytes.number(), bytes.number(), [Item::NULL, Item::Unsigned(bytes.number())][bytes.below(2)].clone())
     };
@@ -38,6 +40,10 @@ pub fn meta(bytes: &mut Bytes<'_>) -> Record {
 /// Any record: of a key, of another store, or of nothing that is known.
 pub fn record(bytes: &mut Bytes<'_>) -> Record {
     match bytes.below(8) {
+        0 if bytes.picks_swaps() => {
+            let stores = (0..bytes.below(4)).map(|_| name(bytes.name())).collect();
+            Record { key: plain(&Item::text("upgraded")), value: plain(&Item::Array(stores)) }
+        }
         0 => Record { key: bytes.string().to_vec(), value: bytes.string().to_vec() },
         1 => Record { key: plain(&name(bytes.name())), value: plain(&Item::Unsigned(bytes.number())) },
         2 => Record { key: plain(&key_id(bytes)), value: bytes.string().to_vec() },
@@ -47,6 +53,9 @@ pub fn record(bytes: &mut Bytes<'_>) -> Record {
 
 /// One of few keys, those of the cluster itself among them.
 pub fn key_id(bytes: &mut Bytes<'_>) -> Item {
+    if bytes.picks_swaps() {
+        return swaps::key_id(bytes);
+    }
     let (bucket, key) = match bytes.below(8) {
         0 => ("$founding", Item::NULL),
         1 => ("$seat", Item::Unsigned(1 + bytes.below(4) as u64)),
@@ -104,6 +113,9 @@ pub fn bootstrap(bytes: &mut Bytes<'_>) -> Item {
 
 /// Any entry.
 pub fn entry(bytes: &mut Bytes<'_>) -> Item {
+    if bytes.picks_swaps() {
+        return swaps::entry(bytes);
+    }
     let value = match bytes.below(5) {
         0 => plain(&bootstrap(bytes)),
         1 => plain(&name(bytes.name())),
@@ -116,6 +128,9 @@ pub fn entry(bytes: &mut Bytes<'_>) -> Item {
 
 /// What an acceptor holds.
 pub fn held(bytes: &mut Bytes<'_>) -> Item {
+    if bytes.picks_swaps() && bytes.flag() {
+        return Item::Array(vec![Item::Unsigned(3), entry(bytes), ballot(bytes), entry(bytes)]);
+    }
     Item::Array(match bytes.below(3) {
         0 => vec![Item::Unsigned(0)],
         1 => vec![Item::Unsigned(1), ballot(bytes), entry(bytes)],

@@ -1,9 +1,9 @@
 //! What must hold of what one node writes and sends, whatever its peers are.
 //!
-//! * An acceptor's generation never falls, nor its promise within one; what it has accepted gives way to a higher ballot,
-//!   and what it has learned to nothing.
+//! * An acceptor's generation never falls, nor its promise within one revision; what it has accepted gives way to a
+//!   higher ballot, and what it has learned only to a later revision of the same entry.
 //! * Nothing leaves that is not on disk first (`tests/src/sim/oracle.rs` watches the same in whole clusters).
-//! * A node has one entry for each of its ballots.
+//! * A node has one entry for each of its ballots in each revision.
 //!
 //! And where the other seats tell the truth: of each register it sends that one entry was chosen, for ever.
 
@@ -16,8 +16,8 @@ use paxoskv_core::transport::LinkId;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Ballot, Entry, Generation, KeyId, Opening, Register, RequestId, Seat};
 
-/// What an acceptor is asked about: a register, and in both phases a ballot.
-type Question = (Register, Option<Ballot>);
+/// What an acceptor is asked about: a register, and in both phases a revision and a ballot.
+type Question = (Register, Option<(u64, Ballot)>);
 
 /// A seat's disk, and what its owner has sent.
 #[derive(Debug, Default)]
@@ -26,8 +26,8 @@ pub struct Watched {
     pub opening: Opening,
     records: BTreeMap<Vec<u8>, Vec<u8>>,
     rows: BTreeMap<KeyId, Acceptor>,
-    proposed: BTreeMap<(Register, Ballot), RequestId>,
-    chosen: BTreeMap<Register, RequestId>,
+    proposed: BTreeMap<(Register, u64, Ballot), RequestId>,
+    chosen: BTreeMap<(Register, u64), RequestId>,
     /// What the node was asked about, by whom and in which query; nothing where a query was used twice.
     asked: BTreeMap<(LinkId, QueryId), Option<Question>>,
     /// Whether the other seats tell the truth.
@@ -71,8 +71,8 @@ impl Watched {
             self.records.insert(record.key.clone(), record.value.clone());
             let Some((id, row)) = stored_acceptor(record) else { continue };
             let register = Register { id: id.clone(), generation: row.generation };
-            if let AcceptorState::Learned { entry } = &row.state {
-                self.chosen(&register, entry.request);
+            if let Some(entry) = row.state.learned() {
+                self.chosen(&register, entry);
             }
             if let Some(before) = self.rows.insert(id, row.clone()) {
                 follows(&register.id, &before, &row);
@@ -86,8 +86,16 @@ impl Watched {
     /// A message comes in.
     pub fn received(&mut self, link: LinkId, message: &Message) {
         let (query, register, ballot) = match message {
-            Message::Prepare { query, register, ballot, .. }
-            | Message::Accept { query, register, ballot, .. } => (*query, register, Some(*ballot)),
+            Message::Prepare { query, register, ballot, .. } => (*query, register, Some((0, *ballot))),
+            // Nothing follows a tombstone, so the promise only says that the tombstone itself is durable.
+            Message::PrepareRevision { query, register, ballot, base } => (
+                *query,
+                register,
+                Some((base.revision().saturating_add((!base.is_tombstone()).into()), *ballot)),
+            ),
+            Message::Accept { query, register, ballot, entry } => {
+                (*query, register, Some((entry.revision(), *ballot)))
+            }
             Message::Read { query, register, .. } => (*query, register, None),
             _ => return,
         };
@@ -105,20 +113,20 @@ impl Watched {
             Message::Accept { register, ballot, entry, .. } => {
                 let own = (ballot.seat, ballot.opening) == (seat, self.opening);
                 assert!(own, "an entry is proposed at a ballot of another: {ballot}, {register:?}");
-                let proposed = (register.clone(), *ballot);
-                let known = self.proposed.entry(proposed).or_insert(entry.request);
-                assert_eq!(*known, entry.request, "ballot {ballot} of {register:?} is used for two entries");
+                let proposed = (register.clone(), entry.revision(), *ballot);
+                let known = self.proposed.entry(proposed).or_insert(entry.writer());
+                assert_eq!(*known, entry.writer(), "ballot {ballot} of {register:?} is used for two entries");
             }
-            Message::Chosen { register, entry } => self.chosen(register, entry.request),
+            Message::Chosen { register, entry } => self.chosen(register, entry),
             _ => {}
         }
     }
 
     /// A message or an answer has that an entry was chosen.
-    pub fn chosen(&mut self, register: &Register, request: RequestId) {
+    pub fn chosen(&mut self, register: &Register, entry: &Entry) {
         if self.truthful {
-            let known = *self.chosen.entry(register.clone()).or_insert(request);
-            assert_eq!(known, request, "two entries are chosen in {register:?}");
+            let known = *self.chosen.entry((register.clone(), entry.revision())).or_insert(entry.writer());
+            assert_eq!(known, entry.writer(), "two entries are chosen in {register:?}");
         }
     }
 
@@ -134,7 +142,9 @@ impl Watched {
         };
         let first = Acceptor::default();
         let row = self.rows.get(&register.id).unwrap_or(&first);
-        let over = row.generation > register.generation || matches!(row.state, AcceptorState::Learned { .. });
+        let revision = at.or(promise).map_or(0, |(revision, _)| revision);
+        let over = row.generation > register.generation
+            || row.state.learned().is_some_and(|entry| entry.revision() >= revision || entry.is_tombstone());
         let holds = at.is_none_or(|at| accepted(&row.state).is_some_and(|durable| durable >= at));
         // Where the sender knows the outcome it needs no promise, and a crash may take only that it knows.
         let learned = matches!(
@@ -142,17 +152,21 @@ impl Watched {
             Message::Promise { state: AcceptorState::Learned { .. }, .. }
                 | Message::ReadReply { state: AcceptorState::Learned { .. }, .. }
         );
-        let promises = promise.is_none_or(|ballot| row.promised >= Some(ballot)) || learned;
+        let promises = promise.is_none_or(|(_, ballot)| {
+            row.promised >= Some(ballot) && learned_revision(row) == revision.checked_sub(1)
+        }) || learned;
         let durable = over || learned || row.generation == register.generation && holds && promises;
         assert!(durable, "a message left before it was durable: {message:?}, on disk: {row:?}");
     }
 }
 
-fn accepted(state: &AcceptorState) -> Option<Ballot> {
-    match state {
-        AcceptorState::Accepted { ballot, .. } => Some(*ballot),
-        _ => None,
-    }
+/// The revision and ballot of a vote.
+fn accepted(state: &AcceptorState) -> Option<(u64, Ballot)> {
+    state.vote().map(|(ballot, entry)| (entry.revision(), ballot))
+}
+
+fn learned_revision(row: &Acceptor) -> Option<u64> {
+    row.state.learned().map(Entry::revision)
 }
 
 /// Whether what an acceptor holds can come of what it held before.
@@ -166,24 +180,31 @@ fn follows(id: &KeyId, before: &Acceptor, after: &Acceptor) {
     // The last generation has no successor, so a learned entry that ends leaves the key vacant in it. Only forged input
     // gets a key there.
     let is_vacated = after.generation == Generation(u64::MAX)
-        && matches!((&before.state, &after.state), (AcceptorState::Learned { .. }, AcceptorState::Empty {}));
+        && before.state.learned().is_some()
+        && after.state == AcceptorState::Empty {};
     if after.generation > before.generation || is_vacated {
         return;
     }
-    // Where the outcome is known no promise is needed any more.
-    let is_over = matches!(after.state, AcceptorState::Learned { .. });
-    assert!(is_over || after.promised >= before.promised, "a promise falls {change}");
-    match (&before.state, &after.state) {
-        (AcceptorState::Empty {}, _) => {}
-        (AcceptorState::Accepted { ballot, .. }, AcceptorState::Accepted { ballot: later, .. }) => {
-            assert!(later >= ballot, "a lower ballot is accepted {change}");
+    match (before.state.learned(), after.state.learned()) {
+        (None, None) => {}
+        // Where the outcome is known no promise is needed any more.
+        (None, Some(_)) => return,
+        (Some(_), None) => panic!("an acceptor forgets {change}"),
+        (Some(entry), Some(next)) if next.revision() > entry.revision() => {
+            let may_change = entry.is_mutable() || next.is_tombstone() && !entry.is_tombstone();
+            let is_same = (entry.request, &entry.leases) == (next.request, &next.leases);
+            return assert!(may_change && is_same, "a revision does not follow its entry {change}");
         }
-        (AcceptorState::Accepted { .. }, AcceptorState::Learned { .. }) => {}
-        (AcceptorState::Learned { entry }, AcceptorState::Learned { entry: same }) => {
+        (Some(entry), Some(same)) => {
             // An end that an older release wrote may be rewritten, but only to the one entry that ends have today.
             let is_rewritten_end = id.bucket() == "$end" && *same == Entry::of_end();
             assert!(entry == same || is_rewritten_end, "another entry is learned {change}");
+            if same.is_permanent() {
+                return;
+            }
         }
-        _ => panic!("an acceptor forgets {change}"),
     }
+    assert!(after.promised >= before.promised, "a promise falls {change}");
+    let ballot = |row: &Acceptor| row.state.vote().map(|(ballot, _)| ballot);
+    assert!(ballot(after) >= ballot(before), "a vote is lost, or a lower ballot is accepted {change}");
 }

@@ -1,11 +1,13 @@
 //! Messages of other nodes, which may say anything: written by hand and read by the core.
 
+use paxoskv_core::paxos::QueryId;
 use paxoskv_core::wire::{Claim, Hello, Message, PROTOCOL, read_frame, write_frame};
 use paxoskv_core::{ClusterId, Epoch, NodeId, Opening, Seat, StoreId};
 
 use crate::bytes::Bytes;
 use crate::cbor::{Item, plain};
 use crate::records::{self, CLUSTER, SIZE};
+use crate::swaps;
 
 const FIRST_EPOCH: Item = Item::Unsigned(0);
 
@@ -37,6 +39,7 @@ pub fn strange_hello(bytes: &mut Bytes<'_>) -> Hello {
     let mut hello = hello(1 + bytes.below(5) as u8, 1 + bytes.below(3) as u64, None);
     for _ in 0..bytes.below(4) {
         match bytes.below(8) {
+            0 if bytes.picks_swaps() => (hello.protocol, hello.newest) = (7, 7),
             0 => hello.protocol = bytes.number() as u32,
             1 => hello.cluster = [None, Some("other".into()), Some(String::new())][bytes.below(3)].clone(),
             2 => hello.cluster_size = [None, Some(bytes.number() as u32)][bytes.below(2)],
@@ -56,6 +59,14 @@ pub fn strange_hello(bytes: &mut Bytes<'_>) -> Hello {
 
 /// Any message, whose fields are of the right kinds.
 pub fn message(bytes: &mut Bytes<'_>) -> Option<Message> {
+    if bytes.picks_swaps() {
+        let (kind, fields) = swaps::message(bytes);
+        return read(kind, fields);
+    }
+    other_message(bytes)
+}
+
+fn other_message(bytes: &mut Bytes<'_>) -> Option<Message> {
     let number = |bytes: &mut Bytes<'_>| Item::Unsigned(bytes.number());
     let some = |bytes: &mut Bytes<'_>, one: fn(&mut Bytes<'_>) -> Item| {
         Item::Array((0..bytes.below(4)).map(|_| one(bytes)).collect())
@@ -122,6 +133,13 @@ pub fn message(bytes: &mut Bytes<'_>) -> Option<Message> {
     read(kind as u64, fields)
 }
 
+/// A promise or read reply with any state, for a query that the node really sent.
+pub fn forged_reply(bytes: &mut Bytes<'_>, to: QueryId) -> Option<Message> {
+    let query = Item::Array(vec![Item::Unsigned(to.opening.0), Item::Unsigned(to.number)]);
+    let ended = Item::Array((0..bytes.below(3)).map(|_| records::lease(bytes)).collect());
+    read(bytes.one_of(&[11, 17]), vec![query, records::held(bytes), ended])
+}
+
 /// The messages of an observer.
 pub fn request(bytes: &mut Bytes<'_>) -> Option<Message> {
     let patience = [Item::NULL, Item::Unsigned(bytes.number())][bytes.below(2)].clone();
@@ -137,6 +155,9 @@ pub fn forward(bytes: &mut Bytes<'_>) -> Option<Message> {
 
 /// Any operation, as an item.
 pub fn op(bytes: &mut Bytes<'_>) -> Item {
+    if bytes.picks_swaps() {
+        return swaps::op(bytes);
+    }
     let kind = bytes.below(8);
     let bucket = Item::text(bytes.one_of(&["", "x", "$bucket", "$end"]));
     let prefix = Item::text(bytes.one_of(&["", "a"]));
@@ -173,7 +194,7 @@ fn outcome(bytes: &mut Bytes<'_>) -> Item {
     })
 }
 
-fn boolean(yes: bool) -> Item {
+pub(crate) fn boolean(yes: bool) -> Item {
     Item::Simple(if yes { 21 } else { 20 })
 }
 
@@ -185,7 +206,7 @@ fn seat(bytes: &mut Bytes<'_>) -> Item {
     Item::Unsigned(1 + bytes.below(4) as u64)
 }
 
-fn query(bytes: &mut Bytes<'_>) -> Item {
+pub(crate) fn query(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![Item::Unsigned(bytes.number()), Item::Unsigned(bytes.number())])
 }
 
@@ -199,7 +220,7 @@ fn claim(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(fields.to_vec())
 }
 
-fn decision(bytes: &mut Bytes<'_>) -> Item {
+pub(crate) fn decision(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![records::register(bytes), Item::Unsigned(bytes.number())])
 }
 

@@ -11,11 +11,11 @@ use libfuzzer_sys::fuzz_target;
 use paxoskv_core::replica::Input;
 use paxoskv_core::transport::LinkId;
 use paxoskv_core::wire::{Message, Op};
-use paxoskv_core::{CallId, Incarnation, NodeId, RequestId, Settings, Value};
+use paxoskv_core::{CallId, Incarnation, Lease, NodeId, RequestId, Settings, Stamp, Value};
 use paxoskv_fuzz::bytes::Bytes;
 use paxoskv_fuzz::heap;
 use paxoskv_fuzz::node::Node;
-use paxoskv_fuzz::peers::{Far, Peer, propose};
+use paxoskv_fuzz::peers::{Far, Peer, propose, revise};
 use paxoskv_fuzz::wire;
 
 /// Steps of one run, at most.
@@ -40,7 +40,7 @@ struct World {
 }
 
 fuzz_target!(|bytes: &[u8]| {
-    let mut bytes = Bytes::new(bytes);
+    let mut bytes = Bytes::with_mode(bytes);
     let mut world = World::new(&mut bytes);
     for _ in 0..STEPS {
         if bytes.is_empty() {
@@ -220,14 +220,22 @@ impl World {
         self.calls += 1;
         let call = CallId(self.calls);
         let Some(mut op) = wire::op_of(wire::request(bytes)) else { return };
-        if let Op::Put { entry, .. } = &mut op {
-            // Request ids are made once.
-            entry.request = RequestId(
-                [(self.calls % 200) as u8 | 1 << 7, (self.calls / 200) as u8]
-                    .repeat(8)
-                    .try_into()
-                    .unwrap_or_default(),
-            );
+        // Request IDs are unique.
+        let id = [(self.calls % 200) as u8 | 1 << 7, (self.calls / 200) as u8].repeat(8);
+        let unique = RequestId(id.try_into().unwrap_or_default());
+        match &mut op {
+            Op::Put { entry, .. } => {
+                let latch = Lease::own_latch(std::mem::replace(&mut entry.request, unique));
+                entry
+                    .leases
+                    .iter_mut()
+                    .filter(|lease| **lease == latch)
+                    .for_each(|lease| *lease = Lease::own_latch(unique));
+                *entry =
+                    entry.clone().with_stamp(entry.stamp().map(|stamp| Stamp { writer: unique, ..stamp }));
+            }
+            Op::Swap { request, .. } => *request = unique,
+            _ => {}
         }
         self.node.call(call, op, timeout(bytes));
     }
@@ -256,14 +264,21 @@ impl World {
     fn propose(&mut self, peer: usize, bytes: &mut Bytes<'_>) {
         let Some(Message::Forward { register, entry }) = wire::forward(bytes) else { return };
         let id = register.id;
+        if bytes.picks_swaps() {
+            let (far, value) = (bytes.one_of(&Far::ALL), (bytes.below(4) < 3).then_some(entry.value));
+            if let Some((register, entry)) = revise(&mut self.peers, peer, id, value, far) {
+                self.node.watched.chosen(&register, &entry);
+            }
+            return;
+        }
         if id.bucket().starts_with('$') && id.bucket() != "$end" && id.bucket() != "$lock" {
             return;
         }
-        let far = bytes.one_of(&[Far::Prepare, Far::Accept, Far::Choose, Far::Notify]);
+        let far = bytes.one_of(&Far::ALL);
         let leases = if id.bucket() == "$end" { Vec::new() } else { entry.leases };
         let value = Value::from_cbor([0xf5].as_slice()).unwrap_or(entry.value);
-        if let Some((register, request)) = propose(&mut self.peers, peer, id, value, leases, far) {
-            self.node.watched.chosen(&register, request);
+        if let Some((register, entry)) = propose(&mut self.peers, peer, id, value, leases, far) {
+            self.node.watched.chosen(&register, &entry);
         }
     }
 
@@ -317,6 +332,13 @@ impl World {
         };
         let Some(link) = link else { return };
         match bytes.below(4) {
+            0 if bytes.picks_swaps() => {
+                self.peers[peer].handle(self.node.unix_ms());
+                let query = self.peers[peer].outbox.pop_back().and_then(|reply| reply.replies_to());
+                if let Some(reply) = query.and_then(|query| wire::forged_reply(bytes, query)) {
+                    self.node.frame(link, &wire::frame(&reply));
+                }
+            }
             0 => self.node.frame(link, bytes.string()),
             1 => {
                 let outbox = self.peers[peer].outbox.pop_front();

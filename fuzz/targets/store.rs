@@ -14,7 +14,7 @@ use paxoskv_fuzz::node::Node;
 use paxoskv_fuzz::{records, wire};
 
 fuzz_target!(|bytes: &[u8]| {
-    let mut bytes = Bytes::new(bytes);
+    let mut bytes = Bytes::with_mode(bytes);
     let mut stored = Vec::new();
     let (with_meta, count) = (!bytes.byte().is_multiple_of(8), bytes.below(8));
     if with_meta {
