@@ -280,7 +280,7 @@ impl Replica {
             }
             Message::Contended { id, revision } => {
                 if let Some(slot) = registers.records().find(&id) {
-                    registers.contention.record_loss(slot, revision);
+                    registers.contention.record_loss(cx, slot, revision);
                 }
             }
             // That seat drops what is forwarded to it, so this one proposes it itself.

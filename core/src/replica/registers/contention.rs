@@ -14,27 +14,47 @@ const PERIOD: u64 = 8;
 /// How many draws follow a loss.
 const DRAWS: u64 = 2;
 
+/// The longest delay, as a multiple of the setting `backoff`.
+const MAX_WINDOW: u32 = 20;
+
 const MAX_KEYS: usize = 1_024;
 
-/// For each contended key, the period in which a swap last lost. A stale slot only causes a needless delay.
+/// The latest loss of each contended key. A stale slot only causes a needless delay.
 #[derive(Clone, Default)]
-pub(crate) struct Contention(Map<Slot, u64>);
+pub(crate) struct Contention(Map<Slot, Loss>);
+
+#[derive(Clone, Copy)]
+struct Loss {
+    period: u64,
+    /// The time of the period's first loss.
+    at: Duration,
+    /// The longest delay in a draw. It is about as long as a period, so that it outweighs a few round trips.
+    window: Duration,
+}
 
 impl Contention {
     /// Records that a swap has lost against `revision`. Returns whether other seats should be notified.
-    pub(crate) fn record_loss(&mut self, slot: Slot, revision: u64) -> bool {
+    pub(crate) fn record_loss(&mut self, cx: &Context, slot: Slot, revision: u64) -> bool {
         if self.0.len() >= MAX_KEYS {
             self.0.clear();
         }
-        let period = revision / PERIOD;
-        period > 0 && self.0.insert(slot, period) != Some(period)
+        let (period, backoff) = (revision / PERIOD, cx.settings.backoff);
+        let took = match self.0.get(&slot) {
+            _ if period == 0 => return false,
+            Some(last) if last.period == period || last.period == period + 1 => return false,
+            Some(last) if last.period + 1 == period => cx.now.saturating_sub(last.at),
+            _ => Duration::ZERO,
+        };
+        let window = took.clamp(backoff, backoff.saturating_mul(MAX_WINDOW));
+        self.0.insert(slot, Loss { period, at: cx.now, window });
+        true
     }
 
     /// When a client's swap of `revision` may be proposed, or `None` if it need not wait.
     pub(super) fn draw(&self, cx: &mut Context, slot: Slot, revision: u64) -> Option<Duration> {
-        let lost_in = *self.0.get(&slot).filter(|_| revision.is_multiple_of(PERIOD))?;
-        let is_recent = (lost_in..=lost_in + DRAWS).contains(&(revision / PERIOD));
-        let delay = is_recent.then(|| cx.jitter(cx.settings.backoff))?;
+        let Loss { period, window, .. } = *self.0.get(&slot).filter(|_| revision.is_multiple_of(PERIOD))?;
+        let is_recent = (period..=period + DRAWS).contains(&(revision / PERIOD));
+        let delay = is_recent.then(|| cx.jitter(window))?;
         Some(cx.after(delay))
     }
 }

@@ -165,7 +165,7 @@ impl ReplyHandler<'_> {
         let Some((attempt, id)) = self.attempts.running_mut(slot).zip(records.id(slot)) else { return };
         let revision = entry.revision();
         if attempt.swaps().any(|swap| swap.expected.revision < revision)
-            && self.contention.record_loss(slot, revision)
+            && self.contention.record_loss(self.cx, slot, revision)
         {
             self.cx.outbox.send(self.electorate.others(id), &Message::Contended { id: id.clone(), revision });
         }
