@@ -94,6 +94,8 @@ pub const VALGRIND: Tool = Tool { program: "valgrind", source: Source::Debian("v
 pub const IP: Tool = Tool { program: "ip", source: Source::Debian("iproute2") };
 /// Makes routers of machines.
 pub const NFT: Tool = Tool { program: "nft", source: Source::Debian("nftables") };
+/// A load balancer in front of the HTTP API.
+pub const NGINX: Tool = Tool { program: "nginx", source: Source::Debian("nginx") };
 
 /// Compiles protocol buffers, which building etcd's client takes. It needs the definitions in the second package.
 pub const PROTOC: Tool =
@@ -131,6 +133,7 @@ pub const ALL: &[Tool] = &[
     VALGRIND,
     IP,
     NFT,
+    NGINX,
 ];
 
 impl Version {

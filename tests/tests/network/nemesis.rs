@@ -1,6 +1,8 @@
 //! A cluster from its first day on: it grows from one seat to three, five and seven, is upgraded, loses every disk once, and shrinks to one
 //! again. All the while clients use it, processes are killed or stand still, and machines are cut off. What the clients saw has to be linearizable.
 //!
+//! Clients also swap once all seats are upgraded. That rules out a downgrade, so a long run starts them half-way.
+//!
 //! `PAXOSKV_TEST_MINUTES` has the cluster live for so long instead of one round, and `PAXOSKV_TEST_SEED` chooses other faults.
 //! With `PAXOSKV_TEST_LEASES` so many leases come and go in the first round, and the memory of the seats has to stay flat.
 
@@ -26,6 +28,9 @@ const PATIENCE: Duration = Duration::from_secs(180);
 /// The load of most stages: few clients that contend for few keys.
 const CONTENDED: &str = "--clients 6 --keys 5 --gets 40 --erases 10";
 
+/// The load that runs beside it once swaps are enabled.
+const SWAPS: &str = "--clients 4 --keys 3 --gets 25 --erases 5 --swaps 50";
+
 /// The load that ends many leases. Each entry that can be erased has a lease of its own.
 const LEASES: &str = "--clients 2048 --connections 3 --keys 100000 --gets 2 --erases 49";
 
@@ -39,7 +44,7 @@ enum Fault {
     Deaf(u8),
 }
 
-struct Nemesis {
+pub(super) struct Nemesis {
     dice: Dice,
     nodes: BTreeMap<u8, Process>,
     /// The program that each seat runs.
@@ -48,13 +53,14 @@ struct Nemesis {
     size: u8,
     /// Seat 1 has the store that the cluster began with.
     has_founder: bool,
+    has_swaps: bool,
     rounds: usize,
     judged: usize,
     network: Network,
     folder: TempDir,
 }
 
-fn number(name: &str) -> Option<u64> {
+pub(super) fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().expect(name))
 }
 
@@ -68,11 +74,14 @@ fn a_cluster_lives_through_everything() {
     loop {
         nemesis.stage("one seat becomes three", |nemesis| nemesis.grow(3));
         nemesis.stage("three seats become five", |nemesis| nemesis.grow(5));
-        if nemesis.rounds > 0 {
+        if nemesis.rounds > 0 && !nemesis.has_swaps {
             // Its faults were mended since, which show where rosters change for long.
             nemesis.stage("every seat goes back to the version before", |nemesis| nemesis.upgrade(&before));
         }
         nemesis.stage("every seat is upgraded", |nemesis| nemesis.upgrade(&now));
+        if !nemesis.has_swaps && time.is_none_or(|time| begun.elapsed() >= time / 2) {
+            nemesis.stage("swaps are enabled", Nemesis::enable_swaps);
+        }
         nemesis.stage("every seat loses its disk", Nemesis::lose_disks);
         nemesis.stage("five seats become seven", |nemesis| nemesis.grow(7));
         nemesis.stage("seven seats become three", |nemesis| nemesis.shrink(3));
@@ -82,7 +91,7 @@ fn a_cluster_lives_through_everything() {
         nemesis.stage("three seats become one", |nemesis| nemesis.shrink(1));
         nemesis.rounds += 1;
         println!("{} rounds, {} operations, {:?}", nemesis.rounds, nemesis.judged, begun.elapsed());
-        if time.is_none_or(|time| begun.elapsed() >= time) {
+        if nemesis.has_swaps && time.is_none_or(|time| begun.elapsed() >= time) {
             break;
         }
     }
@@ -91,7 +100,7 @@ fn a_cluster_lives_through_everything() {
 
 impl Nemesis {
     /// A cluster of one seat.
-    fn new(seed: u64, program: &std::path::Path) -> Self {
+    pub(super) fn new(seed: u64, program: &std::path::Path) -> Self {
         let mut network = Network::new(1);
         for _ in 1..=CLIENTS {
             network.machine(&[1]);
@@ -106,6 +115,7 @@ impl Nemesis {
             programs,
             size: 1,
             has_founder,
+            has_swaps: false,
             rounds: 0,
             judged: 0,
             network,
@@ -116,7 +126,7 @@ impl Nemesis {
         this
     }
 
-    fn path(&self, name: impl AsRef<std::path::Path>) -> String {
+    pub(super) fn path(&self, name: impl AsRef<std::path::Path>) -> String {
         self.folder.path().join(name).display().to_string()
     }
 
@@ -148,7 +158,7 @@ impl Nemesis {
     }
 
     /// A command of a client, which has a few seconds.
-    fn run(&self, arguments: &[&str], at: &str) -> Option<Json> {
+    pub(super) fn run(&self, arguments: &[&str], at: &str) -> Option<Json> {
         let secret = self.path("secret");
         let rest = ["--json", "--timeout", "4s", "--at", at, "--secret-file", &secret];
         let printed = self.network.start(CLIENTS, &[arguments, &rest].concat()).end();
@@ -156,7 +166,7 @@ impl Nemesis {
         done.then(|| serde_json::from_str(printed.out.last()?).ok()).flatten()
     }
 
-    fn everywhere(&self) -> String {
+    pub(super) fn everywhere(&self) -> String {
         self.nodes.keys().copied().map(address).collect::<Vec<_>>().join(",")
     }
 
@@ -169,13 +179,21 @@ impl Nemesis {
     }
 
     /// Does something while clients use the cluster, and judges what they saw.
-    fn stage(&mut self, what: &str, act: impl FnOnce(&mut Self)) {
-        self.stage_under(CONTENDED, what, act);
+    pub(super) fn stage(&mut self, what: &str, act: impl FnOnce(&mut Self)) {
+        println!("{what}");
+        if !self.has_swaps {
+            return self.under_load(CONTENDED, "history", act);
+        }
+        self.under_load(CONTENDED, "history", |nemesis| {
+            nemesis.under_load(SWAPS, "swaps", |nemesis| {
+                act(nemesis);
+                until("a swap that wins", || has_won_swap(&nemesis.path("swaps")).then_some(()));
+            });
+        });
     }
 
-    fn stage_under(&mut self, load: &str, what: &str, act: impl FnOnce(&mut Self)) {
-        println!("{what}");
-        let (history, secret) = (self.path("history"), self.path("secret"));
+    fn under_load(&mut self, load: &str, history: &str, act: impl FnOnce(&mut Self)) {
+        let (history, secret) = (self.path(history), self.path("secret"));
         std::fs::remove_file(&history).ok();
         // It begins once it has reached these, and finds the others by itself.
         let all = self.everywhere();
@@ -232,7 +250,7 @@ impl Nemesis {
     }
 
     /// Gives the cluster so many seats.
-    fn grow(&mut self, size: u8) {
+    pub(super) fn grow(&mut self, size: u8) {
         for seat in 1..=size {
             if !self.nodes.contains_key(&seat) {
                 self.start(seat);
@@ -262,6 +280,29 @@ impl Nemesis {
         self.programs.values_mut().for_each(|of| program.clone_into(of));
     }
 
+    /// The first mutable put enables swaps, and from then on every stage includes them.
+    pub(super) fn enable_swaps(&mut self) {
+        self.until("a mutable put", |nemesis| {
+            nemesis.run(&["put", "mutable", "0", "--mutable"], &nemesis.everywhere()).is_some()
+        });
+        self.has_swaps = true;
+    }
+
+    /// Stops each seat gracefully and starts it again. A node that leaves ends its own sessions at once.
+    pub(super) fn rolling_restart(&mut self) {
+        for seat in 1..=self.size {
+            self.nodes[&seat].signal(Signal::SIGTERM);
+            self.nodes[&seat].end();
+            self.start(seat);
+            self.until("the seat is back", |nemesis| nemesis.votes(seat, nemesis.size.into()));
+        }
+    }
+
+    /// The command prefix that runs a program on the clients' machine.
+    pub(super) fn on_client_machine(&self) -> Vec<String> {
+        self.network.on(CLIENTS)
+    }
+
     /// Every disk is lost, one after the other, and its seat gets a new store.
     fn lose_disks(&mut self) {
         for seat in 1..=self.size {
@@ -286,7 +327,8 @@ impl Nemesis {
     /// So many leases come and go. From the second tenth of them to the last, the seats may grow by half at most.
     fn stays_flat(&mut self, leases: u64) {
         let mut memory = Vec::new();
-        self.stage_under(LEASES, "leases come and go", |nemesis| {
+        println!("leases come and go");
+        self.under_load(LEASES, "history", |nemesis| {
             let (mut history, mut ended) = (File::open(nemesis.path("history")).unwrap(), 0);
             for tenth in 1..=10 {
                 let mut samples = Vec::new();
@@ -312,7 +354,7 @@ impl Nemesis {
     }
 
     /// The last seats go, and end their nodes.
-    fn shrink(&mut self, size: u8) {
+    pub(super) fn shrink(&mut self, size: u8) {
         let leaving: Vec<_> = (size + 1..=self.size).map(|seat| (seat, self.nodes[&seat].id())).collect();
         self.resize(size);
         for (seat, process) in leaving {
@@ -331,6 +373,13 @@ impl Nemesis {
     }
 }
 
-fn address(seat: u8) -> String {
+/// Whether a history has a successful swap. Its last line may be incomplete.
+fn has_won_swap(history: &str) -> bool {
+    let text = std::fs::read_to_string(history).unwrap();
+    let mut lines = text.lines().filter_map(|line| serde_json::from_str::<Json>(line).ok());
+    lines.any(|line| line["op"] == "swap" && line["ok"]["won"] == true)
+}
+
+pub(super) fn address(seat: u8) -> String {
     format!("10.77.1.{seat}:7400")
 }

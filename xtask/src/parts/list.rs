@@ -7,7 +7,7 @@ use crate::before::{BEFORE_QUEUE, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    BROWSERS, CURL, CXX, IP, NFT, NODE, NPM, PROMETHEUS, PROTOC, PYTHON, SCHEMATHESIS, VALGRIND,
+    BROWSERS, CURL, CXX, IP, NFT, NGINX, NODE, NPM, PROMETHEUS, PROTOC, PYTHON, SCHEMATHESIS, VALGRIND,
     WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
 use crate::{check, fuzz, web};
@@ -63,6 +63,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("cluster/more-transports", Binaries::One(CLUSTER), native::more_transports).long(),
     Part::new("cluster/integrations", Binaries::One(CLUSTER), native::integrations).needs(&[Tools(&[
         CURL,
+        NODE,
         PYTHON,
         PROMETHEUS,
         SCHEMATHESIS,
@@ -72,7 +73,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)
         .needs(&[Tools(&[VALGRIND])]),
     Part::new("cluster/upgrade", Binaries::One(CLUSTER), native::upgrade)
-        .needs(&[Commit(PREVIOUS)])
+        .needs(&[Tools(&[NODE]), Commit(PREVIOUS)])
         .after(&[Build::Previous]),
     Part::new("network/nemesis", Binaries::One(NETWORK), native::nemesis)
         .needs(&[Root, NAMESPACES, Commit(PREVIOUS)])
@@ -87,6 +88,9 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("wasm/bindings", Binaries::None, wasm::bindings)
         .needs(&[Wasm, BINDGEN, Tools(&[WASM_PACK]), Tools(BROWSERS)])
         .after(&[Build::WasmTests]),
+    Part::new("network/counters", Binaries::One(NETWORK), native::counters)
+        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(&[NODE, NGINX])])
+        .after(&[Build::Package]),
     Part::new("browser/sizes", Binaries::None, |_| web::check_sizes())
         .needs(&[Wasm, BINDGEN])
         .after(&[Build::Package]),

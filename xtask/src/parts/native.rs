@@ -17,9 +17,9 @@ pub(super) const BROWSER: &str = "browser";
 pub(super) const INSTRUCTIONS: &str = "instructions";
 
 /// Cluster subjects that need third-party programs.
-const INTEGRATIONS: &[&str] = &["guide", "openapi", "prometheus"];
+const INTEGRATIONS: &[&str] = &["guide", "http_client", "openapi", "prometheus"];
 /// Cluster subjects that need the previous release.
-const UPGRADE: &[&str] = &["upgrading"];
+const UPGRADE: &[&str] = &["http_upgrade", "swaps_upgrade", "upgrading"];
 /// Cluster subjects that also run over libp2p, and over a mix of transports.
 const TRANSPORTS: &[&str] = &["goodbye", "refusals", "three_nodes", "tickets"];
 /// Those that do so in the long tier only.
@@ -30,6 +30,8 @@ const CLUSTERS_AT_A_TIME: usize = 2;
 
 /// Filter for the network test that needs the previous release.
 const NEMESIS: &str = "nemesis::";
+/// Filter for the network test that needs nginx and the npm package.
+const COUNTERS: &str = "counters::";
 /// Filter for the browser tests that mostly wait.
 const HANGING: &str = "hanging::";
 /// Filter for the browser tests that need other releases.
@@ -107,11 +109,17 @@ pub(super) fn upgrade(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").args(["--skip", NEMESIS]))
+    run(test(binaries, NETWORK)?
+        .env("PAXOSKV_TEST_OVER", "libp2p")
+        .args(["--skip", NEMESIS, "--skip", COUNTERS]))
 }
 
 pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
     run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
+}
+
+pub(super) fn counters(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, NETWORK)?.arg(COUNTERS))
 }
 
 /// Chromium and Firefox. The tests that mostly wait run beside the others.
@@ -213,7 +221,9 @@ mod tests {
         for subject in [INTEGRATIONS, UPGRADE, TRANSPORTS, MORE_TRANSPORTS].concat() {
             assert!(source("cluster/main.rs").contains(&format!("\nmod {subject};")), "{subject}");
         }
-        for (test, filter) in [(NETWORK, NEMESIS), (BROWSER, HANGING), (BROWSER, VERSIONS)] {
+        for (test, filter) in
+            [(NETWORK, NEMESIS), (NETWORK, COUNTERS), (BROWSER, HANGING), (BROWSER, VERSIONS)]
+        {
             let module = format!("\nmod {};", filter.trim_end_matches(':'));
             assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
         }

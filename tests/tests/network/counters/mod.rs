@@ -1,0 +1,167 @@
+//! Counters and locks under the nemesis, during a rolling restart and two resizes.
+//!
+//! Rust and JavaScript clients increment one counter, which must end at the exact total. HTTP clients behind a
+//! round-robin nginx increment another, and compete for locks. Each stage also checks a history for linearizability.
+//!
+//! Every client is a process that prints one line of JSON per event, and stops when its standard input ends.
+
+mod rust_client;
+
+use std::path::Path;
+
+use paxoskv_tests::processes::{Printed, Shell, instead, program, run, until};
+use serde_json::Value as Json;
+
+use crate::nemesis::{Nemesis, address, number};
+
+const MAX_SEATS: u8 = 5;
+
+/// Where nginx listens, in the clients' network namespace.
+const PROXY: &str = "127.0.0.1:8080";
+
+const TEST: &str = "counters::counters_are_exact_and_lock_holders_never_overlap";
+
+#[test]
+fn counters_are_exact_and_lock_holders_never_overlap() {
+    // The test starts itself again, to have a Rust client inside the clients' network namespace.
+    if let Ok(secret_file) = std::env::var(rust_client::SECRET_FILE) {
+        return rust_client::run(&secret_file, &addresses());
+    }
+    let mut nemesis = Nemesis::new(number("PAXOSKV_TEST_SEED").unwrap_or(1), program());
+    nemesis.grow(3);
+    nemesis.enable_swaps();
+    command(&nemesis, &["put", "http-counter", "0", "--mutable"]);
+    let _proxy = start_proxy(&nemesis);
+    let mut clients = Clients::start(&nemesis);
+    clients.http.until("the long-lived lock", |printed| events(printed, "acquired-long").next());
+    clients.await_progress();
+    nemesis.stage("rolling restart", Nemesis::rolling_restart);
+    clients.await_progress();
+    nemesis.stage("three seats become five", |nemesis| nemesis.grow(MAX_SEATS));
+    clients.await_progress();
+    nemesis.stage("five seats become three", |nemesis| nemesis.shrink(3));
+    clients.await_progress();
+    for event in ["abandoned", "renewed-elsewhere", "released-elsewhere"] {
+        clients.http.until(event, |printed| events(printed, event).next());
+    }
+
+    let [rust, javascript, http] = clients.stop();
+    let total = |key| command(&nemesis, &["get", key])["value"].as_u64().unwrap();
+    check_exact(&rust, &javascript, total("counter"));
+    check_bounded(&http, total("http-counter"));
+    check_locks(&http);
+}
+
+fn addresses() -> Vec<String> {
+    (1..=MAX_SEATS).map(address).collect()
+}
+
+/// Repeats an idempotent command until it succeeds.
+fn command(nemesis: &Nemesis, arguments: &[&str]) -> Json {
+    until(&arguments.join(" "), || nemesis.run(arguments, &nemesis.everywhere()))
+}
+
+/// Starts another program than `paxoskv` on the clients' machine.
+fn start(nemesis: &Nemesis, program: &str, arguments: &[&str]) -> Shell {
+    Shell::start_by(&[nemesis.on_client_machine(), instead(Path::new(program)).into()].concat(), arguments)
+}
+
+fn start_proxy(nemesis: &Nemesis) -> Shell {
+    let servers: Vec<String> = addresses().iter().map(|node| format!("server {node} max_fails=0;")).collect();
+    let config = include_str!("nginx.conf").replace("SERVERS", &servers.join(" ")).replace("PROXY", PROXY);
+    std::fs::write(nemesis.path("nginx.conf"), config).unwrap();
+    let proxy = start(nemesis, "nginx", &["-e", "stderr", "-p", &nemesis.path(""), "-c", "nginx.conf"]);
+    // It writes this file after it has bound its socket.
+    until("nginx", || {
+        assert!(proxy.is_running(), "this test needs nginx: `cargo xtask setup` installs it");
+        Path::new(&nemesis.path("nginx.pid")).exists().then_some(())
+    });
+    proxy
+}
+
+struct Clients {
+    rust: Shell,
+    javascript: Shell,
+    http: Shell,
+}
+
+impl Clients {
+    fn start(nemesis: &Nemesis) -> Self {
+        let secret = nemesis.path("secret");
+        let script = |name| format!("{}/tests/network/counters/{name}", env!("CARGO_MANIFEST_DIR"));
+        let this = std::env::current_exe().unwrap().display().to_string();
+        let role = format!("{}={secret}", rust_client::SECRET_FILE);
+        let pass = run(&["ticket", "--secret-file", &secret, "--for", "1d"]).done();
+        let ws = ["--experimental-websocket", &script("ws_client.mjs"), &secret, &addresses().join(",")];
+        Self {
+            rust: start(nemesis, "env", &[&role, &this, "--exact", TEST, "--nocapture", "--quiet"]),
+            javascript: start(nemesis, "node", &ws),
+            http: start(nemesis, "node", &[&script("http_client.mjs"), PROXY, pass.line()]),
+        }
+    }
+
+    /// Waits until every client has succeeded again, so that none passes by being stuck.
+    fn await_progress(&self) {
+        let Self { rust, javascript, http } = self;
+        for (client, event) in [(rust, "won"), (javascript, "won"), (http, "won"), (http, "held")] {
+            let seen = client.printed().out.len();
+            client.until(event, |printed| printed.out[seen..].iter().find_map(|line| parse(line, event)));
+        }
+    }
+
+    fn stop(&mut self) -> [Printed; 3] {
+        let mut all = [&mut self.rust, &mut self.javascript, &mut self.http];
+        all.iter_mut().for_each(|client| client.hang_up());
+        all.map(|client| {
+            let printed = client.end();
+            assert_eq!(printed.status, Some(0), "{:?}", printed.err);
+            printed
+        })
+    }
+}
+
+fn parse(line: &str, event: &str) -> Option<Json> {
+    serde_json::from_str::<Json>(line).ok().filter(|line| line["event"] == event)
+}
+
+fn events(printed: &Printed, event: &str) -> impl Iterator<Item = Json> {
+    printed.out.iter().filter_map(move |line| parse(line, event))
+}
+
+/// The counter values that a client's acknowledged increments wrote.
+fn written(printed: &Printed) -> Vec<u64> {
+    events(printed, "won").map(|won| won["value"].as_u64().unwrap()).collect()
+}
+
+/// Compares each value as well as the sum, in which a lost and a repeated increment would cancel out.
+fn check_exact(rust: &Printed, javascript: &Printed, total: u64) {
+    let (rust, javascript) = (written(rust), written(javascript));
+    println!("Rust: {}, JavaScript: {}, counter: {total}", rust.len(), javascript.len());
+    let mut values = [rust, javascript].concat();
+    values.sort_unstable();
+    assert_eq!(values.iter().zip(1..).find(|(value, expected)| *value != expected), None);
+    assert_eq!(values.len() as u64, total);
+}
+
+fn check_bounded(http: &Printed, total: u64) {
+    let mut values = written(http);
+    let (acknowledged, unknown) = (values.len() as u64, events(http, "unknown").count() as u64);
+    println!("HTTP: {acknowledged} acknowledged, {unknown} unknown, counter: {total}");
+    values.sort_unstable();
+    assert_eq!(values.windows(2).find(|pair| pair[0] == pair[1]), None, "two swaps won one version");
+    assert!((acknowledged..=acknowledged + unknown).contains(&total));
+}
+
+/// All holders share one monotonic clock. A delay only shortens the interval that a holder reports.
+fn check_locks(http: &Printed) {
+    let field = |hold: &Json, name: &str| hold[name].as_f64().unwrap();
+    let mut holds: Vec<Json> = events(http, "held").collect();
+    println!("{} lock holders, {} abandoned", holds.len(), events(http, "abandoned").count());
+    holds.sort_by(|a, b| field(a, "from").total_cmp(&field(b, "from")));
+    for (at, hold) in holds.iter().enumerate() {
+        if let Some(next) = holds[at + 1..].iter().find(|next| next["lock"] == hold["lock"]) {
+            assert!(field(hold, "to") <= field(next, "from"), "holders overlap: {hold} and {next}");
+            assert!(field(hold, "token") < field(next, "token"), "the token did not grow: {hold} and {next}");
+        }
+    }
+}
