@@ -1,9 +1,12 @@
 //! The command line.
 
+use std::ffi::OsString;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use clap::{Args, Parser, Subcommand};
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::parts::Rounds;
 use crate::systems::Name;
@@ -14,7 +17,8 @@ use crate::systems::Name;
     name = "cargo xtask bench",
     max_term_width = 100,
     after_help = "\
-Without a part it measures everything, and writes docs/benchmarks.md and its plots. Systems that are \
+Without a part it runs `puts` to `plots`, and writes docs/benchmarks.md and its plots. `swaps`, `counter`, \
+`revisions` and `sessions` each write their own section of that page. Systems that are \
 missing are installed with apt-get.\n\n\
 `cargo xtask bench browser` measures tabs of real headless browsers."
 )]
@@ -27,7 +31,7 @@ pub(crate) struct Cli {
 
 #[derive(Subcommand, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
-    /// All parts
+    /// The parts from `puts` to `plots`
     All,
     /// Puts of fresh keys, with 1, 16, 128 and 1,024 callers
     Puts,
@@ -59,6 +63,8 @@ pub(crate) enum Command {
         #[arg(default_value_t = 100_000)]
         keys: u64,
     },
+    #[command(flatten)]
+    Mutable(Mutable),
     /// Send back what comes to a port: a server that is measured
     #[command(hide = true)]
     Echo { port: u16 },
@@ -66,6 +72,57 @@ pub(crate) enum Command {
     #[cfg(feature = "others")]
     #[command(hide = true)]
     Hold { system: Name, key: String, addresses: Vec<String> },
+}
+
+/// The benchmarks that each write one section of the page.
+#[derive(Subcommand, Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mutable {
+    /// Uncontended swaps, compared with puts and with etcd's transactions
+    Swaps,
+    /// Clients that increment one key: throughput, fairness and the exact total
+    Counter {
+        /// Number of clients
+        #[arg(default_value_t = 16, value_parser = clap::value_parser!(u8).range(1..))]
+        clients: u8,
+        /// How long they run in each placement, in seconds
+        #[arg(long, value_name = "S", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3600))]
+        duration: u64,
+    },
+    /// Memory and disk use over many swaps of 1,000 keys
+    Revisions {
+        /// Number of swaps, rounded up to a multiple of 10,000
+        #[arg(default_value_t = 10_000_000, value_parser = clap::value_parser!(u64).range(1..))]
+        swaps: u64,
+    },
+    /// Sessions with a TTL of 10 s: wrong expiries, put latency and expiry delay
+    Sessions {
+        /// Number of sessions
+        #[arg(default_value_t = 10_000, value_parser = clap::value_parser!(u16).range(1..))]
+        sessions: u16,
+        /// How long they are held, in seconds
+        #[arg(long, value_name = "S", default_value_t = 40, value_parser = clap::value_parser!(u64).range(1..=3600))]
+        duration: u64,
+    },
+}
+
+impl Cli {
+    /// Parses a command line, and rejects global options that would have no effect on a [`Mutable`] benchmark.
+    pub(crate) fn checked(words: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
+        let matches = Self::command().try_get_matches_from(words)?;
+        let cli = Self::from_arg_matches(&matches)?;
+        let unused: &[&str] = match cli.command {
+            Some(Command::Mutable(Mutable::Swaps)) => &["stored"],
+            Some(Command::Mutable(_)) => &["seconds", "rounds", "callers", "only", "stored"],
+            _ => &[],
+        };
+        match unused.iter().find(|option| matches.value_source(option) == Some(ValueSource::CommandLine)) {
+            Some(option) => {
+                let message = format!("--{option} does not apply to this benchmark");
+                Err(Self::command().error(ErrorKind::ArgumentConflict, message))
+            }
+            None => Ok(cli),
+        }
+    }
 }
 
 #[derive(Args, Clone, Debug)]
@@ -109,13 +166,18 @@ impl Options {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]
     fn clap_finds_no_fault_with_the_definitions() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn rejects_options_without_effect() {
+        let parses = |line: &str| Cli::checked(line.split(' ').map(OsString::from)).is_ok();
+        assert!(parses("x swaps --seconds 2") && parses("x counter 4 --duration 2"));
+        assert!(!parses("x counter --seconds 2") && !parses("x --only etcd sessions"));
     }
 
     #[test]

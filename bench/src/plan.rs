@@ -90,6 +90,19 @@ pub(crate) async fn measure(part: &Command, options: &Options) -> Result<Measure
     Ok(measured)
 }
 
+/// Measures swaps and puts in adjacent turns, so that their ratio holds when the machine's speed drifts.
+pub(crate) async fn swaps(site: &Site, options: &Options) -> Result<Results> {
+    let (rounds, names) = (options.rounds()?, [Name::Ws, Name::Etcd]);
+    ensure!(options.only.iter().all(|name| names.contains(name)), "swaps are measured only for ws and etcd");
+    let Running { systems, missing } = start(site, &options.wanted(&names)).await;
+    ensure!(missing.is_empty(), "a system could not be started; leave it out with --only");
+    let systems: Vec<&dyn System> = systems.iter().map(|system| &**system).collect();
+    warm_up(&systems, Op::Swap).await;
+    let mut workloads = workloads(&[Op::Put, Op::Swap], &options.callers);
+    workloads.sort_by_key(|workload| workload.callers);
+    Ok(take_turns(&systems, &workloads, rounds).await)
+}
+
 /// The program as it is measured, and room for data.
 pub(crate) fn site() -> Result<Site> {
     cargo(&["build", "--profile", "measure", "--locked", "-p", "paxoskv"]).map_err(anyhow::Error::msg)?;

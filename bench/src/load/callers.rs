@@ -10,7 +10,7 @@ use tokio::sync::OnceCell;
 use tokio::task::coop::consume_budget;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::client::Client;
+use super::client::{Client, Version};
 use super::figures::{Cpu, Figures, Tally};
 use super::keys::Keys;
 use super::workload::{Op, Turn};
@@ -38,14 +38,16 @@ pub(crate) async fn measure<C: Client>(
     cpu: impl Fn() -> Result<Cpu>,
 ) -> Result<Figures> {
     let pool = pool(clients, keys, turn.workload.op).await?;
+    let mut own_keys = own_keys(clients, keys, turn).await?;
     let from = Instant::now() + RAMP;
     let to = from + turn.time;
     let value: Arc<str> = "v".repeat(turn.workload.value).into();
     let callers = (0..turn.workload.callers).zip(clients.iter().cycle().skip(turn.round % clients.len()));
     let callers = callers.map(|(_, client)| {
         let (client, keys, op) = (client.clone(), keys.clone(), turn.workload.op);
-        let caller = Caller { client, keys, op, pool: pool.clone(), value: value.clone(), from, to };
-        tokio::spawn(caller.run())
+        let (own_key, version) = own_keys.pop().unwrap_or_default();
+        let caller = Caller { client, keys, op, own_key, pool: pool.clone(), value: value.clone(), from, to };
+        tokio::spawn(caller.run(version))
     });
     let callers: Vec<_> = callers.collect();
     sleep_until(from).await;
@@ -81,7 +83,7 @@ async fn put_many<'a, C: Client, F: Future<Output = Result<()>>>(
 /// The keys to get, which are put first where they are needed for the first time.
 async fn pool<C: Client>(clients: &[C], keys: &Arc<Keys>, op: Op) -> Result<Arc<[String]>> {
     let cell: &OnceCell<_> = match op {
-        Op::Put | Op::GetAbsent => return Ok([].into()),
+        Op::Put | Op::GetAbsent | Op::Swap => return Ok([].into()),
         Op::GetLearned => &keys.learned,
         Op::GetLeased => &keys.leased,
     };
@@ -109,11 +111,24 @@ async fn pool<C: Client>(clients: &[C], keys: &Arc<Keys>, op: Op) -> Result<Arc<
     cell.get_or_try_init(make).await.cloned()
 }
 
+/// Creates a mutable key for each client, if the turn measures swaps.
+async fn own_keys<C: Client>(clients: &[C], keys: &Keys, turn: &Turn) -> Result<Vec<(String, Version)>> {
+    let count = if turn.workload.op == Op::Swap { turn.workload.callers } else { 0 };
+    let mut puts = Vec::new();
+    for client in clients.iter().cycle().take(count) {
+        let key = client.key(keys.fresh());
+        puts.push(async move { client.put_mutable(&key, "first").await.map(|version| (key, version)) });
+    }
+    try_join_all(puts).await
+}
+
 /// One caller.
 struct Caller<C> {
     client: C,
     keys: Arc<Keys>,
     op: Op,
+    /// The key that it swaps; empty for other operations.
+    own_key: String,
     pool: Arc<[String]>,
     value: Arc<str>,
     /// Calls that end between these are measured.
@@ -122,16 +137,16 @@ struct Caller<C> {
 }
 
 impl<C: Client> Caller<C> {
-    async fn run(self) -> Tally {
+    async fn run(self, version: Version) -> Tally {
         let mut tally = Tally::default();
-        if timeout_at(self.to + PATIENCE, self.call_on(&mut tally)).await.is_err() {
+        if timeout_at(self.to + PATIENCE, self.call_on(&mut tally, version)).await.is_err() {
             tally.fail(format!("a call had no answer {} s after the end", PATIENCE.as_secs()));
         }
         tally
     }
 
     /// One call after the other until the end.
-    async fn call_on(&self, tally: &mut Tally) {
+    async fn call_on(&self, tally: &mut Tally, mut version: Version) {
         loop {
             // Where all answers are at hand, one caller would keep a thread from the others until the end.
             consume_budget().await;
@@ -140,7 +155,7 @@ impl<C: Client> Caller<C> {
             if called >= self.to {
                 return;
             }
-            let result = self.call(&key).await;
+            let result = self.call(&key, &mut version).await;
             let returned = Instant::now();
             match result {
                 Ok(()) if (self.from..=self.to).contains(&returned) => {
@@ -158,6 +173,7 @@ impl<C: Client> Caller<C> {
     fn key(&self) -> Cow<'_, str> {
         match self.op {
             Op::Put => self.client.key(self.keys.fresh()).into(),
+            Op::Swap => self.own_key.as_str().into(),
             Op::GetAbsent => self.client.key(self.keys.absent()).into(),
             Op::GetLearned | Op::GetLeased => {
                 self.pool.get(fastrand::usize(..self.pool.len())).map_or("", String::as_str).into()
@@ -165,10 +181,11 @@ impl<C: Client> Caller<C> {
         }
     }
 
-    async fn call(&self, key: &str) -> Result<()> {
+    async fn call(&self, key: &str, version: &mut Version) -> Result<()> {
         let expected = self.op != Op::GetAbsent;
         match self.op {
             Op::Put => self.client.put(key, &self.value).await,
+            Op::Swap => self.client.swap(key, *version, &self.value).await.map(|new| *version = new),
             _ if self.client.get(key).await? == expected => Ok(()),
             _ if expected => anyhow::bail!("the key {key} was put, and has no value"),
             _ => anyhow::bail!("the key {key} was never put, and has a value"),

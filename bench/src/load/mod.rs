@@ -15,7 +15,7 @@ mod keys;
 mod workload;
 
 pub(crate) use callers::{fill, measure};
-pub(crate) use client::Client;
+pub(crate) use client::{Client, Version};
 pub(crate) use figures::{Cpu, Figures, Tally};
 pub(crate) use keys::{Keys, name};
 pub(crate) use workload::{Op, Turn, Workload};

@@ -17,17 +17,21 @@ pub(crate) enum Op {
     GetAbsent,
     /// Gets one of the keys that are bound to the life of a client.
     GetLeased,
+    /// Swaps a key that no other client uses.
+    Swap,
 }
 
 impl Op {
     /// All that callers can do.
-    pub(crate) const ALL: &[Self] = &[Self::Put, Self::GetLearned, Self::GetAbsent, Self::GetLeased];
+    pub(crate) const ALL: &[Self] =
+        &[Self::Put, Self::GetLearned, Self::GetAbsent, Self::GetLeased, Self::Swap];
 }
 
 impl fmt::Display for Op {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Put => "put",
+            Self::Swap => "swap",
             Self::GetLearned => "get",
             Self::GetAbsent => "get of absent keys",
             Self::GetLeased => "get of leased keys",

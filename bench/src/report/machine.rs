@@ -43,6 +43,14 @@ impl Machine {
         let now = humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string();
         Ok(Self { facts, day: now.chars().take(10).collect() })
     }
+
+    /// The day, the command and the machine, in Markdown.
+    pub(super) fn provenance(&self) -> String {
+        let arguments: String = std::env::args().skip(1).map(|word| format!(" {word}")).collect();
+        let mut text = format!("\nMeasured on {} with `cargo xtask bench{arguments}`:\n\n", self.day);
+        self.facts.iter().for_each(|fact| text += &format!("* {fact}\n"));
+        text
+    }
 }
 
 /// The type of the file system that a folder is on: that of the longest mount point above it.

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `page` | `docs/benchmarks.md` |
 //! | `tables` | its tables |
+//! | `mutable` | its sections about mutable keys and sessions |
+//! | `section` | replaces one section |
 //! | `setups` | how each system was set up |
 //! | `machine` | the machine |
 //! | `markdown` | tables in Markdown, and numbers |
@@ -12,19 +14,22 @@
 mod chart;
 mod machine;
 mod markdown;
+pub(crate) mod mutable;
 mod page;
+mod section;
 mod setups;
 mod tables;
 
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use xtask::run::{root, target};
 
 use crate::args::{Command, Options};
 use crate::plan::Measured;
 use machine::Machine;
+pub(crate) use section::Section;
 
 /// The directory of the page, relative to the project's root.
 const DOCS: &str = "docs";
@@ -48,14 +53,39 @@ pub(crate) fn write(part: &Command, options: &Options, measured: &Measured, othe
             chart::draw(plot, &plots.join(format!("{}.svg", plot.file)))?;
         }
     }
-    let mut machine = Machine::read(&folder)?;
-    machine.facts.push(format!("other processes used {:.0} % of the CPU time", 100.0 * others));
-    let page = page::page(measured, &machine, whole);
-    if *part == Command::All && whole {
-        save(&root().join(DOCS).join("benchmarks.md"), &page)?;
-        eprintln!("wrote docs/benchmarks.md");
-    }
+    let page = page::page(measured, &machine(others)?, whole);
     println!("{page}");
+    if *part == Command::All && whole {
+        edit_page(|old| {
+            let kept: String = mutable::TITLES.iter().filter_map(|title| section::find(old, title)).collect();
+            format!("{page}{kept}")
+        })?;
+    }
+    Ok(())
+}
+
+/// Prints a section. It also goes on the page, unless the benchmark failed or systems were left out.
+pub(crate) fn write_section(section: &Section, options: &Options, others: f64) -> Result<()> {
+    let text = section.render(&machine(others)?);
+    println!("{text}");
+    ensure!(section.faults.is_empty(), "{}", section.faults.join("\n"));
+    if options.only.is_empty() {
+        edit_page(|old| section::replace(old, section.title, &text))?;
+    }
+    Ok(())
+}
+
+fn machine(others: f64) -> Result<Machine> {
+    let mut machine = Machine::read(&target().join("bench"))?;
+    machine.facts.push(format!("other processes used {:.0} % of the CPU time", 100.0 * others));
+    Ok(machine)
+}
+
+fn edit_page(edit: impl FnOnce(&str) -> String) -> Result<()> {
+    let path = root().join(DOCS).join("benchmarks.md");
+    let old = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    save(&path, &edit(&old))?;
+    eprintln!("wrote docs/benchmarks.md");
     Ok(())
 }
 

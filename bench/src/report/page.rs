@@ -9,8 +9,8 @@ use crate::plan::Measured;
 const HEAD: &str = "\
 # Benchmarks
 
-`cargo xtask bench` generates this page. The tables come from one run on one machine, and are not updated for every
-change. Compare them only with each other.
+`cargo xtask bench` generates this page. The tables come from one run on one machine, except in sections that name
+their own command. They are not updated for every change. Compare figures only within one run.
 
 All servers and the load generator share that machine's CPUs, and talk over loopback. Throughput therefore mostly
 reflects CPU cost per operation, and not what a system achieves on dedicated servers.
@@ -23,10 +23,7 @@ Short turns are noisy, so disregard differences where ranges overlap. A seat is 
 /// The page with all that was measured. `has_plots` says whether the plots were written, too.
 pub(super) fn page(measured: &Measured, machine: &Machine, has_plots: bool) -> String {
     let mut page = HEAD.to_owned();
-    let command = std::env::args().skip(1).collect::<Vec<_>>().join(" ");
-    let command = format!("cargo xtask bench {command}");
-    page += &format!("\nMeasured on {} with `{}`:\n\n", machine.day, command.trim_end());
-    machine.facts.iter().for_each(|fact| page += &format!("* {fact}\n"));
+    page += &machine.provenance();
     if !measured.missing.is_empty() {
         page += "\nThese systems could not be started:\n\n";
         measured.missing.iter().for_each(|(name, why)| page += &format!("* {}: {why}\n", name.title()));

@@ -7,16 +7,16 @@ use crate::parts::{Batches, Failovers, SIZES, Stored};
 use crate::results::{Measure, Results, Spread};
 use crate::systems::Name;
 
-const RATE: Measure = |figures| figures.per_second;
-const P50_MS: Measure = |figures| figures.p50_us / 1e3;
-const P99_MS: Measure = |figures| figures.p99_us / 1e3;
+pub(super) const RATE: Measure = |figures| figures.per_second;
+pub(super) const P50_MS: Measure = |figures| figures.p50_us / 1e3;
+pub(super) const P99_MS: Measure = |figures| figures.p99_us / 1e3;
 
-fn callers(callers: usize) -> String {
+pub(super) fn callers(callers: usize) -> String {
     format!("{} client{}", count(callers as u64), if callers == 1 { "" } else { "s" })
 }
 
 /// A head with a column for the callers of each load.
-fn head(first: &str, workloads: &[Workload]) -> Table {
+pub(super) fn head(first: &str, workloads: &[Workload]) -> Table {
     let columns = workloads.iter().map(|workload| callers(workload.callers));
     Table::new(std::iter::once(first.to_owned()).chain(columns))
 }

@@ -8,7 +8,7 @@ use etcd_client::{Compare, CompareOp, EventType, KvClient, PutOptions, Txn, TxnO
 use tokio::sync::OnceCell;
 use xtask::tools::ETCD;
 
-use crate::load::Client;
+use crate::load::{Client, Version};
 use crate::servers::{Place, Process, Site, free_ports};
 use crate::systems::system::until_up;
 
@@ -95,6 +95,20 @@ impl Client for Etcd {
         let options = PutOptions::new().with_lease(self.lease().await?);
         ensure!(self.create(key, value, Some(options)).await?, "the key {key} has a value");
         Ok(())
+    }
+
+    async fn put_mutable(&self, key: &str, value: &str) -> Result<Version> {
+        // An absent key compares as revision 0.
+        self.swap(key, Version::default(), value).await
+    }
+
+    async fn swap(&self, key: &str, expected: Version, value: &str) -> Result<Version> {
+        let is_current = Compare::mod_revision(key, CompareOp::Equal, expected.revision.cast_signed());
+        let swap = Txn::new().when([is_current]).and_then([TxnOp::put(key, value, None)]);
+        let response = self.kv.clone().txn(swap).await?;
+        ensure!(response.succeeded(), "the key {key} has changed");
+        let revision = response.header().context("the response has no header")?.revision();
+        Ok(Version { generation: 0, revision: revision.cast_unsigned() })
     }
 
     async fn take_over(&self, key: &str) -> Result<()> {

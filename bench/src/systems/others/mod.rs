@@ -29,6 +29,7 @@ pub(crate) use zookeeper::{Zookeeper, zookeeper};
 /// Leases are to last while their keys are got, however busy the machine is.
 const LEASE: Duration = Duration::from_secs(40);
 
+const WITHOUT_SWAPS: &[Op] = &[Op::Put, Op::GetLearned, Op::GetAbsent, Op::GetLeased];
 const WITHOUT_LEASES: &[Op] = &[Op::Put, Op::GetLearned, Op::GetAbsent];
 
 /// Starts one of them; installs it first if it is missing and that is possible.
@@ -47,7 +48,7 @@ pub(super) async fn start(site: &Site, name: Name) -> Result<Vec<Box<dyn System>
             for address in &addresses {
                 clients.push(Zookeeper::connect(&servers, address, LEASE).await?);
             }
-            served(name, servers, clients, Op::ALL)
+            served(name, servers, clients, WITHOUT_SWAPS)
         }
         Name::Redis => {
             install(REDIS)?;

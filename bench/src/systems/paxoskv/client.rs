@@ -2,10 +2,10 @@
 
 use anyhow::{Context, Result, ensure};
 use futures::StreamExt;
-use paxoskv::{Bucket, Key};
-use paxoskv_core::{KeyId, Roster, Seat};
+use paxoskv::{Bucket, Chosen, Generation, Key};
+use paxoskv_core::{KeyId, KeyVersion, Roster, Seat};
 
-use crate::load::{Client, name};
+use crate::load::{Client, Version, name};
 
 /// A node. An application has one, and all its callers share it.
 #[derive(Clone)]
@@ -53,6 +53,12 @@ impl Node {
     }
 }
 
+fn version_if_won(key: &str, chosen: &Chosen) -> Result<Version> {
+    let version = chosen.version();
+    ensure!(chosen.won(), "a write of {key} lost to version {version}");
+    Ok(Version { generation: version.generation.0, revision: version.revision })
+}
+
 impl Client for Node {
     async fn put(&self, key: &str, value: &str) -> Result<()> {
         ensure!(self.cluster.put(key, value).await?.won(), "the key {key} has a value");
@@ -78,6 +84,17 @@ impl Client for Node {
                 return Ok(());
             }
         }
+    }
+
+    async fn put_mutable(&self, key: &str, value: &str) -> Result<Version> {
+        version_if_won(key, &self.cluster.put(key, value).mutable().await?)
+    }
+
+    async fn swap(&self, key: &str, expected: Version, value: &str) -> Result<Version> {
+        let expected =
+            KeyVersion { generation: Generation(expected.generation), revision: expected.revision };
+        let chosen = self.cluster.swap(key, expected, value).await?;
+        version_if_won(key, &chosen.with_context(|| format!("the key {key} is absent"))?)
     }
 
     fn key(&self, number: u64) -> String {

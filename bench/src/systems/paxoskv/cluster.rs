@@ -99,6 +99,18 @@ impl Cluster {
         self.node().seat(seat).data(self.data(n)).listen(self.address(n))
     }
 
+    /// Starts all seats in this process, and waits until they see one another.
+    pub(crate) async fn embed_all(&self) -> Result<Vec<paxoskv::Cluster>> {
+        let mut seats = Vec::new();
+        for seat in (1..).take(self.addresses.len()) {
+            seats.push(self.seat(seat).start().await?.cluster().clone());
+        }
+        for seat in &seats {
+            Node::new(seat.clone(), Homes::Any).until_up(seats.len()).await?;
+        }
+        Ok(seats)
+    }
+
     /// Where a seat listens.
     pub(crate) fn address(&self, seat: usize) -> &str {
         &self.addresses[seat - 1]
