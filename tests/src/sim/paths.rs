@@ -64,11 +64,7 @@ impl Taken {
             Message::DecidedRevision { in_force: false, .. } => 22,
             Message::DecidedRevision { register, .. } if register.generation < meanwhile().floor => 23,
             Message::PrepareRevision { register, base, .. } if base.is_tombstone() => {
-                if is_session(&register.id) {
-                    24
-                } else {
-                    25
-                }
+                if is_session(&register.id) { 24 } else { 25 }
             }
             Message::Response { outcome: Outcome::Failed { error: Error::Unsupported { .. } }, .. } => 26,
             Message::State { votes: false, undecided, .. } if undecided.iter().any(is_end) => 18,

@@ -19,7 +19,7 @@ pub enum Class {
     ReadReply,
     /// An Accept in round 0, which leaves before its sender's own vote is durable.
     FastProposal,
-    /// Any other Accept, and Forward.
+    /// Any other Accept, Forward and Contended.
     Proposal,
     /// Accepted.
     Vote,
@@ -66,7 +66,7 @@ impl Class {
             M::Promise { .. } | M::Rejected { .. } => Self::Promise,
             M::ReadReply { .. } => Self::ReadReply,
             M::Accept { ballot, .. } if ballot.round == Round(0) => Self::FastProposal,
-            M::Accept { .. } | M::Forward { .. } => Self::Proposal,
+            M::Accept { .. } | M::Forward { .. } | M::Contended { .. } => Self::Proposal,
             M::Accepted { .. } => Self::Vote,
             M::Decided { .. } | M::DecidedRevision { .. } | M::Chosen { .. } | M::Stale { .. } => {
                 Self::Decision

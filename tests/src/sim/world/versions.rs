@@ -45,7 +45,7 @@ fn has_revisions(message: &Message) -> bool {
 fn first_version(message: &Message) -> u32 {
     match message {
         Message::PrepareRevision { .. } | Message::DecidedRevision { .. } => SWAPS,
-        Message::RevisedPage { .. } | Message::SwapsEnabled {} => SWAPS,
+        Message::RevisedPage { .. } | Message::SwapsEnabled {} | Message::Contended { .. } => SWAPS,
         Message::Voting { .. } | Message::AskStatePart { .. } => 8,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
         _ => OLDEST_PROTOCOL,
