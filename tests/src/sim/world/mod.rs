@@ -38,6 +38,9 @@ use writes::Write;
 /// A microsecond of virtual time.
 pub(super) type Micros = u64;
 
+/// More pending events than this mean that messages multiply without bound, and that the run would never end.
+const MAX_IN_FLIGHT: usize = 20_000;
+
 /// A process, in one of its starts.
 pub(super) struct Host {
     pub(super) seat: Option<u8>,
@@ -242,6 +245,9 @@ impl World {
             let ((at, _), event) = entry.remove_entry();
             self.now = at;
             self.happen(*event)?;
+            if self.queue.len() + self.held.len() > MAX_IN_FLIGHT {
+                return Err(format!("a message storm at {at}"));
+            }
         }
         self.now = self.now.max(until);
         Ok(())
