@@ -16,6 +16,8 @@ pub(super) struct Proposal {
     /// Members of the ballot's epoch whose vote is durable.
     pub(super) voters: Vec<StoreId>,
     has_quorum: bool,
+    /// The logical time at which it was first seen.
+    since: u64,
 }
 
 /// A chosen entry.
@@ -145,6 +147,12 @@ impl Ledger {
         }
     }
 
+    /// Whether none of an entry's leases had ended when it was first proposed. Otherwise it was never in force.
+    pub fn was_proposed_in_force(&self, register: &Register, entry: &Entry) -> bool {
+        let mut proposals = self.proposals(register, entry.revision()).iter();
+        proposals.any(|one| one.entry == *entry && self.is_in_force(entry, one.since))
+    }
+
     /// Checks that a key has reached a generation: the previous entry has ended, and no generation is skipped except up
     /// to a floor.
     ///
@@ -205,7 +213,13 @@ impl Ledger {
         }
         self.check_successor(register, entry)?;
         let proposals = self.proposals.entry((register.clone(), entry.revision())).or_default();
-        proposals.push(Proposal { ballot, entry: entry.clone(), voters: Vec::new(), has_quorum: false });
+        proposals.push(Proposal {
+            ballot,
+            entry: entry.clone(),
+            voters: Vec::new(),
+            has_quorum: false,
+            since: self.choices,
+        });
         check_higher_ballots(register, proposals)
     }
 

@@ -77,6 +77,11 @@ impl Oracle {
         self.ledgers.iter().map(|(cluster_id, ledger)| (*cluster_id, ledger))
     }
 
+    /// The number of choices in all clusters.
+    pub fn choices(&self) -> u64 {
+        self.ledgers.values().map(Ledger::now).sum()
+    }
+
     /// Makes a batch durable on disk `number`, with the seat's replies to itself that waited for it.
     ///
     /// # Errors

@@ -104,6 +104,11 @@ impl Clients {
         self.asked.iter().map(|asked| asked.key).collect()
     }
 
+    /// Whether a client has tried to erase this entry unconditionally.
+    pub(super) fn have_tried_to_end(&self, entry: &Entry) -> bool {
+        self.asked.iter().any(|asked| asked.operation.kind == Kind::End(number_of(entry.request)))
+    }
+
     /// No client waits for this call any more.
     pub(super) fn abandon(&mut self, call: CallId) {
         self.calls.remove(&call);
@@ -173,6 +178,7 @@ impl Clients {
         let asked = &mut self.asked[at];
         if let Some(cluster_id) = cluster_id {
             check_state(oracle, cluster_id, id(asked.key), &outcome)?;
+            check_in_force(oracle, cluster_id, id(asked.key), &outcome)?;
             check_swap_error(oracle, cluster_id, &asked.operation, &outcome)?;
         }
         asked.cluster_id = cluster_id;
@@ -325,6 +331,22 @@ pub(super) fn check_state(
         Outcome::Absent { generation } => oracle.ledger(cluster)?.check_begun(&Register { id, generation }),
         _ => Ok(()),
     }
+}
+
+/// Only a watcher may see a revision that was proposed after its entry had ended.
+pub(super) fn check_in_force(
+    oracle: &Oracle,
+    cluster: ClusterId,
+    id: KeyId,
+    reply: &Outcome,
+) -> Result<(), String> {
+    if let Outcome::Value { ref entry, generation, .. } = *reply
+        && entry.revision() > 0
+        && !oracle.ledger(cluster)?.was_proposed_in_force(&Register { id, generation }, entry)
+    {
+        return Err(format!("a client gets a revision that was never in force: {reply:?}"));
+    }
+    Ok(())
 }
 
 /// Checks that the error of a swap is true.

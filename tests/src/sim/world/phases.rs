@@ -34,6 +34,10 @@ impl World {
             self.run_until(self.now + 12 * SECOND)?;
         }
         self.enable_swaps(leases_end.max(self.now + 8 * SECOND))?;
+        if self.plan.swaps.is_some() {
+            // The last reads would teach every seat the latest revisions.
+            self.wait(leases_end.max(self.now + 11 * SECOND), Self::lagging_seat)?;
+        }
         self.last_reads()?;
         self.wait(leases_end.max(self.now + 8 * SECOND), Self::unfinished_work)?;
         // An observer's watch turns to another seat after 10 s. With large values it then gets one key per page.

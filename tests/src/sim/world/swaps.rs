@@ -1,18 +1,35 @@
 //! Clients' swaps and conditional erases, of current, old and future versions.
 
-use paxoskv_core::KeyVersion;
 use paxoskv_core::wire::Op;
+use paxoskv_core::{KeyVersion, Lease};
 
 use super::World;
 use super::history::{Sighting, id, request};
 use super::versions::SWAPS;
 use crate::linear::Kind;
+use crate::sim::oracle::Choice;
 use crate::sim::plan::Swaps;
 
 impl World {
     /// How clients use mutable keys at a host, if the run has any and the host's release supports them.
     pub(super) fn swaps_at(&self, host: usize) -> Option<Swaps> {
         self.plan.swaps.filter(|_| self.hosts[host].version >= SWAPS)
+    }
+
+    /// A tombstone ends its latch only once a quorum has the eraser's receipt. Otherwise nobody might win.
+    pub(super) fn check_receipts(&self) -> Result<(), String> {
+        for (_, ledger) in self.oracle.ledgers().filter(|_| self.plan.swaps.is_some()) {
+            for (id, Choice { entry, .. }) in ledger.newest().filter(|(_, one)| one.entry.is_tombstone()) {
+                let receipt = Lease::own_latch(entry.writer());
+                if ledger.has_ended(&Lease::own_latch(entry.request))
+                    && !self.clients.have_tried_to_end(entry)
+                    && !ledger.is_any_quorum(&self.disks, |disk| disk.has_ended(&receipt))
+                {
+                    return Err(format!("{id:?} is erased before a quorum has the receipt of {entry:?}"));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// A swap, unless the client is to do something else. Clients share the versions that they have seen.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use paxoskv_core::wire::{Op, Outcome};
 use paxoskv_core::{CallId, Entry, Error, Incarnation, KeyVersion, Lease, NodeId, RequestId, SessionId};
 
-use super::history::check_state;
+use super::history::{check_in_force, check_state};
 use super::{Event, Micros, World};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -105,6 +105,7 @@ impl World {
         };
         let tenant = &mut self.tenants.all[tenant];
         check_state(&self.oracle, cluster_id, tenant.id.state_key(), &outcome)?;
+        check_in_force(&self.oracle, cluster_id, tenant.id.state_key(), &outcome)?;
         match outcome {
             Outcome::Value { entry, generation, won } => {
                 if tenant.version.is_none() {

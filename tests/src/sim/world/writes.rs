@@ -60,7 +60,11 @@ impl World {
         if found != batch.opening && self.rules.check_opening() {
             return Ok(Err(StorageError::TakenOver { found, expected: batch.opening }));
         }
+        let choices = self.oracle.choices();
         self.oracle.write(&mut self.disks, disk, batch, own_replies)?;
+        if self.oracle.choices() > choices {
+            self.check_receipts()?;
+        }
         self.check_ttls()?;
         Ok(Ok(()))
     }
