@@ -6,7 +6,8 @@ use paxoskv_core::{Rule, Rules};
 use paxoskv_tests::model::broken::BROKEN;
 use paxoskv_tests::sim;
 use paxoskv_tests::sim::plan::{
-    BACKLOGS, BACKUPS, CYCLES, FORGETTING, LATE_ANSWERS, LEASES, LOCKS, Plan, RESIZES, TAKE_OVERS,
+    BACKLOGS, BACKUPS, CYCLES, FORGETTING, HOT_KEYS, LATE_ANSWERS, LEASES, LOCKS, Plan, RESIZES, SWAPS,
+    TAKE_OVERS, TTL_SESSIONS,
 };
 
 #[global_allocator]
@@ -45,6 +46,9 @@ const BY_STEPS: &[&str] = &[
     "floor_needs_version",
     "format_follows_floor",
     "refuse_newer_stores",
+    "later_revisions_answer",
+    "leases_by_revision",
+    "restart_ttl_timers",
 ];
 
 /// The first seed of the kind of run that exercises a rule.
@@ -63,6 +67,14 @@ fn kind(rule: &str) -> u64 {
         "pause_for_backup" => BACKUPS,
         "keep_entries_in_force" | "floor_never_falls" | "forget_at_floor" => FORGETTING,
         "persist_ends" | "catch_up_with_ends" => FORGETTING,
+        "learn_before_next_vote" | "votes_flag_reads" | "finish_minority_revision" => HOT_KEYS,
+        "swap_must_be_in_force" | "bind_to_revision" | "home_once_per_revision" => HOT_KEYS,
+        "keep_receipts" | "receipts_after_next" | "retries_are_marked" | "read_when_behind" => HOT_KEYS,
+        "decided_by_revision" | "watch_revisions" | "tombstone_before_end" => HOT_KEYS,
+        "format_follows_swaps" | "backups_apply_tombstones" => HOT_KEYS,
+        "revision_votes_are_undecided" | "catch_up_with_revisions" | "write_once_stays" => SWAPS,
+        "swaps_need_version" | "finish_tombstones" => SWAPS,
+        "ttl_sessions_are_not_suspected" | "renewals_without_receipts" | "expire_by_swap" => TTL_SESSIONS,
         _ => 0,
     }
 }
@@ -74,6 +86,8 @@ fn is_relevant(rule: &str, plan: &Plan) -> bool {
         "suspicion_of_quorum" => plan.jump > 0 && plan.sessions > 0,
         "grace_from_quorum" => plan.restart > 0,
         "match_requests" => plan.swarm.always_erasable,
+        "swaps_need_version" => plan.upgrades,
+        "backups_apply_tombstones" => plan.backup > 0,
         _ => true,
     }
 }
@@ -164,4 +178,27 @@ found!(
     own_ends_are_separate,
     suspended_is_final,
     erase_what_was_seen,
+    learn_before_next_vote,
+    votes_flag_reads,
+    finish_minority_revision,
+    swap_must_be_in_force,
+    bind_to_revision,
+    home_once_per_revision,
+    keep_receipts,
+    receipts_after_next,
+    retries_are_marked,
+    revision_votes_are_undecided,
+    catch_up_with_revisions,
+    decided_by_revision,
+    read_when_behind,
+    watch_revisions,
+    write_once_stays,
+    swaps_need_version,
+    format_follows_swaps,
+    tombstone_before_end,
+    finish_tombstones,
+    backups_apply_tombstones,
+    ttl_sessions_are_not_suspected,
+    renewals_without_receipts,
+    expire_by_swap,
 );
