@@ -16,7 +16,7 @@ pub(super) enum Line {
     Exit,
     /// Help text to print.
     Help(String),
-    Operation(Operation),
+    Operation(Box<Operation>),
 }
 
 #[derive(Parser)]
@@ -124,30 +124,31 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
     if words.is_empty() {
         return Ok(Line::Nothing);
     }
-    match environment::parse::<Grammar>(words).map(|line| line.command) {
-        Ok(Commands::Put(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Set(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Swap(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Update(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Get(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Erase(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Owner(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Watch(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Bucket { command: BucketCommand::Create(args) }) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Bucket { command: BucketCommand::Drop(args) }) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Session(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Keys(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Locks(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Sessions(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Status(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Seats(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Replace(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Resize(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Backup(args)) => Ok(Line::Operation(args.into())),
-        Ok(Commands::Exit) => Ok(Line::Exit),
-        Err(error) if !error.use_stderr() => Ok(Line::Help(error.to_string())),
-        Err(error) => Err(usage::failure::<Grammar>(&error, "help")),
-    }
+    let operation = match environment::parse::<Grammar>(words).map(|line| line.command) {
+        Ok(Commands::Put(args)) => args.into(),
+        Ok(Commands::Set(args)) => args.into(),
+        Ok(Commands::Swap(args)) => args.into(),
+        Ok(Commands::Update(args)) => args.into(),
+        Ok(Commands::Get(args)) => args.into(),
+        Ok(Commands::Erase(args)) => args.into(),
+        Ok(Commands::Owner(args)) => args.into(),
+        Ok(Commands::Watch(args)) => args.into(),
+        Ok(Commands::Bucket { command: BucketCommand::Create(args) }) => args.into(),
+        Ok(Commands::Bucket { command: BucketCommand::Drop(args) }) => args.into(),
+        Ok(Commands::Session(args)) => args.into(),
+        Ok(Commands::Keys(args)) => args.into(),
+        Ok(Commands::Locks(args)) => args.into(),
+        Ok(Commands::Sessions(args)) => args.into(),
+        Ok(Commands::Status(args)) => args.into(),
+        Ok(Commands::Seats(args)) => args.into(),
+        Ok(Commands::Replace(args)) => args.into(),
+        Ok(Commands::Resize(args)) => args.into(),
+        Ok(Commands::Backup(args)) => args.into(),
+        Ok(Commands::Exit) => return Ok(Line::Exit),
+        Err(error) if !error.use_stderr() => return Ok(Line::Help(error.to_string())),
+        Err(error) => return Err(usage::failure::<Grammar>(&error, "help")),
+    };
+    Ok(Line::Operation(Box::new(operation)))
 }
 
 #[cfg(test)]
@@ -156,10 +157,10 @@ mod tests {
 
     #[test]
     fn words_are_split_as_in_a_shell() {
-        let Ok(Line::Operation(Operation::Put(put))) = parse(r#"put point '{"x": 1}' --erasable # why"#)
-        else {
-            panic!("a put")
+        let Ok(Line::Operation(operation)) = parse(r#"put point '{"x": 1}' --erasable # why"#) else {
+            panic!("an operation")
         };
+        let Operation::Put(put) = *operation else { panic!("a put") };
         assert_eq!((&*put.key, &*put.value, put.erasable), ("point", r#"{"x": 1}"#, true));
     }
 

@@ -105,7 +105,7 @@ impl Shell<'_> {
             Ok(Line::Nothing) => return Ok(true),
             Ok(Line::Exit) => return Ok(false),
             Ok(Line::Help(help)) => return output::line(help.trim_end()).map(|()| true),
-            Ok(Line::Operation(operation)) => operation,
+            Ok(Line::Operation(operation)) => *operation,
             Err(failure) => {
                 self.report(&failure);
                 return Ok(true);
