@@ -76,7 +76,9 @@ class Client {
           yield JSON.parse(data);
         }
       } catch (error) {
-        if (signal?.aborted || (error instanceof PaxosError && error.code !== "Closed")) throw error;
+        // A proxy's 5xx has the code "Refused".
+        const isUnreachable = error?.code === "Closed" || (error?.code === "Refused" && error.status >= 500);
+        if (signal?.aborted || (error instanceof PaxosError && !isUnreachable)) throw error;
       } finally {
         ended.abort();
       }

@@ -111,7 +111,7 @@ export async function attempt(address, { path, ...init }, read = readJson) {
   if (status === 412 && "generation" in problem) return problem;
   // Only a node's own 503 means that nothing happened. A proxy may send one after it has forwarded the request.
   const isFromNode = problem.status === status && typeof problem.code === "string";
-  if (!isFromNode) problem = { code: status >= 500 ? "Closed" : undefined, detail: statusText, ...problem };
+  if (!isFromNode) problem = { detail: statusText, ...problem };
   throw new PaxosError(problem, status, isWrite && status >= 500 && !(isFromNode && status === 503));
 }
 
