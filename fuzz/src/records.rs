@@ -4,7 +4,6 @@ use paxoskv_core::storage::Record;
 
 use crate::bytes::Bytes;
 use crate::cbor::{Item, deterministic, plain};
-use crate::swaps;
 
 /// The cluster of all targets.
 pub const CLUSTER: &str = "demo";
@@ -54,7 +53,7 @@ pub fn record(bytes: &mut Bytes<'_>) -> Record {
 /// One of few keys, those of the cluster itself among them.
 pub fn key_id(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() {
-        return swaps::key_id(bytes);
+        return mutable_key_id(bytes);
     }
     let (bucket, key) = match bytes.below(8) {
         0 => ("$founding", Item::NULL),
@@ -114,7 +113,7 @@ pub fn bootstrap(bytes: &mut Bytes<'_>) -> Item {
 /// Any entry.
 pub fn entry(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() {
-        return swaps::entry(bytes);
+        return stamped_entry(bytes);
     }
     let value = match bytes.below(5) {
         0 => plain(&bootstrap(bytes)),
@@ -142,4 +141,47 @@ fn row(bytes: &mut Bytes<'_>) -> Item {
     let promised = if bytes.flag() { ballot(bytes) } else { Item::NULL };
     let acceptor = vec![Item::Unsigned(bytes.number()), promised, held(bytes)];
     Item::Array(vec![Item::Array(acceptor), Item::Unsigned(bytes.number())])
+}
+
+/// The node ID in the one TTL session, whose boot and number are 0.
+const SESSION_NODE: [u8; 16] = [7; 16];
+
+pub(crate) const ZERO: Item = Item::Unsigned(0);
+
+/// An ordinary key, or the state of the TTL session.
+fn mutable_key_id(bytes: &mut Bytes<'_>) -> Item {
+    let session = Item::Array(vec![Item::Array(vec![name(SESSION_NODE), ZERO]), ZERO]);
+    let (bucket, key) = match bytes.below(4) {
+        0 | 1 => ("", Item::text("a")),
+        2 => ("", Item::text("b")),
+        _ => ("$session", session),
+    };
+    Item::Array(vec![Item::text(bucket), Item::Bytes(plain(&key))])
+}
+
+/// A revision or tombstone of a mutable key or of the session's state, or an erasable write-once entry.
+pub(crate) fn stamped_entry(bytes: &mut Bytes<'_>) -> Item {
+    let request = [bytes.one_of(&[1, 1, 1, 2]); 16];
+    let latch = Item::Array(vec![Item::Unsigned(2), name(request)]);
+    let session = Item::Array(vec![ZERO, name(SESSION_NODE), ZERO, ZERO]);
+    let leases = match bytes.below(8) {
+        0..=3 => vec![latch],
+        4 => vec![session],
+        5 => vec![latch, session],
+        6 => vec![latch, lease(bytes)],
+        _ => vec![],
+    };
+    let mut fields = vec![state_value(bytes), Item::Array(leases), name(request)];
+    let (kind, revision) = (bytes.below(8), Item::Unsigned(bytes.number()));
+    fields.extend(match kind {
+        0..=2 => Some(Item::Array(vec![ZERO, name(request), boolean(false)])),
+        3..=6 => Some(Item::Array(vec![revision, name(bytes.name()), boolean(kind == 6)])),
+        _ => None,
+    });
+    Item::Array(fields)
+}
+
+/// A value that can also be a session's state, with any TTL.
+pub(crate) fn state_value(bytes: &mut Bytes<'_>) -> Item {
+    Item::Bytes(plain(&Item::Array(vec![Item::Unsigned(bytes.number()), Item::NULL])))
 }
