@@ -16,8 +16,8 @@ fn a_page_follows_a_key_and_another_one_reads_what_its_pass_permits() {
     tab.shows("#theme", "not set");
     for (command, theme) in [
         ("curl -X PUT 'localhost:7401/v1/kv/theme", "dark"),
-        ("curl -X DELETE localhost:7402/v1/kv/theme", "not set"),
-        ("curl -X PUT 'localhost:7403/v1/kv/theme", "light"),
+        ("curl -X PUT 'localhost:7402/v1/kv/theme", "light"),
+        ("curl -X DELETE localhost:7403/v1/kv/theme", "not set"),
     ] {
         reader.follow_to(command);
         tab.shows("#theme", theme);

@@ -95,6 +95,9 @@ fn tabs_and_nodes_share_keys_and_notice_each_others_end(kind: Kind) {
     assert_eq!(tab.get("native")["value"], json!({ "from": "native" }));
     assert_eq!(tab.put("tab", json!([1, 2.5, true, null]))["won"], true);
     assert_eq!(nodes.json(3, &["get", "tab"])["value"], json!([1, 2.5, true, null]));
+    let swap = "return cluster.lock('ttl', { ttl: 60_000 },
+        async () => cluster.swap('n', await cluster.set('n', 1), 2))";
+    assert_eq!(tab.run(swap)["revision"], 1);
     // A value that is larger than the buffers on its way.
     let large = "x".repeat(900_000);
     assert_eq!(tab.put("large", json!(large))["won"], true);

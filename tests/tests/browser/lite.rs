@@ -13,7 +13,7 @@ in_all_browsers!(
 
 /// Tabs that have joined.
 #[track_caller]
-fn tabs<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N] {
+pub(crate) fn tabs<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N] {
     let tabs = browser.tabs::<N>(site);
     for tab in &tabs {
         tab.run("window.lite = await import('/pkg/lite.js'); window.cluster = await lite.join('demo')");

@@ -6,14 +6,17 @@
 
 mod bundlers;
 mod crash;
+mod entries;
 mod frozen;
 mod guide;
 mod hanging;
 mod libp2p;
 mod lite;
 mod many;
+mod mutable;
 mod native;
 mod node;
+mod node_swaps;
 mod page;
 mod queue;
 mod react;
@@ -25,6 +28,7 @@ mod sleep;
 mod spares;
 mod stores;
 mod tabs;
+mod ttl;
 mod versions;
 mod web_locks;
 mod workers;

@@ -6,6 +6,7 @@ use serde_json::json;
 in_both_browsers!(
     a_lock_and_an_office_pass_from_tab_to_tab,
     keys_are_put_read_erased_and_watched,
+    keys_are_swapped_and_a_lock_has_a_ttl,
     values_are_shown_as_they_are,
     keys_that_are_bound_to_a_tab_are_vacant_when_it_leaves,
     no_page_scrolls_sideways,
@@ -308,4 +309,37 @@ fn a_page_that_comes_back_joins_again(kind: Kind) {
     put(&two, "mine", "two");
     three.shows(&cell("mine", ".shown"), "two");
     assert_eq!(three.run("return document.body.dataset.state"), json!("joined"));
+}
+
+fn keys_are_swapped_and_a_lock_has_a_ttl(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [tab] = pages::<1>(&browser, &site);
+    tab.click("#watch-start");
+    tab.click("#mutable");
+    put(&tab, "leader", "anna");
+    tab.shows("#result", "Won: anna, version 0.0");
+    tab.fill("#value", "bert");
+    tab.click("#set");
+    tab.shows("#result", "Set: bert, version 0.1");
+    tab.shows(&cell("leader", ".number"), "0.1");
+    tab.shows("#watch-states li", "0.1");
+    for (version, button, result) in [
+        ("0.1", "#set", "Swapped: bert, version 0.2"),
+        ("0.1", "#set", "Not swapped: bert, version 0.2"),
+        ("0.1", "#erase", "leader is not at version 0.1"),
+        ("0.2", "#erase", "leader is erased"),
+    ] {
+        tab.fill("#if-version", version);
+        tab.click(button);
+        tab.shows("#result", result);
+    }
+    tab.click("#lock-ttl");
+    tab.click("#lock-acquire");
+    tab.shows("#lock-state", "This tab holds printer");
+    let other = browser.tab(&site);
+    other.join("by-hand", json!({}));
+    assert_eq!(
+        other.run("return cluster.renewSession((await until(cluster.locks(), Boolean)).owner)"),
+        10_000
+    );
 }

@@ -16,6 +16,8 @@ fn one_tab_leads_and_all_see_it(kind: Kind) {
     for tab in [&first, &second] {
         tab.shows("#theme", "The theme is dark");
     }
+    first.click("button + button");
+    second.shows("#theme", "The theme is light");
     // StrictMode mounts each component twice. Had a tab joined twice as well, there would be no seat left.
     let third = browser.tab(&site);
     third.join("leader", json!({}));

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_tests::guide::scripts;
-use paxoskv_tests::processes::Cluster;
+use paxoskv_tests::processes::{Cluster, until};
 use serde_json::json;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::{WebSocket, accept_hdr};
@@ -24,6 +24,7 @@ type Case = (fn(Tab), &'static str);
 const CASES: [Case; 3] = [(Tab::close, "paxoskv.js"), (Tab::crash, "paxoskv.js"), (Tab::crash, "lite.js")];
 
 const NAMES: &str = include_str!("../../../docs/recipes/names.md");
+const REFERENCE: &str = include_str!("../../../docs/reference/javascript.md");
 const TABS: &str = include_str!("../../../docs/recipes/tabs.md");
 
 /// Runs the first block as a module, and gives the page what that exports. A second block is its worker's.
@@ -222,4 +223,34 @@ fn a_note_is_written_once(kind: Kind) {
         assert_eq!(call.end(), all);
         assert_eq!(third.run("return notes()"), all);
     }
+}
+
+#[test]
+fn tabs_share_a_counter() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let tabs = browser.tabs::<2>(&site);
+    for module in ["paxoskv.js", "lite.js"] {
+        for (number, tab) in (1..).zip(&tabs) {
+            load(tab, module, &scripts(TABS, "Share a counter"));
+            assert_eq!(tab.run("document.title = ''; showCount(); return nextNumber()"), number);
+        }
+        until("the first tab's title", || (tabs[0].run("return document.title") == "2 drafts").then_some(()));
+    }
+}
+
+#[test]
+fn a_lock_passes_between_invocations() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let cluster = crate::entries::native_cluster(&site);
+    let code = scripts(REFERENCE, "Sessions with a TTL")[0].replace("paxoskv/ws", "paxoskv");
+    let tab = browser.tab(&site);
+    let invoke = |seat, call: &str| {
+        tab.reload();
+        let code = code.replace("default", cluster.name()).replace("127.0.0.1:7401", &cluster.address(seat));
+        load(&tab, "ws/paxoskv.js", &[&code]);
+        tab.run(call)
+    };
+    let id = invoke(1, "return begin()")["id"].take();
+    assert_eq!(invoke(2, &format!("return proceed({id})")), 60_000);
+    assert_eq!(invoke(3, &format!("await finish({id}); return begin()"))["token"], 1);
 }

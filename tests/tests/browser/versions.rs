@@ -3,7 +3,11 @@
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::{Value as Json, json};
 
+use crate::entries::expect;
+
 in_all_browsers!(
+    an_older_lite_tab_blocks_new_mutable_keys,
+    an_older_tab_cannot_break_a_ttl_lock,
     a_release_that_speaks_no_version_of_today_takes_over,
     tabs_without_the_queue_make_way_for_it,
     a_busy_holder_without_the_queue_is_waited_for,
@@ -117,4 +121,47 @@ fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
     old.close();
     new.up(3);
     assert_eq!(new.get("older")["value"], 1);
+}
+
+/// Its watches would miss swaps. A tab that joins later can still read and erase mutable keys.
+fn an_older_lite_tab_blocks_new_mutable_keys(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [older, newer] = browser.tabs(&site);
+    let join = "window.cluster = await (await import(given)).join('demo')";
+    older.run_with(join, json!("/before/lite.js"));
+    newer.run_with(join, json!("/pkg/lite.js"));
+    older.run("await cluster.put('old', 1, { erasable: true })");
+    expect(
+        &newer,
+        &[
+            ("cluster.set('new', 1)", json!("Unsupported")),
+            ("cluster.set('old', 2)", json!("WriteOnce")),
+            ("cluster.erase('old', { ifVersion: '0.0' })", json!(true)),
+        ],
+    );
+    older.run("await cluster.put('here', 1, { session: cluster.session }); await cluster.leave()");
+    newer.run("await until(cluster.watch('here'), ({ vacant }) => vacant); await cluster.set('new', 1)");
+    older.run_with(join, json!("/before/lite.js"));
+    assert_eq!(newer.run("return cluster.set('new', 2)")["revision"], 1);
+    assert_eq!(older.get("new")["value"], 2);
+    assert_eq!(older.run("return cluster.erase('new')"), true);
+}
+
+/// The older tab has no seat. It would end the session of an ordinary lock whose tab has left.
+fn an_older_tab_cannot_break_a_ttl_lock(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let seats = joined(&browser, &site.url(), json!({}));
+    let [holder, older] =
+        [site.url(), site.before_url()].map(|url| joined(&browser, &url, json!({ "seat": [] })));
+    let id = holder.run("return cluster.lock('door', { ttl: 600_000 }, (held) => held.detach())");
+    holder.close();
+    expect(
+        &older,
+        &[
+            ("cluster.lock('other', Boolean)", json!(true)),
+            ("cluster.lock('door', Boolean)", json!("Refused")),
+        ],
+    );
+    seats.run_with("await cluster.renewSession(given); await cluster.endSession(given)", id);
+    assert_eq!(seats.run("return cluster.lock('door', Boolean)"), true);
 }
