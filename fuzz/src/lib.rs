@@ -23,5 +23,4 @@ pub mod node;
 pub mod peers;
 pub mod records;
 pub mod rules;
-mod swaps;
 pub mod wire;

@@ -185,3 +185,7 @@ pub(crate) fn stamped_entry(bytes: &mut Bytes<'_>) -> Item {
 pub(crate) fn state_value(bytes: &mut Bytes<'_>) -> Item {
     Item::Bytes(plain(&Item::Array(vec![Item::Unsigned(bytes.number()), Item::NULL])))
 }
+
+pub(crate) fn boolean(yes: bool) -> Item {
+    Item::Simple(if yes { 21 } else { 20 })
+}

@@ -6,8 +6,7 @@ use paxoskv_core::{ClusterId, Epoch, NodeId, Opening, Seat, StoreId};
 
 use crate::bytes::Bytes;
 use crate::cbor::{Item, plain};
-use crate::records::{self, CLUSTER, SIZE};
-use crate::swaps;
+use crate::records::{self, CLUSTER, SIZE, ZERO, boolean};
 
 const FIRST_EPOCH: Item = Item::Unsigned(0);
 
@@ -60,7 +59,7 @@ pub fn strange_hello(bytes: &mut Bytes<'_>) -> Hello {
 /// Any message, whose fields are of the right kinds.
 pub fn message(bytes: &mut Bytes<'_>) -> Option<Message> {
     if bytes.picks_swaps() {
-        let (kind, fields) = swaps::message(bytes);
+        let (kind, fields) = swap_message(bytes);
         return read(kind, fields);
     }
     other_message(bytes)
@@ -156,7 +155,7 @@ pub fn forward(bytes: &mut Bytes<'_>) -> Option<Message> {
 /// Any operation, as an item.
 pub fn op(bytes: &mut Bytes<'_>) -> Item {
     if bytes.picks_swaps() {
-        return swaps::op(bytes);
+        return swap_op(bytes);
     }
     let kind = bytes.below(8);
     let bucket = Item::text(bytes.one_of(&["", "x", "$bucket", "$end"]));
@@ -194,10 +193,6 @@ fn outcome(bytes: &mut Bytes<'_>) -> Item {
     })
 }
 
-pub(crate) fn boolean(yes: bool) -> Item {
-    Item::Simple(if yes { 21 } else { 20 })
-}
-
 fn terms(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![FIRST_EPOCH, Item::Unsigned(2), Item::Unsigned(bytes.number())])
 }
@@ -206,7 +201,7 @@ fn seat(bytes: &mut Bytes<'_>) -> Item {
     Item::Unsigned(1 + bytes.below(4) as u64)
 }
 
-pub(crate) fn query(bytes: &mut Bytes<'_>) -> Item {
+fn query(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![Item::Unsigned(bytes.number()), Item::Unsigned(bytes.number())])
 }
 
@@ -220,7 +215,7 @@ fn claim(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(fields.to_vec())
 }
 
-pub(crate) fn decision(bytes: &mut Bytes<'_>) -> Item {
+fn decision(bytes: &mut Bytes<'_>) -> Item {
     Item::Array(vec![records::register(bytes), Item::Unsigned(bytes.number())])
 }
 
@@ -236,5 +231,62 @@ pub fn op_of(message: Option<Message>) -> Option<paxoskv_core::wire::Op> {
     match message? {
         Message::Request { op, .. } => Some(op),
         _ => None,
+    }
+}
+
+/// A put, swap, conditional erase, get or watch.
+fn swap_op(bytes: &mut Bytes<'_>) -> Item {
+    let (kind, id) = (bytes.below(8), records::key_id(bytes));
+    let version = Item::Array(vec![Item::Unsigned(bytes.number()), Item::Unsigned(bytes.number())]);
+    Item::Array(match kind {
+        0 | 1 => vec![ZERO, id, records::stamped_entry(bytes), Item::NULL, Item::NULL],
+        2..=5 => {
+            let value = if kind == 5 { Item::NULL } else { records::state_value(bytes) };
+            vec![Item::Unsigned(13), id, version, value, records::name(bytes.records::name()), boolean(bytes.flag())]
+        }
+        6 => vec![Item::Unsigned(1), id],
+        _ => vec![Item::Unsigned(14), id, version],
+    })
+}
+
+/// The number and fields of a message between seats that names a revision.
+fn swap_message(bytes: &mut Bytes<'_>) -> (u64, Vec<Item>) {
+    let number = |bytes: &mut Bytes<'_>| Item::Unsigned(bytes.number());
+    match bytes.below(9) {
+        0 => (60, vec![]),
+        1 => {
+            (61, vec![query(bytes), records::register(bytes), records::ballot(bytes), records::entry(bytes)])
+        }
+        2 => {
+            (62, vec![records::register(bytes), number(bytes), records::ballot(bytes), boolean(bytes.flag())])
+        }
+        3 => {
+            // The two lists need not have the same length.
+            let items = Item::Array((0..bytes.below(4)).map(|_| decision(bytes)).collect());
+            let revisions = Item::Array((0..bytes.below(4)).map(|_| number(bytes)).collect());
+            (
+                63,
+                vec![
+                    number(bytes),
+                    number(bytes),
+                    boolean(bytes.flag()),
+                    items,
+                    Item::Array(vec![]),
+                    revisions,
+                ],
+            )
+        }
+        4 | 5 => (
+            12,
+            vec![
+                query(bytes),
+                records::register(bytes),
+                records::ballot(bytes),
+                records::stamped_entry(bytes),
+            ],
+        ),
+        6 => (18, vec![records::register(bytes), records::stamped_entry(bytes)]),
+        7 => (64, vec![records::key_id(bytes), number(bytes)]),
+        _ => (19, vec![records::register(bytes), records::stamped_entry(bytes)]),
     }
 }
