@@ -223,9 +223,9 @@ impl Cluster {
 
     /// Erases a key's entry, so that the key can be written again. Resolves to `false` if it was already vacant.
     ///
-    /// The entry must be [erasable](Put::erasable) or [mutable](Put::mutable). `true` means that the call found an entry
-    /// and that this entry has now ended, so concurrent erases can all get `true`. For a single winner, and to retry
-    /// without erasing a newer entry, use [`Erase::only`] or [`Erase::if_version`].
+    /// The entry must be [erasable](Put::erasable) or [mutable](Put::mutable). `true` means that the call found an
+    /// entry and that this entry has now ended, so concurrent erases can all get `true`. For a single winner, and to
+    /// retry without erasing a newer entry, use [`Erase::only`] or [`Erase::if_version`].
     ///
     /// # Errors
     /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the entry is not erasable.

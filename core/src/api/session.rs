@@ -212,8 +212,8 @@ impl Session {
 
     /// Drops this value without ending the session, and returns the session's ID.
     ///
-    /// A TTL session is no longer renewed, until some node [resumes](Cluster::resume_session) it. Any other session lasts
-    /// as long as this node.
+    /// A TTL session is no longer renewed, until some node [resumes](Cluster::resume_session) it. Any other session
+    /// lasts as long as this node.
     pub fn detach(mut self) -> SessionId {
         self.owned = false;
         self.id

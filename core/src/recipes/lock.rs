@@ -154,8 +154,9 @@ impl Lock {
 
     /// Releases the lock on behalf of `session`, from any node. Returns `false` if that session does not hold it.
     ///
-    /// This is for a guard that was [detached](LockGuard::detach). Pass its fencing token, so that a delayed call cannot
-    /// release a later acquisition by the same session. A session that was opened for this lock alone ends with it.
+    /// This is for a guard that was [detached](LockGuard::detach). Pass its fencing token, so that a delayed call
+    /// cannot release a later acquisition by the same session. A session that was opened for this lock alone ends with
+    /// it.
     ///
     /// If a node fails while it requests a lock [within](Self::bound_to) a TTL session, the session may hold the lock.
     /// Release it without a token before requesting it again.

@@ -382,7 +382,8 @@ impl Attempt {
     }
 
     /// The leases that the current query names: those of `entry`, then those of pending puts and the receipts of swaps,
-    /// until there are `limit`. The replies say nothing about a request that is left out, so it waits for the next query.
+    /// until there are `limit`. The replies say nothing about a request that is left out, so it waits for the next
+    /// query.
     pub(super) fn leases_to_ask(&mut self, entry: Option<&Entry>, limit: usize) -> Vec<Lease> {
         let mut leases: Set<Lease> =
             entry.into_iter().flat_map(|entry| entry.leases.iter().cloned()).collect();

@@ -83,8 +83,8 @@ impl Swap {
 
     /// The outcome, if any yet, given a state that the key had during the request: `entry` in force, or no entry.
     ///
-    /// A quorum was asked for the receipt, and replied after `entry` was chosen. If that is two revisions on, one of them
-    /// voted for it, and so has the receipt of the revision in between.
+    /// A quorum was asked for the receipt, and replied after `entry` was chosen. If that is two revisions on, one of
+    /// them voted for it, and so has the receipt of the revision in between.
     pub(super) fn outcome(
         &self,
         rules: Rules,

@@ -291,7 +291,8 @@ impl Records {
             Some(entry) if self.is_expired(entry) => {
                 (Version { generation: self.next_generation(&record.id, generation), valued: false }, None)
             }
-            // The value is gone, but the vacancy must not show before the lease has ended. So this is an outdated state.
+            // The value is gone, but the vacancy must not show before the lease has ended. So this is an outdated
+            // state.
             Some(entry) if entry.is_tombstone() => (Version { generation, valued: false }, None),
             entry => (Version { generation, valued: entry.is_some() }, entry),
         }
