@@ -29,8 +29,10 @@ impl Replica {
         self.peers.close_all(&mut self.cx, &reason);
         self.registers.attempts.clear(&mut self.registers.table.records);
         self.cx.events.clear();
-        if !leaving {
-            self.cx.outbox.discard();
+        match error {
+            Error::Closed => {}
+            Error::Storage { .. } => self.cx.outbox.discard(),
+            _ => self.cx.outbox.drop_held(),
         }
         self.stopped = Some(error);
     }

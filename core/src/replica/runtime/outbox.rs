@@ -246,6 +246,15 @@ impl Outbox {
     /// Drops all messages that need durability, after a batch has failed.
     pub(crate) fn discard(&mut self) {
         self.in_progress = None;
+        self.drop_held();
+    }
+
+    /// Drops all messages that need durability. A batch in progress still has to finish before the next one starts.
+    pub(crate) fn drop_held(&mut self) {
+        if let Some(held) = &mut self.in_progress {
+            held.frames.clear();
+            held.to_self.clear();
+        }
         self.awaiting_batch = Frames::default();
         self.waiting_to_self.clear();
     }

@@ -14,6 +14,7 @@ pub(in crate::sim) struct Write {
 
 impl World {
     pub(super) fn persist(&mut self, host: usize, batch: Batch) {
+        assert!(self.hosts[host].writing.is_none(), "host {host} starts a batch while one is in flight");
         let delay = match self.faulty {
             true if self.now < self.hosts[host].slow_until => {
                 self.dice.between(100_000, self.plan.swarm.slowest_write)
