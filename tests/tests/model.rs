@@ -6,8 +6,7 @@ use paxoskv_core::Rules;
 use paxoskv_tests::by_tier;
 use paxoskv_tests::epochs::{self, plans::PLANS};
 use paxoskv_tests::model::broken::BROKEN;
-use paxoskv_tests::model::worlds::WORLDS;
-use paxoskv_tests::model::{Explored, Search, Small, explore};
+use paxoskv_tests::model::{Explored, Search, Small, explore, swaps, worlds};
 use paxoskv_tests::sim::broken;
 
 #[global_allocator]
@@ -30,7 +29,7 @@ fn summary(name: &str, explored: &Explored, started: Instant) -> String {
 
 #[test]
 fn nothing_is_found_with_all_rules() {
-    for plan in WORLDS.iter().filter(|plan| wanted(plan.name)) {
+    for plan in worlds::all().filter(|plan| wanted(plan.name)) {
         // Breadth sees all that is near, depth sees operations through to their ends.
         let mut seen = Vec::new();
         // One search of a whole world sees all its states. The second only checks how states are compared.
@@ -40,7 +39,7 @@ fn nothing_is_found_with_all_rules() {
             // What has to be seen whole may take its time, also on a machine that is busy.
             let (states, time) =
                 if plan.whole { (MOST_STEPS, 5 * TIME) } else { (by_tier(15_000, 80_000), TIME) };
-            let found = explore(Small::new(Rules::default(), *plan), search, states, time);
+            let found = explore(Small::new(Rules::default(), plan), search, states, time);
             println!("{}, {search:?}", summary(plan.name, &found, started));
             if let Some((what, steps)) = found.wrong {
                 panic!("{}: {what}\n{}", plan.name, steps.join("\n"));
@@ -60,11 +59,11 @@ fn nothing_is_found_with_all_rules() {
 
 #[test]
 fn messages_that_are_taken_for_idle_change_nothing() {
-    for plan in WORLDS.iter().filter(|plan| wanted(plan.name)) {
+    for plan in worlds::all().filter(|plan| wanted(plan.name)) {
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
             let found = explore(
-                Small::new(Rules::default(), *plan).trying_idle(),
+                Small::new(Rules::default(), plan).trying_idle(),
                 search,
                 by_tier(2_000, 15_000),
                 TIME,
@@ -80,7 +79,7 @@ fn messages_that_are_taken_for_idle_change_nothing() {
 #[test]
 fn each_broken_rule_is_found() {
     let mut missed = Vec::new();
-    for (rule, plan) in BROKEN.iter().filter(|(rule, _)| wanted(rule)) {
+    for (rule, plan) in BROKEN.iter().chain(swaps::BROKEN).filter(|(rule, _)| wanted(rule)) {
         let rules = broken(rule).unwrap_or_else(|why| panic!("{why}"));
         let mut found = false;
         for search in [Search::Breadth, Search::Depth] {

@@ -5,8 +5,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use paxoskv_core::Rules;
-use paxoskv_tests::model::worlds::WORLDS;
-use paxoskv_tests::model::{Search, Small, explore};
+use paxoskv_tests::model::{Search, Small, explore, worlds};
 
 /// Explores all schedules of small worlds, and checks what callers see.
 #[derive(Parser)]
@@ -24,11 +23,11 @@ struct Args {
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    let worlds: Vec<_> = WORLDS.iter().filter(|plan| plan.name.contains(&args.only)).collect();
+    let worlds: Vec<_> = worlds::all().filter(|plan| plan.name.contains(&args.only)).collect();
     let part = Duration::from_secs_f64(args.minutes * 60.0 / worlds.len().max(1) as f64);
     for plan in worlds {
         let started = Instant::now();
-        let found = explore(Small::new(Rules::default(), *plan), Search::Depth, args.states, part);
+        let found = explore(Small::new(Rules::default(), plan), Search::Depth, args.states, part);
         println!("{}: {found}, {:.1?}", plan.name, started.elapsed());
         if let Some((what, steps)) = found.wrong {
             println!("{what}\n  {}", steps.join("\n  "));

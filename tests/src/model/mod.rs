@@ -14,6 +14,8 @@
 //! | [`plan`] | what a small world is |
 //! | [`worlds`] | small worlds in which all rules are kept |
 //! | [`broken`] | and for each rule one in which its absence shows |
+//! | [`swaps`] | both kinds of world for mutable keys |
+//! | `calls` | the operation for each goal |
 //! | `start` | how a world begins |
 //! | `host` | one real node and its clock |
 //! | `disk` | its disk, which may be slow |
@@ -23,6 +25,7 @@
 //! | [`explore`](fn@explore) | the search |
 
 pub mod broken;
+mod calls;
 mod disk;
 mod explore;
 mod history;
@@ -30,6 +33,7 @@ mod host;
 mod messages;
 pub mod plan;
 mod start;
+pub mod swaps;
 mod world;
 pub mod worlds;
 
@@ -37,8 +41,8 @@ use std::sync::Arc;
 
 use paxoskv_core::replica::Input;
 use paxoskv_core::transport::LinkId;
-use paxoskv_core::wire::{Message, Op};
-use paxoskv_core::{CallId, Entry, Incarnation, Lease, RequestId, Rules, Value};
+use paxoskv_core::wire::Message;
+use paxoskv_core::{CallId, Incarnation, Lease, Rules, Value};
 use stateright::{Model, Property};
 
 use disk::Disk;
@@ -53,6 +57,9 @@ use world::index;
 
 /// Seats of every world here.
 const SEATS: u8 = 3;
+
+/// Stands in the history for the client of an operation that is in no script.
+const UNSCRIPTED: u8 = 0;
 
 /// What may happen next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,6 +122,7 @@ impl Small {
     /// The world after a step of what is not explored, but has happened.
     fn prepare(&self, mut world: World, step: Before) -> World {
         match step {
+            Before::Settled(goal) => self.settle(world, goal),
             Before::Call(seat) => self.prepare_call(world, seat),
             Before::Ask(seat, other) => {
                 let mut world = self.prepare_call(world, seat);
@@ -138,6 +146,22 @@ impl Small {
                 world
             }
         }
+    }
+
+    fn settle(&self, mut world: World, goal: Goal) -> World {
+        let model = Self { plan: Plan { decisions_to_all: true, apart: None, ..self.plan }, ..self.clone() };
+        let call = Self::record_call(&mut world, UNSCRIPTED, goal);
+        let done = world.host(self.plan.home).handle(Input::Call { call, op: self.op(goal), timeout: None });
+        world.carry_out(&model, self.plan.home, done);
+        let next_event = |world: &World| {
+            let written = (1..=SEATS).find(|seat| world.is_writing(*seat)).map(Event::Written);
+            written.or(world.flying.first().map(|envelope| Event::Arrive(envelope.print)))
+        };
+        while let Some(next) = next_event(&world).and_then(|event| model.next_state(&world, event)) {
+            world = next;
+        }
+        assert!(world.open(UNSCRIPTED).is_none(), "{goal:?} does not complete");
+        world
     }
 
     fn prepare_call(&self, mut world: World, seat: u8) -> World {
@@ -178,19 +202,6 @@ impl Small {
                     || world.history.iter().filter(|called| called.seat == *first && called.over).count()
                         >= usize::from(*returned)
             })
-    }
-
-    fn op(&self, goal: Goal) -> Op {
-        let put = |key, n: u8, leases| {
-            let entry = Entry { value: self.value.clone(), leases, request: RequestId([n; 16]) };
-            Op::Put { id: self.names.id(key).clone(), entry, within: None, turn: None }
-        };
-        match goal {
-            Goal::Put(_, n) => put(goal.on(), n, Vec::new()),
-            Goal::PutLeased(_, n) => put(goal.on(), n, vec![self.names.lease.clone()]),
-            Goal::Get(_) => Op::Get { id: self.names.id(goal.on()).clone() },
-            Goal::End => Op::End { lease: self.names.lease.clone() },
-        }
     }
 
     /// Records a call; its number is its index in the history.

@@ -20,6 +20,17 @@ pub enum Goal {
     Get(u8),
     /// To end the lease.
     End,
+    /// To put into this key the mutable entry of this number, which is attached to the lease.
+    PutMutable(u8, u8),
+    /// To put into this key the erasable write-once entry of this number.
+    PutErasable(u8, u8),
+    /// To replace this revision of the first key's generation 0, with the request of this number.
+    Swap(u64, u8),
+    /// To erase this revision of the first key's generation 0, with the request of this number.
+    Erase(u64, u8),
+    /// To repeat another seat's swap or erase, as an observer does. Only the retry's answer counts, and the first try
+    /// may arrive before or after it.
+    Retry(&'static Goal),
 }
 
 impl Goal {
@@ -27,7 +38,21 @@ impl Goal {
     pub(super) fn on(self) -> On {
         match self {
             Self::Put(key, _) | Self::PutLeased(key, _) | Self::Get(key) => On::Key(key),
+            Self::PutMutable(key, _) | Self::PutErasable(key, _) => On::Key(key),
+            Self::Swap(..) | Self::Erase(..) | Self::Retry(_) => On::Key(0),
             Self::End => On::End,
+        }
+    }
+
+    /// The number of the entry or revision that it writes.
+    pub(super) fn number(self) -> Option<u8> {
+        match self {
+            Self::Put(_, n) | Self::PutLeased(_, n) | Self::PutMutable(_, n) | Self::PutErasable(_, n) => {
+                Some(n)
+            }
+            Self::Swap(_, n) | Self::Erase(_, n) => Some(n),
+            Self::Retry(first) => first.number(),
+            Self::Get(_) | Self::End => None,
         }
     }
 }
@@ -35,6 +60,8 @@ impl Goal {
 /// A step of what has happened before a world is explored.
 #[derive(Clone, Copy, Debug)]
 pub enum Before {
+    /// The home seat completes an operation that is in no client's script, and all seats learn the result.
+    Settled(Goal),
     /// The client of a seat calls its next operation.
     Call(u8),
     /// It does, and messages between its seat and another one are delivered until there are none.
@@ -76,10 +103,15 @@ pub struct Plan {
     pub tries: [u8; 3],
     /// Messages of ballots above this round are lost.
     pub rounds: u64,
+    /// Two seats between which every message is lost, so that their quorums share only the third.
+    pub apart: Option<[u8; 2]>,
     /// Whether every seat is told of decisions; else only those that are at the key, as if the others were lost.
     pub decisions_to_all: bool,
     /// Whether the lease is a session of a node which may say goodbye at any time; else a latch.
     pub session: bool,
+    /// Whether the lease is a TTL session, and the first key its state. A swap then renews it, and an erase stands for
+    /// a seat whose timer has run out.
+    pub has_ttl: bool,
     /// How often each seat may crash and be started anew. A seat that may crash has a slow disk.
     pub crashes: [u8; 3],
     /// Clients that may lose interest.

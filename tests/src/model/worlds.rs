@@ -3,6 +3,8 @@
 use super::plan::Before::{Ask, Call, Lose, Pass};
 use super::plan::Goal::{End, Get, Put, PutLeased};
 use super::plan::Plan;
+use super::swaps;
+use crate::by_tier;
 
 /// The first key, and another where there is one.
 pub(super) const A: u8 = 0;
@@ -19,8 +21,10 @@ pub(super) const PLAIN: Plan = Plan {
     forwards: false,
     tries: [0; 3],
     rounds: 4,
+    apart: None,
     decisions_to_all: false,
     session: false,
+    has_ttl: false,
     crashes: [0; 3],
     give_up: &[],
     generations: 2,
@@ -74,8 +78,14 @@ const OWN_SUCCESS_RETRIED: Plan = Plan {
     ..OWN_SUCCESS
 };
 
-/// Worlds in which all rules are kept, and nothing may be found.
-pub const WORLDS: &[Plan] = &[
+/// All worlds in which every rule is kept, and nothing may be found.
+pub fn all() -> impl Iterator<Item = Plan> {
+    let long = swaps::LONG.iter().map(|plan| Plan { whole: by_tier(false, true), ..*plan });
+    WORLDS.iter().chain(swaps::WORLDS).copied().chain(long)
+}
+
+/// The worlds of write-once keys.
+const WORLDS: &[Plan] = &[
     Plan {
         name: "two puts, home",
         clients: [&[Put(A, 1)], &[Put(A, 2)], &[]],

@@ -6,15 +6,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use paxoskv_core::wire::{Message, Outcome, write_frame};
-use paxoskv_core::{CallId, Entry, Error, Generation, RequestId};
+use paxoskv_core::{CallId, KeyVersion, RequestId};
 
 use super::Small;
 use super::disk::Disk;
 use super::history::{self, Called};
 use super::host::{Done, Host};
 use super::messages::{Shown, matters};
-use super::plan::On;
-use crate::linear;
+use super::plan::{Goal, On};
 
 /// A message on its way.
 #[derive(Debug)]
@@ -26,8 +25,8 @@ pub(super) struct Envelope {
     pub(super) frame: Vec<u8>,
 }
 
-/// What was learned in a generation of something.
-pub(super) type Chosen = (On, Generation, RequestId);
+/// What was learned in a version of something.
+pub(super) type Chosen = (On, KeyVersion, RequestId);
 
 /// The whole world at one moment. Two are the same where their nodes have the same digests.
 #[derive(Clone)]
@@ -118,18 +117,22 @@ impl World {
             match &message {
                 // The home seat is late, or the Forward is lost.
                 Message::Forward { .. } if !model.plan.forwards => late = true,
+                _ if model.plan.apart.is_some_and(|pair| pair.contains(&seat) && pair.contains(&to)) => {}
                 // A node that has crashed has no session.
                 Message::Left { incarnation } if *incarnation != model.owner => {}
+                // Lost: a seat also enables swaps with the first revision that it receives.
+                Message::SwapsEnabled {} => {}
                 // All that comes of a round that is not explored is lost.
-                Message::Prepare { ballot, .. } if ballot.round.0 > model.plan.rounds => {}
-                Message::Decided { register, .. }
+                Message::Prepare { ballot, .. } | Message::PrepareRevision { ballot, .. }
+                    if ballot.round.0 > model.plan.rounds => {}
+                Message::Decided { register, .. } | Message::DecidedRevision { register, .. }
                     if !model.plan.decisions_to_all
                         && self.hosts[index(to)].node().attempts(&register.id).is_none() => {}
                 _ => self.send(seat, to, message),
             }
         }
         for (call, outcome) in done.replies {
-            self.record_answer(seat, call, outcome);
+            self.record_answer(model, seat, call, outcome);
         }
         self.check_chosen(model, seat);
         if late && let Some(done) = self.host(seat).expire() {
@@ -174,8 +177,10 @@ impl World {
         let Envelope { from, to, message, frame, .. } = envelope;
         // Some of it is lost on purpose; and with a slow disk all answers wait for it.
         let lost = match message {
-            Message::Decided { .. } => !model.plan.decisions_to_all,
+            Message::Decided { .. } | Message::DecidedRevision { .. } => !model.plan.decisions_to_all,
             Message::Pull { .. } => true,
+            // A repeated tombstone only brings a lazy write forward.
+            Message::PrepareRevision { base, .. } if base.is_tombstone() => true,
             Message::Rejected { .. } => !self.may_try(model, *to),
             _ => self.may_crash(model, *to),
         };
@@ -188,24 +193,18 @@ impl World {
         host.digest() == self.hosts[index(*to)].digest() && done.replies.is_empty() && !answered
     }
 
-    fn record_answer(&mut self, seat: u8, call: CallId, outcome: Outcome) {
+    fn record_answer(&mut self, model: &Small, seat: u8, call: CallId, outcome: Outcome) {
         let Some(called) = self.history.get_mut(call.0 as usize) else { return };
         if called.over {
             return; // its caller does not wait for it any more
         }
-        let number = |entry: &Entry| u64::from(entry.request.0[0]);
-        called.over = true;
-        called.answer = match &outcome {
-            Outcome::Value { entry, generation, .. } => {
-                Some(linear::Answer::Entry(number(entry), generation.0))
-            }
-            Outcome::Absent { .. } => Some(linear::Answer::Absent),
-            Outcome::Ended {} | Outcome::Failed { error: Error::LeaseEnded } => Some(linear::Answer::Ended),
-            other => {
-                self.wrong = Some(format!("seat {seat} was answered {other:?}"));
-                return;
-            }
-        };
+        if !called.finish(&outcome) {
+            self.wrong = Some(format!("seat {seat} was answered {outcome:?}"));
+        }
+        // An expiry has no receipt, and nobody reads its outcome.
+        if model.plan.has_ttl && matches!(called.goal, Goal::Erase(..)) {
+            called.answer = None;
+        }
         if self.wrong.is_none()
             && let Err(what) = history::check(&self.history)
         {
@@ -218,16 +217,14 @@ impl World {
         for (on, id) in model.names.all() {
             let Some(acceptor) = self.hosts[index(seat)].node().acceptor(id) else { continue };
             let generation = acceptor.generation;
-            let Some(request) = acceptor.learned(generation).map(|entry| entry.request) else { continue };
-            match self
-                .chosen
-                .binary_search_by_key(&(on, generation), |(on, generation, _)| (*on, *generation))
-            {
-                Ok(at) if self.chosen[at].2 != request => {
-                    self.wrong = Some(format!("two entries chosen in {on:?}, generation {generation}"));
+            let Some(entry) = acceptor.learned(generation) else { continue };
+            let version = KeyVersion { generation, revision: entry.revision() };
+            match self.chosen.binary_search_by_key(&(on, version), |(on, version, _)| (*on, *version)) {
+                Ok(at) if self.chosen[at].2 != entry.writer() => {
+                    self.wrong = Some(format!("two entries chosen in {on:?}, version {version}"));
                 }
                 Ok(_) => {}
-                Err(at) => self.chosen.insert(at, (on, generation, request)),
+                Err(at) => self.chosen.insert(at, (on, version, entry.writer())),
             }
         }
     }

@@ -1,0 +1,46 @@
+//! The operation that a client calls for each goal.
+
+use std::time::Duration;
+
+use paxoskv_core::wire::Op;
+use paxoskv_core::{Entry, Generation, KeyVersion, Lease};
+
+use super::Small;
+use super::plan::Goal;
+
+/// No time passes for expiry, so any valid TTL will do.
+const TTL: Duration = Duration::from_secs(10);
+
+impl Small {
+    pub(super) fn op(&self, goal: Goal) -> Op {
+        let (id, lease) = (self.names.id(goal.on()), self.names.lease.clone());
+        let request = self.names.request(goal.number().unwrap_or_default());
+        let entry = |leases| Entry { value: self.value.clone(), leases, request };
+        let mutable = || match lease.session().filter(|session| session.has_ttl()) {
+            Some(session) => session.state_entry(TTL, None, request),
+            None => entry(vec![Lease::own_latch(request), lease.clone()]).into_mutable(),
+        };
+        let put = |entry| Op::Put { id: id.clone(), entry, within: None, turn: None };
+        let swap = |revision, value| {
+            let expected = KeyVersion { generation: Generation(0), revision };
+            Op::Swap { id: id.clone(), expected, value, request, is_retry: false }
+        };
+        match goal {
+            Goal::Put(..) => put(entry(Vec::new())),
+            Goal::PutLeased(..) => put(entry(vec![lease])),
+            Goal::PutErasable(..) => put(entry(vec![Lease::own_latch(request)])),
+            Goal::PutMutable(..) => put(mutable()),
+            Goal::Get(_) => Op::Get { id: id.clone() },
+            Goal::End => Op::End { lease },
+            Goal::Swap(revision, _) => swap(revision, Some(mutable().with_stamp(None).value)),
+            Goal::Erase(revision, _) => swap(revision, None),
+            Goal::Retry(first) => {
+                let mut op = self.op(*first);
+                if let Op::Swap { is_retry, .. } = &mut op {
+                    *is_retry = true;
+                }
+                op
+            }
+        }
+    }
+}
