@@ -117,6 +117,8 @@ impl Call {
     fn overall(&self, outcome: Outcome) -> Outcome {
         let is_misleading = match (&self.op, &outcome) {
             (Op::Swap { value: Some(_), .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => true,
+            // A session whose ID nobody has received can only expire.
+            (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
             (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
                 compat::needs_swaps(&self.op)
             }
@@ -257,8 +259,10 @@ impl Remote {
                 || seats.len() >= electorate.quorum()
             {
                 let error = compat::swaps_unsupported("the connected seats run an older release");
+                call.sent = call.sent.saturating_add(1);
+                let outcome = call.overall(Outcome::Failed { error });
                 self.remove_call(cx, id);
-                self.finish(cx, id, Outcome::Failed { error });
+                self.finish(cx, id, outcome);
             }
             return;
         };

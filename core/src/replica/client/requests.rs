@@ -41,7 +41,7 @@ pub(crate) struct Requests {
     early: Map<CallId, (Op, Option<Duration>)>,
     /// The waiting requests that cannot start before swaps are enabled.
     gated: Vec<(Origin, KeyId, Goal)>,
-    /// The highest request number of a swap on each observer's link.
+    /// The highest request number of a swap or a mutable put on each observer's link.
     last_swap: Map<LinkId, u64>,
 }
 
@@ -66,8 +66,11 @@ impl Requests {
         if self.waiting.contains_key(&origin) {
             return; // A duplicate of a request in progress.
         }
-        if let (Op::Swap { .. }, Origin::Observer(link, number)) = (&op, origin) {
-            // A repeated frame would pass for a first try, although the original may have won.
+        if let (Op::Swap { .. } | Op::Put { within: Some(_), .. }, Origin::Observer(link, number)) =
+            (&op, origin)
+            && compat::needs_swaps(&op)
+        {
+            // A repeated frame would pass for a first try, although the original may have won or been refused.
             if self.last_swap.get(&link).is_some_and(|last| number <= *last) && cx.rules.retries_are_marked()
             {
                 return respond(cx, origin, Outcome::Moved { generation: Generation(0) });

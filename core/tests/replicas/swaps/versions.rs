@@ -58,3 +58,15 @@ fn an_older_client_can_read_a_mutable_key_but_not_follow_it() {
         );
     }
 }
+
+#[test]
+fn a_repeated_frame_does_not_run_a_mutable_put_that_may_have_been_refused() {
+    let mut world = World::new();
+    greet(&mut world, 2, |hello| hello.claim = None);
+    let op =
+        Op::Put { id: key_at(1), entry: erasable().into_mutable(), within: Some(Generation(0)), turn: None };
+    let frame = write_frame(&[Message::Request { number: 1, op, patience: None }]);
+    world.frame(4, 2, frame.clone());
+    let sent = sent_by(&mut world, 2, |world| world.frame(4, 2, frame));
+    assert!(matches!(*sent, [Message::Response { outcome: Outcome::Moved { .. }, .. }]), "{sent:?}");
+}
