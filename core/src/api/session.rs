@@ -156,7 +156,7 @@ impl Session {
     }
 
     /// The lease that closing this value ends.
-    fn own_lease(&self) -> Lease {
+    pub(crate) fn own_lease(&self) -> Lease {
         self.parts.last().map_or(self.id.lease(), |part| part.latch.clone())
     }
 

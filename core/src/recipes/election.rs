@@ -172,8 +172,9 @@ impl Campaign {
         let value = self.value?;
         let call = self.caller.begin();
         let put = call.cluster.put(&self.name, value).library("$election").in_turn(Turn::Last);
-        match wait_for(&call, &self.tenure, &Opened::default(), put).await? {
-            Try::Granted(holding) => Ok(Leadership(holding)),
+        match wait_for(&call, &self.tenure, &Opened::default(), put).await {
+            Ok(Try::Granted(holding)) => Ok(Leadership(holding)),
+            Err(error) => Err(self.tenure.failed(&call, error).await),
             // Only campaigns write this key, and their entries are never permanent.
             _ => Err(Error::invalid("cannot campaign: this election has a permanent leader")),
         }

@@ -6,7 +6,7 @@ use super::holding::{Try, holding};
 use super::shared::{Shareable, holder, holders, sharer};
 use super::taking::{BUCKET, Otherwise, take};
 use super::tenure::{Tenure, release, tenure_methods};
-use crate::api::call::{BoxFuture, Caller, timeout_method};
+use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
 use crate::api::{Chosen, Cluster, IntoValue, Keys, Put};
 use crate::types::{Effect, Error, Generation, Key, SessionId, Value};
 use crate::wire::Turn;
@@ -133,7 +133,7 @@ impl Lock {
     /// # Errors
     /// The errors of [`Cluster::lock`].
     pub async fn try_now(self) -> Result<Option<LockGuard>, Error> {
-        self.run(Otherwise::GiveUp).await.map_err(|error| error.with_effect(Effect::None))
+        self.run(Otherwise::GiveUp).await
     }
 
     /// Takes the lock from its current holders by ending their sessions.
@@ -178,16 +178,22 @@ impl Lock {
 
     /// Boxed to avoid duplicating the code in every caller.
     fn run(self, otherwise: Otherwise) -> BoxFuture<Option<LockGuard>> {
-        Box::pin(self.take(otherwise))
+        Box::pin(async move {
+            let call = self.caller.clone().begin();
+            match self.take(&call, otherwise).await {
+                Err(error) => Err(self.tenure.failed(&call, error).await),
+                taken => taken,
+            }
+        })
     }
 
-    async fn take(self, otherwise: Otherwise) -> Result<Option<LockGuard>, Error> {
-        let (holder, call) = (self.holder?, self.caller.begin());
+    async fn take(&self, call: &Call, otherwise: Otherwise) -> Result<Option<LockGuard>, Error> {
+        let holder = self.holder.clone()?;
         let put = |holder: Value| call.cluster.put(&self.name, holder).library(BUCKET);
         let taken = if self.shared {
             make_shareable(put(Value::yes()).due(call.due), otherwise).await?
         } else {
-            match take(&call, &self.tenure, Key::new(&self.name)?, put(holder.clone()), otherwise).await? {
+            match take(call, &self.tenure, Key::new(&self.name)?, put(holder.clone()), otherwise).await? {
                 Try::Granted(holding) => return Ok(Some(LockGuard(holding))),
                 Try::Taken(taken) => taken,
                 Try::Interrupted => return Ok(None),
@@ -197,7 +203,7 @@ impl Lock {
             return Ok(None);
         }
         let first_token = taken.generation().0.saturating_add(1);
-        let lock = Shareable { call: &call, tenure: &self.tenure, name: &self.name, holder, first_token };
+        let lock = Shareable { call, tenure: &self.tenure, name: &self.name, holder, first_token };
         let holding =
             if self.shared { lock.with_others(otherwise).await } else { lock.alone(otherwise).await };
         Ok(holding?.map(LockGuard))
@@ -227,6 +233,6 @@ impl IntoFuture for Lock {
     type IntoFuture = BoxFuture<LockGuard>;
     fn into_future(self) -> Self::IntoFuture {
         let lock = self.run(Otherwise::Wait);
-        Box::pin(async move { granted(lock.await.map_err(|error| error.with_effect(Effect::None))?) })
+        Box::pin(async move { granted(lock.await?) })
     }
 }

@@ -54,9 +54,10 @@ impl Registering {
         let value = self.value?;
         let call = self.caller.begin();
         let put = call.cluster.put(&self.name, value).library("$name");
-        match take(&call, &self.tenure, Key::new(&self.name)?, put, Otherwise::GiveUp).await? {
-            Try::Granted(holding) => Ok(Some(NameRegistration(holding))),
-            Try::Taken(_) | Try::Interrupted => Ok(None),
+        match take(&call, &self.tenure, Key::new(&self.name)?, put, Otherwise::GiveUp).await {
+            Ok(Try::Granted(holding)) => Ok(Some(NameRegistration(holding))),
+            Ok(Try::Taken(_) | Try::Interrupted) => Ok(None),
+            Err(error) => Err(self.tenure.failed(&call, error).await),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Cluster, Error, Loss, SessionId, Settings};
+use paxoskv_core::{Cluster, Effect, Error, Loss, SessionId, Settings};
 
 use crate::virtual_time::{World, test};
 
@@ -190,4 +190,16 @@ fn a_session_expires_although_the_seat_stalls_again_and_again() {
         world.pass(TTL / 2);
     }
     assert_eq!(world.run(node.session_info(session)), Ok(None));
+}
+
+#[test]
+fn a_failed_request_says_whether_its_session_may_hold_the_lock() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let session = world.run(nodes[2].open_session().ttl(TTL)).unwrap();
+    let _held = world.run(nodes[3].lock("a")).unwrap();
+    let lock = |name| nodes[2].lock(name).bound_to(&session).timeout(SECOND);
+    assert_eq!(world.run(lock("a")).unwrap_err(), Error::Timeout { effect: Effect::None });
+    nodes[..2].iter().for_each(|seat| leave(&mut world, seat));
+    assert!(matches!(world.run(lock("b")), Err(Error::NoQuorum { effect: Effect::Unknown, .. })));
 }

@@ -6,7 +6,7 @@ use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Error, Generation, Session, SessionId, Value};
+use paxoskv_core::{Effect, Error, Generation, Session, SessionId, Value};
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -157,7 +157,11 @@ impl Claim<'_> {
         };
         let id = holding.as_ref().map(|holding| holding.session().id());
         if let Some(id) = id.filter(|id| id.has_ttl() && self.started.elapsed() > PROMPT) {
-            self.served.cluster.renew_session(id).timeout(TIMEOUT).await?;
+            self.served.cluster.renew_session(id).timeout(TIMEOUT).await.map_err(|error| match error {
+                Error::LeaseEnded => error,
+                // The claim was granted, and its release may fail too.
+                _ => Error::Timeout { effect: Effect::Unknown },
+            })?;
         }
         Ok(holding)
     }
@@ -210,7 +214,7 @@ impl Claim<'_> {
 
 fn unless_timed_out(result: Result<impl Into<Holding>, Error>) -> Result<Option<Holding>, Error> {
     match result {
-        Err(Error::Timeout { .. }) => Ok(None),
+        Err(Error::Timeout { effect: Effect::None }) => Ok(None),
         guard => Ok(Some(guard?.into())),
     }
 }
