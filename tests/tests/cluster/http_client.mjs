@@ -45,6 +45,8 @@ async function keys() {
     () => client.erase("k", { ifVersion: undefined }),
     () => client.update("k", 1),
     () => client.update("k", () => {}),
+    () => client.set("k", 1, { ifVersion: "0.0" }),
+    () => client.set("k", 1, { expiresIn: 1000 }),
     async () => connect([]),
   ]) {
     await assert.rejects(call, { name: "PaxosError", code: "InvalidArgument", outcomeUnknown: false });

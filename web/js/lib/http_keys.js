@@ -1,6 +1,6 @@
 // Reads and writes of single keys in "paxoskv/http".
 
-import { PaxosError, ignoreAbsent, invalid, query, time, written } from "./http_request.js";
+import { PaxosError, checkOptions, ignoreAbsent, invalid, query, time, written } from "./http_request.js";
 import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 
 /**
@@ -8,6 +8,8 @@ import { EXPECTED_VERSION, parseVersion } from "./versions.js";
  * @typedef {import("../http.js").KeyOptions} KeyOptions
  * @typedef {import("../http.js").PutOptions} PutOptions
  */
+
+const COMMON = ["bucket", "timeout", "signal"];
 
 /**
  * @param {unknown} key
@@ -24,13 +26,6 @@ function condition(given) {
   const version = parseVersion(given);
   if (!version) throw invalid(`expected ${EXPECTED_VERSION}`);
   return { generation: version.generation, headers: { "if-match": `"${version.generation}.${version.revision}"` } };
-}
-
-/** @param {PutOptions} options */
-function refuseLeases({ until, session }) {
-  if (until !== undefined || session !== undefined) {
-    throw invalid("swap and update change only the value: give until or session to put or set");
-  }
 }
 
 /**
@@ -50,6 +45,7 @@ export const get = async (nodes, key, options) =>
  */
 export async function put(nodes, key, value, options, { set } = {}) {
   const { until, erasable, mutable, session } = options;
+  if (set) checkOptions("set", options, [...COMMON, "until", "session", "erasable", "mutable"]);
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
   const parameters = { until: time(until), erasable, mutable, set, session };
   return nodes.send({ method: "PUT", body: JSON.stringify(value), ...target(key, options, parameters) });
@@ -63,7 +59,7 @@ export async function put(nodes, key, value, options, { set } = {}) {
  * @param {KeyOptions} options
  */
 export async function swap(nodes, key, version, value, options) {
-  refuseLeases(options);
+  checkOptions("swap", options, COMMON);
   const [{ headers }, body] = [condition(version), JSON.stringify(value)];
   // A node without swaps would ignore the header and put the value, but it refuses this parameter.
   return nodes.send({ method: "PUT", body, headers, ...target(key, options, { mutable: true }) }).catch(ignoreAbsent);
@@ -79,7 +75,7 @@ export async function swap(nodes, key, version, value, options) {
  */
 export async function update(nodes, key, change, options) {
   if (typeof change !== "function") throw invalid("update expects a function from the old value to the new one");
-  refuseLeases(options);
+  checkOptions("update", options, COMMON);
   const deadline = options.timeout === undefined ? undefined : performance.now() + options.timeout;
   let current = await get(nodes, key, options);
   while (!current?.won) {

@@ -1,7 +1,9 @@
 // Locks and elections of "paxoskv/http".
 
 import { RETRY } from "./http_nodes.js";
-import { PaxosError, either, ignoreAbsent, invalid, isTransient, query, sleep, time } from "./http_request.js";
+import {
+  PaxosError, checkOptions, either, ignoreAbsent, invalid, isTransient, query, sleep, time,
+} from "./http_request.js";
 import { Renewals, Session, claimsOf, insist, renew } from "./http_session.js";
 
 /**
@@ -24,7 +26,6 @@ const DOUBTFUL_WAIT = 10_000;
  */
 async function releaseUnanswered(nodes, claim, session) {
   const { kind, name, path } = claim;
-  if (!claimsOf.has(session)) return false;
   try {
     /** @type {{ name: string, session: string, token: number }[]} */
     const holders = (await insist(nodes, session, "GET", `/v1/${kind}`, {})).body[kind];
@@ -57,7 +58,7 @@ async function request(nodes, claim, { ttl, session, by, wait = 3_600_000, signa
       const path = claim.path + query({ ttl: time(ttl), session, wait: time(wait), by });
       return await nodes.send({ method: "POST", path, body: claim.body, signal });
     } catch (error) {
-      if (signal?.aborted) releaseUnanswered(nodes, claim, String(session));
+      if (signal?.aborted && claimsOf.has(String(session))) releaseUnanswered(nodes, claim, String(session));
       if (signal?.aborted || !(error instanceof PaxosError) || error.code === "LeaseEnded") throw error;
       const { code, status, message, outcomeUnknown } = error;
       isDoubtful ||= outcomeUnknown && session !== undefined;
@@ -154,7 +155,7 @@ export function election(nodes, name) {
   let won;
   return {
     async campaign(value, options = {}) {
-      if ("timeout" in options) throw invalid("campaign takes wait instead of timeout");
+      checkOptions("campaign", options, ["ttl", "session", "wait", "signal"]);
       won = (await acquire(nodes, { ...claim, kind: "elections", body: JSON.stringify(value) }, options)).held;
       return won;
     },

@@ -80,7 +80,26 @@ export function query(options) {
 export const time = (milliseconds) => (milliseconds === undefined ? undefined : `${Math.ceil(milliseconds)}ms`);
 
 /** @param {(AbortSignal | undefined)[]} signals */
-export const either = (...signals) => AbortSignal.any(signals.flatMap((signal) => signal ?? []));
+export function either(...signals) {
+  const given = signals.flatMap((signal) => signal ?? []);
+  if (AbortSignal.any) return AbortSignal.any(given);
+  const both = new AbortController();
+  for (const signal of given) {
+    if (signal.aborted) both.abort(signal.reason);
+    signal.addEventListener("abort", () => both.abort(signal.reason), { signal: both.signal });
+  }
+  return both.signal;
+}
+
+/**
+ * @param {string} method
+ * @param {object} options
+ * @param {string[]} known
+ */
+export function checkOptions(method, options, known) {
+  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name));
+  if (unknown) throw invalid(`${method} has no option ${unknown[0]}: it takes ${known.join(", ")}`);
+}
 
 /** @param {number} milliseconds */
 export const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));

@@ -36,7 +36,7 @@ export async function openClaim(tab, tenure, signals) {
 }
 
 /**
- * Resolves when a claim has ended. A vacancy alone could come from a seat that has not learned the claim yet.
+ * Resolves when a claim has ended. It was chosen before its row was written, and a watch starts with a quorum read.
  *
  * @param {Tab} tab
  * @param {Claim} claim
@@ -44,7 +44,7 @@ export async function openClaim(tab, tenure, signals) {
  */
 export async function claimEnded(tab, { name, generation }, signal) {
   for await (const state of tab.iterate((core) => core.observe(name), signal)) {
-    if (state.generation > generation) return;
+    if (state.vacant || state.generation > generation) return;
   }
   throw await tab.closed;
 }
