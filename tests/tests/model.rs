@@ -6,7 +6,7 @@ use paxoskv_core::Rules;
 use paxoskv_tests::by_tier;
 use paxoskv_tests::epochs::{self, plans::PLANS};
 use paxoskv_tests::model::broken::BROKEN;
-use paxoskv_tests::model::{Explored, Search, Small, explore, swaps, worlds};
+use paxoskv_tests::model::{Explored, Search, Small, all_worlds, explore, swaps};
 use paxoskv_tests::sim::broken;
 
 #[global_allocator]
@@ -29,7 +29,7 @@ fn summary(name: &str, explored: &Explored, started: Instant) -> String {
 
 #[test]
 fn nothing_is_found_with_all_rules() {
-    for plan in worlds::all().filter(|plan| wanted(plan.name)) {
+    for plan in all_worlds().filter(|plan| wanted(plan.name)) {
         // Breadth sees all that is near, depth sees operations through to their ends.
         let mut seen = Vec::new();
         // One search of a whole world sees all its states. The second only checks how states are compared.
@@ -59,7 +59,7 @@ fn nothing_is_found_with_all_rules() {
 
 #[test]
 fn messages_that_are_taken_for_idle_change_nothing() {
-    for plan in worlds::all().filter(|plan| wanted(plan.name)) {
+    for plan in all_worlds().filter(|plan| wanted(plan.name)) {
         for search in [Search::Breadth, Search::Depth] {
             let started = Instant::now();
             let found = explore(

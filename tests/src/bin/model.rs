@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use paxoskv_core::Rules;
-use paxoskv_tests::model::{Search, Small, explore, worlds};
+use paxoskv_tests::model::{Search, Small, all_worlds, explore};
 
 /// Explores all schedules of small worlds, and checks what callers see.
 #[derive(Parser)]
@@ -23,7 +23,7 @@ struct Args {
 
 fn main() -> ExitCode {
     let args = Args::parse();
-    let worlds: Vec<_> = worlds::all().filter(|plan| plan.name.contains(&args.only)).collect();
+    let worlds: Vec<_> = all_worlds().filter(|plan| plan.name.contains(&args.only)).collect();
     let part = Duration::from_secs_f64(args.minutes * 60.0 / worlds.len().max(1) as f64);
     for plan in worlds {
         let started = Instant::now();

@@ -55,6 +55,12 @@ use start::OWNER;
 pub use world::World;
 use world::index;
 
+/// All worlds in which every rule is kept, and nothing may be found.
+pub fn all_worlds() -> impl Iterator<Item = Plan> {
+    let long = swaps::LONG.iter().map(|plan| Plan { whole: crate::by_tier(false, true), ..*plan });
+    worlds::WORLDS.iter().chain(swaps::WORLDS).copied().chain(long)
+}
+
 /// Seats of every world here.
 const SEATS: u8 = 3;
 

@@ -3,8 +3,6 @@
 use super::plan::Before::{Ask, Call, Lose, Pass};
 use super::plan::Goal::{End, Get, Put, PutLeased};
 use super::plan::Plan;
-use super::swaps;
-use crate::by_tier;
 
 /// The first key, and another where there is one.
 pub(super) const A: u8 = 0;
@@ -78,14 +76,8 @@ const OWN_SUCCESS_RETRIED: Plan = Plan {
     ..OWN_SUCCESS
 };
 
-/// All worlds in which every rule is kept, and nothing may be found.
-pub fn all() -> impl Iterator<Item = Plan> {
-    let long = swaps::LONG.iter().map(|plan| Plan { whole: by_tier(false, true), ..*plan });
-    WORLDS.iter().chain(swaps::WORLDS).copied().chain(long)
-}
-
 /// The worlds of write-once keys.
-const WORLDS: &[Plan] = &[
+pub const WORLDS: &[Plan] = &[
     Plan {
         name: "two puts, home",
         clients: [&[Put(A, 1)], &[Put(A, 2)], &[]],
