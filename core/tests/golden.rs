@@ -220,7 +220,8 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
     let (query, ballot, base) = (QueryId { opening: Opening(4), number: 5 }, ballot(), mutable_entry());
     let next = base.successor(RequestId([10; 16]), Value::new("new").ok());
     let tombstone = next.successor(RequestId([11; 16]), None);
-    let state = AcceptorState::Revising { entry: base.clone(), ballot, next: Box::new(next.clone()) };
+    let state =
+        AcceptorState::Revising { entry: Box::new(base.clone()), ballot, next: Box::new(next.clone()) };
     let (items, revisions) = (vec![Decision { register: register(), bytes: 5 }], vec![2]);
     let after = KeyVersion { generation: Generation(3), revision: 1 };
     let request = |op| Message::Request { number: 8, op, patience: Some(9_800) };

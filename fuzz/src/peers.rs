@@ -37,7 +37,9 @@ impl Acceptor {
             None => AcceptorState::Empty {},
             Some((Some(ballot), entry)) => AcceptorState::Accepted { ballot, entry },
             Some((None, entry)) => match self.next.clone() {
-                Some((ballot, next)) => AcceptorState::Revising { entry, ballot, next: Box::new(next) },
+                Some((ballot, next)) => {
+                    AcceptorState::Revising { entry: Box::new(entry), ballot, next: Box::new(next) }
+                }
                 None => AcceptorState::Learned { entry },
             },
         }

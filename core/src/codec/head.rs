@@ -135,15 +135,17 @@ pub(super) fn write_number(output: &mut Vec<u8>, major: u8, number: u64) {
     if number < 24 {
         return output.push(major | number as u8);
     }
-    let bytes = number.to_be_bytes();
-    let (short, bytes) = match number {
-        ..0x100 => (24, &bytes[7..]),
-        0x100..0x1_0000 => (25, &bytes[6..]),
-        0x1_0000..0x1_0000_0000 => (26, &bytes[4..]),
-        _ => (27, &bytes[..]),
-    };
-    output.push(major | short);
-    output.extend_from_slice(bytes);
+    let [.., a, b, c, d] = number.to_be_bytes();
+    // Copies of a fixed length need no call.
+    match number {
+        ..0x100 => output.extend_from_slice(&[major | 24, d]),
+        0x100..0x1_0000 => output.extend_from_slice(&[major | 25, c, d]),
+        0x1_0000..0x1_0000_0000 => output.extend_from_slice(&[major | 26, a, b, c, d]),
+        _ => {
+            output.push(major | 27);
+            output.extend_from_slice(&number.to_be_bytes());
+        }
+    }
 }
 
 /// The length in bytes of the shortest head with this argument.

@@ -150,7 +150,10 @@ impl Acceptor {
 
     fn record_vote(&mut self, ballot: Ballot, voted: Entry) {
         self.state = match std::mem::replace(&mut self.state, AcceptorState::Empty {}) {
-            AcceptorState::Learned { entry } | AcceptorState::Revising { entry, .. } => {
+            AcceptorState::Learned { entry } => {
+                AcceptorState::Revising { entry: Box::new(entry), ballot, next: Box::new(voted) }
+            }
+            AcceptorState::Revising { entry, .. } => {
                 AcceptorState::Revising { entry, ballot, next: Box::new(voted) }
             }
             AcceptorState::Empty {} | AcceptorState::Accepted { .. } => {

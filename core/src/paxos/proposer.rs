@@ -76,9 +76,8 @@ impl Proposer {
             return Step::Wait;
         };
         match state {
-            AcceptorState::Learned { entry } | AcceptorState::Revising { entry, .. } => {
-                return Step::Chosen(entry);
-            }
+            AcceptorState::Learned { entry } => return Step::Chosen(entry),
+            AcceptorState::Revising { entry, .. } => return Step::Chosen(*entry),
             AcceptorState::Accepted { ballot, entry } => {
                 let replaces = |(known, _): &(Ballot, Entry)| match rules.highest_accepted_wins() {
                     true => ballot > *known,

@@ -34,7 +34,7 @@ pub enum AcceptorState {
     /// An entry is known to be chosen, and its next revision was accepted. Since version 8.
     Revising {
         /// The chosen entry.
-        entry: Entry,
+        entry: Box<Entry>,
         /// The ballot at which `next` was accepted.
         ballot: Ballot,
         /// The accepted revision. The reply to a read leaves out its value.
@@ -54,16 +54,16 @@ impl AcceptorState {
     pub fn entry(&self) -> Option<&Entry> {
         match self {
             Self::Empty {} => None,
-            Self::Accepted { entry, .. } | Self::Learned { entry } | Self::Revising { entry, .. } => {
-                Some(entry)
-            }
+            Self::Accepted { entry, .. } | Self::Learned { entry } => Some(entry),
+            Self::Revising { entry, .. } => Some(entry),
         }
     }
 
     /// Returns the latest entry that is known to be chosen, if any.
     pub fn learned(&self) -> Option<&Entry> {
         match self {
-            Self::Learned { entry } | Self::Revising { entry, .. } => Some(entry),
+            Self::Learned { entry } => Some(entry),
+            Self::Revising { entry, .. } => Some(entry),
             Self::Empty {} | Self::Accepted { .. } => None,
         }
     }

@@ -108,17 +108,17 @@ impl Bootstrap {
 
     /// Whether this is the key of the register that decides the bootstrap.
     pub(crate) fn decides(id: &KeyId) -> bool {
-        id.bucket() == BOOTSTRAP
+        id.is_in(BOOTSTRAP)
     }
 
     /// Whether the key's register decides membership: the bootstrap, an empty seat or the next roster.
     pub(crate) fn decides_seats(id: &KeyId) -> bool {
-        matches!(id.bucket(), BOOTSTRAP | SEAT | ROSTER)
+        id.is_system() && matches!(id.bucket(), BOOTSTRAP | SEAT | ROSTER)
     }
 
     /// Returns the epoch that the register `id` ends, or `None` if it is not a `$roster` register.
     pub fn ends_epoch(id: &KeyId) -> Option<Epoch> {
-        (id.bucket() == ROSTER).then(|| decode(id.key()).ok()).flatten()
+        id.is_in(ROSTER).then(|| decode(id.key()).ok()).flatten()
     }
 
     /// Returns the cluster ID: the first 16 bytes of the SHA-256 hash of the encoded bootstrap.
@@ -165,7 +165,7 @@ impl Bootstrap {
 
     /// Whether [`check`](Self::check) accepts the value.
     pub(crate) fn permits(cluster: &str, id: &KeyId, value: &Value) -> bool {
-        Self::check(cluster, id, value).is_ok()
+        !id.is_system() || Self::check(cluster, id, value).is_ok()
     }
 
     /// Validates a value for a register. Only membership registers restrict their values, because an invalid one would

@@ -46,7 +46,11 @@ pub(super) fn op() -> impl Strategy<Value = Op> {
 
 pub(super) fn revising() -> impl Strategy<Value = AcceptorState> {
     (entry(), ballot(), entry())
-        .prop_map(|(entry, ballot, next)| AcceptorState::Revising { entry, ballot, next: Box::new(next) })
+        .prop_map(|(entry, ballot, next)| AcceptorState::Revising {
+            entry: Box::new(entry),
+            ballot,
+            next: Box::new(next),
+        })
         .boxed()
 }
 

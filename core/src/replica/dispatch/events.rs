@@ -62,7 +62,7 @@ impl Replica {
 
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
-        let stamp = records.learned(slot, generation).and_then(Entry::stamp);
+        let stamp = cx.has_swaps.then(|| records.learned(slot, generation)?.stamp()).flatten();
         if let Some(stamp) = stamp {
             if stamp.is_tombstone {
                 self.registers.undecided.add_new(cx, slot, stamp.revision, 0);

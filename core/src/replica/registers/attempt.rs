@@ -208,7 +208,7 @@ impl Attempt {
             since: Duration::ZERO,
             due: None,
             position,
-            pending: Vec::new(),
+            pending: Vec::with_capacity(1),
             queued: Vec::new(),
             tries: 0,
             seen: Round(0),

@@ -106,6 +106,9 @@ impl Table {
 
     /// Whether an entry is valid for this key.
     pub(super) fn permits(&self, id: &KeyId, entry: &Entry) -> bool {
+        if !id.is_system() && entry.stamp().is_none() {
+            return true;
+        }
         match id.is_in(ENDS) {
             true => *entry == Entry::of_end(),
             false => {
