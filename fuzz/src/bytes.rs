@@ -3,7 +3,7 @@
 //! A byte decides one thing, and when there are no more, all decisions are 0: so the fuzzer can change one decision
 //! without changing what those after it mean.
 
-/// The first byte of inputs that include swaps. All others decode without them, so saved regressions keep their meaning.
+/// The first byte of inputs that include swaps. Others decode without them, so regressions keep their meaning.
 const WITH_SWAPS: &[u8] = b"S";
 
 /// Bytes that are read from the start.
