@@ -242,7 +242,7 @@ fn swap_op(bytes: &mut Bytes<'_>) -> Item {
         0 | 1 => vec![ZERO, id, records::stamped_entry(bytes), Item::NULL, Item::NULL],
         2..=5 => {
             let value = if kind == 5 { Item::NULL } else { records::state_value(bytes) };
-            vec![Item::Unsigned(13), id, version, value, records::name(bytes.records::name()), boolean(bytes.flag())]
+            vec![Item::Unsigned(13), id, version, value, records::name(bytes.name()), boolean(bytes.flag())]
         }
         6 => vec![Item::Unsigned(1), id],
         _ => vec![Item::Unsigned(14), id, version],
