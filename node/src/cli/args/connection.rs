@@ -22,6 +22,9 @@ pub(crate) struct ConnectionArgs {
     /// File with the cluster's shared secret
     #[arg(long, env = "PAXOSKV_SECRET_FILE", value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
+    /// Certificates (PEM) to trust besides the system's; host:port then means wss://
+    #[arg(long, env = "PAXOSKV_CA_FILE", value_name = "FILE")]
+    pub(crate) ca_file: Option<PathBuf>,
     /// Join ticket, or @FILE; supplies the cluster's name, addresses and secret
     #[arg(long, env = "PAXOSKV_TICKET", value_name = "TICKET", value_parser = ticket,
           conflicts_with_all = ["cluster", "secret_file"])]

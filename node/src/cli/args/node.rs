@@ -40,6 +40,9 @@ pub(crate) struct NodeArgs {
     /// Join an existing cluster of any size, copy its data and wait for a seat
     #[arg(long, env = "PAXOSKV_SPARE", action = ArgAction::SetTrue, conflicts_with = "cluster_size")]
     pub(crate) spare: bool,
+    /// Never take part in bootstrapping a new cluster; set this once the cluster exists
+    #[arg(long, env = "PAXOSKV_NO_BOOTSTRAP", action = ArgAction::SetTrue)]
+    pub(crate) no_bootstrap: bool,
     /// Data directory; with `_`, the parent of one per seat [default: $XDG_DATA_HOME/paxoskv/CLUSTER/SEAT]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR", conflicts_with = "memory")]
     pub(crate) data: Option<PathBuf>,
@@ -72,6 +75,8 @@ pub(crate) struct NodeArgs {
     /// File with a second secret to accept during rotation
     #[arg(long, env = "PAXOSKV_SECOND_SECRET_FILE", value_name = "FILE")]
     pub(crate) second_secret_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) tls: TlsArgs,
     /// Web origin that may connect, such as https://example.org; repeatable
     #[arg(long, env = "PAXOSKV_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub(crate) allow_origin: Vec<String>,
@@ -122,6 +127,8 @@ pub(crate) struct BootstrapArgs {
     /// libp2p listen address; browsers need one ending in /ws; repeatable [default: /ip4/0.0.0.0/tcp/0]
     #[arg(long, env = "PAXOSKV_LIBP2P_LISTEN", value_name = "MULTIADDR", value_delimiter = ',')]
     pub(crate) libp2p_listen: Vec<String>,
+    #[command(flatten)]
+    pub(crate) tls: TlsArgs,
     /// File with the cluster's shared secret [default: generate one]
     #[arg(long, env = "PAXOSKV_SECRET_FILE", value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
@@ -129,6 +136,26 @@ pub(crate) struct BootstrapArgs {
     #[arg(long, env = "PAXOSKV_AUTO_REPLACE", value_name = "TIME", value_parser = time,
           default_value_if("memory", "true", "10s"))]
     pub(crate) auto_replace: Option<Duration>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct TlsArgs {
+    /// Certificate chain (PEM) for TLS on the listen address; reloaded when it changes; host:port then means wss://
+    #[arg(long, env = "PAXOSKV_TLS_CERT", value_name = "FILE", requires = "tls_key")]
+    pub(crate) tls_cert: Option<PathBuf>,
+    /// Private key (PEM) of the certificate
+    #[arg(long, env = "PAXOSKV_TLS_KEY", value_name = "FILE", requires = "tls_cert")]
+    pub(crate) tls_key: Option<PathBuf>,
+    /// Certificates (PEM) to trust besides the system's; host:port then means wss:// [default: --tls-cert]
+    #[arg(long, env = "PAXOSKV_CA_FILE", value_name = "FILE")]
+    pub(crate) ca_file: Option<PathBuf>,
+}
+
+impl TlsArgs {
+    /// The file with the certificates that the node trusts.
+    pub(crate) fn trusted(&self) -> Option<PathBuf> {
+        self.ca_file.clone().or_else(|| self.tls_cert.clone())
+    }
 }
 
 /// A seat, or the lowest that is free.

@@ -154,6 +154,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         cluster: Some(args.cluster.clone()),
         cluster_size: None,
         secret_file: None,
+        ca_file: args.tls.trusted(),
         ticket: None,
         session_grace: None,
     };

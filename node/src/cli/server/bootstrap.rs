@@ -56,6 +56,8 @@ fn node_args(args: BootstrapArgs) -> NodeArgs {
         cluster: args.cluster,
         cluster_size: if args.allow_one { 1 } else { args.cluster_size },
         spare: false,
+        no_bootstrap: false,
+        tls: args.tls,
         data: args.data,
         memory: args.memory,
         storage: MemoryStorage::default(),
