@@ -1,6 +1,8 @@
 // Warns about keys that look equal in JavaScript, JSON and Rust but are encoded differently (`docs/reference/keys.md`).
 // `core/src/api/ambiguous_keys.rs` has the same rules for CBOR. `core/tests/keys.tsv` tests both.
 
+import { isA, tagOf } from "./realms.js";
+
 /** How deep a key is searched. A key that contains itself ends here. */
 const DEPTH = 64;
 
@@ -17,8 +19,8 @@ function differs(value) {
     const isLarge = Number.isInteger(number) && !Number.isSafeInteger(number);
     return Object.is(value, -0) || (isLarge && BigInt(number) === BigInt(value));
   }
-  if (value instanceof Map) return [...value.keys()].every((key) => typeof key === "string");
-  return value === undefined || value instanceof Set;
+  if (isA(value, Map)) return [...value.keys()].every((key) => typeof key === "string");
+  return value === undefined || isA(value, Set);
 }
 
 /**
@@ -28,7 +30,7 @@ function differs(value) {
  */
 export function isAlteredByJson(value) {
   if (typeof value === "number" && !Number.isFinite(value)) return true;
-  const isContainer = Array.isArray(value) || Object.prototype.toString.call(value) === "[object Object]";
+  const isContainer = Array.isArray(value) || tagOf(value) === "Object";
   return differs(value) || (typeof value === "object" && value !== null && !isContainer);
 }
 
@@ -42,7 +44,7 @@ export function isAlteredByJson(value) {
 export function isAmbiguous(key, test = differs, depth = DEPTH) {
   if (depth < 0 || test(key)) return true;
   if (typeof key !== "object" || key === null || ArrayBuffer.isView(key)) return false;
-  const members = key instanceof Map ? [...key].flat() : Array.isArray(key) ? [...key] : Object.values(key);
+  const members = isA(key, Map) ? [...key].flat() : Array.isArray(key) ? [...key] : Object.values(key);
   return members.some((member) => isAmbiguous(member, test, depth - 1));
 }
 

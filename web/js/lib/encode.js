@@ -2,6 +2,7 @@
 // the path to it.
 
 import { describe, invalid } from "./errors.js";
+import { isA, tagOf } from "./realms.js";
 
 /** How deep items may nest, the outermost one included. A tag takes a level, too. */
 const DEPTH = 64;
@@ -165,11 +166,11 @@ class Encoder {
 
   #object(value, depth) {
     if (Array.isArray(value)) return this.#array(value, depth);
-    if (value instanceof Uint8Array || value instanceof ArrayBuffer) return this.#string(MAJOR.BYTES, new Uint8Array(value));
+    if (isA(value, Uint8Array) || isA(value, ArrayBuffer)) return this.#string(MAJOR.BYTES, new Uint8Array(value));
     if (ArrayBuffer.isView(value)) return this.#typedArray(value, depth);
-    if (value instanceof Map) return this.#map([...value], depth);
-    if (value instanceof Set) return this.#array(value, this.#tag(TAG.SET, depth));
-    if (!(value instanceof Date)) return this.#plain(value, depth);
+    if (isA(value, Map)) return this.#map([...value], depth);
+    if (isA(value, Set)) return this.#array(value, this.#tag(TAG.SET, depth));
+    if (!isA(value, Date)) return this.#plain(value, depth);
     this.#tag(TAG.DATE, depth);
     this.#numeric(value.getTime() / 1000);
   }
@@ -182,7 +183,7 @@ class Encoder {
   }
 
   #typedArray(view, depth) {
-    const tag = TYPED_ARRAYS.get(className(view));
+    const tag = TYPED_ARRAYS.get(tagOf(view));
     if (!tag) throw new Unfit(`cannot encode a ${className(view)}`);
     this.#tag(tag, depth);
     this.#string(MAJOR.BYTES, new Uint8Array(view.buffer, view.byteOffset, view.byteLength));

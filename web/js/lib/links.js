@@ -22,6 +22,7 @@ import { Channel, Flow, once, randomHex, wordsOf } from "./channel.js";
 import { clock } from "./clock.js";
 import { refused } from "./errors.js";
 import { afterHide } from "./page.js";
+import { isA } from "./realms.js";
 import { acquire, whenFree } from "./web_locks.js";
 
 /** Links of one node, at most. */
@@ -238,7 +239,7 @@ export class Links {
 
   #handleMessage(link, message) {
     if (link.upSince === undefined) this.#comeUp(link);
-    if (message instanceof Uint8Array) return this.#receive(link.number, message);
+    if (isA(message, Uint8Array)) return this.#receive(link.number, message);
     const [word, first, second] = wordsOf(message);
     if (word === "taken") link.flow.acknowledge(Number(first), Number(second));
     if (word === "bye") this.#unlink(link.number, first !== "long");

@@ -3,6 +3,7 @@
 import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { encode, isBroken } from "./encode.js";
 import { invalid } from "./errors.js";
+import { isA } from "./realms.js";
 import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 
 /** The most seats that a cluster can have. */
@@ -32,13 +33,13 @@ const VERSION = { expected: EXPECTED_VERSION, read: parseVersion };
 /** Each option is of the same kind for all methods that have it. */
 const KINDS = {
   timeout: TIME,
-  signal: kind("an AbortSignal", (value) => value instanceof AbortSignal),
+  signal: kind("an AbortSignal", (value) => isA(value, AbortSignal)),
   // Keys.
   bucket: TEXT,
   session: ANY,
   until: {
     expected: "a Date, or a number of milliseconds since 1970",
-    read: (value) => [value instanceof Date ? value.getTime() : value].find(Number.isFinite),
+    read: (value) => [isA(value, Date) ? value.getTime() : value].find(Number.isFinite),
   },
   expiresIn: TIME,
   erasable: FLAG,
@@ -75,7 +76,11 @@ const KINDS = {
   autoReplace: TIME,
   secret: {
     expected: "a non-empty string or Uint8Array: omit it, or use at least 16 random bytes",
-    read: (value) => [isText(value) ? new TextEncoder().encode(value) : value].find((it) => it instanceof Uint8Array && it.length),
+    read(value) {
+      const bytes = isText(value) ? new TextEncoder().encode(value) : value;
+      // The WebAssembly recognises only this realm's arrays.
+      return isA(bytes, Uint8Array) && bytes.length > 0 ? new Uint8Array(bytes) : undefined;
+    },
   },
   ticket: TEXT,
   memory: FLAG,

@@ -1,6 +1,7 @@
 // Checksums. A disk's own, if any, are over its own format. These show that a value which is read is the value that was written.
 
 import { concat } from "./decode.js";
+import { isA } from "./realms.js";
 
 /** The length of a checksum, in bytes. */
 export const SUM = 8;
@@ -21,7 +22,7 @@ export function sealsBy(checksum) {
     seal: (key, value) => concat([sum(key, value), value]),
     /** The value, if it is as it was written under this key. */
     unseal(key, sealed) {
-      if (!(sealed instanceof Uint8Array) || sealed.length < SUM) return undefined;
+      if (!isA(sealed, Uint8Array) || sealed.length < SUM) return undefined;
       const value = sealed.subarray(SUM);
       return sum(key, value).every((byte, at) => byte === sealed[at]) ? value : undefined;
     },
