@@ -70,6 +70,9 @@ impl Frames {
             if queue.last.messages == 0 {
                 queue.last.bytes = Vec::with_capacity(HEAD.len() + message.len());
                 queue.last.bytes.extend_from_slice(&HEAD);
+            } else if queue.last.messages == 1 {
+                // The link is busy, so skip the next few reallocations.
+                queue.last.bytes.reserve(8 * message.len().min(512));
             }
             queue.last.messages += 1;
             queue.last.bytes.extend_from_slice(message);
