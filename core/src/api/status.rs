@@ -10,7 +10,7 @@ use futures::channel::oneshot;
 use super::Cluster;
 use super::call::{BoxFuture, Caller, timeout_method, unexpected};
 use crate::driver::{Command, Waiting};
-use crate::types::{Error, KeyId, Status, StoreId};
+use crate::types::{ClusterId, Error, KeyId, Status, StoreId};
 use crate::wire::{Op, Outcome};
 
 /// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
@@ -37,6 +37,11 @@ impl IntoFuture for StatusCall {
 }
 
 impl Cluster {
+    /// Returns the cluster's ID, once this node knows it. Each bootstrap and each restore creates a new one.
+    pub fn id(&self) -> Option<ClusterId> {
+        self.shared.published.cluster_id()
+    }
+
     /// Returns the number of vacant keys awaiting compaction, as one seat sees it. See
     /// [`Settings::keep_names`](crate::Settings::keep_names).
     ///

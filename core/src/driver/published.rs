@@ -14,7 +14,7 @@ use crate::replica::Liveness;
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
-use crate::types::{Counters, Effect, Error, SessionState, Status};
+use crate::types::{ClusterId, Counters, Effect, Error, SessionState, Status};
 
 /// Reads the node's timer from any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;
@@ -54,6 +54,7 @@ pub(crate) struct State {
     /// Suspensions that a handle saw and the replica did not. They count all the same, since a loss is final.
     missed_suspensions: u64,
     counters: Counters,
+    cluster_id: Option<ClusterId>,
     /// The wakers, by topic and slot number.
     waiting: Map<(Topic, u64), Waker>,
     last_slot: u64,
@@ -214,8 +215,14 @@ impl Published {
         }
     }
 
-    pub(super) fn set_counters(&self, counters: Counters) {
-        self.state().counters = counters;
+    /// Publishes the figures that nobody waits for.
+    pub(super) fn end_turn(&self, counters: Counters, cluster_id: Option<ClusterId>) {
+        let mut state = self.state();
+        (state.counters, state.cluster_id) = (counters, cluster_id);
+    }
+
+    pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
+        self.state().cluster_id
     }
 
     pub(crate) fn counters(&self) -> Counters {

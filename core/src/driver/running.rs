@@ -214,7 +214,8 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             self.published.set_liveness(self.liveness);
         }
         let (batches, batch_time) = self.persisted;
-        self.published.set_counters(Counters { batches, batch_time, ..self.replica.counters() });
+        let counters = Counters { batches, batch_time, ..self.replica.counters() };
+        self.published.end_turn(counters, self.replica.cluster_id());
         let mut batch = None;
         while let Some(output) = self.replica.next_output() {
             match output {
