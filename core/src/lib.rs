@@ -91,7 +91,7 @@ pub use api::{
     Backup, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Erase,
     Found, Get, IntoKey, IntoValue, Keys, Listed, Messages, Monitor, NoTimer, OpenSession, Owner, Put,
     Received, SendMessage, Session, SessionCall, State, StatusCall, Statuses, Swap, Update, Watch,
-    WatchPrefix,
+    WatchPrefix, Watched, WithQuorum,
 };
 pub use codec::Malformed;
 pub use deprecated::root::*;
@@ -105,5 +105,5 @@ pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,
     Incarnation, Key, KeyId, KeyVersion, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId,
     Roster, Round, SavedKey, Seat, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
-    SessionState, Stamp, Status, StoreId, Value, quorum,
+    SessionState, Stamp, Status, StoreId, SwapId, Value, quorum,
 };

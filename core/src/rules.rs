@@ -54,10 +54,23 @@ macro_rules! rules {
 }
 
 #[cfg(feature = "broken-rules")]
+thread_local! {
+    static OF_THREAD: std::cell::Cell<Rules> = std::cell::Cell::default();
+}
+
+#[cfg(feature = "broken-rules")]
 impl Rules {
     /// Enables every rule except `rule`.
     pub fn without(rule: Rule) -> Self {
         Self { without: Some(rule), max_waiting: None }
+    }
+
+    /// Returns whether `test` panics when the code outside replicas follows these rules on this thread.
+    pub fn fail(self, test: fn()) -> bool {
+        let before = OF_THREAD.replace(self);
+        let result = std::panic::catch_unwind(test);
+        OF_THREAD.set(before);
+        result.is_err()
     }
 
     /// The same rules with an outbox of `bytes`, so that a test can fill it with small values.
@@ -67,6 +80,14 @@ impl Rules {
 }
 
 impl Rules {
+    /// The rules for code that has no replica: handles and restores.
+    pub(crate) fn of_thread() -> Self {
+        #[cfg(feature = "broken-rules")]
+        return OF_THREAD.get();
+        #[cfg(not(feature = "broken-rules"))]
+        Self::default()
+    }
+
     /// The outbox's limit in bytes: `default`, unless a test has set another.
     pub(crate) fn max_waiting(self, default: usize) -> usize {
         #[cfg(feature = "broken-rules")]
@@ -357,6 +378,13 @@ rules! {
     home_once_per_revision: HomeOncePerRevision,
     /// Learning a revision sets the receipt of its swap.
     keep_receipts: KeepReceipts,
+    /// A receipt replaces only those of earlier swaps in its lane.
+    ///
+    /// Counterexample: a client gives up on a swap, and its next one wins. Then the first wins too, at another key, and
+    /// the retry of the second is told that it lost.
+    receipts_only_rise: ReceiptsOnlyRise,
+    /// Catching up transfers receipts, because it skips replaced revisions.
+    catch_up_with_receipts: CatchUpWithReceipts,
     /// A missing receipt means a loss only once the revision after the swap's own is chosen.
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.
@@ -399,4 +427,14 @@ rules! {
     expire_by_swap: ExpireBySwap,
     /// Time in which a seat was paused or had no quorum does not count towards a TTL.
     restart_ttl_timers: RestartTtlTimers,
+    /// A holder counts its TTL from when it sent the renewal, not from the reply.
+    ttl_from_sending: TtlFromSending,
+    /// A renewal that finds its session gone fails for good.
+    gone_sessions_stay_gone: GoneSessionsStayGone,
+    /// A node renews a TTL session for as long as it holds or waits for anything with it.
+    renew_while_waiting: RenewWhileWaiting,
+    /// A restore from several stores takes the latest revision.
+    restore_latest_revision: RestoreLatestRevision,
+    /// A restore moves revisions ahead, so that no version from after the backup matches a new value.
+    restore_skips_revisions: RestoreSkipsRevisions,
 }

@@ -314,7 +314,7 @@ fn swaps_write_their_bytes() {
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN_SWAPS") {
         std::fs::write(path, &written).unwrap();
     }
-    assert_eq!(written, include_str!("golden-store-swaps.txt"), "the records of swaps have changed");
+    assert_eq!(written, include_str!("golden-store-lanes.txt"), "the records of swaps have changed");
 }
 
 /// A cluster of one puts one erasable key; what is then in its store, in the order of keys.
@@ -332,15 +332,12 @@ fn a_store_has_its_bytes() {
     );
 }
 
-/// The records of a store that a program of the first version has written.
-fn first_version() -> Vec<Record> {
+/// Opens a store that has these records, of which later ones replace earlier ones, and reads the golden key.
+fn peek<'a>(lines: impl Iterator<Item = &'a str>) -> Option<Outcome> {
     let bytes = |hex: &str| Hex::decode(hex).unwrap();
-    let lines = include_str!("golden-store-1.txt").lines().map(|line| line.split_once(": ").unwrap());
-    lines.map(|(key, value)| Record { key: bytes(key), value: bytes(value) }).collect()
-}
-
-#[test]
-fn a_store_of_the_first_version_is_known_by_what_it_has_learned() {
+    let rows: std::collections::BTreeMap<_, _> = lines.map(|line| line.split_once(": ").unwrap()).collect();
+    let records =
+        rows.into_iter().map(|(key, value)| Record { key: bytes(key), value: bytes(value) }).collect();
     let setup = Setup {
         cluster: Some("demo".into()),
         cluster_size: Some(1),
@@ -348,14 +345,26 @@ fn a_store_of_the_first_version_is_known_by_what_it_has_learned() {
         settings: Settings::default(),
         entropy: [7; 32],
     };
-    let mut node = Replica::new(setup, Loaded { opening: Opening(2), records: first_version() }).unwrap();
+    let mut node = Replica::new(setup, Loaded { opening: Opening(2), records }).unwrap();
     assert!(node.votes(), "it knows which cluster it is in, and that it holds its seat");
     let call = Input::Call { call: CallId(1), op: Op::Peek { id: register().id }, timeout: None };
     node.handle(Moment::default(), call);
     node.end_turn();
-    let answer = std::iter::from_fn(|| node.next_output()).find_map(|output| match output {
+    std::iter::from_fn(|| node.next_output()).find_map(|output| match output {
         Output::Reply { outcome, .. } => Some(outcome),
         _ => None,
-    });
+    })
+}
+
+#[test]
+fn a_store_with_receipts_in_bitmaps_opens() {
+    let swapped = include_str!("golden-store-swaps.txt").lines().take(5);
+    let answer = peek(include_str!("golden-store.txt").lines().chain(swapped));
+    assert!(matches!(answer, Some(Outcome::Value { entry, .. }) if entry.revision() == 1));
+}
+
+#[test]
+fn a_store_of_the_first_version_is_known_by_what_it_has_learned() {
+    let answer = peek(include_str!("golden-store-1.txt").lines());
     assert!(matches!(answer, Some(Outcome::Value { entry: found, .. }) if found == entry()));
 }

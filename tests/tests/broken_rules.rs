@@ -19,7 +19,7 @@ const SEEDS: u64 = 20_000;
 /// Rules that the model check finds missing at once, and this only after long, if at all.
 const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 
-/// And those that tests of the core show, which do one step after the other: in `core/tests/replicas`, and beside the
+/// And those that tests of the core show, which do one step after the other: in `core/tests`, and beside the
 /// machines in `core/src/replica`. The simulation finds them only by luck.
 const BY_STEPS: &[&str] = &[
     "heartbeats_from_sending",
@@ -49,6 +49,13 @@ const BY_STEPS: &[&str] = &[
     "later_revisions_answer",
     "leases_by_revision",
     "restart_ttl_timers",
+    "receipts_only_rise",
+    "catch_up_with_receipts",
+    "ttl_from_sending",
+    "gone_sessions_stay_gone",
+    "renew_while_waiting",
+    "restore_latest_revision",
+    "restore_skips_revisions",
 ];
 
 /// The first seed of the kind of run that exercises a rule.

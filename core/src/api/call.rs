@@ -9,8 +9,9 @@ use tracing::{Instrument, Span, debug, debug_span};
 
 use super::Cluster;
 use super::found::{Chosen, Found, State};
+use super::lanes::Try;
 use crate::driver::{Command, Deadline};
-use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, RequestId, Value};
+use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, Value};
 use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
@@ -156,17 +157,17 @@ impl Call {
         }
     }
 
-    /// Replaces one version of a key with a value, or with a tombstone.
+    /// Replaces one version of a key with a value, or with a tombstone. `given` has the ID, if the caller chose one.
     pub(super) async fn replace(
         &self,
         id: KeyId,
         expected: KeyVersion,
         value: Option<Value>,
+        given: Option<Try>,
     ) -> Result<Outcome, Error> {
-        // Consecutive IDs keep receipts compact. A renewal has none, so its ID would leave a gap.
-        let request =
-            RequestId(if id.is_system() { self.cluster.random() } else { self.cluster.name_of_lease() });
-        self.run(Op::Swap { id, expected, value, request, is_retry: false }).await
+        let lane = self.cluster.shared.lanes.take(|| self.cluster.random());
+        let Try { id: swap, is_retry } = given.unwrap_or(Try { id: lane.id, is_retry: false });
+        self.run(Op::Swap { id, expected, value, request: swap.into(), is_retry }).await
     }
 
     /// Returns `None` if the key is vacant.
@@ -175,9 +176,10 @@ impl Call {
         id: KeyId,
         expected: KeyVersion,
         value: Value,
+        given: Option<Try>,
     ) -> Result<Option<Chosen>, Error> {
         check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
-        match self.replace(id, expected, Some(value)).await? {
+        match self.replace(id, expected, Some(value), given).await? {
             Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(entry, generation, won))),
             Outcome::Absent { .. } => Ok(None),
             other => Err(unexpected(&other)),

@@ -16,6 +16,7 @@ mod found;
 mod get;
 mod keys;
 mod known;
+mod lanes;
 mod message;
 mod open_session;
 mod put;
@@ -26,6 +27,7 @@ mod status;
 mod swap;
 mod ttl;
 mod watch;
+mod with_quorum;
 
 use std::fmt;
 use std::future::poll_fn;
@@ -52,6 +54,7 @@ pub use found::{Chosen, Found, State};
 pub use get::{Get, Owner};
 pub use keys::{Keys, Listed};
 use known::Known;
+use lanes::Lanes;
 pub use message::{CallMember, Messages, Received, SendMessage};
 pub use open_session::OpenSession;
 use open_session::OwnSession;
@@ -62,6 +65,7 @@ pub use status::{StatusCall, Statuses};
 pub use swap::{Swap, Update};
 pub use ttl::SessionCall;
 pub use watch::{Watch, WatchPrefix};
+pub use with_quorum::{Watched, WithQuorum};
 
 /// A handle to a node, through which a program uses the cluster.
 ///
@@ -144,6 +148,7 @@ pub(crate) struct Shared {
     random: Mutex<Random>,
     /// The next lease name; see `name_of_lease`.
     next_lease: Mutex<u128>,
+    lanes: Lanes,
     settings: Settings,
     published: Arc<Published>,
     own_session: OwnSession,
@@ -173,6 +178,7 @@ impl Cluster {
             next_call: AtomicU64::new(0),
             random: Mutex::new(random),
             next_lease: Mutex::new(first_lease),
+            lanes: Lanes::default(),
             settings,
             published,
             own_session: OwnSession::default(),
@@ -230,7 +236,13 @@ impl Cluster {
     /// # Errors
     /// The errors of [`get`](Self::get), and [`Error::InvalidArgument`] if the entry is not erasable.
     pub fn erase(&self, key: impl IntoKey) -> Erase {
-        Erase { caller: self.caller(), target: Target::new(key.into_key()), generation: None, revision: None }
+        Erase {
+            caller: self.caller(),
+            target: Target::new(key.into_key()),
+            generation: None,
+            revision: None,
+            given: None,
+        }
     }
 
     /// Looks up the session that a key is attached to. Resolves to `None` if the key is vacant or has no session.

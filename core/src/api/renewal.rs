@@ -6,6 +6,7 @@ use super::Cluster;
 use super::call::{Call, check_size, unexpected};
 use super::found::Found;
 use crate::driver::Deadline;
+use crate::rules::Rules;
 use crate::timer::Moment;
 use crate::types::{Effect, Error, Incarnation, NodeId, SessionId, SessionInfo, TTLS, Value};
 use crate::wire::{Op, Outcome};
@@ -64,7 +65,13 @@ impl Renewal {
         };
         loop {
             let sent = call.cluster.shared.published.moment();
-            let chosen = call.swap(id.state_key(), state.version(), state.entry().value.clone()).await?;
+            let chosen =
+                call.swap(id.state_key(), state.version(), state.entry().value.clone(), None).await?;
+            let rules = Rules::of_thread();
+            let sent = if rules.ttl_from_sending() { sent } else { call.cluster.shared.published.moment() };
+            if chosen.is_none() && !rules.gone_sessions_stay_gone() {
+                return Ok(Self { id, state, sent });
+            }
             let chosen = chosen.ok_or(Error::LeaseEnded)?;
             state = chosen.found().clone();
             if chosen.won() {
@@ -89,7 +96,7 @@ impl Renewal {
     /// Renews the session until it has ended, and publishes its state under `key`.
     pub(super) async fn keep_alive(mut self, cluster: Cluster, key: u64) {
         let (published, mut next) = (&cluster.shared.published, self.next_at());
-        loop {
+        while Rules::of_thread().renew_while_waiting() {
             // Every wait ends by the deadline, so that the holder is notified of a suspension in time.
             let now = published.moment();
             let mut limit = now.until(self.deadline());

@@ -8,8 +8,8 @@ use std::ops::RangeInclusive;
 use super::{Bucket, Key, KeyId, Lease, Value};
 use crate::codec::{Reader, decode, encode};
 
-/// The bucket that holds the pages.
-const ENDED: &str = "$ended";
+/// The bucket that holds the pages, and the receipts of swaps.
+pub(super) const ENDED: &str = "$ended";
 
 /// The highest index in a page. A lease's index is the low ten bits of its number.
 const LAST: u16 = 1023;
@@ -30,7 +30,7 @@ pub(crate) fn leases_on(page: &KeyId) -> Option<RangeInclusive<Lease>> {
     (first == at(&first, 0, 0)).then(|| first.clone()..=at(&first, LAST, u64::MAX))
 }
 
-/// Whether a key is in the bucket of pages. Pages are never proposed: each store maintains its own.
+/// Whether a key is in the bucket of pages. Its rows are never proposed: each store maintains its own.
 pub(crate) fn is_page(id: &KeyId) -> bool {
     id.is_in(ENDED)
 }

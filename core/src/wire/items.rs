@@ -1,7 +1,7 @@
 //! The structures that messages carry.
 
 use crate::codec::wire_struct;
-use crate::types::{Ballot, Ended, Entry, Epoch, KeyId, Lease, Register, Value, page_of};
+use crate::types::{Ballot, Ended, Entry, Epoch, KeyId, Lease, Register, SwapId, Value, page_of};
 
 /// A decided register, as listed in a [`LearnedPage`](super::Message::LearnedPage).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +19,7 @@ wire_struct!(Decision { register, bytes });
 pub struct EndedLeases {
     /// The key of the page.
     pub page: KeyId,
-    /// A byte string with one bit for each position on the page.
+    /// A byte string with one bit for each position on the page, or the number of a [receipt](Self::receipt).
     pub places: Value,
 }
 
@@ -30,6 +30,11 @@ impl EndedLeases {
     pub fn has(&self, lease: &Lease) -> bool {
         let (page, place) = page_of(lease);
         page == self.page && Ended::has(&self.places, place)
+    }
+
+    /// Returns the last winning swap of a lane, if this is a receipt instead of a bitmap.
+    pub fn receipt(&self) -> Option<SwapId> {
+        SwapId::of_row(&self.page, &self.places)
     }
 
     /// Returns the number of ended leases on this page.

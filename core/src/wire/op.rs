@@ -98,7 +98,7 @@ pub enum Op {
         expected: KeyVersion,
         /// The new value, or `None` to erase the entry. The one erase that wins gets [`Outcome::Ended`].
         value: Option<Value>,
-        /// The same in all copies of this swap. It names the swap's receipt, so it must not name a latch too.
+        /// A [`SwapId`](crate::SwapId), which is the same in all copies of this swap.
         request: RequestId,
         /// Whether the swap was sent to a seat before, and so may already have taken effect.
         is_retry: bool,

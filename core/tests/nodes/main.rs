@@ -16,6 +16,8 @@ mod fairness;
 mod keys;
 mod leases;
 mod messages;
+#[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
+mod mutations;
 mod numbers;
 mod recipes;
 mod restore;
@@ -23,3 +25,4 @@ mod sleep;
 mod swaps;
 mod timeouts;
 mod ttl;
+mod with_quorum;

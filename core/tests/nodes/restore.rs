@@ -118,7 +118,7 @@ fn tokens_exceed_those_of_the_original_cluster_whatever_the_clock_says() {
 }
 
 #[test]
-fn no_version_from_after_the_backup_matches_a_value_of_the_restored_cluster() {
+pub(crate) fn no_version_from_after_the_backup_matches_a_value_of_the_restored_cluster() {
     let mut old = Node::on(MemoryStorage::new(), World::new(), [1; 32]);
     old.world.run(old.cluster.set("a", "saved")).unwrap();
     let backup = old.backup();

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
-use paxoskv_core::{Cluster, Error, Generation, KeyVersion, Settings};
+use paxoskv_core::memory::MemoryStorage;
+use paxoskv_core::{Cluster, Error, Generation, KeyVersion, Settings, Storage, SwapId};
 
 use crate::virtual_time::{World, test};
 
@@ -147,4 +148,53 @@ fn clients_at_the_home_seat_do_not_starve_the_others() {
     });
     let wins = world.run(futures::future::join_all(clients.collect::<Vec<_>>()));
     assert!(wins.iter().all(|wins| *wins > 0), "{wins:?}");
+}
+
+#[test]
+fn another_node_reports_the_true_result_of_a_repeated_swap_or_erase() {
+    let mut world = World::new();
+    let [one, _two, _three, other] = [world.seat(1), world.seat(2), world.seat(3), world.observer()];
+    let [winner, loser] = [1, 2].map(|n| SwapId::first([n; 16]));
+    let mut last = world.run(one.set("a", &0)).unwrap().version();
+    let swap = {
+        let first = last;
+        move |node: &Cluster| node.swap("a", first, &1)
+    };
+    assert!(world.run(swap(&one).id(winner)).unwrap().unwrap().won());
+    for _ in 0..2 {
+        for id in [winner, loser] {
+            for repeat in [swap(&other).retry_of(id), swap(&other).id(id)] {
+                assert_eq!(world.run(repeat).unwrap().unwrap().won(), id == winner);
+            }
+        }
+        last = world.run(one.set("a", &2)).unwrap().version();
+    }
+    assert_eq!(last.revision, 3);
+
+    assert_eq!(world.run(one.erase("a").id(loser)).unwrap_err().code(), "InvalidArgument");
+    assert_eq!(world.run(one.erase("a").if_version(last).id(winner.next())), Ok(true));
+    for _ in 0..2 {
+        for id in [winner, loser] {
+            let erase = || other.erase("a").if_version(last);
+            for repeat in [erase().retry_of(id.next()), erase().id(id.next())] {
+                assert_eq!(world.run(repeat), Ok(id == winner));
+            }
+        }
+        world.run(one.set("a", &3)).unwrap();
+    }
+}
+
+#[test]
+fn swaps_add_no_records() {
+    let records_after = |swaps: u32| {
+        let (mut world, mut storage) = (World::new(), MemoryStorage::new());
+        let builder = Cluster::builder("test").cluster_size(1).seat(1).storage(storage.clone());
+        let node = world.spawn(builder.timer(world.timer.clone()).entropy([1; 32]).build());
+        (0..=swaps).for_each(|n| drop(world.run(node.set("a", &n)).unwrap()));
+        world.run(async move {
+            node.leave().await;
+            storage.open().await.unwrap().records.len()
+        })
+    };
+    assert_eq!(records_after(1_100), records_after(2));
 }

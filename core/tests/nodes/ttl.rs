@@ -41,7 +41,7 @@ fn a_lock_outlives_its_node_by_its_ttl_and_less_than_a_second_more() {
 }
 
 #[test]
-fn holders_and_waiters_are_renewed_and_survive_a_pause() {
+pub(crate) fn holders_and_waiters_are_renewed_and_survive_a_pause() {
     let mut world = World::new();
     let nodes = nodes(&mut world);
     let lock = world.run(nodes[3].lock("a").ttl(TTL)).unwrap();
@@ -56,7 +56,7 @@ fn holders_and_waiters_are_renewed_and_survive_a_pause() {
 }
 
 #[test]
-fn the_holder_counts_the_ttl_from_when_it_sent_the_renewal() {
+pub(crate) fn the_holder_counts_the_ttl_from_when_it_sent_the_renewal() {
     let mut world = World::new();
     let node = world.slow(SECOND / 2);
     let id = world.run(node.open_session().ttl(TTL)).unwrap().detach();
@@ -202,4 +202,14 @@ fn a_failed_request_says_whether_its_session_may_hold_the_lock() {
     assert_eq!(world.run(lock("a")).unwrap_err(), Error::Timeout { effect: Effect::None });
     nodes[..2].iter().for_each(|seat| leave(&mut world, seat));
     assert!(matches!(world.run(lock("b")), Err(Error::NoQuorum { effect: Effect::Unknown, .. })));
+}
+
+#[test]
+pub(crate) fn a_renewal_does_not_revive_an_ended_session() {
+    let mut world = World::new();
+    let nodes = nodes(&mut world);
+    let session = world.run(nodes[3].open_session().ttl(TTL)).unwrap();
+    world.run(nodes[0].end_session(session.id())).unwrap();
+    world.pass(TTL / 2);
+    assert!(session.state().ended);
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_core::wire::Op;
-use paxoskv_core::{Entry, Generation, KeyVersion, Lease};
+use paxoskv_core::{Entry, Generation, KeyVersion, Lease, RequestId};
 
 use super::Small;
 use super::plan::Goal;
@@ -23,6 +23,8 @@ impl Small {
         let put = |entry| Op::Put { id: id.clone(), entry, within: None, turn: None };
         let swap = |revision, value| {
             let expected = KeyVersion { generation: Generation(0), revision };
+            // Concurrent swaps need different lanes.
+            let request = RequestId([request.0[15]; 16]);
             Op::Swap { id: id.clone(), expected, value, request, is_retry: false }
         };
         match goal {

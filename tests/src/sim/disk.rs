@@ -9,7 +9,7 @@ use paxoskv_core::storage::{Batch, Loaded, Record};
 use paxoskv_core::wire::EndedLeases;
 use paxoskv_core::{
     Bootstrap, ClusterId, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Opening, RequestId, Rules,
-    StoreId, Value,
+    StoreId, SwapId, Value,
 };
 
 /// The storage key of a store's metadata, which is "meta" in CBOR. The record starts with the store's format.
@@ -73,6 +73,14 @@ impl Disk {
     /// Whether a page of ended leases on the disk has this lease.
     pub fn has_ended(&self, lease: &Lease) -> bool {
         self.rows.iter().filter_map(|(id, row)| ended_page(id, row)).any(|page| page.has(lease))
+    }
+
+    /// Whether it has the receipt of this swap, or of a later one in its lane.
+    pub fn has_receipt(&self, swap: SwapId) -> bool {
+        self.rows
+            .iter()
+            .filter_map(|(id, row)| ended_page(id, row)?.receipt())
+            .any(|last| last.has_reached(swap))
     }
 
     /// Whether its store has taken part in anything but the bootstrap: then it is seated.

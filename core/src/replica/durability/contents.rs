@@ -184,7 +184,8 @@ fn latest(acceptor: &Acceptor) -> Option<&Entry> {
 /// Orders the states that different stores have for one key: greater is later.
 fn recency(acceptor: &Acceptor) -> impl Ord + use<> {
     let state = &acceptor.state;
-    (acceptor.generation, state.learned().map(Entry::revision), state.vote().map(|(ballot, _)| ballot))
+    let revision = |entry: &Entry| Rules::of_thread().restore_latest_revision().then(|| entry.revision());
+    (acceptor.generation, state.learned().map(revision), state.vote().map(|(ballot, _)| ballot))
 }
 
 /// The bucket of locks.
@@ -289,6 +290,9 @@ pub fn new_store_at(
 
 /// Moves a restored entry's revision ahead like a token, so that no version from after the backup matches a new value.
 fn with_new_revision(entry: Entry, unix: Duration) -> Entry {
+    if !Rules::of_thread().restore_skips_revisions() {
+        return entry;
+    }
     let stamp = entry.stamp().map(|stamp| Stamp { revision: first_token(unix, stamp.revision).0, ..stamp });
     entry.with_stamp(stamp)
 }

@@ -92,9 +92,12 @@ impl LearnerHandler<'_> {
         self.attempts.wake(slot);
     }
 
-    /// Merges another store's pages of ended leases into this store's.
+    /// Merges another store's receipts and pages of ended leases into this store's.
     pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) {
-        for EndedLeases { page, places } in pages {
+        for row @ EndedLeases { page, places } in pages {
+            if let Some(swap) = row.receipt().filter(|_| self.cx.rules.catch_up_with_receipts()) {
+                self.table.record_receipt(self.cx, swap);
+            }
             let (Some(leases), Some(theirs)) = (leases_on(page), Ended::read(places)) else { continue };
             let mut ended = self.table.ended_on(page);
             ended.add(&theirs);

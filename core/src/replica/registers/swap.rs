@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::rules::Rules;
-use crate::types::{Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Stamp, Value};
+use crate::types::{Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Stamp, SwapId, Value};
 use crate::wire::Outcome;
 
 /// A request to replace one version of a key.
@@ -43,7 +43,7 @@ impl Swap {
 
     /// The receipt to ask a quorum for, while the fate is unknown.
     pub(super) fn missing_receipt(&self) -> Option<Lease> {
-        (self.fate == Fate::Unknown).then(|| Lease::own_latch(self.request))
+        (self.fate == Fate::Unknown).then(|| SwapId::from(self.request).lease())
     }
 
     /// The entry to propose after `base`, if that is the expected version.
@@ -102,7 +102,6 @@ impl Swap {
                 _ if self.candidate(rules, generation, entry).is_some() => return None,
                 _ if current == self.expected => {}
                 Fate::Chosen => return Some(self.victory(entry)),
-
                 Fate::Untried | Fate::Unknown | Fate::Lost => {}
             }
         } else if self.fate != Fate::Untried {

@@ -2,7 +2,7 @@
 
 use paxoskv_core::replica::Contents;
 use paxoskv_core::wire::Message;
-use paxoskv_core::{Generation, NextRoster};
+use paxoskv_core::{Generation, NextRoster, Rule, Rules};
 
 use super::{retry, swap, with_key};
 use crate::rules::needs;
@@ -67,4 +67,28 @@ fn a_restore_from_stores_takes_the_latest_revision() {
         }
         world.pass(1);
     }
+}
+
+#[test]
+fn a_restore_from_stores_needs_to_compare_revisions() {
+    assert!(
+        Rules::without(Rule::RestoreLatestRevision).fail(a_restore_from_stores_takes_the_latest_revision)
+    );
+}
+
+#[test]
+fn a_state_transfer_carries_the_receipts_of_replaced_revisions() {
+    needs!(CatchUpWithReceipts, |world| {
+        let mut world = with_key(world);
+        world.kill(1);
+        assert!(world.wins(3, swap(0, 1)) && world.wins(3, swap(1, 2)));
+        world.pass(1);
+        world.kill(3);
+        world.start(1);
+        world.link(1, 2);
+        let alone = NextRoster::resized(&world.status(2), 1);
+        world.propose_roster(2, &alone);
+        world.kill(2);
+        world.wins(1, retry(0, 1))
+    });
 }

@@ -1,6 +1,7 @@
 //! A swap takes effect at most once, and its caller learns whether it did.
 
-use paxoskv_core::wire::{Message, Outcome, write_frame};
+use paxoskv_core::SwapId;
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
 use super::{erasable, is_decision, retry, swap, with_entry, with_key};
 use crate::rules::needs;
@@ -138,4 +139,21 @@ fn a_seat_that_cannot_fetch_the_previous_revision_causes_no_storm() {
     world.arrives = None;
     world.pass(3);
     assert!(world.has_won(call));
+}
+
+fn with_id(mut op: Op, id: SwapId) -> Op {
+    if let Op::Swap { request, .. } = &mut op {
+        *request = id.into();
+    }
+    op
+}
+
+#[test]
+fn an_abandoned_swap_that_wins_late_keeps_the_receipt_of_the_next() {
+    needs!(ReceiptsOnlyRise, |world| {
+        let (mut world, abandoned) = (with_key(world), SwapId::first([5; 16]));
+        assert!(world.wins(1, with_id(swap(0, 1), abandoned.next())));
+        assert!(world.wins(1, with_id(swap(1, 2), abandoned)));
+        world.wins(3, with_id(retry(0, 1), abandoned.next()))
+    });
 }

@@ -87,11 +87,6 @@ impl Ledger {
         self.ended.keys()
     }
 
-    /// The receipts of the chosen swaps, which share the pages of ended leases.
-    pub(super) fn receipts(&self) -> impl Iterator<Item = &Lease> {
-        self.written.iter().filter(|(_, version)| version.revision > 0).map(|(receipt, _)| receipt)
-    }
-
     /// The version that a mutable put or a swap has written.
     pub fn written_by(&self, request: RequestId) -> Option<KeyVersion> {
         self.written.get(&Lease::own_latch(request)).copied()

@@ -124,11 +124,11 @@ impl Oracle {
             return Ok(());
         };
         if let Some(page) = ended_page(&id, &row) {
+            if let Some(swap) = page.receipt().filter(|swap| ledger.written_by((*swap).into()).is_none()) {
+                return Err(format!("swap {swap} has a receipt, but was not chosen"));
+            }
             let is_new = self.checked_pages.insert((cluster, id, page.places.cbor().to_vec()));
-            if is_new
-                && ledger.ended().chain(ledger.receipts()).filter(|lease| page.has(lease)).count()
-                    != page.count()
-            {
+            if is_new && ledger.ended().filter(|lease| page.has(lease)).count() != page.count() {
                 return Err(format!("a lease counts as ended whose end was not chosen: {:?}", page.page));
             }
             return Ok(());

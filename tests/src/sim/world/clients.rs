@@ -84,7 +84,7 @@ impl World {
         let latch = self.clients.seen[client].iter().rposition(|(of, ..)| *of == key);
         let (key, kind, op) = if roll < self.plan.gets {
             (key, Kind::Get, Op::Get { id: id(key) })
-        } else if let Some(swap) = self.swap(host, key) {
+        } else if let Some(swap) = self.swap(client, host, key) {
             swap
         } else if let (true, Some(at)) = (roll < self.plan.gets + self.plan.erases, latch) {
             let (key, entry, mut lease) = self.clients.seen[client].swap_remove(at);

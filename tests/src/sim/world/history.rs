@@ -244,7 +244,9 @@ impl Clients {
     pub(super) fn check_effects(&self, oracle: &Oracle) -> Result<(), String> {
         for (at, Asked { cluster_id, operation, .. }) in self.asked.iter().enumerate() {
             let Some(ledger) = cluster_id.and_then(|id| oracle.ledger(id).ok()) else { continue };
-            let written = ledger.written_by(request(at as u64 + 1));
+            let written = ledger.written_by(request(at as u64 + 1)).or_else(|| {
+                (0..self.at.len()).find_map(|client| ledger.written_by(swap_request(client, at as u64 + 1)))
+            });
             if let Some(written) = written.filter(|_| self.refused.contains(&at)) {
                 return Err(format!("{operation:?} was refused, but has written {written}"));
             }
@@ -378,12 +380,20 @@ pub(super) fn id(key: u64) -> KeyId {
     KeyId::new(Bucket::default(), key)
 }
 
+/// The distance between the IDs of two lanes.
+const LANE: u64 = 1 << 48;
+
 fn number_of(request: RequestId) -> u64 {
-    u64::try_from(u128::from_be_bytes(request.0)).unwrap_or(0)
+    u64::try_from(u128::from_be_bytes(request.0)).map_or(0, |id| id % LANE)
 }
 
 pub(super) fn request(entry: u64) -> RequestId {
     RequestId(u128::from(entry).to_be_bytes())
+}
+
+/// Each client has one lane, which it reuses even after giving up on a swap.
+pub(super) fn swap_request(client: usize, entry: u64) -> RequestId {
+    request((client as u64 + 1) * LANE + entry)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use paxoskv_core::wire::Op;
 use paxoskv_core::{KeyVersion, Lease};
 
 use super::World;
-use super::history::{Sighting, id, request};
+use super::history::{Sighting, id, swap_request};
 use super::versions::SWAPS;
 use crate::linear::Kind;
 use crate::sim::oracle::Choice;
@@ -20,10 +20,10 @@ impl World {
     pub(super) fn check_receipts(&self) -> Result<(), String> {
         for (_, ledger) in self.oracle.ledgers().filter(|_| self.plan.swaps.is_some()) {
             for (id, Choice { entry, .. }) in ledger.newest().filter(|(_, one)| one.entry.is_tombstone()) {
-                let receipt = Lease::own_latch(entry.writer());
+                let receipt = entry.writer().into();
                 if ledger.has_ended(&Lease::own_latch(entry.request))
                     && !self.clients.have_tried_to_end(entry)
-                    && !ledger.is_any_quorum(&self.disks, |disk| disk.has_ended(&receipt))
+                    && !ledger.is_any_quorum(&self.disks, |disk| disk.has_receipt(receipt))
                 {
                     return Err(format!("{id:?} is erased before a quorum has the receipt of {entry:?}"));
                 }
@@ -33,7 +33,7 @@ impl World {
     }
 
     /// A swap, unless the client is to do something else. Clients share the versions that they have seen.
-    pub(super) fn swap(&mut self, host: usize, key: u64) -> Option<(u64, Kind, Op)> {
+    pub(super) fn swap(&mut self, client: usize, host: usize, key: u64) -> Option<(u64, Kind, Op)> {
         let swaps = self.swaps_at(host).filter(|swaps| self.dice.chance(swaps.share))?;
         let sightings = self.clients.sightings.get(&key)?;
         let (&version, &sighting) = match self.dice.chance(swaps.wrong_version) {
@@ -60,7 +60,7 @@ impl World {
         Some((
             key,
             kind,
-            Op::Swap { id: id(key), expected, value, request: request(number), is_retry: false },
+            Op::Swap { id: id(key), expected, value, request: swap_request(client, number), is_retry: false },
         ))
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! An ended lease is one bit on a *page* (`docs/internals/protocol.md#ended-leases`). Once its end is learned, the row
 //! of the end register is deleted. Only one entry is ever proposed there, so the bit is enough to recreate the record.
-//! Pages are rows that are local to this store, and catch-up merges them. They also hold the receipts of swaps.
+//! Pages are rows that are local to this store, and catch-up merges them. The same goes for the receipts of swaps.
 
 mod changes;
 mod held;
@@ -21,7 +21,8 @@ use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
 use crate::storage::Record;
 use crate::types::{
-    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, SESSIONS, Value, is_page, page_of,
+    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, SESSIONS, SwapId, Value, is_page,
+    page_of,
 };
 
 use held::Held;
@@ -172,11 +173,11 @@ impl Table {
         }
         let Some(record) = self.records.opened_mut(slot) else { return false };
         let leases = record.leases().to_vec();
-        // Renewals would fill the disk with receipts. They can be repeated instead.
+        // A renewal can be repeated, so it saves the write. Each expiry would add a lane.
         let has_receipt = entry.writer() != entry.request
             && cx.rules.keep_receipts()
             && !(record.id.is_in(SESSIONS) && cx.rules.renewals_without_receipts());
-        let receipt = has_receipt.then(|| Lease::own_latch(entry.writer()));
+        let receipt = has_receipt.then(|| SwapId::from(entry.writer()));
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
@@ -185,7 +186,7 @@ impl Table {
             None => self.journal.record_change(&mut self.records, slot),
         }
         if let Some(receipt) = receipt {
-            self.set_bit(&receipt);
+            self.record_receipt(cx, receipt);
         }
         self.journal.write_soon(cx.now);
         self.reindex_leases(slot, &leases);
@@ -216,7 +217,10 @@ impl Table {
     /// Sets the bit of a lease whose end was learned in `slot`.
     fn record_end(&mut self, slot: Slot, lease: &Lease) {
         self.leases.stop_monitoring(lease);
-        self.set_bit(lease);
+        let (page, bit) = page_of(lease);
+        let mut ended = self.ended_on(&page);
+        ended.insert(bit);
+        self.write_page(&page, ended.to_value());
         // These keys are vacant from now on.
         for attached in self.leases.keys(lease) {
             self.journal.record_change(&mut self.records, attached);
@@ -226,11 +230,14 @@ impl Table {
         self.journal.mark(&mut self.records, slot, Dirty::Lazy);
     }
 
-    fn set_bit(&mut self, lease: &Lease) {
-        let (page, bit) = page_of(lease);
-        let mut ended = self.ended_on(&page);
-        ended.insert(bit);
-        self.write_page(&page, ended.to_value());
+    /// Records that a swap has won, unless a later one of its lane has.
+    pub(super) fn record_receipt(&mut self, cx: &Context, swap: SwapId) {
+        let row = swap.row();
+        let replaces = |last| if cx.rules.receipts_only_rise() { swap > last } else { swap != last };
+        if self.records.last_winner(&row).is_none_or(replaces) {
+            self.write_page(&row, swap.receipt());
+            self.journal.write_soon(cx.now);
+        }
     }
 
     /// The ended leases on a page.

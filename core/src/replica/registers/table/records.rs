@@ -8,7 +8,8 @@ use crate::replica::runtime::Slot;
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::types::{
-    Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Register, SavedKey, Seat, home_of, page_of,
+    Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Register, SavedKey, Seat, SwapId, home_of,
+    page_of,
 };
 use crate::wire::Version;
 
@@ -330,12 +331,18 @@ impl Records {
         self.learned_once(&page).is_some_and(|entry| Ended::has(&entry.value, bit))
     }
 
+    /// The swap whose receipt a lane's row holds.
+    pub(super) fn last_winner(&self, row: &KeyId) -> Option<SwapId> {
+        SwapId::of_row(row, &self.learned_once(row)?.value)
+    }
+
     /// Whether one of an entry's leases is known to have ended.
     pub(crate) fn is_expired(&self, entry: &Entry) -> bool {
         entry.leases.iter().any(|lease| self.has_ended(lease))
     }
 
-    /// The leases that the acceptor flags in a reply: those whose end it has learned or only accepted.
+    /// The leases that the acceptor flags in a reply: those whose end it has learned or only accepted, and those that
+    /// stand for a receipt that it has.
     pub(crate) fn flagged<'a>(
         &self,
         rules: Rules,
@@ -343,8 +350,11 @@ impl Records {
     ) -> Vec<Lease> {
         let is_accepted =
             |lease: &Lease| self.by_id(&lease.end()).is_some_and(|record| record.held.is_unlearned());
-        let is_flagged =
-            |lease: &&Lease| self.has_ended(lease) || rules.flag_when_accepted() && is_accepted(lease);
+        let is_receipt =
+            |lease| SwapId::of_lease(lease).is_some_and(|swap| self.last_winner(&swap.row()) == Some(swap));
+        let is_flagged = |lease: &&'a Lease| {
+            self.has_ended(lease) || is_receipt(*lease) || rules.flag_when_accepted() && is_accepted(lease)
+        };
         leases.into_iter().filter(is_flagged).cloned().gather()
     }
 

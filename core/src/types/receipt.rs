@@ -1,0 +1,143 @@
+//! The IDs of swaps, and their receipts (`docs/internals/protocol.md#receipts`).
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::ended::ENDED;
+use super::{Bucket, Error, Key, KeyId, Lease, NodeId, RequestId, Value};
+use crate::codec::{Hex, Quoted, decode, encode};
+
+/// The highest number in a lane, and the mask of the number in an ID.
+const LAST: u128 = (1 << 48) - 1;
+
+/// The boot number of the leases that stand for receipts in queries. No node reaches it.
+const RECEIPT_BOOT: u64 = u64::MAX;
+
+/// Identifies a swap, so that it can be [retried](crate::Swap::retry_of) at any node.
+///
+/// An ID consists of a *lane*, which is 80 random bits, and a number below 2⁴⁸. A client waits for one swap per lane at
+/// a time, and gives each a higher number. Seats keep one small record per lane for ever, so reuse lanes.
+///
+/// ```
+/// use paxoskv_core::SwapId;
+/// let id: SwapId = "00112233445566778899.7".parse()?;
+/// assert_eq!(id.next().to_string(), "00112233445566778899.8");
+/// # Ok::<(), paxoskv_core::Error>(())
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct SwapId(u128);
+
+impl SwapId {
+    /// Returns the first ID of a new lane. `entropy` must come from a real random source.
+    pub fn first(entropy: [u8; 16]) -> Self {
+        Self(u128::from_be_bytes(entropy) & !LAST).next()
+    }
+
+    /// Returns the ID for the next swap. After a lane's last number comes another lane.
+    #[must_use]
+    pub fn next(self) -> Self {
+        Self(self.0.wrapping_add(1))
+    }
+
+    /// Returns whether both IDs are in one lane, and this one is not before `other`.
+    pub fn has_reached(self, other: Self) -> bool {
+        self.lane() == other.lane() && self >= other
+    }
+
+    fn lane(self) -> [u8; 16] {
+        (self.0 & !LAST).to_be_bytes()
+    }
+
+    fn number(self) -> u64 {
+        (self.0 & LAST) as u64
+    }
+
+    /// The key of the row that holds the lane's receipt.
+    pub(crate) fn row(self) -> KeyId {
+        KeyId::new(Bucket::system(ENDED), Key::from_canonical(encode(&self.lane())))
+    }
+
+    /// The value of that row while this swap is the lane's last winner.
+    pub(crate) fn receipt(self) -> Value {
+        Value::from_wire(&self.number())
+    }
+
+    /// The swap whose receipt a row holds, or `None` for any other row.
+    pub(crate) fn of_row(row: &KeyId, receipt: &Value) -> Option<Self> {
+        Self::new(decode(row.is_in(ENDED).then(|| row.key())?).ok()?, decode(receipt.cbor()).ok()?)
+    }
+
+    /// The lease that a query names to ask for the receipt, and that an acceptor flags if it has it.
+    pub(crate) fn lease(self) -> Lease {
+        Lease::Session { node: NodeId(self.lane()), boot: RECEIPT_BOOT, n: self.number() }
+    }
+
+    pub(crate) fn of_lease(lease: &Lease) -> Option<Self> {
+        let Lease::Session { node, boot: RECEIPT_BOOT, n } = *lease else { return None };
+        Self::new(node.0, n)
+    }
+
+    fn new(lane: [u8; 16], number: u64) -> Option<Self> {
+        let (lane, number) = (u128::from_be_bytes(lane), u128::from(number));
+        (lane & LAST == 0 && number <= LAST).then_some(Self(lane | number))
+    }
+}
+
+impl From<RequestId> for SwapId {
+    fn from(request: RequestId) -> Self {
+        Self(u128::from_be_bytes(request.0))
+    }
+}
+
+impl From<SwapId> for RequestId {
+    fn from(id: SwapId) -> Self {
+        Self(id.0.to_be_bytes())
+    }
+}
+
+impl fmt::Display for SwapId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", Hex(&self.lane()[..10]), self.number())
+    }
+}
+
+impl FromStr for SwapId {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let read = || {
+            let (lane, number) = text.split_once('.').filter(|_| !text.contains('+'))?;
+            let lane = [Hex::decode(lane)?, vec![0; 6]].concat();
+            Self::new(lane.try_into().ok()?, number.parse().ok()?)
+        };
+        read().ok_or_else(|| {
+            Error::invalid(format!(
+                "invalid swap ID {}: expected <20 random hexadecimal digits>.<number below 2^48>",
+                Quoted(text)
+            ))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{leases_on, page_of};
+
+    #[test]
+    fn rejects_malformed_swap_id() {
+        let lane = "00112233445566778899";
+        for rest in ["", ".", ".-1", ".+1", "00.1", ".1.1", ".281474976710656"] {
+            assert!(format!("{lane}{rest}").parse::<SwapId>().is_err(), "{rest}");
+        }
+        assert!(format!("{lane}.281474976710655").parse::<SwapId>().is_ok());
+    }
+
+    #[test]
+    fn a_receipt_is_never_taken_for_a_page_of_ended_leases() {
+        let id = SwapId::first([7; 16]);
+        assert_eq!(SwapId::of_row(&id.row(), &id.receipt()), Some(id));
+        assert_eq!(leases_on(&id.row()), None);
+        assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &id.receipt()), None);
+    }
+}
