@@ -79,6 +79,8 @@ pub const WINE: Tool = Tool { program: "wine", source: Source::Debian("wine") };
 
 /// Asks over HTTP, as the guide does.
 pub const CURL: Tool = Tool { program: "curl", source: Source::Debian("curl") };
+/// Makes certificates.
+pub const OPENSSL: Tool = Tool { program: "openssl", source: Source::Debian("openssl") };
 /// Serves files, as the guide does.
 pub const PYTHON: Tool = Tool { program: "python3", source: Source::Debian("python3") };
 /// Collects the metrics of nodes, as the guide does. Its package has `promtool`, too.
@@ -86,6 +88,12 @@ pub const PROMETHEUS: Tool = Tool { program: "prometheus", source: Source::Debia
 
 /// Asks over HTTP whatever a description of an interface permits.
 pub const SCHEMATHESIS: Tool = Tool { program: "schemathesis", source: Source::Python("4.32.5") };
+
+/// Validates manifests against the Kubernetes schemas that it ships.
+pub const KUBERNETES_VALIDATE: Tool =
+    Tool { program: "kubernetes-validate", source: Source::Python("1.37.0") };
+/// Verifies systemd units.
+pub const SYSTEMD_ANALYZE: Tool = Tool { program: "systemd-analyze", source: Source::Debian("systemd") };
 
 /// Counts instructions.
 pub const VALGRIND: Tool = Tool { program: "valgrind", source: Source::Debian("valgrind") };
@@ -127,9 +135,12 @@ pub const ALL: &[Tool] = &[
     CXX,
     GECKODRIVER,
     CURL,
+    OPENSSL,
     PYTHON,
     PROMETHEUS,
     SCHEMATHESIS,
+    KUBERNETES_VALIDATE,
+    SYSTEMD_ANALYZE,
     VALGRIND,
     IP,
     NFT,

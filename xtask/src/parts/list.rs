@@ -7,8 +7,8 @@ use crate::before::{BEFORE_QUEUE, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    BROWSERS, CURL, CXX, IP, NFT, NGINX, NODE, NPM, PROMETHEUS, PROTOC, PYTHON, SCHEMATHESIS, VALGRIND,
-    WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
+    BROWSERS, CURL, CXX, IP, KUBERNETES_VALIDATE, NFT, NGINX, NODE, NPM, PROMETHEUS, PROTOC, PYTHON,
+    SCHEMATHESIS, SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
 use crate::{check, fuzz, web};
 
@@ -68,7 +68,11 @@ pub(super) const PARTS: &[Part] = &[
         PROMETHEUS,
         SCHEMATHESIS,
     ])]),
-    Part::new("network/partitions", Binaries::One(NETWORK), native::partitions).needs(&[Root, NAMESPACES]),
+    Part::new("network/partitions", Binaries::One(NETWORK), native::partitions).needs(&[
+        Root,
+        NAMESPACES,
+        Tools(&[CURL, KUBERNETES_VALIDATE, SYSTEMD_ANALYZE]),
+    ]),
     Part::new("native/tests", Binaries::All, native::tests),
     Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)
         .needs(&[Tools(&[VALGRIND])]),
