@@ -3,9 +3,16 @@
 use std::time::Duration;
 
 use libp2p::connection_limits::{self, ConnectionLimits};
+use libp2p::core::muxing::StreamMuxerBox;
+use libp2p::core::transport::Boxed;
+use libp2p::core::upgrade::Version;
+use libp2p::identity::Keypair;
 use libp2p::swarm::NetworkBehaviour;
 use libp2p::swarm::behaviour::toggle::Toggle;
-use libp2p::{PeerId, Swarm, SwarmBuilder, autonat, dcutr, identify, mdns, ping, relay, tcp, yamux};
+use libp2p::{
+    PeerId, Swarm, SwarmBuilder, Transport, autonat, dcutr, dns, identify, mdns, noise, ping, relay, tcp,
+    websocket, yamux,
+};
 
 use super::config::{Libp2pConfig, SetupError};
 use super::events::DriverEvent;
@@ -72,20 +79,13 @@ impl From<BehaviourEvent> for DriverEvent {
 }
 
 /// Builds the swarm, without listeners.
-pub(super) async fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
+pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
-    let builder = SwarmBuilder::with_existing_identity(config.identity.key_pair().clone())
-        .with_tokio()
-        .with_tcp(tcp::Config::new().nodelay(true), peers.guard(), muxer)
-        .map_err(|error| failed("TCP", &error))?;
-    #[cfg(feature = "quic")]
-    let builder = builder.with_quic_config(bounded);
+    let key = config.identity.key_pair();
+    let transport = transport(key, peers).map_err(|error| failed("Noise", &error))?;
+    let Ok(builder) =
+        SwarmBuilder::with_existing_identity(key.clone()).with_tokio().with_other_transport(|_| transport);
     let builder = builder
-        .with_dns()
-        .map_err(|error| failed("DNS resolver", &error))?
-        .with_websocket(peers.guard(), muxer)
-        .await
-        .map_err(|error| failed("WebSocket", &error))?
         .with_relay_client(peers.guard(), muxer)
         .map_err(|error| failed("relays", &error))?
         .with_behaviour(|_, relay_client| behaviour(config, peers, relay_client).map_err(Box::from))
@@ -98,6 +98,36 @@ pub(super) async fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<
         })
         .with_connection_timeout(config.link.handshake_timeout)
         .build())
+}
+
+/// WebSocket, TCP and QUIC. `SwarmBuilder` cannot assemble them, because it fails on a system without name servers.
+fn transport(key: &Keypair, peers: &Peers) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
+    let tcp = || tcp::tokio::Transport::new(tcp::Config::new().nodelay(true));
+    let guard = peers.guard()(key)?;
+    let direct = || {
+        let direct = tcp().upgrade(Version::V1Lazy).authenticate(guard.clone()).multiplex(muxer()).boxed();
+        #[cfg(feature = "quic")]
+        let direct = {
+            let quic = libp2p::quic::tokio::Transport::new(bounded(libp2p::quic::Config::new(key)));
+            let quic = quic.map(|(peer, connection), _| (peer, StreamMuxerBox::new(connection)));
+            direct.or_transport(quic).map(|either, _| either.into_inner())
+        };
+        direct
+    };
+    let direct = resolving(direct);
+    // WebSocket comes first, because TLS needs the host name and the resolver accepts every address.
+    let sockets = websocket::Config::new(resolving(tcp));
+    let sockets = sockets.upgrade(Version::V1Lazy).authenticate(guard).multiplex(muxer()).boxed();
+    Ok(sockets.or_transport(direct).map(|either, _| either.into_inner()).boxed())
+}
+
+/// Adds name resolution to a transport. Without name servers, IP addresses and the hosts file still work.
+fn resolving<T>(inner: impl Fn() -> T) -> dns::tokio::Transport<T> {
+    dns::tokio::Transport::system(inner()).unwrap_or_else(|error| {
+        tracing::info!(%error, "libp2p runs without DNS");
+        let no_servers = dns::ResolverConfig::from_parts(None, Vec::new(), Vec::new());
+        dns::tokio::Transport::custom(inner(), no_servers, dns::ResolverOpts::default())
+    })
 }
 
 fn muxer() -> yamux::Config {

@@ -64,7 +64,7 @@ impl Libp2pTransport {
         let runtime = Runtime::current().ok_or(SetupError::NoRuntime)?;
         let listen = config.listeners()?;
         let peers = Peers::default();
-        let mut swarm = swarm(&config, &peers).await?;
+        let mut swarm = swarm(&config, &peers)?;
         let mut waiting: HashSet<ListenerId> = HashSet::new();
         for address in listen {
             Libp2pConfig::check_free(&address)?;
