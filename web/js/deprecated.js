@@ -31,11 +31,9 @@ export function loadMissingBuild(imported, { ws = [], secret }) {
 
 /** Bundlers find the files by expressions of exactly these forms. */
 function locate() {
-  try {
-    // @ts-expect-error Vite adds these. Of a linked package, its development server serves only what is imported.
-    if (import.meta.hot) import.meta.glob("./ws/{glue.js,paxoskv_bg.wasm}", { query: "?url", eager: true });
-  } catch {
-    // Other development servers have no such function.
-  }
+  /* eslint-disable no-constant-condition */
+  // @ts-expect-error Only for Vite's development server: see `locate` in paxoskv.js.
+  if (false) import.meta.glob("./ws/{glue.js,paxoskv_bg.wasm}", { query: "?url", eager: true });
+  /* eslint-enable no-constant-condition */
   return { glue: new URL("ws/glue.js", import.meta.url), wasm: new URL("ws/paxoskv_bg.wasm", import.meta.url) };
 }

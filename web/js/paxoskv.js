@@ -11,11 +11,8 @@ export const join = joinWith(wasm, locate, loadMissingBuild);
 
 /** Bundlers find the file by expressions of just these forms. */
 function locate() {
-  try {
-    // Of a package that is linked to a folder elsewhere, Vite's development server serves only what is imported.
-    if (import.meta.hot) import.meta.glob("./paxoskv_bg.wasm", { query: "?url", eager: true });
-  } catch {
-    // Other servers have no such function.
-  }
+  // Of a linked package, Vite's development server serves only what is imported. Vite hoists this import out of dead
+  // code. Turbopack, which would load the file as a module and fail, skips it.
+  if (false) import.meta.glob("./paxoskv_bg.wasm", { query: "?url", eager: true });
   return new URL("paxoskv_bg.wasm", import.meta.url);
 }

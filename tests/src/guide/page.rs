@@ -120,9 +120,12 @@ fn file((_, language, lines): &Block) -> Option<&str> {
     }
 }
 
-/// Whether code in JavaScript is a part of the examples whose types are checked.
+/// Whether JavaScript code is part of an example that is type-checked, or that the browser tests run.
 fn is_checked(lines: &[String]) -> bool {
-    let examples = folder().join("../web/examples/typescript/src");
-    let mut files = std::fs::read_dir(examples).unwrap().map(|file| file.unwrap().path());
-    files.any(|file| std::fs::read_to_string(file).unwrap().contains(&lines.join("\n")))
+    let examples = folder().join("../web/examples");
+    ["typescript/src", "bundlers/hot", "bundlers/next/app", "bundlers/vitest"]
+        .iter()
+        .flat_map(|directory| std::fs::read_dir(examples.join(directory)).unwrap())
+        .filter_map(|file| std::fs::read_to_string(file.unwrap().path()).ok())
+        .any(|text| text.contains(&lines.join("\n")))
 }

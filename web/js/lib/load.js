@@ -26,6 +26,9 @@ export async function load(wasm, locate) {
     await wasm.default({ module_or_path: bytes || url });
     return wasm;
   } catch (cause) {
+    if (/CSP|unsafe-eval/.test(cause?.message)) {
+      throw refused("the Content-Security-Policy forbids WebAssembly: add 'wasm-unsafe-eval' to script-src", cause);
+    }
     throw refused(`cannot load WebAssembly from ${url}: serve paxoskv_bg.wasm there, or call init first`, cause);
   }
 }
