@@ -1,5 +1,6 @@
 //! Runs the JavaScript of the manual's recipes in tabs that close or crash in the middle of their work.
 
+use std::collections::HashMap;
 use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
@@ -15,7 +16,8 @@ in_both_browsers!(
     a_job_is_done_once_a_day,
     a_name_is_taken_once,
     a_note_is_written_once,
-    one_tab_has_the_socket
+    one_tab_has_the_socket,
+    the_socket_is_accepted_after_eviction
 );
 
 /// How a tab ends, and the module that the page has.
@@ -180,17 +182,78 @@ fn one_tab_has_the_socket(kind: Kind) {
         };
         let next = || sockets.recv_timeout(Duration::from_secs(30)).expect("a socket");
         let first = open();
-        let token = |query: String| query.strip_prefix("token=").unwrap().parse::<u64>().unwrap();
         let (before, mut socket) = next();
         let second = open();
         socket.send("one".into()).unwrap();
         [&first, &second].into_iter().for_each(|tab| tab.shows("body", "one"));
         end(first);
         let (query, mut socket) = next();
-        assert!(token(query) > token(before));
+        let ((store, token), (same, earlier)) = (fence(&query), fence(&before));
+        assert!(store == same && token > earlier, "{before}, then {query}");
         socket.send(", two".into()).unwrap();
         second.shows("body", "one, two");
         assert!(sockets.try_recv().is_err(), "there is one socket");
+    }
+}
+
+/// Splits a socket's query into what the server counts tokens by, and the token.
+fn fence(query: &str) -> (&str, u64) {
+    let (store, token) = query.split_once("token=").unwrap();
+    (store, token.parse().unwrap())
+}
+
+/// Deletes the origin's databases under its open tabs, and keeps its cookies, as eviction does.
+pub(crate) fn evict(kind: Kind, tab: &Tab, site: &Site) {
+    if kind == Kind::Chromium {
+        let what = json!({ "origin": site.origin(), "storageTypes": "indexeddb" });
+        tab.devtools("Storage.clearDataForOrigin", what);
+    } else {
+        tab.run(
+            "await Promise.all((await indexedDB.databases()).map(({ name }) =>
+                 new Promise((done) => (indexedDB.deleteDatabase(name).onsuccess = done))))",
+        );
+    }
+}
+
+fn the_socket_is_accepted_after_eviction(kind: Kind) {
+    let browser = Browser::start(kind);
+    let code = scripts(TABS, "Share a WebSocket").concat();
+    for module in ["lite.js", "paxoskv.js"] {
+        let (site, (port, sockets)) = (Site::new(), sockets());
+        let tab = browser.tab(&site);
+        begin(&tab, module, &[&code.replace("wss://example.org", &format!("ws://127.0.0.1:{port}"))]);
+        let mut highest = HashMap::new();
+        let mut accept = || {
+            let (query, socket) = sockets.recv_timeout(Duration::from_secs(60)).expect(module);
+            let (store, token) = fence(&query);
+            assert!(highest.insert(store.to_owned(), token) < Some(token), "{module}: {query} is locked out");
+            (token, socket)
+        };
+        drop(accept());
+        let (before, _open) = accept();
+        evict(kind, &tab, &site);
+        let (after, mut socket) = accept();
+        assert!(after < before, "{module}: tokens restart");
+        socket.send("news".into()).unwrap();
+        tab.shows("body", "news");
+        tab.close();
+    }
+}
+
+#[test]
+fn the_active_tab_leads() {
+    let browser = Browser::start(Kind::Chromium);
+    // The driver's own switching between tabs must not count.
+    let code = scripts(TABS, "Let the active tab lead").concat().replace("focus", "activate");
+    for module in ["lite.js", "paxoskv.js"] {
+        let site = Site::new();
+        let tabs = browser.tabs::<2>(&site);
+        for tab in &tabs {
+            load(tab, module, &[&code]);
+            tab.run("dispatchEvent(new Event('activate'))");
+            tab.shows("title", "Playing");
+        }
+        tabs[0].shows("title", "Paused");
     }
 }
 
