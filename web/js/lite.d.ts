@@ -1,18 +1,20 @@
-import type { CallOptions, Chosen, Election, Found, Held, Iteration, Message, Milliseconds, PaxosError, State } from "./paxoskv.js";
-import type { Revised, Version } from "./paxoskv.js";
+import type { Election as FullElection } from "./paxoskv.js";
+import type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, PaxosError, State } from "./paxoskv.js";
+import type { Disposes, HeldLock, QuorumOptions, Revised, TimedOptions, Version } from "./paxoskv.js";
 
-export type { CallOptions, Chosen, Election, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
+export type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
+export type { HeldLock, QuorumOptions, TimedOptions };
 export { PaxosError } from "./paxoskv.js";
 
 /** A key: a string, a number, a `Date`, bytes, or an array of such. */
 export type Key = IDBValidKey;
 
-/** A tab, or the `id` of its session. */
+/** A tab's session, its `id`, or `held.session`. */
 export type SessionLike = string | { readonly id: string };
 
 /** For `put`. Without these options a value stays for ever. */
-export interface PutOptions extends CallOptions {
-  /** The key is vacant once this tab has gone; `cluster.session` may be passed as it is. */
+export interface PutOptions extends TimedOptions {
+  /** The key is vacant once this session has ended; `cluster.session` may be passed as it is. */
   session?: SessionLike | Promise<SessionLike> | undefined;
   /** The key is vacant after so many milliseconds. */
   expiresIn?: Milliseconds | undefined;
@@ -23,25 +25,37 @@ export interface PutOptions extends CallOptions {
 }
 
 /** For `get`. */
-export interface GetOptions extends CallOptions {
+export interface GetOptions extends TimedOptions {
   /** Where the key has no value, wait until it has one. */
   wait?: boolean | undefined;
 }
 
 /** For `lock`, as in `paxoskv`. */
-export interface LockOptions extends CallOptions {
+export interface LockOptions extends TimedOptions {
   mode?: "exclusive" | "shared" | undefined;
   ifAvailable?: boolean | undefined;
   steal?: boolean | undefined;
-  /** Who takes it. */
+  /** Who takes it. It is stored in the lock's record, for the browser's developer tools. */
   by?: string | undefined;
+}
+
+/** For `campaign`. */
+export interface CampaignOptions extends TimedOptions {
+  /** Depose the leader, and go ahead of other candidates. */
+  steal?: boolean | undefined;
+}
+
+/** One leader at a time, whose value all tabs can see. */
+export interface Election<T = unknown> extends Omit<FullElection<T>, "campaign"> {
+  /** Waits until elected. `signal` and `timeout` end the waiting, not the leadership. */
+  campaign(value: T, options?: CampaignOptions): Promise<Held>;
 }
 
 /**
  * The tabs of this browser that have joined under one name. What is here does the same as in `paxoskv`, among the tabs and workers of
- * one origin. Values are whatever `structuredClone` takes.
+ * one origin. Values are whatever `structuredClone` takes, also behind reactive proxies.
  */
-export interface Cluster {
+export interface Cluster extends Disposes {
   readonly name: string;
   /** Resolves, and is never rejected, when this tab has left, with the reason. */
   readonly closed: Promise<PaxosError>;
@@ -53,34 +67,38 @@ export interface Cluster {
   /** The value of a key, if any. */
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /** Ends the entry of a key, if it was put as `erasable`; false where it has none. */
-  erase(key: Key, options?: CallOptions & { ifVersion?: Version }): Promise<boolean>;
+  erase(key: Key, options?: TimedOptions & { ifVersion?: Version }): Promise<boolean>;
   /** Replaces the value of a mutable key if it has `version`. Resolves to `undefined` if the key is vacant. */
-  swap<T>(key: Key, version: Version, value: T, options?: CallOptions): Promise<Revised<T> | undefined>;
+  swap<T>(key: Key, version: Version, value: T, options?: TimedOptions): Promise<Revised<T> | undefined>;
   /** Creates a mutable key, or overwrites its value. It cannot change the leases of an existing entry. */
   set<T>(key: Key, value: T, options?: Omit<PutOptions, "erasable" | "mutable">): Promise<Revised<T>>;
   /** Reads a key, applies `change` and swaps the result in, until a swap wins. Creates a vacant key. */
-  update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: CallOptions): Promise<Revised<T>>;
+  update<T>(
+    key: Key,
+    change: (value: T | undefined) => T | PromiseLike<T>,
+    options?: TimedOptions,
+  ): Promise<Revised<T>>;
   /** The states of a key, now and as they change. */
-  watch<T = unknown>(key: Key, options?: CallOptions): Iteration<State<T>>;
+  watch<T = unknown>(key: Key, options?: QuorumOptions): Iteration<State<T>>;
 
   /**
    * Calls `task` while this tab holds the lock of that name. A tab that hangs for a minute while others wait loses it, and so does one
-   * that is closed, crashes or is left. Tokens begin anew when the site's data are deleted.
+   * that is frozen, closed, crashes or navigates away. Tokens restart when the site's data is deleted.
    */
-  lock<R>(name: string, task: (held: Held) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   lock<R>(
     name: string,
     options: LockOptions & { ifAvailable: true },
-    task: (held: Held | null) => R | PromiseLike<R>,
+    task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
-  lock<R>(name: string, options: LockOptions | undefined, task: (held: Held) => R | PromiseLike<R>): Promise<R>;
-  /** The election of that name. Its calls take a `signal`, and no `timeout`, `ttl` or `session`. */
+  lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
+  /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;
 
   /** Sends a message to a tab. Rejected with `LeaseEnded` where that is gone. */
-  send(to: SessionLike, message: unknown, options?: CallOptions): Promise<void>;
+  send(to: SessionLike, message: unknown, options?: TimedOptions): Promise<void>;
   /** Like `send`, and resolves to the answer: for that it waits until the other tab answers or is gone. */
-  call<A = unknown>(to: SessionLike, request: unknown, options?: CallOptions): Promise<A>;
+  call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
   /** The messages to this tab. */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
 
@@ -89,4 +107,4 @@ export interface Cluster {
 }
 
 /** Joins the tabs of this browser that go by that name. */
-export function join(name: string, options?: CallOptions & { transport?: "tabs" | undefined }): Promise<Cluster>;
+export function join(name: string, options?: TimedOptions & { transport?: "tabs" | undefined }): Promise<Cluster>;

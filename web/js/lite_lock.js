@@ -1,41 +1,65 @@
 // A Web Lock that a tab has, or waits for, for "paxoskv/lite".
 
-import { PaxosError, aborted, sleep } from "./lite_tab.js";
+import { PaxosError, aborted, probe, sleep } from "./lite_tab.js";
 
 /** While others wait for a lock, its holder is asked whether it is there. It loses the lock when it has not answered so often. */
 const PINGS = 6;
 const PING_EVERY = 10_000;
+/** How long the holder of a stolen lock gets to end its own session, in milliseconds. */
+const GRACE = 200;
 
 export class Hold {
   #tab;
-  #scope;
   #name;
+  /** Ends the ids of all sessions of this lock. It has no slash, at which every release cuts an id off. */
+  #suffix;
+  #released;
   #lost = new AbortController();
   #freed = new AbortController();
-  /** Aborted when another tab has taken the lock, or this tab has left. */
+  /** Aborted when another tab has taken the lock, or this tab is frozen or has left. */
   lost = this.#lost.signal;
   /** Aborted when the lock is lost, or free. */
   ended = AbortSignal.any([this.lost, this.#freed.signal]);
 
-  constructor(tab, scope, name) {
-    [this.#tab, this.#scope, this.#name] = [tab, scope, name];
+  constructor(tab, name) {
+    [this.#tab, this.#name] = [tab, name];
+    this.#suffix = `:${encodeURIComponent(JSON.stringify(name))}`;
+    /** It has a presence lock, as a tab has, so tabs of every release see it end. */
+    this.session = tab.id + crypto.randomUUID() + this.#suffix;
+    for (const signal of [tab.over, tab.frozen]) aborted(signal, this.ended).then(() => this.#lose());
   }
 
-  get isFree() {
-    return this.#freed.signal.aborted;
+  #lose() {
+    this.#lost.abort(new PaxosError("LeaseEnded", "another tab took over, or this tab was frozen or has left"));
   }
 
-  free() {
+  /** Resolves once the session has ended and the lock is free. */
+  async free() {
     this.#freed.abort();
+    await this.#released;
   }
 
   /** Resolves to whether this tab has the lock. From a tab that hangs it is taken by force. */
   async take(how, over) {
-    const has = how.ifAvailable || how.steal ? await this.#request(how) : await this.#wait(how, over);
+    const has = await (how.steal ? this.#steal() : how.ifAvailable ? this.#request(how) : this.#wait(how, over));
     if (has) {
       this.#answer();
     }
     return has;
+  }
+
+  /** Takes the lock by force, and ends the sessions of its holders, which may hang. */
+  async #steal() {
+    await this.#request({ steal: true });
+    const { held } = await navigator.locks.query();
+    for (const { name } of held) {
+      this.lost.throwIfAborted();
+      if (name.startsWith(this.#tab.presence("")) && name.endsWith(this.#suffix) && !name.endsWith(this.session)) {
+        const end = () => probe(name, { mode: "exclusive", steal: true });
+        await probe(name, { signal: AbortSignal.timeout(GRACE) }).catch(end);
+      }
+    }
+    return true;
   }
 
   /** Answers pings while this tab has the lock. A frozen tab still gets what others say, but not what comes through its own ports. */
@@ -43,7 +67,7 @@ export class Hold {
     const { port1, port2 } = new MessageChannel();
     port1.onmessage = () => this.#tab.say({ pong: this.#name });
     this.#tab.on(({ ping }) => void (ping === this.#name && port2.postMessage(null)), this.ended);
-    this.ended.addEventListener("abort", () => port1.close());
+    aborted(this.ended).then(() => port1.close());
     port2.postMessage(null);
   }
 
@@ -51,10 +75,10 @@ export class Hold {
     const [waited, hangs] = [new AbortController(), new AbortController()];
     this.#mind(hangs, waited.signal);
     try {
-      return await this.#request({ ...how, signal: AbortSignal.any([over, hangs.signal]) });
+      return await this.#request({ ...how, signal: AbortSignal.any([over, hangs.signal, this.lost]) });
     } catch (error) {
       if (!hangs.signal.aborted) throw error;
-      return this.#request({ steal: true });
+      return this.#steal();
     } finally {
       waited.abort();
     }
@@ -63,14 +87,17 @@ export class Hold {
   #request(how) {
     return new Promise((resolve, reject) => {
       let has = false;
-      const lose = () => this.#lost.abort(new PaxosError("LeaseEnded", "another tab took over, or this tab has left"));
       const hold = (lock) => {
         has = lock !== null;
-        resolve(has);
-        const freed = this.#freed.signal;
-        return has && Promise.race([aborted(freed), aborted(this.#tab.over, freed).then(lose)]);
+        if (!has) return resolve(false);
+        // Nested, so that the session ends before the next holder starts.
+        const keep = () => (resolve(true), aborted(this.ended));
+        return navigator.locks.request(this.#tab.presence(this.session), { signal: this.ended }, keep);
       };
-      navigator.locks.request(`${this.#scope}/${this.#name}`, how, hold).catch((error) => (has ? lose() : reject(error)));
+      this.#released = navigator.locks.request(`${this.#tab.scope}/${this.#name}`, how, hold).catch((error) => {
+        if (has) this.#lose();
+        reject(this.lost.reason ?? error);
+      });
     });
   }
 
@@ -87,7 +114,7 @@ export class Hold {
       if (missed < PINGS || waited.aborted) continue;
       // One tab at a time takes it, and has it when the others ask again.
       const take = (lock) => lock && missed >= PINGS && !waited.aborted && (hangs.abort(), sleep(1_000));
-      await navigator.locks.request(`${this.#scope}/thief/${this.#name}`, { ifAvailable: true }, take);
+      await navigator.locks.request(`${this.#tab.scope}/thief/${this.#name}`, { ifAvailable: true }, take);
     }
   }
 }

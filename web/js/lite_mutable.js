@@ -2,7 +2,7 @@
 
 import { WRITE_ONCE } from "./lib/update.js";
 import { EXPECTED_VERSION, parseVersion } from "./lib/versions.js";
-import { PaxosError } from "./lite_tab.js";
+import { PaxosError, invalid } from "./lite_tab.js";
 
 /**
  * @typedef {{ generation: number, revision?: number }} Version
@@ -23,7 +23,7 @@ export const shown = ({ value, generation, revision }) =>
  */
 export function versionOf(given, what) {
   const version = parseVersion(given);
-  if (!version) throw new PaxosError("InvalidArgument", `${what}: expected ${EXPECTED_VERSION}`);
+  if (!version) throw invalid(`${what}: expected ${EXPECTED_VERSION}`);
   return version;
 }
 
@@ -45,7 +45,7 @@ export const isAt = (record, { generation, revision }) =>
 export function checkRevisable(record, { until = Infinity, owner }) {
   if (record.revision === undefined) throw new PaxosError("WriteOnce", WRITE_ONCE);
   if (until < Infinity || (owner && owner !== record.owner)) {
-    throw new PaxosError("InvalidArgument", "set cannot change a key's session or expiry: erase the key first");
+    throw invalid("set cannot change a key's session or expiry: erase the key first");
   }
 }
 
@@ -58,13 +58,12 @@ export const revisionsLock = (scope) => `${scope}/revisions`;
 /**
  * Throws while a tab of a release without revisions is a member, because its watches would miss every swap.
  *
- * @param {string} scope
  * @param {import("./lite_tab.js").Tab} tab
  */
-export async function refuseOlderTabs(scope, tab) {
+export async function refuseOlderTabs(tab) {
   const { held = [] } = await navigator.locks.query();
-  const upgraded = held.filter(({ name }) => name === revisionsLock(scope)).map(({ clientId }) => clientId);
-  const presence = `${scope}/presence/`;
+  const upgraded = held.filter(({ name }) => name === revisionsLock(tab.scope)).map(({ clientId }) => clientId);
+  const presence = tab.presence("");
   for (const { name, clientId } of held) {
     if (!name?.startsWith(presence) || upgraded.includes(clientId)) continue;
     if (!(await tab.isGone(name.slice(presence.length)))) {

@@ -1,5 +1,8 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
+import { DISPOSE } from "./lib/dispose.js";
+import { withoutProxies } from "./lite_values.js";
+
 /** So many messages wait in a mailbox. */
 const MAILBOX = 1_000;
 
@@ -12,10 +15,21 @@ export class PaxosError extends Error {
   }
 }
 
+export const invalid = (message) => new PaxosError("InvalidArgument", message);
+
+/** The id of the tab that an address belongs to, which is a UUID. */
+export const tabOf = (address) => address.slice(0, 36);
+
+/** Acquires a Web Lock and releases it at once. Resolves to whether it was granted. */
+export function probe(name, options) {
+  return new Promise((resolve, reject) => {
+    navigator.locks.request(name, { mode: "shared", ...options }, (lock) => resolve(lock !== null)).catch(reject);
+  });
+}
+
 /** An address begins with the id of its tab, which has a mailbox under that alone, and one for each lock and office. */
 export class Tab {
   id = crypto.randomUUID();
-  #scope;
   /** A channel does not hear what it says itself, so there are two. */
   #ear;
   #mouth;
@@ -24,9 +38,14 @@ export class Tab {
   #over = new AbortController();
   /** Aborted with the reason when this tab has left. */
   over = this.#over.signal;
+  #frozen = new AbortController();
+  /** Aborted when the browser freezes the page, and replaced when it resumes. */
+  frozen = this.#frozen.signal;
+  /** Pending while the page is frozen. */
+  resumed;
 
   constructor(scope) {
-    this.#scope = scope;
+    this.scope = scope;
     [this.#ear, this.#mouth] = [new BroadcastChannel(scope), new BroadcastChannel(scope)];
     this.#ear.onmessage = ({ data }) => {
       if (data.to?.startsWith(this.id)) this.#deliver(data);
@@ -34,13 +53,22 @@ export class Tab {
     };
     // A browser may keep a page that was left, and its locks with it.
     if (globalThis.window) addEventListener("pagehide", () => this.leave(), { signal: this.over });
+    globalThis.document?.addEventListener("freeze", () => this.#freeze(), { signal: this.over });
+  }
+
+  async #freeze() {
+    this.resumed = new Promise((resolve) => document.addEventListener("resume", resolve, { once: true }));
+    this.#frozen.abort();
+    await this.resumed;
+    this.#frozen = new AbortController();
+    this.frozen = this.#frozen.signal;
   }
 
   /** Resolves when others can see that this tab is alive. It holds the shared Web Lock `marker` meanwhile. */
   live(marker) {
     return new Promise((resolve, reject) => {
       const hold = () => (resolve(), aborted(this.over));
-      const appear = () => navigator.locks.request(this.#presence(this.id), hold);
+      const appear = () => navigator.locks.request(this.presence(this.id), hold);
       navigator.locks
         .request(marker, { mode: "shared" }, appear)
         .catch((error) => reject(new PaxosError("Refused", error.message)));
@@ -54,22 +82,37 @@ export class Tab {
     this.#mouth.close();
   }
 
-  #presence(address) {
-    return `${this.#scope}/presence/${address.split("/")[0]}`;
+  presence(address) {
+    return `${this.scope}/presence/${address.split("/")[0]}`;
   }
 
-  /** Resolves when the tab of an address is gone. */
+  /** Resolves when a session has ended: that of a tab, or of a lock. */
   gone(address, signal) {
-    return navigator.locks.request(this.#presence(address), { mode: "shared", signal }, () => {});
+    return probe(this.presence(address), { signal });
   }
 
   isGone(address) {
-    return navigator.locks.request(this.#presence(address), { mode: "shared", ifAvailable: true }, (lock) => lock !== null);
+    return probe(this.presence(address), { ifAvailable: true });
   }
 
   /** A signal that is aborted with the given one, or when this tab has left. */
   with(signal) {
     return signal ? AbortSignal.any([signal, this.over]) : this.over;
+  }
+
+  /** Runs `work` until it is aborted or times out, or this tab has left. It gets a signal for all three. */
+  async call({ signal, timeout }, work) {
+    const [late, done] = [new AbortController(), new AbortController()];
+    const over = AbortSignal.any([this.with(signal), late.signal]);
+    over.throwIfAborted();
+    if (timeout < Infinity) {
+      sleep(timeout, done.signal).then(() => late.abort(new PaxosError("Timeout", "options.timeout has passed")));
+    }
+    try {
+      return await Promise.race([work(over), aborted(over, done.signal).then(() => over.throwIfAborted())]);
+    } finally {
+      done.abort();
+    }
   }
 
   say(message) {
@@ -98,18 +141,16 @@ export class Tab {
     if (mailbox.length >= MAILBOX) return this.say({ re: id, error: ["Overloaded", "the mailbox is full"] });
     mailbox.push({ id, from, data, asks });
     if (!asks) this.say({ re: id });
-    this.#notify({ mail: to });
+    this.#notify({ mail: mailbox });
   }
 
-  open(address) {
-    this.#mailboxes.set(address, []);
-  }
-
-  /** Those who wait for an answer hear that nobody has received what they asked. */
-  close(address) {
-    const left = this.#mailboxes.get(address)?.splice(0) ?? [];
-    for (const { id, asks } of left) if (asks) this.say({ re: id, isClosed: true });
-    this.#mailboxes.delete(address);
+  /** Keeps one mailbox under several addresses until `ended` is aborted. Requests left in it are reported as unread. */
+  async open(addresses, ended) {
+    const mailbox = [];
+    for (const address of addresses) this.#mailboxes.set(address, mailbox);
+    await aborted(ended);
+    for (const address of addresses) this.#mailboxes.delete(address);
+    for (const { id, asks } of mailbox.splice(0)) if (asks) this.say({ re: id, isClosed: true });
   }
 
   /** What comes to an address until `lost` is aborted. */
@@ -121,7 +162,7 @@ export class Tab {
     const mailbox = this.#mailboxes.get(address) ?? [];
     while (!over.aborted) {
       const turn = new AbortController();
-      const arrived = this.on(({ mail }) => mail === address, turn.signal);
+      const arrived = this.on(({ mail }) => mail === mailbox, turn.signal);
       if (mailbox.length === 0) await Promise.race([arrived, aborted(over, turn.signal)]);
       turn.abort();
       if (mailbox.length === 0) continue;
@@ -142,7 +183,7 @@ export class Tab {
     try {
       let answer = await Promise.race([answered, lost(turn.signal).then(() => undefined)]);
       // An answer may be on its way. Or its tab has the message still: it says so, or is gone, or nobody knows.
-      const gone = async () => (await this.gone(to, turn.signal), await sleep(200, turn.signal), closed);
+      const gone = async () => (await this.gone(tabOf(to), turn.signal), await sleep(200, turn.signal), closed);
       if (!answer) answer = await Promise.race([answered, gone(), sleep(1_000, turn.signal)]);
       if (answer?.error) throw new PaxosError(...answer.error);
       if (!answer || took && answer.isClosed) {
@@ -159,8 +200,12 @@ export class Tab {
 export function copied(value) {
   try {
     return structuredClone(value);
-  } catch (error) {
-    throw new PaxosError("InvalidArgument", `value: ${error.message}`);
+  } catch {
+    try {
+      return structuredClone(withoutProxies(value));
+    } catch (error) {
+      throw invalid(`value: ${error}`);
+    }
   }
 }
 
@@ -172,21 +217,11 @@ export function aborted(signal, done) {
   });
 }
 
-/** Resolves as `work` does, or is rejected with the signal's reason. */
-export async function unless(signal, work) {
-  const done = new AbortController();
-  try {
-    return await Promise.race([work, aborted(signal, done.signal).then((reason) => Promise.reject(reason))]);
-  } finally {
-    done.abort();
-  }
-}
-
 /** Resolves after so many milliseconds, unless `signal` is aborted before. */
 export function sleep(time, signal) {
   return new Promise((resolve) => {
     // A timer has 31 bits.
-    const timer = setTimeout(resolve, Math.min(time, 2 ** 31 - 1));
+    const timer = setTimeout(() => resolve(time > 2e9 && sleep(time - 2e9, signal)), Math.min(time, 2e9));
     signal?.addEventListener("abort", () => clearTimeout(timer), { once: true });
   });
 }
@@ -205,6 +240,9 @@ export function iterate(signal, generate) {
       left.abort();
       await items.return();
       return { done: true, value: undefined };
+    },
+    [DISPOSE]() {
+      return this.return();
     },
     [Symbol.asyncIterator]() {
       return this;

@@ -78,7 +78,7 @@ const ENTRIES = {
     const { connect } = await import("./http.js");
     const use = (key) => connect("http://127.0.0.1").watch(key);`,
   "paxoskv/lite": `
-    const opened = { result: { close() {} }, set onsuccess(done) { done(); } };
+    const opened = { result: { objectStoreNames: [], close() {} }, set onsuccess(done) { done(); } };
     globalThis.indexedDB = { open: () => opened, cmp() {} };
     const locks = { request: async (...all) => all.at(-1)({}) };
     Object.defineProperty(globalThis, "navigator", { value: { locks } });

@@ -22,7 +22,7 @@ pub(crate) fn tabs<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N] {
 }
 
 /// Takes a lock, and holds it until `end` is called. Resolves to its token, and later what became of it is in `fate`.
-const HOLD: &str = "return new Promise((token) => {
+pub(crate) const HOLD: &str = "return new Promise((token) => {
     window.fate = cluster.lock('job', (held) => {
         token(held.fencingToken);
         return new Promise((end) => { window.end = end; held.signal.onabort = end; });
@@ -155,17 +155,6 @@ fn impatient(browser: &Browser, site: &Site) -> [Tab; 2] {
     [one, two]
 }
 
-/// Only Chromium can be told to freeze one.
-#[test]
-fn a_frozen_tab_loses_its_lock() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
-    let [one, two] = impatient(&browser, &site);
-    one.freeze(true);
-    assert_eq!(two.run("return cluster.lock('job', (held) => held.fencingToken)"), 1);
-    one.freeze(false);
-    assert_eq!(one.run("return fate"), "LeaseEnded");
-}
-
 fn a_tab_that_hangs_loses_its_lock(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [one, two] = impatient(&browser, &site);
@@ -191,7 +180,7 @@ fn wrong_calls_are_errors(kind: Kind) {
         "cluster.put('k', 1, { expiresIn: '200' })",
         "cluster.put('k', 1, { expiresIn: NaN })",
         "cluster.lock(1, () => {})",
-        "cluster.lock('l', { timeout: 1 }, () => {})",
+        "cluster.lock('l', { timeout: -1 }, () => {})",
         "cluster.lock('l', { mode: 'share' }, () => {})",
         "cluster.lock('l', { steal: true, mode: 'shared' }, () => {})",
         "cluster.lock('l', { steal: true, ifAvailable: true }, () => {})",

@@ -21,7 +21,7 @@ const ARGUMENTS = {
 const WITHOUT_ARGUMENTS = /\.(locks|query|openSession|messages|status|statuses|states|leader|observe)$/;
 
 /** An object of each type that has methods or that a call returns. */
-async function objectsOf(cluster) {
+async function objectsOf(cluster, { types }) {
   const election = cluster.election("chair");
   const held = await election.campaign("anna");
   const inbox = cluster.messages();
@@ -31,7 +31,7 @@ async function objectsOf(cluster) {
   objects.Chosen = await cluster.put("key", 1);
   objects.Found = await cluster.get("key");
   objects.State = (await cluster.watch("key").next()).value;
-  if (!cluster.status) return objects;
+  if (!types.Cluster.includes("status")) return objects;
   objects.Session = await cluster.session;
   objects.Status = await cluster.status();
   objects.Listed = (await cluster.keys().next()).value;
@@ -52,7 +52,7 @@ export function missingMembers(objects, { types }) {
 
 /** Resolves to the listed members and options that an entry lacks, and to the number of options that were tried. */
 export async function check({ join }, name, listed) {
-  const objects = await objectsOf(await join(name));
+  const objects = await objectsOf(await join(name), listed);
   const missing = missingMembers(objects, listed);
   let tried = 0;
   for (const [call, options] of Object.entries(listed.options)) {
