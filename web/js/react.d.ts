@@ -1,5 +1,5 @@
-import type { CallOptions, Cluster as Lite } from "./lite.js";
-import type { Cluster, Held, JoinOptions, State } from "./paxoskv.js";
+import type { Cluster as Lite, TimedOptions } from "./lite.js";
+import type { Cluster, Held, JoinOptions, Key, QuorumOptions, State } from "./paxoskv.js";
 
 /**
  * This tab's membership of the cluster of that name; `undefined` until it has joined. `join` is that of the build that the page
@@ -15,16 +15,16 @@ export function useCluster(
   options?: JoinOptions,
 ): Cluster | undefined;
 export function useCluster(
-  join: (name: string, options?: CallOptions) => Promise<Lite>,
+  join: (name: string, options?: TimedOptions) => Promise<Lite>,
   name: string,
-  options?: CallOptions,
+  options?: TimedOptions,
 ): Lite | undefined;
 
-/** The state of a text key, now and as it changes; `undefined` until it is known. */
+/** The state of a key, now and as it changes; `undefined` until it is known. Keys are compared by their contents. */
 export function useKey<T = unknown>(
   cluster: Pick<Cluster, "watch"> | undefined,
-  key: string,
-  options?: { bucket?: string | undefined },
+  key: Key,
+  options?: { bucket?: string | undefined } & Pick<QuorumOptions, "onQuorum">,
 ): State<T> | undefined;
 
 /** For `useLeader`. */
@@ -43,5 +43,5 @@ export function useLeader<T = unknown>(
   cluster: Pick<Cluster, "election"> | undefined,
   name: string,
   value?: T,
-  options?: { ttl?: number | undefined },
+  options?: { ttl?: number | undefined } & Pick<QuorumOptions, "onQuorum">,
 ): Leadership<T>;

@@ -1,34 +1,33 @@
 // The module "paxoskv/react": hooks for React 18 and later. `join` comes from whichever build the page uses.
 
-import { useEffect, useRef, useState, useSyncExternalStore } from "react";
+import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
+
+import { fingerprint, known, warnIfDifferent } from "./react_options.js";
 
 // By the cluster's name: components share one membership, since a second one would take another seat.
 const memberships = new Map();
 
 export function useCluster(join, name, options) {
   let membership = memberships.get(name);
-  if (!membership) memberships.set(name, (membership = new Membership(name, () => join(name, options))));
+  if (!membership) memberships.set(name, (membership = new Membership(name, { join, options })));
+  useEffect(() => warnIfDifferent(membership.joining, { join, options }));
   const { cluster, error } = useSyncExternalStore(membership.subscribe, membership.read, () => NOWHERE);
   if (error) throw error;
   return cluster;
 }
 
-export function useKey(cluster, key, { bucket } = {}) {
-  const [state, setState] = useState();
-  useEffect(() => cluster && follow(cluster.watch(key, { bucket }), setState), [cluster, key, bucket]);
-  return state;
+export function useKey(cluster, key, options) {
+  const { bucket, onQuorum } = known("useKey", options, ["bucket", "onQuorum"]);
+  const notify = useListener(onQuorum);
+  const watch = (setState) => follow(cluster.watch(key, { bucket, onQuorum: notify }), setState);
+  return useSubscription(cluster, watch, [fingerprint(key), fingerprint(bucket), notify]);
 }
 
-export function useLeader(cluster, name, value = null, { ttl } = {}) {
-  const [held, setHeld] = useState();
-  const [leader, setLeader] = useState();
-  const latest = useRef(value);
-  useEffect(() => {
-    latest.current = value;
-  });
-  useEffect(() => cluster && follow(cluster.election(name).observe(), setLeader), [cluster, name]);
-  useEffect(() => {
-    if (!cluster) return undefined;
+export function useLeader(cluster, name, value = null, options) {
+  const { ttl, onQuorum } = known("useLeader", options, ["ttl", "onQuorum"]);
+  const [latest, notify] = [useLatest(value), useListener(onQuorum)];
+  const observe = (setLeader) => follow(cluster.election(name).observe({ onQuorum: notify }), setLeader);
+  const lead = (setHeld) => {
     const unmounted = new AbortController();
     campaign(cluster.election(name), latest, ttl, unmounted.signal, setHeld).catch((error) => {
       if (!unmounted.signal.aborted) show(error, setHeld);
@@ -37,24 +36,52 @@ export function useLeader(cluster, name, value = null, { ttl } = {}) {
       unmounted.abort();
       setHeld(undefined);
     };
-  }, [cluster, name, ttl]);
-  return { held, leader };
+  };
+  const leader = useSubscription(cluster, observe, [name, notify]);
+  return { held: useSubscription(cluster, lead, [name, ttl]), leader };
+}
+
+// The state that `subscribe` last set for these dependencies. Effects run after rendering, so the state of the previous
+// ones is still there for one render, and is hidden.
+function useSubscription(cluster, subscribe, dependencies) {
+  const source = useMemo(() => subscribe, [cluster, ...dependencies]);
+  const [last, setLast] = useState();
+  useEffect(() => {
+    if (!cluster) return undefined;
+    // A function is an updater that throws: see `show`.
+    return source((state) => setLast(typeof state === "function" ? state : state && { source, state }));
+  }, [source]);
+  return last?.source === source ? last.state : undefined;
+}
+
+function useLatest(value) {
+  const latest = useRef(value);
+  useEffect(() => {
+    latest.current = value;
+  });
+  return latest;
+}
+
+// A stable function that calls the latest listener. Anything but a function is returned for the cluster to check.
+function useListener(listener) {
+  const latest = useLatest(listener);
+  const [stable] = useState(() => (value) => latest.current?.(value));
+  return typeof listener === "function" ? stable : listener;
 }
 
 const NOWHERE = { cluster: undefined, error: undefined };
 
 class Membership {
   #name;
-  #join;
   #readers = new Set();
   #state = NOWHERE;
   // Another object for each stay in the cluster, so that one that is over knows it.
   #stay;
   #leaving;
 
-  constructor(name, join) {
+  constructor(name, joining) {
     this.#name = name;
-    this.#join = join;
+    this.joining = joining;
   }
 
   read = () => this.#state;
@@ -73,10 +100,11 @@ class Membership {
   // Joins, and joins again where the page was left and is shown again.
   async #enter() {
     const stay = (this.#stay = {});
+    const { join, options } = this.joining;
     const isOver = () => this.#stay !== stay;
     try {
       for (;;) {
-        const cluster = await this.#join();
+        const cluster = await join(this.#name, options);
         if (isOver()) return cluster.leave();
         this.#set({ cluster });
         const reason = await cluster.closed;

@@ -15,10 +15,15 @@ try {
   if (!(error instanceof PaxosError && error.code === "LeaseEnded")) throw error;
 }
 
+await cluster.get("greeted", { timeout: 1000 });
+await cluster.election("player").campaign(null, { steal: true, timeout: 1000 });
+// @ts-expect-error lite has no TTL sessions
+await cluster.election("player").campaign(null, { ttl: 1000 });
+
 /** Says who leads. */
 export function Banner() {
   const cluster = useCluster(join, "app");
   const { held, leader } = useLeader(cluster, "chair", "anna");
-  const theme = useKey<string>(cluster, "theme");
+  const theme = useKey<string>(cluster, ["theme", "anna"], { onQuorum: console.log });
   return <p className={theme?.value ?? "light"}>{held ? "This tab leads" : `${leader?.value} leads`}</p>;
 }
