@@ -1,0 +1,149 @@
+// The adapter for all four JavaScript entry points. Apart from joining, it treats them alike.
+
+import { Inbox } from "./inbox.js";
+
+const MODULES = { paxoskv: "paxoskv.js", "/ws": "ws/paxoskv.js", "/lite": "lite.js", "/http": "http.js" };
+
+/** The values that scenarios write as `{$js: name}`. */
+const SAMPLES = {
+  abortedSignal: () => AbortSignal.abort(),
+  expiringSignal: () => AbortSignal.timeout(200),
+  bigint: () => 2n ** 70n,
+  bytes: () => Uint8Array.of(0, 255),
+  date: () => new Date(86_400_000),
+  function: () => () => {},
+  infinity: () => Infinity,
+  map: () => new Map([["a", 1]]),
+  proxy: () => new Proxy({ list: new Proxy([1], {}) }, {}),
+  set: () => new Set([1]),
+  undefined: () => undefined,
+};
+
+const mapValues = (object, change) =>
+  Array.isArray(object)
+    ? object.map(change)
+    : Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value)]));
+
+function fromData(data) {
+  if (data === null || typeof data !== "object") return data;
+  return data.$js ? SAMPLES[data.$js]() : mapValues(data, fromData);
+}
+
+/** Describes what JSON would alter as `{ Type: contents }`. */
+function toData(value) {
+  const type = Object.prototype.toString.call(value).slice(8, -1);
+  if (["Map", "Set", "Uint8Array"].includes(type)) return { [type]: [...value] };
+  if (["BigInt", "Date"].includes(type) || value === Infinity) return { [type]: String(value.valueOf()) };
+  return ["Array", "Object"].includes(type) ? mapValues(value, toData) : value;
+}
+
+async function collect(items) {
+  const all = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+/** The steps that are more than a call of the cluster's method of the same name. */
+class Steps {
+  cluster;
+  opened = new Map();
+  sessions = new Map();
+
+  #stream({ handle, options }, open, convert = (item) => item) {
+    const inbox = new Inbox();
+    const onQuorum = (quorum) => inbox.add(() => ({ quorum }));
+    const items = open(options.onQuorum === true ? { ...options, onQuorum } : options);
+    const read = async () => {
+      for await (const item of items) inbox.add(() => convert(item));
+      inbox.add(() => null);
+    };
+    read().catch((error) => inbox.add(() => Promise.reject(error)));
+    this.opened.set(handle, { inbox, close: () => void items.return() });
+    return this.next({ args: [handle] });
+  }
+
+  #hold(handle, held, release = () => held.release()) {
+    if (held) this.opened.set(handle, { held, release, close: release });
+    return held?.fencingToken;
+  }
+
+  #keep(session) {
+    this.sessions.set(session.id, session);
+    return session.id;
+  }
+
+  watch = (call) => this.#stream(call, (options) => this.cluster.watch(...call.args, options));
+  watchPrefix = (call) => this.#stream(call, (options) => this.cluster.watchPrefix(...call.args, options));
+  observe = (call) => this.#stream(call, (options) => this.cluster.election(...call.args).observe(options));
+  statuses = (call) => this.#stream(call, (options) => this.cluster.statuses(options));
+  messages = (call) => {
+    const receiver = this.opened.get(call.args[0])?.held ?? this.cluster;
+    const echo = async (message) => {
+      if (message.data === "request") await message.answer({ echo: message.data });
+      return message.data;
+    };
+    return this.#stream(call, (options) => receiver.messages(options), echo);
+  };
+  next = async ({ args }) => (await this.opened.get(args[0]).inbox.next())();
+  close = ({ args }) => this.opened.get(args[0])?.close();
+
+  update = ({ args, options }) => this.cluster.update(...args, (old = 0) => old + 1, options);
+  keys = ({ args, options }) => collect(this.cluster.keys(...args, options));
+  locks = ({ options }) => collect(this.cluster.locks(options));
+  openSession = async ({ options }) => this.#keep(await this.cluster.openSession(options));
+  resumeSession = async ({ args, options }) => this.#keep(await this.cluster.resumeSession(...args, options));
+
+  lock = ({ args, options, handle }) =>
+    new Promise((granted, refused) => {
+      const task = (held) =>
+        new Promise((finish) => {
+          granted(this.#hold(handle, held, () => (finish(), done)));
+          if (!held) finish();
+        });
+      const done = this.cluster.lock(...args, options, task);
+      done.catch(refused);
+    });
+  campaign = async ({ args: [name, value], options, handle }) =>
+    this.#hold(handle, await this.cluster.election(name).campaign(value, options));
+  register = async ({ args, options, handle }) => this.#hold(handle, await this.cluster.register(...args, options));
+  leader = ({ args, options }) => this.cluster.election(...args).leader(options);
+  callLeader = ({ args: [name, request], options }) => this.cluster.election(name).call(request, options);
+  release = ({ args }) => this.opened.get(args[0]).release();
+  dispose = ({ args }) => this.opened.get(args[0]).held[Symbol.asyncDispose]();
+  sessionOf = ({ args }) => this.opened.get(args[0]).held.session;
+  detach = ({ args }) => this.opened.get(args[0]).held.detach();
+  lost = async ({ args }) => {
+    const { signal } = this.opened.get(args[0]).held;
+    if (!signal.aborted) await new Promise((aborted) => signal.addEventListener("abort", aborted));
+    throw signal.reason;
+  };
+}
+
+/** Everything that the package has warned about. It warns only once, so a later step cannot expect a repeat. */
+const warnings = [];
+console.warn = (...parts) => warnings.push(parts.join(" "));
+
+export async function javascript({ surface, cluster, addresses, grace }, client) {
+  const { connect, join } = await import(`../../../web/pkg/${MODULES[surface]}`);
+  const links = surface === "/ws" ? { ws: `ws://${addresses[client]}`, sessionGrace: grace } : {};
+  const steps = new Steps();
+  steps.cluster = surface === "/http" ? connect(`http://${addresses[client]}`) : await join(cluster, links);
+
+  // By default one tab takes over all seats, and never lacks a quorum.
+  steps.restoreQuorum = steps.takeOneSeat = async () => {
+    steps.cluster = await join(`${cluster}-fixed`, { seat: client === "alice" ? 1 : 2 });
+  };
+  steps.loseQuorum = () => steps.cluster.leave();
+
+  return async ({ method, ...data }) => {
+    const call = fromData(data);
+    if (steps.sessions.has(call.options?.session)) call.options.session = steps.sessions.get(call.options.session);
+    try {
+      const result = steps[method] ? steps[method](call) : steps.cluster[method](...call.args, call.options);
+      return { value: toData(await result), warnings };
+    } catch (error) {
+      const code = error.name === "PaxosError" ? error.code : error.name;
+      return { code, message: error.message, spelling: method === "callLeader" ? "call" : method, warnings };
+    }
+  };
+}
