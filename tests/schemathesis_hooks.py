@@ -1,4 +1,4 @@
-"""The refusals of valid requests with If-Match that schemathesis cannot derive from the OpenAPI description."""
+"""The refusals of valid requests that schemathesis cannot derive from the OpenAPI description."""
 
 import schemathesis
 from schemathesis.openapi.checks import RejectedPositiveData
@@ -6,7 +6,17 @@ from schemathesis.openapi.checks import RejectedPositiveData
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
-    if not isinstance(failure, RejectedPositiveData) or "If-Match" not in (case.headers or {}):
+    if not isinstance(failure, RejectedPositiveData):
+        return True
+    # Schemathesis does not speak WebSocket.
+    if case.path == "/v1/watches" and response.status_code == 426:
+        return False
+    if response.status_code == 400 and "cannot steal a lock in shared mode" in response.text:
+        return False
+    # OpenAPI cannot express that one header needs another.
+    if "Paxoskv-Swap-Id" in (case.headers or {}) and response.status_code == 400 and "needs If-Match" in response.text:
+        return False
+    if "If-Match" not in (case.headers or {}):
         return True
     # OpenAPI cannot express that parameters exclude each other.
     has_excluded = any(name in (case.query or {}) for name in ("set", "until", "session", "bound_to"))

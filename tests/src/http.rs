@@ -71,6 +71,17 @@ pub fn send(address: &str, request: &str, headers: &[(&str, &str)], body: &[u8])
 #[must_use]
 pub fn ask(address: &str, request: &str, headers: &[(&str, &str)], body: &[u8]) -> Answer {
     let mut reader = send(address, request, headers, body);
+    let mut answer = head(&mut reader, request);
+    reader.read_to_end(&mut answer.body).unwrap_or_else(|e| panic!("{request}: {e}"));
+    answer
+}
+
+/// Reads the status and the headers of the response to `request`.
+///
+/// # Panics
+///
+/// If there is no response.
+pub fn head(reader: &mut impl BufRead, request: &str) -> Answer {
     let mut line = || {
         let mut line = String::new();
         reader.read_line(&mut line).unwrap_or_else(|e| panic!("{request}: {e}"));
@@ -81,9 +92,7 @@ pub fn ask(address: &str, request: &str, headers: &[(&str, &str)], body: &[u8]) 
     while let Some((name, value)) = line().split_once(": ") {
         headers.push((name.to_lowercase(), value.to_owned()));
     }
-    let mut body = Vec::new();
-    reader.read_to_end(&mut body).unwrap_or_else(|e| panic!("{request}: {e}"));
-    Answer { status: status.unwrap_or_else(|| panic!("{request}: no status")), headers, body }
+    Answer { status: status.unwrap_or_else(|| panic!("{request}: no status")), headers, body: Vec::new() }
 }
 
 /// Reads the next server-sent event, and returns its ID and its JSON data.

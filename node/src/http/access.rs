@@ -1,77 +1,133 @@
-//! Authentication and authorisation.
+//! Authentication and authorisation. [`Rights::require`] makes every decision about what a request may do.
 //!
 //! A cluster without a secret listens only on loopback, and permits every request. With a secret, each request needs a
 //! [pass](crate::pass).
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::extract::FromRequestParts;
+use axum::http::HeaderMap;
+use axum::http::request::Parts;
+use headers::authorization::Bearer;
+use headers::{Authorization, HeaderMapExt};
 use paxoskv_core::codec::Reader;
 use paxoskv_core::{Bucket, Key};
 use paxoskv_links::Secret;
 
+use super::body;
 use super::problem::Problem;
-use crate::json;
+use super::warning::warn;
 use crate::pass::{Action, BadPass, Pass};
 
-/// Checks requests against the cluster secret, if there is one.
+/// Verifies passes against the cluster secret, if there is one.
 #[derive(Clone)]
 pub(super) struct Access(pub(super) Option<Secret>);
 
 impl Access {
     /// Verifies the request's bearer token.
-    pub(super) fn pass(&self, headers: &HeaderMap) -> Result<Pass, Problem> {
-        let Some(secret) = &self.0 else { return Ok(Pass::full()) };
-        let refused = |why: String| Problem::new(StatusCode::UNAUTHORIZED, "Refused", why);
-        let shown = headers.get(header::AUTHORIZATION).map(HeaderValue::to_str);
-        let shown = shown.and_then(Result::ok).and_then(|shown| shown.strip_prefix("Bearer "));
-        let Some(text) = shown else {
-            let why = "this cluster has a secret, so requests need a pass (access token): create one with \
-                       `paxoskv ticket --for 30d` and send it as `Authorization: Bearer …`";
-            return Err(refused(why.into()));
-        };
-        let unix = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-        let mut checked = secret.accepted().map(|secret| Pass::verify(text.trim(), &secret, unix));
-        let is_known = |result: &Result<Pass, BadPass>| *result != Err(BadPass::Forged);
-        checked.find(is_known).unwrap_or(Err(BadPass::Forged)).map_err(|why| refused(why.to_string()))
+    pub(super) fn of_request(&self, headers: &HeaderMap) -> Result<Rights, Problem> {
+        self.rights(headers.typed_get::<Authorization<Bearer>>().as_ref().map(Authorization::token))
     }
 
-    /// Returns the request's pass if it permits writes, whatever its prefixes.
-    pub(super) fn writer(&self, headers: &HeaderMap) -> Result<Pass, Problem> {
-        let pass = self.pass(headers)?;
-        if pass.write { Ok(pass) } else { Err(Problem::forbidden("the pass is read-only")) }
-    }
-
-    /// Checks that the request may perform `action` on `name`, which is a key, a lock or a key prefix.
-    pub(super) fn check(
-        &self,
-        headers: &HeaderMap,
-        action: Action,
-        bucket: &str,
-        name: &str,
-    ) -> Result<Pass, Problem> {
-        let pass = self.pass(headers)?;
-        match pass.permits(action, bucket, name) {
-            true => Ok(pass),
-            false => {
-                let what = if action == Action::Write { "writing" } else { "reading" };
-                Err(Problem::forbidden(format!("the pass does not permit {what} {name:?}")))
+    /// Verifies a pass.
+    pub(super) fn rights(&self, token: Option<&str>) -> Result<Rights, Problem> {
+        let Some(secret) = &self.0 else {
+            if token.is_some() {
+                warn("authorization", "this cluster has no secret, so the pass restricts nothing");
             }
-        }
+            return Ok(Rights(Pass::full()));
+        };
+        let token = token.ok_or_else(Problem::no_pass)?.trim();
+        let mut checked = secret.accepted().map(|secret| Pass::verify(token, &secret, now().as_secs()));
+        let is_known = |result: &Result<Pass, BadPass>| *result != Err(BadPass::Forged);
+        Ok(Rights(checked.find(is_known).unwrap_or(Err(BadPass::Forged))?))
+    }
+}
+
+/// What a request wants to do.
+#[derive(Clone, Copy)]
+pub(super) enum Need<'a> {
+    /// Read the status or the metrics.
+    Overview,
+    /// Read or write a key.
+    Key { action: Action, bucket: &'a str, key: &'a Key },
+    /// Read all keys with a prefix.
+    Prefix { bucket: &'a str, prefix: &'a str },
+    /// Read or take the locks and elections whose names start with this. They count as part of the unnamed bucket.
+    Claim(Action, &'a str),
+    /// Have sessions.
+    Sessions,
+    /// Use a session that was opened with this pass.
+    SessionOf(&'a Pass),
+    /// Steal a lock or leadership. That ends the holder's session, whatever else it holds.
+    Steal,
+}
+
+/// A verified pass. Handlers take it as an argument.
+#[derive(Clone)]
+pub(super) struct Rights(Pass);
+
+impl Rights {
+    /// Fails with 403 unless the pass permits `need`.
+    pub(super) fn require(&self, need: Need<'_>) -> Result<(), Problem> {
+        let pass = &self.0;
+        let unless = |is_permitted: bool, why: &str| (!is_permitted).then(|| why.to_owned());
+        let named = |action, bucket: &str, name: &str| {
+            let what = if action == Action::Write { "writing" } else { "reading" };
+            (!pass.permits(action, bucket, name)).then(|| format!("the pass does not permit {what} {name:?}"))
+        };
+        let refusal = match need {
+            Need::Overview => {
+                unless(pass.permits(Action::Read, "", ""), "this needs a pass without a prefix or bucket")
+            }
+            // A key that is not a string is checked as the empty name.
+            Need::Key { action, bucket, key } => {
+                named(action, bucket, Reader::new(key.cbor()).text().as_deref().unwrap_or_default())
+            }
+            Need::Prefix { bucket, prefix } => named(Action::Read, bucket, prefix),
+            Need::Claim(action, name) => named(action, "", name),
+            Need::Steal => unless(pass.covers(&Pass::full()), "steal needs an unrestricted pass"),
+            Need::Sessions => unless(pass.write, "the pass is read-only"),
+            Need::SessionOf(owner) => {
+                unless(pass.covers(owner), "this session belongs to a pass with different permissions")
+            }
+        };
+        refusal.map_or(Ok(()), |why| Err(Problem::forbidden(why)))
     }
 
     /// Parses a key and checks that the request may perform `action` on it.
-    pub(super) fn key(
-        &self,
-        headers: &HeaderMap,
-        action: Action,
-        bucket: &str,
-        typed: &str,
-    ) -> Result<Key, Problem> {
+    pub(super) fn key(&self, action: Action, bucket: &str, typed: &str) -> Result<Key, Problem> {
         Bucket::new(bucket)?;
-        let key = Key::from_cbor(&json::from_argument(typed)?)?;
-        // A key that is not a string is checked as the empty name.
-        self.check(headers, action, bucket, Reader::new(key.cbor()).text().as_deref().unwrap_or_default())?;
+        let key = Key::from_cbor(&body::json_or_text("key", typed)?)?;
+        self.require(Need::Key { action, bucket, key: &key })?;
         Ok(key)
     }
+
+    /// The claims, to record as the owner of a session.
+    pub(super) fn owner(&self) -> Pass {
+        self.0.clone()
+    }
+
+    /// Resolves when the pass expires.
+    pub(super) fn expiry(&self) -> impl Future<Output = ()> + Send + use<> {
+        let until = self.0.until;
+        async move {
+            match until {
+                Some(until) => tokio::time::sleep(Duration::from_secs(until).saturating_sub(now())).await,
+                None => std::future::pending().await,
+            }
+        }
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Rights {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        parts.extensions.remove().ok_or_else(Problem::no_pass)
+    }
+}
+
+fn now() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }

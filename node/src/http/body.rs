@@ -6,12 +6,14 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Json, Response};
-use paxoskv_core::codec::{Head, Reader};
+use mediatype::{MediaType, ReadParams, names};
 use paxoskv_core::{Found, Value};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
+use super::accept;
 use super::condition::tagged;
 use super::problem::Problem;
+use super::warning::warn;
 use crate::json::{self, objects};
 
 /// The time limit for receiving a request body.
@@ -23,30 +25,11 @@ pub(super) const WON: HeaderName = HeaderName::from_static("paxoskv-won");
 /// The header that carries the fencing token when the body is a bare value.
 pub(super) const GENERATION: HeaderName = HeaderName::from_static("paxoskv-generation");
 
-/// The response format that the `Accept` header selects.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
-    Json,
-    Cbor,
-    Bytes,
-}
+const JSON: &str = "application/json";
+const CBOR: &str = "application/cbor";
+const BYTES: &str = "application/octet-stream";
 
-impl Form {
-    pub(super) fn wanted(headers: &HeaderMap) -> Self {
-        let accepted = headers.get(header::ACCEPT).and_then(|accepted| accepted.to_str().ok()).unwrap_or("");
-        let kinds = accepted.split(',').map(|kind| kind.split(';').next().unwrap_or_default().trim());
-        kinds.into_iter().find_map(Self::of).unwrap_or(Self::Json)
-    }
-
-    fn of(kind: &str) -> Option<Self> {
-        match kind {
-            "application/json" => Some(Self::Json),
-            "application/cbor" => Some(Self::Cbor),
-            "application/octet-stream" => Some(Self::Bytes),
-            _ => None,
-        }
-    }
-}
+const NOT_BYTES: &str = "the value is neither bytes nor text: accept application/json or application/cbor";
 
 /// Parses the query string.
 pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
@@ -69,17 +52,16 @@ pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Resu
             return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "Timeout", why));
         }
     };
-    let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
     let text = || {
         str::from_utf8(&bytes).map_err(|error| Problem::invalid(format!("the value is not UTF-8: {error}")))
     };
-    let cbor = match kind.split(';').next().unwrap_or_default().trim() {
-        "application/json" => json::from_text(text()?)?,
-        "application/cbor" => bytes.to_vec(),
-        "application/octet-stream" => json::byte_string(&bytes),
+    let cbor = match content_type(headers).as_str() {
+        JSON => json::from_text(text()?)?,
+        CBOR => bytes.to_vec(),
+        BYTES => json::byte_string(&bytes),
         "text/plain" => json::to_cbor(&text()?.into())?,
         // `curl -d` sends the form type by default. Other clients send no type.
-        "" | "application/x-www-form-urlencoded" if !bytes.is_empty() => json::from_argument(text()?)?,
+        "" | "application/x-www-form-urlencoded" if !bytes.is_empty() => untyped(text()?)?,
         "" | "application/x-www-form-urlencoded" => {
             return Err(Problem::invalid("the request has no value: send one as its body"));
         }
@@ -91,13 +73,60 @@ pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Resu
     Ok(Value::from_cbor(cbor)?)
 }
 
-/// The response to a put or swap: the key's value, and whether this request wrote it.
-pub(super) fn written(found: &Found, won: bool, form: Form) -> Response {
-    // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
-    let bare = match form {
-        Form::Json => None,
-        form => bare(found, form).ok(),
+/// The request's media type in lower case, without parameters. Empty if there is none.
+fn content_type(headers: &HeaderMap) -> String {
+    let Some(line) = headers.get(header::CONTENT_TYPE) else { return String::new() };
+    let line = line.to_str().unwrap_or_default();
+    let Ok(kind) = MediaType::parse(line) else {
+        warn("content-type", "malformed, so only the part before any semicolon is used");
+        return line.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     };
+    for (name, value) in kind.params() {
+        let is_utf8 =
+            ["utf-8", "us-ascii"].iter().any(|known| value.unquoted_str().eq_ignore_ascii_case(known));
+        if name != names::CHARSET || !is_utf8 {
+            warn(
+                "content-type",
+                format_args!("{name}={value} has no effect: only charset=utf-8 is supported"),
+            );
+        }
+    }
+    kind.essence().to_string().to_ascii_lowercase()
+}
+
+/// Reads a body without a type, and warns if it looks like JSON with a mistake.
+fn untyped(text: &str) -> Result<Vec<u8>, Problem> {
+    let cbor = json_or_text("body", text)?;
+    if text.trim_start().starts_with(['{', '['])
+        && let Err(error) = serde_json::from_str::<IgnoredAny>(text)
+    {
+        warn(
+            "body",
+            format_args!("read as text, because it is not JSON ({error}): set Content-Type to choose"),
+        );
+    }
+    Ok(cbor)
+}
+
+/// Reads the input `name` as JSON if it is valid and otherwise as a string, and warns if a number changes its spelling.
+pub(super) fn json_or_text(name: &str, text: &str) -> Result<Vec<u8>, Problem> {
+    let cbor = json::from_argument(text)?;
+    if let Some((typed, number)) = json::rewritten_numbers(text).next() {
+        warn(name, format_args!("{typed:.40} is read as the number {number}: quote it to keep it as text"));
+    }
+    Ok(cbor)
+}
+
+/// The response to a get.
+pub(super) fn found(found: &Found, request: &HeaderMap) -> Result<Response, Problem> {
+    let response = bare(found, request)?.unwrap_or_else(|| Json(objects::found(found)).into_response());
+    Ok(tagged(response, found))
+}
+
+/// The response to a put or swap: the key's value, and whether this request wrote it.
+pub(super) fn written(found: &Found, won: bool, request: &HeaderMap) -> Response {
+    // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
+    let bare = bare(found, request).inspect_err(|_| warn("accept", NOT_BYTES)).unwrap_or_default();
     let mut response = bare.unwrap_or_else(|| {
         let mut object = objects::found(found);
         object["won"] = won.into();
@@ -107,28 +136,22 @@ pub(super) fn written(found: &Found, won: bool, form: Form) -> Response {
     tagged(response, found)
 }
 
-/// A response whose body is the bare value, with the fencing token in a header.
-pub(super) fn bare(found: &Found, form: Form) -> Result<Response, Problem> {
-    let (kind, body) = match form {
-        Form::Bytes => ("application/octet-stream", bytes(found.cbor())?),
-        _ => ("application/cbor", found.cbor().to_vec()),
+/// A response whose body is the bare value, with the fencing token in a header, if the client prefers that to JSON.
+fn bare(found: &Found, request: &HeaderMap) -> Result<Option<Response>, Problem> {
+    let respond = |kind: &str, body: Vec<u8>| {
+        let headers =
+            [(header::CONTENT_TYPE, kind.to_owned()), (GENERATION, found.generation().0.to_string())];
+        (headers, body).into_response()
     };
-    let headers = [(header::CONTENT_TYPE, kind.to_owned()), (GENERATION, found.generation().0.to_string())];
-    Ok((headers, body).into_response())
-}
-
-/// The content of a CBOR byte string or text string.
-fn bytes(cbor: &[u8]) -> Result<Vec<u8>, Problem> {
-    let mut r = Reader::new(cbor);
-    let read = match r.head() {
-        Ok(Head::Bytes(length)) => r.bytes_of(length).map(std::borrow::Cow::into_owned).ok(),
-        Ok(Head::Text(length)) => r.text_of(length).map(|text| text.into_owned().into_bytes()).ok(),
-        _ => None,
-    };
-    read.ok_or_else(|| {
-        let why = "the value is neither bytes nor text: accept application/json or application/cbor";
-        Problem::new(StatusCode::NOT_ACCEPTABLE, "InvalidArgument", why)
-    })
+    let mut kind = accept::choose(request, &[JSON, CBOR, BYTES]).unwrap_or(JSON);
+    if kind == BYTES {
+        if let Some(content) = json::content(found.cbor()) {
+            return Ok(Some(respond(BYTES, content)));
+        }
+        let refused = || Problem::new(StatusCode::NOT_ACCEPTABLE, "InvalidArgument", NOT_BYTES);
+        kind = accept::choose(request, &[JSON, CBOR]).ok_or_else(refused)?;
+    }
+    Ok((kind == CBOR).then(|| respond(CBOR, found.cbor().to_vec())))
 }
 
 #[cfg(test)]
@@ -163,20 +186,5 @@ mod tests {
         for (kind, body, status) in wrong {
             assert_eq!(read(kind, body).unwrap_err().as_u16(), status, "{kind:?} {body:?}");
         }
-    }
-
-    #[test]
-    fn bytes_and_text_are_given_as_they_are_and_nothing_else() {
-        assert_eq!(bytes(b"\x42\xff\x00").unwrap(), b"\xff\x00");
-        assert_eq!(bytes(b"\x62me").unwrap(), b"me");
-        assert!(bytes(b"\x07").is_err());
-    }
-
-    #[test]
-    fn the_first_form_that_is_known_is_wanted() {
-        let wanted =
-            |accept: &str| Form::wanted(&[(header::ACCEPT, accept.parse().unwrap())].into_iter().collect());
-        assert_eq!(wanted("*/*"), Form::Json);
-        assert_eq!(wanted("text/html, application/cbor;q=0.9, application/json"), Form::Cbor);
     }
 }

@@ -13,12 +13,21 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::Deadline;
-use super::label::check_scope;
+use super::access::{Need, Rights};
 use super::problem::Problem;
 use crate::pass::Pass;
 
 /// The maximum number of sessions held for clients.
 const MOST: usize = 10_000;
+
+/// Whether a failure to open a TTL session means that this node should hold the session instead.
+pub(super) fn falls_back(error: &Error) -> bool {
+    #[cfg(test)]
+    if !tests::FALLS_BACK.get() {
+        return false;
+    }
+    matches!(error, Error::Unsupported { .. })
+}
 
 /// What a client holds.
 pub(super) enum What {
@@ -130,10 +139,10 @@ impl Held {
     }
 
     /// Renews a hold and returns its TTL.
-    pub(super) fn renew(&self, id: SessionId, pass: &Pass) -> Result<Duration, Problem> {
+    pub(super) fn renew(&self, id: SessionId, rights: &Rights) -> Result<Duration, Problem> {
         let clients = self.clients();
         let client = clients.get(&id).filter(|client| client.what.is_held()).ok_or_else(gone)?;
-        check_scope(pass, &client.pass)?;
+        rights.require(Need::SessionOf(&client.pass))?;
         let until = Instant::now() + client.ttl;
         // A released hold cannot be renewed.
         let renewed = client.hold.send_if_modified(|hold| {
@@ -151,14 +160,14 @@ impl Held {
         &self,
         id: SessionId,
         claim: Option<(&str, Option<Generation>)>,
-        pass: &Pass,
+        rights: &Rights,
         deadline: Deadline,
     ) -> Result<(), Problem> {
         let mut done = {
             let clients = self.clients();
             let is_meant = |client: &&Client| claim.is_none_or(|(path, token)| client.holds(path, token));
             let client = clients.get(&id).filter(is_meant).ok_or_else(gone)?;
-            check_scope(pass, &client.pass)?;
+            rights.require(Need::SessionOf(&client.pass))?;
             client.hold.send_replace(Hold::GivenUp);
             client.done.clone()
         };
@@ -184,4 +193,67 @@ fn gone() -> Problem {
     Problem::absent(
         "this node holds no such session, lock or leadership: it was released, lost, or not renewed in time",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use paxoskv_core::MemoryStorage;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+
+    use super::*;
+    use crate::{NativeNode, native};
+
+    thread_local! {
+        /// Disabled by the mutation test that shows why the fallback is needed.
+        pub(super) static FALLS_BACK: Cell<bool> = const { Cell::new(true) };
+    }
+
+    /// Starts a seat on each store, and waits until each can write.
+    async fn start(stores: &[MemoryStorage]) -> Vec<NativeNode> {
+        let mut nodes: Vec<NativeNode> = Vec::new();
+        for (seat, store) in (1..).zip(stores) {
+            let mut builder = native("fallback").seat(seat).memory_in(store.clone()).join_nobody();
+            for node in &nodes {
+                builder = builder.join(node.address().unwrap().to_string());
+            }
+            nodes.push(builder.listen("127.0.0.1:0").http().start().await.unwrap());
+        }
+        for node in &nodes {
+            let key = format!("{}/{:?}", stores.len(), node.seat());
+            node.cluster().put(key, true).timeout(Duration::from_secs(60)).await.unwrap();
+        }
+        nodes
+    }
+
+    async fn post(node: &NativeNode, path: &str) -> String {
+        let mut stream = TcpStream::connect(node.address().unwrap()).await.unwrap();
+        let head = "host: localhost\r\nconnection: close\r\ncontent-length: 1";
+        stream
+            .write_all(format!("POST /v1/{path}?wait=1m HTTP/1.1\r\n{head}\r\n\r\n1").as_bytes())
+            .await
+            .unwrap();
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
+        response
+    }
+
+    #[tokio::test]
+    async fn sessions_need_the_fallback_while_a_seat_has_an_unknown_protocol() {
+        let stores: [MemoryStorage; 3] = Default::default();
+        for node in start(&stores).await {
+            node.leave().await;
+            node.stopped().await.unwrap();
+        }
+        let nodes = start(&stores[..2]).await;
+        for (is_enabled, expected) in [(false, r#""code":"Unsupported""#), (true, r#""ttl_ms":10000"#)] {
+            FALLS_BACK.set(is_enabled);
+            for path in ["sessions", "locks/a", "elections/b"] {
+                let response = post(&nodes[0], path).await;
+                assert!(response.contains(expected), "{path}: {response}");
+            }
+        }
+    }
 }

@@ -1,14 +1,20 @@
 //! Reading who holds locks, leaderships and keys.
 
-use axum::extract::{Path, Request, State};
+use axum::extract::{Path, State};
+use axum::http::Uri;
 use axum::response::{IntoResponse, Json, Response};
 use futures::StreamExt;
-use paxoskv_core::Keys;
+use paxoskv_core::codec::Reader;
+use paxoskv_core::{Keys, Listed};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::access::{Need, Rights};
+use super::locks::named;
 use super::problem::Problem;
-use super::{MOST_BYTES, Served, TIMEOUT, body};
+use super::sessions::TimeoutQuery;
+use super::warning::warn;
+use super::{MOST_BYTES, Served, TIMEOUT, body, within};
 use crate::json::objects;
 use crate::pass::Action;
 
@@ -16,66 +22,112 @@ use crate::pass::Action;
 #[serde(deny_unknown_fields, default)]
 struct SessionsQuery {
     bucket: String,
+    prefix: String,
+}
+
+/// Other parameters only get a warning, because existing clients may send them.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ClaimsQuery {
+    prefix: String,
+    name: Option<String>,
 }
 
 /// Lists the held locks with their fencing tokens.
-pub(super) async fn locks(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", "")?;
-    list(served.cluster.locks(), "locks").await
+pub(super) async fn locks(
+    State(served): State<Served>,
+    rights: Rights,
+    uri: Uri,
+) -> Result<Response, Problem> {
+    let _room = served.room.for_request()?;
+    list(served.cluster.locks(), "locks", &rights, &uri).await
 }
 
 /// Lists the elections that have a leader.
-pub(super) async fn elections(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", "")?;
-    list(served.cluster.elections(), "elections").await
+pub(super) async fn elections(
+    State(served): State<Served>,
+    rights: Rights,
+    uri: Uri,
+) -> Result<Response, Problem> {
+    let _room = served.room.for_request()?;
+    list(served.cluster.elections(), "elections", &rights, &uri).await
 }
 
-/// Lists the sessions that hold locks, leaderships, or keys of a bucket.
-pub(super) async fn sessions(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    let SessionsQuery { bucket } = body::query(request.uri())?;
-    served.access.check(request.headers(), Action::Read, &bucket, "")?;
+async fn list(claims: Keys, what: &str, rights: &Rights, uri: &Uri) -> Result<Response, Problem> {
+    let ClaimsQuery { prefix, .. } = body::query(uri)?;
+    rights.require(Need::Claim(Action::Read, &prefix))?;
+    let mut scan = Scan { prefix: &prefix, bytes: 0 };
+    let all: Vec<_> = scan.read(claims).await?.iter().map(objects::held).collect();
+    Ok(Json(json!({ what: all, "more": scan.is_truncated() })).into_response())
+}
+
+/// Lists the sessions that hold keys of a bucket and, if the pass may read those, locks and leaderships.
+pub(super) async fn sessions(
+    State(served): State<Served>,
+    rights: Rights,
+    uri: Uri,
+) -> Result<Response, Problem> {
+    let SessionsQuery { bucket, prefix } = body::query(&uri)?;
+    rights.require(Need::Prefix { bucket: &bucket, prefix: &prefix })?;
     let _room = served.room.for_request()?;
-    let (mut held, mut bytes) = (Vec::new(), 0);
-    let keys = served.cluster.keys("").bucket(&bucket);
-    for (kind, keys) in
-        [("lock", served.cluster.locks()), ("election", served.cluster.elections()), ("key", keys)]
-    {
-        let mut keys = keys.timeout(TIMEOUT);
-        while let Some(listed) = keys.next().await {
-            let listed = listed?;
-            // Keys without an owner count towards the limit, because scanning them takes time too.
-            bytes += listed.key.cbor().len() + listed.found.cbor().len();
-            if bytes > MOST_BYTES {
+    let mut sources = Vec::new();
+    if rights.require(Need::Claim(Action::Read, &prefix)).is_ok() {
+        sources.extend([("lock", served.cluster.locks()), ("election", served.cluster.elections())]);
+    }
+    // Keys without an owner count towards the limit, because scanning them takes time too.
+    sources.push(("key", served.cluster.keys(&prefix).bucket(&bucket)));
+    let (mut scan, mut held) = (Scan { prefix: &prefix, bytes: 0 }, Vec::new());
+    for (kind, keys) in sources {
+        held.extend(scan.read(keys).await?.into_iter().map(|listed| (kind, listed)));
+    }
+    Ok(Json(json!({ "sessions": objects::sessions(held), "more": scan.is_truncated() })).into_response())
+}
+
+/// Collects the held entries whose names have a prefix, until it has read `MOST_BYTES` of such names and their values.
+struct Scan<'a> {
+    prefix: &'a str,
+    bytes: usize,
+}
+
+impl Scan<'_> {
+    async fn read(&mut self, keys: Keys) -> Result<Vec<Listed>, Problem> {
+        let (mut keys, mut held) = (keys.timeout(TIMEOUT), Vec::new());
+        while let Some(listed) = keys.next().await.transpose()? {
+            if !Reader::new(listed.key.cbor()).text().unwrap_or_default().starts_with(self.prefix) {
+                continue;
+            }
+            self.bytes += listed.key.cbor().len() + listed.found.cbor().len();
+            if self.is_truncated() {
+                warn(
+                    "prefix",
+                    format_args!("the list stops at {} MiB: use a longer prefix", MOST_BYTES >> 20),
+                );
                 break;
             }
-            held.extend(listed.found.owner().map(|_| (kind, listed)));
+            held.extend(listed.found.owner().map(|_| listed));
         }
+        Ok(held)
     }
-    Ok(Json(json!({ "sessions": objects::sessions(held), "more": bytes > MOST_BYTES })).into_response())
-}
 
-/// Lists the entries, truncated to `MOST_BYTES` of values.
-async fn list(keys: Keys, what: &str) -> Result<Response, Problem> {
-    let (mut keys, mut all, mut bytes) = (keys.timeout(TIMEOUT), Vec::new(), 0);
-    while let Some(listed) = keys.next().await {
-        let listed = listed?;
-        bytes += listed.found.cbor().len();
-        if bytes > MOST_BYTES {
-            break;
-        }
-        all.push(objects::held(&listed));
+    fn is_truncated(&self) -> bool {
+        self.bytes > MOST_BYTES
     }
-    Ok(Json(json!({ what: all })).into_response())
 }
 
 /// Returns the leader's value and fencing token.
 pub(super) async fn leader(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
-    request: Request,
+    uri: Uri,
 ) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", &name)?;
-    let found = served.cluster.election(&name).leader().timeout(TIMEOUT).await?;
+    let name = named(name, body::query::<ClaimsQuery>(&uri)?.name.as_deref());
+    rights.require(Need::Claim(Action::Read, &name))?;
+    let _room = served.room.for_request()?;
+    let query =
+        body::query::<TimeoutQuery>(&uri).inspect_err(|_| warn("timeout", "not a duration such as 30s"));
+    let timeout = within(query.ok().and_then(|query| query.timeout));
+    let found = served.cluster.election(&name).leader().timeout(timeout).await?;
     let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;
     Ok(Json(objects::found(&found)).into_response())
 }

@@ -9,12 +9,14 @@ use paxoskv_core::{Error, Generation, Key, SessionId};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::body::{self, Form};
-use super::condition::{IfMatch, refuse_if_none_match, tagged};
+use super::access::{Need, Rights};
+use super::body;
+use super::condition::{Attempt, IfMatch, refuse_if_none_match};
 use super::problem::Problem;
 use super::swap::Conditional;
+use super::warning::{clamp, warn};
 use super::{Deadline, Flag, MOST_BYTES, Served, Time, within};
-use crate::json::{self as cbor, objects};
+use crate::json::objects;
 use crate::pass::Action;
 
 /// The default and maximum number of keys in a page.
@@ -25,35 +27,54 @@ const PAGE: usize = 1_000;
 pub(super) struct PutQuery {
     bucket: String,
     until: Option<Time>,
-    erasable: Flag,
-    mutable: Flag,
+    erasable: Option<Flag>,
+    mutable: Option<Flag>,
     set: Flag,
     session: Option<String>,
     bound_to: Option<String>,
+    bound_to_bucket: Option<String>,
     #[serde(alias = "wait")]
     timeout: Option<Time>,
+}
+
+impl PutQuery {
+    fn warn_of_unused(&self, is_swap: bool) {
+        let is_mutable = is_swap || self.set.0 || self.mutable == Some(Flag(true));
+        for (name, flag) in [("mutable", self.mutable), ("erasable", self.erasable)] {
+            if is_mutable && flag == Some(Flag(false)) {
+                warn(name, "false has no effect, because this request writes a mutable, erasable entry");
+            }
+        }
+        if self.bound_to_bucket.is_some() && self.bound_to.is_none() {
+            warn("bound_to_bucket", "this parameter has no effect without bound_to");
+        }
+    }
 }
 
 /// Puts, sets or swaps a value, and returns the key's value.
 pub(super) async fn put(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
     let query: PutQuery = body::query(request.uri())?;
     let (head, body) = request.into_parts();
-    let key = served.access.key(&head.headers, Action::Write, &query.bucket, &name)?;
-    let _room = served.room.for_request()?;
-    let value = body::value(&head.headers, body, served.max_value).await?;
-    let (cluster, bucket, form) = (&served.cluster, &query.bucket, Form::wanted(&head.headers));
-    if let Some(condition) = IfMatch::of(&head.headers)? {
+    let key = rights.key(Action::Write, &query.bucket, &name)?;
+    let value = served.room.upload(body::value(&head.headers, body, served.max_value)).await?;
+    let _room = served.room.for_write()?;
+    let (cluster, bucket) = (&served.cluster, &query.bucket);
+    let condition = IfMatch::of(&head.headers)?;
+    let attempt = Attempt::of(&head.headers, condition.as_ref())?;
+    query.warn_of_unused(condition.is_some());
+    if let Some(condition) = condition {
         if query.set.0 || query.until.is_some() || query.session.is_some() || query.bound_to.is_some() {
             let why = "a swap changes only the value: If-Match cannot be combined with set, until, session or bound_to";
             return Err(Problem::invalid(why));
         }
         let deadline = Deadline::after(query.timeout);
-        return Conditional { cluster, bucket, key, name: &name, condition, deadline }
-            .swap(value, form)
+        return Conditional { cluster, bucket, key, name: &name, condition, attempt, deadline }
+            .swap(value, &head.headers)
             .await;
     }
     let put = if query.set.0 {
@@ -63,10 +84,10 @@ pub(super) async fn put(
         cluster.put(key, value)
     };
     let mut put = put.bucket(bucket).timeout(within(query.timeout));
-    if query.mutable.0 {
+    if query.mutable == Some(Flag(true)) {
         put = put.mutable();
     }
-    if query.erasable.0 {
+    if query.erasable == Some(Flag(true)) {
         put = put.erasable();
     }
     if let Some(Time(until)) = query.until {
@@ -76,11 +97,11 @@ pub(super) async fn put(
         put = put.bound_to_peer(session.parse::<SessionId>()?);
     }
     if let Some(parent) = query.bound_to {
-        let parent = served.access.key(&head.headers, Action::Read, &query.bucket, &parent)?;
-        put = put.bound_to_key_in(&query.bucket, parent);
+        let bucket = query.bound_to_bucket.as_ref().unwrap_or(bucket);
+        put = put.bound_to_key_in(bucket, rights.key(Action::Read, bucket, &parent)?);
     }
     let chosen = put.await.map_err(if query.set.0 { Problem::of_entry } else { Problem::of_change })?;
-    Ok(body::written(chosen.found(), chosen.won(), form))
+    Ok(body::written(chosen.found(), chosen.won(), &head.headers))
 }
 
 #[derive(Default, Deserialize)]
@@ -95,28 +116,27 @@ pub(super) struct GetQuery {
 /// Returns a key's value.
 pub(super) async fn get(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
     let query: GetQuery = body::query(request.uri())?;
-    let key = served.access.key(request.headers(), Action::Read, &query.bucket, &name)?;
-    let _room = served.room.for_request()?;
+    let key = rights.key(Action::Read, &query.bucket, &name)?;
+    let reading = served.room.for_request()?;
     let get = |within| served.cluster.get(key.clone()).bucket(&query.bucket).timeout(within);
     let now = get(within(query.timeout));
     let mut found = if query.local.0 { now.local() } else { now }.await?;
+    drop(reading);
     // The `wait` period starts only once the key is known to be vacant.
     if let (None, Some(wait)) = (&found, query.wait) {
-        found = match get(within(Some(wait))).wait().await {
+        let _room = served.room.for_waiter()?;
+        found = match get(wait.at_most_longest("wait")).wait().await {
             Err(Error::Timeout { .. }) => None,
             found => found?,
         };
     }
     let found = found.ok_or_else(|| Problem::absent(format!("{name} has no value")))?;
-    let response = match Form::wanted(request.headers()) {
-        Form::Json => Json(objects::found(&found)).into_response(),
-        form => body::bare(&found, form)?,
-    };
-    Ok(tagged(response, &found))
+    body::found(&found, request.headers())
 }
 
 #[derive(Default, Deserialize)]
@@ -131,15 +151,18 @@ pub(super) struct DeleteQuery {
 /// Erases an erasable entry.
 pub(super) async fn delete(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
     let query: DeleteQuery = body::query(request.uri())?;
-    let key = served.access.key(request.headers(), Action::Write, &query.bucket, &name)?;
-    let _room = served.room.for_request()?;
-    if let Some(condition) = IfMatch::of(request.headers())? {
+    let key = rights.key(Action::Write, &query.bucket, &name)?;
+    let _room = served.room.for_write()?;
+    let condition = IfMatch::of(request.headers())?;
+    let attempt = Attempt::of(request.headers(), condition.as_ref())?;
+    if let Some(condition) = condition {
         let (cluster, bucket, deadline) = (&served.cluster, &query.bucket, Deadline::after(query.timeout));
-        let conditional = Conditional { cluster, bucket, key, name: &name, condition, deadline };
+        let conditional = Conditional { cluster, bucket, key, name: &name, condition, attempt, deadline };
         return conditional.erase(query.generation).await;
     }
     let mut erase = served.cluster.erase(key).bucket(&query.bucket).timeout(within(query.timeout));
@@ -165,16 +188,16 @@ struct KeysQuery {
 /// Lists a page of the keys with a prefix. If there are more, `next` is the cursor to pass as `after`.
 pub(super) async fn keys(
     State(served): State<Served>,
+    rights: Rights,
     uri: Uri,
-    request: Request,
 ) -> Result<Response, Problem> {
     let query: KeysQuery = body::query(&uri)?;
-    served.access.check(request.headers(), Action::Read, &query.bucket, &query.prefix)?;
+    rights.require(Need::Prefix { bucket: &query.bucket, prefix: &query.prefix })?;
     let _room = served.room.for_request()?;
-    let limit = query.limit.unwrap_or(PAGE).clamp(1, PAGE);
+    let limit = clamp("limit", query.limit.unwrap_or(PAGE), 1, PAGE);
     let mut keys = served.cluster.keys(&query.prefix).bucket(&query.bucket).timeout(within(query.timeout));
     if let Some(after) = &query.after {
-        keys = keys.after(Key::from_cbor(&cbor::from_argument(after)?)?);
+        keys = keys.after(Key::from_cbor(&body::json_or_text("after", after)?)?);
     }
     let (mut page, mut last, mut bytes) = (Vec::new(), None, 0);
     while let Some(listed) = keys.next().await {

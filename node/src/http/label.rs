@@ -4,6 +4,7 @@ use paxoskv_core::{Cluster, SessionId};
 use serde::{Deserialize, Serialize};
 
 use super::Deadline;
+use super::access::{Need, Rights};
 use super::problem::Problem;
 use crate::pass::Pass;
 
@@ -18,22 +19,23 @@ pub(super) struct Label {
 }
 
 impl Label {
-    pub(super) fn new(kind: &str, pass: &Pass) -> Self {
-        Self { http: kind.into(), bucket: pass.bucket.clone(), prefixes: pass.prefixes.clone() }
+    pub(super) fn new(kind: &str, rights: &Rights) -> Self {
+        let Pass { bucket, prefixes, .. } = rights.owner();
+        Self { http: kind.into(), bucket, prefixes }
     }
 }
 
-/// Checks that `pass` may use a TTL session, and fails with `ended` if the check finds no such session.
+/// Checks that the request may use a TTL session, and fails with `ended` if the check finds no such session.
 ///
 /// A session that was not opened over HTTP needs an unrestricted pass.
 pub(super) async fn authorise(
     cluster: &Cluster,
     id: SessionId,
-    pass: &Pass,
+    rights: &Rights,
     deadline: Deadline,
     ended: fn() -> Problem,
 ) -> Result<(), Problem> {
-    if pass.covers(&Pass::full()) {
+    if rights.require(Need::SessionOf(&Pass::full())).is_ok() {
         return Ok(());
     }
     let info = cluster.session_info(id).timeout(deadline.left()).await?.ok_or_else(ended)?;
@@ -41,13 +43,5 @@ pub(super) async fn authorise(
         Some(Label { bucket, prefixes, .. }) => Pass { bucket, prefixes, ..Pass::full() },
         None => Pass::full(),
     };
-    check_scope(pass, &owner)
-}
-
-/// Requires a write pass that is unrestricted or has the owner's scope.
-pub(super) fn check_scope(pass: &Pass, owner: &Pass) -> Result<(), Problem> {
-    match pass.covers(owner) {
-        true => Ok(()),
-        false => Err(Problem::forbidden("this session belongs to a pass with different permissions")),
-    }
+    rights.require(Need::SessionOf(&owner))
 }

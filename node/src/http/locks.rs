@@ -10,12 +10,14 @@ use paxoskv_core::{Effect, Error, Generation, Session, SessionId, Value};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::held::What;
+use super::access::{Need, Rights};
+use super::held::{What, falls_back};
 use super::label::{Label, authorise};
 use super::problem::Problem;
 use super::sessions::{HoldQuery, gone, millis};
-use super::{Deadline, Served, TIMEOUT, body, within};
-use crate::pass::{Action, Pass};
+use super::warning::warn;
+use super::{Deadline, Served, TIMEOUT, Time, body};
+use crate::pass::Action;
 
 /// A request with a shorter `wait` than this tries once and does not queue.
 const NO_WAIT: Duration = Duration::from_secs(1);
@@ -43,31 +45,45 @@ impl Kind {
     }
 }
 
+/// The name of a lock or election. Clients and proxies remove `.` and `..` from paths, so it can be in the query.
+pub(super) fn named(in_path: String, in_query: Option<&str>) -> String {
+    match in_query {
+        Some(name) if in_path == "-" => return name.to_owned(),
+        Some(_) => warn("name", "this parameter has no effect unless the name in the path is -"),
+        None => {}
+    }
+    in_path
+}
+
 /// Acquires a lock, queueing behind other waiters.
 pub(super) async fn lock(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
     let query = HoldQuery::of_post(request.uri())?;
-    let pass = served.access.check(request.headers(), Action::Write, "", &name)?;
-    let _room = served.room.for_request()?;
+    let name = named(name, query.name.as_deref());
+    rights.require(Need::Claim(Action::Write, &name))?;
     let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
-    Claim { served: &served, kind: Kind::Lock, name, value, query, pass, started: Instant::now() }.run().await
+    Claim { served: &served, kind: Kind::Lock, name, value, query, rights, started: Instant::now() }
+        .run()
+        .await
 }
 
 /// Campaigns with a value and waits until elected.
 pub(super) async fn campaign(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
     let query = HoldQuery::of_post(request.uri())?;
     let (head, body) = request.into_parts();
-    let pass = served.access.check(&head.headers, Action::Write, "", &name)?;
-    let _room = served.room.for_request()?;
-    let value = body::value(&head.headers, body, served.max_value).await?;
-    Claim { served: &served, kind: Kind::Election, name, value, query, pass, started: Instant::now() }
+    let name = named(name, query.name.as_deref());
+    rights.require(Need::Claim(Action::Write, &name))?;
+    let value = served.room.upload(body::value(&head.headers, body, served.max_value)).await?;
+    Claim { served: &served, kind: Kind::Election, name, value, query, rights, started: Instant::now() }
         .run()
         .await
 }
@@ -94,12 +110,36 @@ struct Claim<'a> {
     /// The holder's description, or the leader's value.
     value: Value,
     query: HoldQuery,
-    pass: Pass,
+    rights: Rights,
     started: Instant,
 }
 
 impl Claim<'_> {
-    async fn run(self) -> Result<Response, Problem> {
+    async fn run(mut self) -> Result<Response, Problem> {
+        if !self.queues() && !self.wait().is_zero() {
+            warn("wait", format_args!("below {NO_WAIT:?}, so the request tries once and does not queue"));
+        }
+        let room = &self.served.room;
+        if self.query.steal {
+            self.rights.require(Need::Steal)?;
+            let _room = room.for_write()?;
+            return self.request().await;
+        }
+        match self.queues().then(|| room.for_waiter()) {
+            Some(Ok(_room)) => self.request().await,
+            // A free lock is granted even if there is no capacity to wait for a held one.
+            waiter => {
+                let _room = room.for_write()?;
+                self.query.wait = Some(Time(Duration::ZERO));
+                match (self.request().await, waiter) {
+                    (Err(problem), Some(Err(full))) if problem.code() == "Taken" => Err(full),
+                    (result, _) => result,
+                }
+            }
+        }
+    }
+
+    async fn request(&self) -> Result<Response, Problem> {
         match self.query.session()? {
             Some(id) => self.with_session(id).await,
             None => self.with_new_session().await,
@@ -109,12 +149,12 @@ impl Claim<'_> {
     async fn with_new_session(&self) -> Result<Response, Problem> {
         let (Served { cluster, quota, held, .. }, ttl) = (self.served, self.query.ttl());
         quota.check(cluster, self.deadline()).await?;
-        match self.acquire(Through::Own(&Label::new(self.kind.noun(), &self.pass))).await {
-            Err(Error::Unsupported { .. }) => {
+        match self.acquire(Through::Own(&Label::new(self.kind.noun(), &self.rights))).await {
+            Err(error) if falls_back(&error) => {
                 held.check_room()?;
                 let holding = self.acquire(Through::Node).await?.ok_or_else(|| self.taken())?;
                 let (token, path) = (holding.token(), self.kind.path(&self.name));
-                Ok(granted(token, held.keep(path, self.pass.clone(), What::Holding(holding), ttl), ttl))
+                Ok(granted(token, held.keep(path, self.rights.owner(), What::Holding(holding), ttl), ttl))
             }
             Err(Error::LeaseEnded) => Err(ended()),
             holding => {
@@ -132,7 +172,7 @@ impl Claim<'_> {
             return Err(Problem::new(StatusCode::CONFLICT, "Unsupported", why));
         }
         let cluster = &self.served.cluster;
-        authorise(cluster, id, &self.pass, self.deadline(), ended).await?;
+        authorise(cluster, id, &self.rights, self.deadline(), ended).await?;
         let session = match cluster.resume_session(id).timeout(self.deadline().left()).await {
             Err(Error::LeaseEnded) => return Err(ended()),
             session => session?,
@@ -174,7 +214,9 @@ impl Claim<'_> {
             Through::Given(session) => lock.bound_to(session),
             Through::Node => lock,
         };
-        if self.queues() {
+        if self.query.steal {
+            Ok(Some(lock.steal().await?.into()))
+        } else if self.queues() {
             unless_timed_out(lock.await)
         } else {
             Ok(lock.try_now().await?.map(Holding::from))
@@ -183,7 +225,8 @@ impl Claim<'_> {
 
     async fn campaign(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
         let election = self.served.cluster.election(&self.name);
-        if !self.queues() && election.leader().timeout(self.deadline().left()).await?.is_some() {
+        let tries_once = !self.queues() && !self.query.steal;
+        if tries_once && election.leader().timeout(self.deadline().left()).await?.is_some() {
             return Ok(None);
         }
         let campaign = election.campaign(self.value.clone()).timeout(self.deadline().left());
@@ -192,15 +235,23 @@ impl Claim<'_> {
             Through::Given(session) => campaign.bound_to(session),
             Through::Node => campaign,
         };
-        unless_timed_out(campaign.await)
+        if self.query.steal {
+            Ok(Some(campaign.steal().await?.into()))
+        } else {
+            unless_timed_out(campaign.await)
+        }
+    }
+
+    fn wait(&self) -> Duration {
+        self.query.wait.map_or(TIMEOUT, |wait| wait.at_most_longest("wait"))
     }
 
     fn queues(&self) -> bool {
-        within(self.query.wait) >= NO_WAIT
+        self.wait() >= NO_WAIT
     }
 
     fn deadline(&self) -> Deadline {
-        Deadline(self.started + if self.queues() { within(self.query.wait) } else { TIMEOUT })
+        Deadline(self.started + if self.queues() { self.wait() } else { TIMEOUT })
     }
 
     fn taken(&self) -> Problem {
@@ -230,35 +281,44 @@ fn ended() -> Problem {
 /// Releases a lock.
 pub(super) async fn unlock(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<StatusCode, Problem> {
-    release(&served, Kind::Lock, &name, request).await
+    release(&served, &rights, Kind::Lock, name, request).await
 }
 
 /// Resigns a leadership.
 pub(super) async fn resign(
     State(served): State<Served>,
+    rights: Rights,
     Path(name): Path<String>,
     request: Request,
 ) -> Result<StatusCode, Problem> {
-    release(&served, Kind::Election, &name, request).await
+    release(&served, &rights, Kind::Election, name, request).await
 }
 
-async fn release(served: &Served, kind: Kind, name: &str, request: Request) -> Result<StatusCode, Problem> {
+async fn release(
+    served: &Served,
+    rights: &Rights,
+    kind: Kind,
+    name: String,
+    request: Request,
+) -> Result<StatusCode, Problem> {
     let query: HoldQuery = body::query(request.uri())?;
-    let pass = served.access.check(request.headers(), Action::Write, "", name)?;
+    let name = named(name, query.name.as_deref());
+    rights.require(Need::Claim(Action::Write, &name))?;
     let id = query.session()?.ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
     let (token, deadline) = (query.token.map(Generation), Deadline::after(query.timeout));
     if !id.has_ttl() {
-        served.held.give_up(id, Some((&kind.path(name), token)), &pass, deadline).await?;
+        served.held.give_up(id, Some((&kind.path(&name), token)), rights, deadline).await?;
         return Ok(StatusCode::NO_CONTENT);
     }
     let _room = served.room.for_holder()?;
-    authorise(&served.cluster, id, &pass, deadline, gone).await?;
+    authorise(&served.cluster, id, rights, deadline, gone).await?;
     let released = match kind {
-        Kind::Lock => served.cluster.lock(name).timeout(deadline.left()).release_for(id, token).await,
-        Kind::Election => served.cluster.election(name).resign_for(id, token).timeout(deadline.left()).await,
+        Kind::Lock => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,
+        Kind::Election => served.cluster.election(&name).resign_for(id, token).timeout(deadline.left()).await,
     };
     if released.map_err(Problem::of_change)? {
         return Ok(StatusCode::NO_CONTENT);

@@ -12,13 +12,15 @@
 //! | `POST` and `DELETE /v1/locks/{name}` | Acquire and release locks |
 //! | `POST`, `GET` and `DELETE /v1/elections/{name}` | Campaign, get the leader and resign |
 //! | `GET /v1/status`, `/healthz`, `/readyz`, `/metrics` | Status, health checks and metrics |
-//! | `GET /` | Status page |
+//! | `GET /` | Web page |
 //! | `GET /openapi.json` | OpenAPI description |
 //!
 //! `docs/reference/http.md` describes the parameters, responses and errors.
 
+mod accept;
 mod access;
 mod body;
+mod cluster_id;
 mod condition;
 mod held;
 mod holders;
@@ -26,6 +28,7 @@ mod kv;
 mod label;
 mod locks;
 mod metrics;
+mod openapi;
 mod page;
 mod problem;
 mod quota;
@@ -33,6 +36,7 @@ mod room;
 mod sessions;
 mod status;
 mod swap;
+mod warning;
 mod watch;
 
 use std::fmt::Display;
@@ -41,8 +45,8 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
-use axum::middleware::{from_fn_with_state, map_response};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
+use axum::middleware::{from_fn, from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use paxoskv_core::Cluster;
@@ -53,6 +57,7 @@ use tokio::time::Instant;
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
 use access::Access;
+use cluster_id::CLUSTER_ID;
 use held::Held;
 use metrics::Metrics;
 use problem::Problem;
@@ -88,27 +93,17 @@ pub(crate) fn routes(
     secret: Option<Secret>,
     max_value: usize,
     outstanding: Vec<Arc<Outstanding>>,
+    budget: crate::budget::HttpBudget,
 ) -> Router {
-    let (access, room) = (Access(secret), Arc::new(Room::new()));
+    let (access, room) = (Access(secret), Arc::new(Room::new(budget)));
     let metrics = Arc::new(Metrics::new(outstanding));
     let served =
         Served { cluster, access, held: Held::default(), quota: Arc::default(), room, metrics, max_value };
-    // The origin has already been checked, so CORS can mirror it.
-    let cors = CorsLayer::new()
-        .allow_origin(AllowOrigin::mirror_request())
-        .allow_methods([Method::GET, Method::PUT, Method::POST, Method::DELETE])
-        .allow_headers([
-            header::AUTHORIZATION,
-            header::CONTENT_TYPE,
-            header::ACCEPT,
-            header::IF_MATCH,
-            LAST_EVENT,
-        ])
-        .expose_headers([body::GENERATION, body::WON, header::ETAG]);
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))
         .route("/v1/keys", get(kv::keys))
         .route("/v1/watch", get(watch::many))
+        .route("/v1/watches", get(watch::socket))
         .route("/v1/watch/{*key}", get(watch::one))
         .route("/v1/sessions", get(holders::sessions).post(sessions::open))
         .route("/v1/sessions/{id}", put(sessions::renew).delete(sessions::close))
@@ -120,30 +115,56 @@ pub(crate) fn routes(
         .route("/healthz", get(status::health))
         .route("/readyz", get(status::ready))
         .route("/metrics", get(metrics::show))
-        .route("/openapi.json", get(status::openapi))
-        .route("/", get(page::index))
-        .route("/page.js", get(page::script))
-        .route("/page.css", get(page::style))
+        .route("/openapi.json", get(openapi::show))
+        .route_layer(from_fn_with_state(served.clone(), openapi::enforce))
+        .route_layer(from_fn(warning::collect))
+        .route_layer(from_fn_with_state(served.cluster.clone(), cluster_id::check))
+        .merge(page::routes())
         .layer(map_response(explain))
         .layer(map_response(forbid_caching))
         .layer(from_fn_with_state(served.clone(), metrics::count))
         .layer(DefaultBodyLimit::disable())
-        .layer(cors)
+        .layer(cors())
         .with_state(served)
 }
 
+/// The origin has already been checked, so CORS can mirror it.
+fn cors() -> CorsLayer {
+    CorsLayer::new()
+        .allow_origin(AllowOrigin::mirror_request())
+        .allow_methods([Method::GET, Method::PUT, Method::POST, Method::DELETE])
+        .allow_headers([
+            header::AUTHORIZATION,
+            header::CONTENT_TYPE,
+            header::ACCEPT,
+            header::IF_MATCH,
+            condition::SWAP_ID,
+            LAST_EVENT,
+            CLUSTER_ID,
+        ])
+        .expose_headers([
+            body::GENERATION,
+            body::WON,
+            header::ETAG,
+            header::RETRY_AFTER,
+            header::WWW_AUTHENTICATE,
+            HeaderName::from_static("paxoskv-quorum"),
+            warning::WARNING,
+            CLUSTER_ID,
+        ])
+}
+
 /// Adds a problem body to the router's own 404 and 405 responses, which have none.
-async fn explain(mut response: Response) -> Response {
+async fn explain(method: Method, uri: Uri, mut response: Response) -> Response {
     let status = response.status();
     let (code, why) = match status {
         _ if response.headers().contains_key(header::CONTENT_TYPE) => return response,
-        StatusCode::NOT_FOUND => ("Absent", "no such path: see /openapi.json for the routes"),
-        StatusCode::METHOD_NOT_ALLOWED => {
-            ("InvalidArgument", "method not allowed for this path: see /openapi.json for the routes")
-        }
+        StatusCode::NOT_FOUND => ("Absent", "no such path"),
+        StatusCode::METHOD_NOT_ALLOWED => ("InvalidArgument", "method not allowed for this path"),
         _ => return response,
     };
-    let mut explained = problem(status, code, why.into());
+    let why = format!("{why} ({method} {}): see /openapi.json for the routes", uri.path());
+    let mut explained = problem(status, code, why);
     if let Some(methods) = response.headers_mut().remove(header::ALLOW) {
         explained.headers_mut().insert(header::ALLOW, methods);
     }
@@ -163,7 +184,7 @@ pub(crate) fn problem(status: StatusCode, code: &'static str, why: String) -> Re
 
 /// The requested timeout, capped at `LONGEST`, or the default.
 fn within(time: Option<Time>) -> Duration {
-    time.map_or(TIMEOUT, |Time(time)| time.min(LONGEST))
+    time.map_or(TIMEOUT, |time| time.at_most_longest("timeout"))
 }
 
 /// The time limit of a request that makes several calls.
@@ -184,6 +205,12 @@ impl Deadline {
 #[derive(Clone, Copy)]
 struct Time(Duration);
 
+impl Time {
+    fn at_most_longest(self, name: &str) -> Duration {
+        warning::clamp(name, self.0, Duration::ZERO, LONGEST)
+    }
+}
+
 impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
@@ -198,7 +225,7 @@ impl<'de> Deserialize<'de> for Time {
 }
 
 /// A boolean parameter that is true if present without a value.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Flag(bool);
 
 impl<'de> Deserialize<'de> for Flag {

@@ -5,6 +5,8 @@ use axum::response::{IntoResponse, Response};
 use paxoskv_core::{Effect, Error};
 use serde_json::json;
 
+use crate::pass::BadPass;
+
 /// The `Retry-After` value, in seconds.
 const TRY_AGAIN: HeaderValue = HeaderValue::from_static("1");
 
@@ -14,11 +16,13 @@ pub(super) struct Problem {
     status: StatusCode,
     code: &'static str,
     detail: String,
+    /// The `WWW-Authenticate` value (RFC 6750, section 3).
+    challenge: Option<&'static str>,
 }
 
 impl Problem {
     pub(super) fn new(status: StatusCode, code: &'static str, detail: impl Into<String>) -> Self {
-        Self { status, code, detail: detail.into() }
+        Self { status, code, detail: detail.into(), challenge: None }
     }
 
     /// The request is malformed.
@@ -28,7 +32,16 @@ impl Problem {
 
     /// The pass does not permit the request.
     pub(super) fn forbidden(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::FORBIDDEN, "Refused", detail)
+        let challenge = Some(r#"Bearer realm="paxoskv", error="insufficient_scope""#);
+        Self { challenge, ..Self::new(StatusCode::FORBIDDEN, "Refused", detail) }
+    }
+
+    /// The request has no pass.
+    pub(super) fn no_pass() -> Self {
+        let why = "this cluster has a secret, so requests need a pass (access token): create one with \
+                   `paxoskv ticket --for 30d` and send it as `Authorization: Bearer …`";
+        let challenge = Some(r#"Bearer realm="paxoskv""#);
+        Self { challenge, ..Self::new(StatusCode::UNAUTHORIZED, "Refused", why) }
     }
 
     /// Converts the error of a write. If this node stopped or was refused meanwhile, other nodes may still have applied
@@ -55,14 +68,15 @@ impl Problem {
         }
     }
 
-    /// Converts the error of a swap. A repeated request cannot tell its own earlier win from a loss.
+    /// Converts the error of a swap. Without an ID, a repeated request cannot tell its own earlier win from a loss.
     pub(super) fn of_swap(error: Error) -> Self {
         let detail = match error {
             Error::LeaseEnded => {
                 "the entry ended during the swap: the new value may have been visible briefly"
             }
             Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {
-                "no quorum answered in time: the swap may still take effect, and repeating it then returns 412"
+                "no quorum answered in time: the swap may still take effect, and repeating it then returns 412 \
+                 unless both requests have a Paxoskv-Swap-Id"
             }
             error => return Self::of_change(error),
         };
@@ -72,6 +86,22 @@ impl Problem {
     /// The named resource does not exist.
     pub(super) fn absent(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, "Absent", detail)
+    }
+
+    pub(super) fn code(&self) -> &'static str {
+        self.code
+    }
+
+    pub(super) fn to_json(&self) -> serde_json::Value {
+        let title = self.status.canonical_reason().unwrap_or("Error");
+        json!({ "title": title, "status": self.status.as_u16(), "code": self.code, "detail": self.detail })
+    }
+}
+
+impl From<BadPass> for Problem {
+    fn from(why: BadPass) -> Self {
+        let challenge = Some(r#"Bearer realm="paxoskv", error="invalid_token""#);
+        Self { challenge, ..Self::new(StatusCode::UNAUTHORIZED, "Refused", why.to_string()) }
     }
 }
 
@@ -95,12 +125,10 @@ impl From<Error> for Problem {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let title = self.status.canonical_reason().unwrap_or("Error");
-        let body = json!({
-            "title": title, "status": self.status.as_u16(), "code": self.code, "detail": self.detail,
-        });
-        let kind = (header::CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
-        let mut response = (self.status, [kind], body.to_string()).into_response();
+        let headers =
+            [(header::CONTENT_TYPE, "application/problem+json"), (header::CACHE_CONTROL, "no-store")];
+        let challenge = self.challenge.map(|challenge| [(header::WWW_AUTHENTICATE, challenge)]);
+        let mut response = (self.status, headers, challenge, self.to_json().to_string()).into_response();
         if matches!(self.status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE) {
             response.headers_mut().insert(header::RETRY_AFTER, TRY_AGAIN);
         }

@@ -12,9 +12,11 @@ use paxoskv_core::{Effect, Error, SessionId};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::held::What;
+use super::access::{Need, Rights};
+use super::held::{What, falls_back};
 use super::label::{Label, authorise};
 use super::problem::Problem;
+use super::warning::clamp;
 use super::{Deadline, Served, Time, body};
 
 /// The default, minimum and maximum TTL.
@@ -29,10 +31,14 @@ pub(super) struct HoldQuery {
     pub(super) ttl: Option<Time>,
     pub(super) wait: Option<Time>,
     session: Option<String>,
+    /// Replaces the name `-` in the path.
+    pub(super) name: Option<String>,
     /// A label for the holder, shown in listings.
     pub(super) by: Option<String>,
     /// Whether to take the lock in shared mode.
     pub(super) shared: bool,
+    /// Whether to end the holder's session instead of waiting.
+    pub(super) steal: bool,
     /// The fencing token of the acquisition to release.
     pub(super) token: Option<u64>,
     pub(super) timeout: Option<Time>,
@@ -48,7 +54,7 @@ impl HoldQuery {
     }
 
     pub(super) fn ttl(&self) -> Duration {
-        self.ttl.map_or(USUAL, |Time(ttl)| ttl.clamp(SHORTEST, LONGEST))
+        self.ttl.map_or(USUAL, |Time(ttl)| clamp("ttl", ttl, SHORTEST, LONGEST))
     }
 
     pub(super) fn session(&self) -> Result<Option<SessionId>, Problem> {
@@ -56,30 +62,34 @@ impl HoldQuery {
     }
 }
 
-/// Other parameters are accepted, because existing clients may send them.
+/// Other parameters only get a warning, because existing clients may send them.
 #[derive(Deserialize)]
-struct TimeoutQuery {
-    timeout: Option<Time>,
+pub(super) struct TimeoutQuery {
+    pub(super) timeout: Option<Time>,
 }
 
 /// Opens a session that keys, locks and leaderships can be attached to.
-pub(super) async fn open(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
+pub(super) async fn open(
+    State(served): State<Served>,
+    rights: Rights,
+    request: Request,
+) -> Result<Response, Problem> {
     let query = HoldQuery::of_post(request.uri())?;
-    let pass = served.access.writer(request.headers())?;
-    let _room = served.room.for_request()?;
+    rights.require(Need::Sessions)?;
+    let _room = served.room.for_write()?;
     // `wait=0s` means "do not queue" on the other routes, and opening needs a round of consensus.
-    let wait = query.wait.map(|Time(wait)| Time(wait.max(SHORTEST)));
+    let wait = query.wait.map(|Time(wait)| Time(clamp("wait", wait, SHORTEST, LONGEST)));
     let (ttl, deadline) = (query.ttl(), Deadline::after(wait));
     served.quota.check(&served.cluster, deadline).await?;
     let open = || served.cluster.open_session().timeout(deadline.left());
-    let id = match open().ttl(ttl).label(&Label::new("session", &pass)).await {
+    let id = match open().ttl(ttl).label(&Label::new("session", &rights)).await {
         Ok(session) => {
             served.quota.add(session.id());
             session.detach()
         }
-        Err(Error::Unsupported { .. }) => {
+        Err(error) if falls_back(&error) => {
             served.held.check_room()?;
-            served.held.keep("session".into(), pass, What::Session(open().await?), ttl)
+            served.held.keep("session".into(), rights.owner(), What::Session(open().await?), ttl)
         }
         Err(error) => return Err(error.into()),
     };
@@ -89,16 +99,18 @@ pub(super) async fn open(State(served): State<Served>, request: Request) -> Resu
 /// Renews a session, and with it everything that it holds.
 pub(super) async fn renew(
     State(served): State<Served>,
+    rights: Rights,
     Path(id): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (id, pass) = (id.parse::<SessionId>()?, served.access.writer(request.headers())?);
+    rights.require(Need::Sessions)?;
+    let id = id.parse::<SessionId>()?;
     let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
     if !id.has_ttl() {
-        return Ok(described(id, served.held.renew(id, &pass)?));
+        return Ok(described(id, served.held.renew(id, &rights)?));
     }
     let _room = served.room.for_holder()?;
-    authorise(&served.cluster, id, &pass, deadline, gone).await?;
+    authorise(&served.cluster, id, &rights, deadline, gone).await?;
     match served.cluster.renew_session(id).timeout(deadline.left()).await {
         Err(Error::LeaseEnded) => Err(gone()),
         ttl => Ok(described(id, ttl?)),
@@ -108,17 +120,19 @@ pub(super) async fn renew(
 /// Closes a session, which releases everything that it holds.
 pub(super) async fn close(
     State(served): State<Served>,
+    rights: Rights,
     Path(id): Path<String>,
     request: Request,
 ) -> Result<StatusCode, Problem> {
-    let (id, pass) = (id.parse::<SessionId>()?, served.access.writer(request.headers())?);
+    rights.require(Need::Sessions)?;
+    let id = id.parse::<SessionId>()?;
     let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
     if !id.has_ttl() {
-        served.held.give_up(id, None, &pass, deadline).await?;
+        served.held.give_up(id, None, &rights, deadline).await?;
         return Ok(StatusCode::NO_CONTENT);
     }
     let _room = served.room.for_holder()?;
-    authorise(&served.cluster, id, &pass, deadline, gone).await?;
+    authorise(&served.cluster, id, &rights, deadline, gone).await?;
     // Ending an ID that was never issued would store an end for it.
     served.cluster.session_info(id).timeout(deadline.left()).await?.ok_or_else(gone)?;
     let ended = tokio::time::timeout(deadline.left(), served.cluster.end_session(id)).await;

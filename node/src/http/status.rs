@@ -1,18 +1,18 @@
-//! Status, health checks and the OpenAPI description.
+//! Status and health checks.
 
-use axum::extract::{Request, State};
-use axum::http::{StatusCode, header};
+use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::{Error, Status};
 
+use super::access::{Need, Rights};
 use super::problem::Problem;
 use super::{Served, within};
 use crate::json::objects;
-use crate::pass::Action;
 
 /// Returns this node's view of the cluster.
-pub(super) async fn status(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", "")?;
+pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {
+    rights.require(Need::Overview)?;
     Ok(Json(objects::status(&current(&served).await?)).into_response())
 }
 
@@ -35,8 +35,4 @@ pub(super) async fn ready(State(served): State<Served>) -> Result<String, Proble
         true => Ok(format!("{status}\n")),
         false => Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "NoQuorum", status.to_string())),
     }
-}
-
-pub(super) async fn openapi() -> Response {
-    ([(header::CONTENT_TYPE, "application/json")], include_str!("openapi.json")).into_response()
 }

@@ -1,13 +1,13 @@
 //! `PUT` and `DELETE` with `If-Match`.
 
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Json, Response};
-use paxoskv_core::{Cluster, Error, Found, Key, Value};
+use paxoskv_core::{Cluster, Error, Found, Key, KeyVersion, Value};
 use serde_json::json;
 
 use super::Deadline;
-use super::body::{self, Form};
-use super::condition::{IfMatch, tagged};
+use super::body;
+use super::condition::{Attempt, IfMatch, tagged};
 use super::problem::Problem;
 use crate::json::objects;
 
@@ -19,14 +19,15 @@ pub(super) struct Conditional<'a> {
     /// The key as the client wrote it.
     pub(super) name: &'a str,
     pub(super) condition: IfMatch,
+    pub(super) attempt: Attempt,
     pub(super) deadline: Deadline,
 }
 
 impl Conditional<'_> {
     /// Replaces the value. After a loss it tries again if the condition also accepts the winner's version.
-    pub(super) async fn swap(&self, value: Value, form: Form) -> Result<Response, Problem> {
+    pub(super) async fn swap(&self, value: Value, request: &HeaderMap) -> Result<Response, Problem> {
         let lost = |found: &Found| {
-            (StatusCode::PRECONDITION_FAILED, body::written(found, false, form)).into_response()
+            (StatusCode::PRECONDITION_FAILED, body::written(found, false, request)).into_response()
         };
         let mut expected = match self.condition.only() {
             Some(version) => version,
@@ -38,13 +39,18 @@ impl Conditional<'_> {
         };
         loop {
             let swap = self.cluster.swap(self.key.clone(), expected, value.clone()).bucket(self.bucket);
+            let swap = match self.attempt {
+                Attempt::Unidentified => swap,
+                Attempt::First(id) => swap.id(id),
+                Attempt::Retry(id) => swap.retry_of(id),
+            };
             let chosen = swap.timeout(self.deadline.left()).await.map_err(Problem::of_swap)?;
             let chosen = chosen.ok_or_else(|| self.absent())?;
             if chosen.won() {
-                return Ok(body::written(chosen.found(), true, form));
+                return Ok(body::written(chosen.found(), true, request));
             }
             expected = chosen.version();
-            if !self.condition.accepts(expected) {
+            if self.attempt != Attempt::Unidentified || !self.condition.accepts(expected) {
                 return Ok(lost(chosen.found()));
             }
         }
@@ -52,25 +58,35 @@ impl Conditional<'_> {
 
     /// Erases the entry, which must also have `generation` if that is given.
     pub(super) async fn erase(&self, generation: Option<u64>) -> Result<Response, Problem> {
+        let accepts = |version: KeyVersion| {
+            self.condition.accepts(version) && generation.is_none_or(|only| only == version.generation.0)
+        };
+        let erased = || Json(json!({ "erased": true })).into_response();
+        // A read would not tell whether an earlier attempt is what erased the entry.
+        if let Some(version) = self.condition.only().filter(|_| self.attempt != Attempt::Unidentified) {
+            let has_won = accepts(version) && self.erase_version(version).await?;
+            return Ok(if has_won { erased() } else { kept(&self.current().await?) });
+        }
         loop {
             let found = self.current().await?;
-            let version = found.version();
-            if !self.condition.accepts(version) || generation.is_some_and(|only| only != version.generation.0)
-            {
-                let mut current = objects::found(&found);
-                current["erased"] = false.into();
-                return Ok(tagged((StatusCode::PRECONDITION_FAILED, Json(current)).into_response(), &found));
+            if !accepts(found.version()) {
+                return Ok(kept(&found));
             }
-            let erase =
-                self.cluster.erase(self.key.clone()).bucket(self.bucket).timeout(self.deadline.left());
-            let erase = match self.condition {
-                IfMatch::Any => erase.only(version.generation),
-                IfMatch::OneOf(_) => erase.if_version(version),
-            };
-            if erase.await.map_err(Problem::of_entry)? {
-                return Ok(Json(json!({ "erased": true })).into_response());
+            if self.erase_version(found.version()).await? {
+                return Ok(erased());
             }
         }
+    }
+
+    async fn erase_version(&self, version: KeyVersion) -> Result<bool, Problem> {
+        let erase = self.cluster.erase(self.key.clone()).bucket(self.bucket).timeout(self.deadline.left());
+        let erase = match self.attempt {
+            _ if self.condition == IfMatch::Any => erase.only(version.generation),
+            Attempt::Unidentified => erase.if_version(version),
+            Attempt::First(id) => erase.if_version(version).id(id),
+            Attempt::Retry(id) => erase.if_version(version).retry_of(id),
+        };
+        erase.await.map_err(Problem::of_entry)
     }
 
     async fn current(&self) -> Result<Found, Problem> {
@@ -81,4 +97,11 @@ impl Conditional<'_> {
     fn absent(&self) -> Problem {
         Problem::new(StatusCode::PRECONDITION_FAILED, "Absent", format!("{} has no value", self.name))
     }
+}
+
+/// The response to an erase that lost.
+fn kept(found: &Found) -> Response {
+    let mut current = objects::found(found);
+    current["erased"] = false.into();
+    tagged((StatusCode::PRECONDITION_FAILED, Json(current)).into_response(), found)
 }

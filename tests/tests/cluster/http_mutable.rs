@@ -98,11 +98,15 @@ fn other_origins_can_use_tags_and_nothing_is_cached() {
     let cluster = Cluster::up(&["--allow-origin", origin.1]);
     let one = &cluster.address(1);
     let preflight = ask(one, "OPTIONS /v1/kv/k", &[origin, ("access-control-request-method", "PUT")], b"");
-    assert!(preflight.header("access-control-allow-headers").unwrap().contains("if-match"));
+    for header in ["if-match", "paxoskv-swap-id", "paxoskv-cluster-id"] {
+        assert!(preflight.header("access-control-allow-headers").unwrap().contains(header), "{header}");
+    }
     for (request, status) in [("GET /v1/kv/k", 404), ("PUT /v1/kv/k?set", 200), ("GET /v1/kv/k", 200)] {
         let answer = ask(one, request, &[origin], b"1").is(status);
         assert_eq!(answer.header("cache-control"), Some("no-store"));
-        assert!(answer.header("access-control-expose-headers").unwrap().contains("etag"));
+        for header in ["etag", "paxoskv-warning", "paxoskv-cluster-id"] {
+            assert!(answer.header("access-control-expose-headers").unwrap().contains(header), "{header}");
+        }
     }
 }
 
@@ -173,4 +177,47 @@ fn one_of_two_simultaneous_erases_wins() {
             assert_eq!(statuses, [200, lost], "{request}");
         }
     }
+}
+
+#[test]
+fn a_repeat_with_a_swap_id_reports_the_true_result_at_any_node() {
+    let mut cluster = Cluster::up(&[]);
+    let [one, two, three] = &[1, 2, 3].map(|seat| cluster.address(seat));
+    let write = |address, method: &str, version: &str, id: &str| {
+        let (tag, id) = (format!("\"{version}\""), format!("0011223344556677889{id}"));
+        let body = if method == "PUT" { &b"mine"[..] } else { b"" };
+        ask(
+            address,
+            &format!("{method} /v1/kv/k?timeout=50s"),
+            &[("if-match", &tag), ("paxoskv-swap-id", &id)],
+            body,
+        )
+    };
+    plain(one, "PUT /v1/kv/k?set", "first").is(200);
+    let won = write(one, "PUT", "0.0", "a.1").is(200).json();
+    write(one, "PUT", "0.0", "b.1").is(412);
+    for _ in 0..3 {
+        plain(two, "PUT /v1/kv/k?set", "later").is(200);
+    }
+    cluster.kill(1);
+    // A proxy repeats a request without marking it.
+    for id in ["a.1;retry", "a.1"] {
+        assert_eq!(write(two, "PUT", "0.0", id).is(200).json(), won);
+    }
+    assert_eq!(write(three, "PUT", "0.0", "b.1;retry").is(412).json()["revision"], 4);
+    // The first attempt may never have arrived.
+    assert_eq!(write(three, "PUT", "0.4", "a.2;retry").is(200).json()["revision"], 5);
+
+    assert_eq!(write(two, "DELETE", "0.4", "b.2").is(412).json()["erased"], false);
+    write(two, "DELETE", "0.5", "a.3").is(200);
+    write(three, "DELETE", "0.5", "a.3;retry").is(200);
+    assert_eq!(write(three, "DELETE", "0.5", "b.3").is(412).json()["code"], "Absent");
+
+    for method in ["PUT", "DELETE"] {
+        for (version, id) in [("1.0", ".1"), ("1.0", "a.x"), ("1.0", "a.4;again"), (r#"1.0", "1.1"#, "a.4")] {
+            let refused = write(two, method, version, id).is(400).json();
+            assert!(refused["detail"].as_str().unwrap().contains("Paxoskv-Swap-Id"), "{refused}");
+        }
+    }
+    ask(two, "PUT /v1/kv/k?set", &[("paxoskv-swap-id", "00112233445566778899.1")], b"1").is(400);
 }

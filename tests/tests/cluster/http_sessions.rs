@@ -174,3 +174,18 @@ fn every_node_checks_the_scope_of_a_pass() {
     }
     at(1, all, "GET /v1/keys?bucket=$session").is(400);
 }
+
+#[test]
+fn stealing_ends_the_holders_session_and_its_keys() {
+    let cluster = Cluster::up(&[]);
+    for kind in ["locks", "elections"] {
+        let first = at(&cluster, 1, &format!("POST /v1/{kind}/a?ttl=1h")).is(200);
+        let session = session_of(&first);
+        at(&cluster, 1, &format!("PUT /v1/kv/parent?bucket=b&session={session}")).is(200);
+        at(&cluster, 1, "PUT /v1/kv/child?bound_to=parent&bound_to_bucket=b").is(200);
+        let second = at(&cluster, 2, &format!("POST /v1/{kind}/a?steal=true&wait=0s")).is(200);
+        assert!(second.json()["token"].as_u64() > first.json()["token"].as_u64());
+        at(&cluster, 3, &format!("PUT /v1/sessions/{session}")).is(404);
+        at(&cluster, 3, "GET /v1/kv/child").is(404);
+    }
+}

@@ -12,14 +12,17 @@ fn a_node_answers_whatever_its_description_permits_as_it_says() {
     let url = format!("http://{}", cluster.address(1));
     check(&cluster, &[&format!("{url}/openapi.json")]);
 
-    // Most generated writes have every optional header, so unconditional ones need a run without `If-Match`.
+    // Most generated writes have every optional header, so the other kinds need runs without them.
     let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
-    for method in ["put", "delete"] {
-        let parameters = description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();
-        parameters.retain(|parameter| parameter["name"] != "If-Match");
+    for header in ["Paxoskv-Swap-Id", "If-Match"] {
+        for method in ["put", "delete"] {
+            let parameters =
+                description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();
+            parameters.retain(|parameter| parameter["name"] != header);
+        }
+        std::fs::write(cluster.folder().join("reduced.json"), description.to_string()).unwrap();
+        check(&cluster, &["reduced.json", "--url", &url, "--include-path-regex", "^/v1/kv"]);
     }
-    std::fs::write(cluster.folder().join("unconditional.json"), description.to_string()).unwrap();
-    check(&cluster, &["unconditional.json", "--url", &url, "--include-path-regex", "^/v1/kv"]);
 }
 
 fn check(cluster: &Cluster, arguments: &[&str]) {
