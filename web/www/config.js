@@ -8,6 +8,9 @@ export function packageFor({ ws }) {
   return new URL(`../pkg/${ws.length ? "ws/" : ""}paxoskv.js`, import.meta.url).href;
 }
 
+/** What runs the cluster that the page shows: this "tab", or the "node" that serves the page. */
+export const HOST = document.body.dataset.backend === "node" ? "node" : "tab";
+
 /** The bucket of the tabs' names. */
 export const TABS_BUCKET = "page.tabs";
 

@@ -293,7 +293,7 @@ export class Keys {
     const options = { bucket: this.#bucket(), signal: this.#calling.signal };
     if (method === "put" && $("erasable").checked) options.erasable = true;
     if (method === "put" && $("mutable").checked) options.mutable = true;
-    if (seconds) options.until = new Date(Date.now() + seconds * 1000);
+    if (seconds) options.expiresIn = seconds * 1000;
     if ($("bound").checked) options.session = this.#cluster.session;
     const began = performance.now();
     const chosen = await this.#cluster[method](key, value, options);
@@ -315,7 +315,8 @@ export class Keys {
     return chosen.won ? ["won", "Swapped: ", ...describe(chosen)] : ["lost", "Not swapped: ", ...describe(chosen)];
   }
 
-  #remember(state, { until, erasable }) {
+  #remember(state, { expiresIn, erasable }) {
+    const until = expiresIn && new Date(Date.now() + expiresIn);
     this.#madeHere.set(this.#name(state), { until, erasable, known: true });
     if (this.#madeHere.size > ROWS) this.#madeHere.delete(this.#madeHere.keys().next().value);
     const row = this.#rows.get(identity(state.key));
@@ -328,7 +329,7 @@ export class Keys {
     const found = await this.#cluster.get(key, { bucket: this.#bucket(), signal: this.#calling.signal });
     const took = duration(performance.now() - began);
     if (!found) return ["absent", "No value for ", code(show(key, 60)), `, ${took}`];
-    return ["found", "Found: ", ...describe(found), `, ${took}`];
+    return ["found", "Found: ", ...describe(found, Infinity), `, ${took}`];
   }
 
   async #erase() {
@@ -344,7 +345,7 @@ export class Keys {
 
 const ifVersion = () => $("if-version").value.trim();
 
-const describe = (found) => [code(show(found.value, 80)), `, ${versionLabel(found)} ${version(found)}`];
+const describe = (found, most = 80) => [code(show(found.value, most)), `, ${versionLabel(found)} ${version(found)}`];
 
 function eye() {
   return svg(

@@ -1,4 +1,4 @@
-// The page. It joins the cluster that its address names, and attaches the panels to it.
+// The page with tabs as its back end. It joins the cluster that its address names, and attaches the panels to it.
 
 import { ChangeSeats } from "./change_seats.js";
 import { keepSecret, options, packageFor, settings } from "./config.js";
@@ -8,7 +8,8 @@ import { Keys } from "./keys.js";
 import { Latency } from "./latency.js";
 import { LocksPanel } from "./locks_panel.js";
 import { hue, Peers } from "./peers_panel.js";
-import { adviceForNodes, adviceForTabs, drawSeats, isUp, named, ownSeats, pulse } from "./seats.js";
+import { adviceForNodes, adviceForTabs, drawSeats, named, ownSeats, pulse } from "./seats.js";
+import { logChanges, showQuorum } from "./status.js";
 import { log, showError } from "./timeline.js";
 import { Watch } from "./watch.js";
 
@@ -124,17 +125,8 @@ function showStatus(now) {
     const was = before.seats.find((other) => other.seat === seat.seat);
     if (seat.state === "self" && was?.state === "lost") log("cluster", "This tab took over seat ", strong(String(seat.seat)));
     if (seat.stolen && !was?.stolen) log("cluster", "Seat ", strong(String(seat.seat)), " was taken by force from a hung tab");
-    if (seat.state === "self" || !was || isUp(was) === isUp(seat)) continue;
-    const became = isUp(seat) ? " is taken" : seat.state === "lost" ? " is not responding" : " is free";
-    log("cluster", "Seat ", strong(String(seat.seat)), became);
   }
-  if (before.quorum !== now.quorum) {
-    log(
-      "cluster",
-      now.quorum ? "There is a quorum" : "There is no quorum",
-      `: ${now.seats.filter(isUp).length} of ${now.clusterSize} seats`,
-    );
-  }
+  logChanges(before, now);
   peers?.setSeat(own[0] ?? null);
   draw();
 }
@@ -147,15 +139,10 @@ function draw() {
     asked.ws.length ? "a node" : "another tab",
   );
   changeSeats.show(status);
-  const up = status.seats.filter(isUp).length;
   const joined = document.body.dataset.state === "joined";
-  $("quorum").dataset.quorum = joined ? (status.quorum ? "yes" : "no") : "unknown";
   const failed = document.body.dataset.state === "failed";
   const outside = failed ? "not in the cluster" : "joining …";
-  setText(
-    $("quorum-text"),
-    joined ? `${status.quorum ? "quorum" : "no quorum"}: ${up} of ${status.clusterSize}` : outside,
-  );
+  showQuorum(joined ? status : outside);
   setText(
     $("advice"),
     joined

@@ -1,5 +1,6 @@
 // The seats, as a drawing of a parliament and as a list, and advice on what to do next.
 
+import { HOST } from "./config.js";
 import { $, el, replay, setText, svg } from "./dom.js";
 import { hue } from "./peers_panel.js";
 
@@ -7,7 +8,8 @@ const CENTRE = { x: 160, y: 152 };
 const RADIUS = 116;
 /** How many names of tabs without a seat are shown. */
 const GALLERY = 6;
-const STATES = { self: "this tab", connected: "connected", lost: "no answer", empty: "free", waiting: "waiting" };
+const EMPTY = HOST === "tab" ? "free" : "not voting";
+const STATES = { self: `this ${HOST}`, connected: "connected", lost: "no answer", empty: EMPTY, waiting: "waiting" };
 
 /**
  * Draws the seats of a status. `nameOf` gives the name of the tab in a seat; `without` are the names of tabs without one. Whatever has
@@ -27,6 +29,12 @@ export function pulse() {
 
 export function isUp({ state }) {
   return state === "self" || state === "connected";
+}
+
+/** Whether there is a quorum: "yes", "no", or "degraded" if there is one but a seat is down. */
+export function health({ seats, quorum, clusterSize }) {
+  if (!quorum) return "no";
+  return seats.filter(isUp).length < clusterSize ? "degraded" : "yes";
 }
 
 /** The numbers of the seats that this tab has. */
@@ -73,7 +81,7 @@ function drawParliament({ seats, quorum, clusterSize }, nameOf, unnamed) {
   });
   const rostrum = svg(
     "g",
-    { class: `rostrum ${quorum ? "yes" : "no"}`, transform: `translate(${CENTRE.x} ${CENTRE.y})` },
+    { class: `rostrum ${health({ seats, quorum, clusterSize })}`, transform: `translate(${CENTRE.x} ${CENTRE.y})` },
     svg("circle", { r: 40 }),
     svg("text", { class: "up", dy: "0.1em" }, `${up}/${clusterSize}`),
     svg("text", { class: "word", dy: "1.75em" }, quorum ? "quorum" : "no quorum"),
@@ -110,7 +118,8 @@ function drawList({ seats }, nameOf, unnamed) {
     if (name) item.style.setProperty("--hue", hue(name));
     const [badge, label, how] = item.children;
     setText(badge, String(seat.seat));
-    setText(label, name ?? (seat.state === "self" ? "no name yet" : isUp(seat) ? unnamed : "nobody"));
+    const holder = name ?? (seat.state === "self" ? "no name yet" : isUp(seat) ? unnamed : "nobody");
+    setText(label, HOST === "node" ? `Seat ${seat.seat}` : holder);
     setText(how, seat.copied < 100 ? `copied ${seat.copied} %` : STATES[seat.state] + (seat.stolen ? ", by force" : ""));
     item.title = seat.store ? `Store ${seat.store}, since epoch ${seat.since}` : "";
   });

@@ -1,5 +1,6 @@
 // The log of events, newest first, and the errors, each with what to do about it.
 
+import { HOST } from "./config.js";
 import { $, code, el, setText } from "./dom.js";
 
 const EVENTS = 200;
@@ -36,6 +37,12 @@ const ADVICE = {
   InvalidArgument: "Nothing was changed. Correct the arguments and retry.",
   Overloaded: "Too many requests are in progress. Retry later.",
   Package: "Build the package with “cargo xtask web”, and serve “web” (both “pkg” and “www”).",
+  ...(HOST === "node" && {
+    NoQuorum: "More than half of the seats must be up. Start the missing nodes, then retry.",
+    Closed: "Check that the node is running, or open the page of another node.",
+    Storage: "Check this node’s disk and its log.",
+    Refused: "Check the pass. Behind a proxy, also check the node’s --allow-host and --allow-origin.",
+  }),
 };
 
 /** Shows an error. A call that was aborted on purpose is no error. */

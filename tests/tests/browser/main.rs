@@ -5,20 +5,27 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 mod bundlers;
+mod conformance;
 mod crash;
 mod entries;
 mod frozen;
 mod guide;
 mod hanging;
+mod http_client;
+mod https;
 mod libp2p;
 mod lite;
+mod lite_arguments;
+mod lite_sessions;
 mod many;
+mod members;
 mod mutable;
 mod native;
 mod node;
-mod node_swaps;
+mod node_page;
 mod page;
 mod queue;
+mod quota;
 mod react;
 mod recipes;
 mod refused;
@@ -29,6 +36,7 @@ mod spares;
 mod stores;
 mod tabs;
 mod ttl;
+mod two_clusters;
 mod versions;
 mod web_locks;
 mod workers;

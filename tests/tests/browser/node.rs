@@ -1,18 +1,13 @@
-//! The cluster by HTTP alone, in real browsers: the page that each node has, and pages of others with `paxoskv/http`.
+//! The cluster by HTTP alone, in real browsers: pages of other sites with `paxoskv/http`.
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use paxoskv_tests::processes::{Cluster, run, write_secret};
 use serde_json::json;
 
-in_all_browsers!(
-    a_page_asks_for_the_pass_that_it_needs,
-    a_page_that_is_no_member_holds_a_lock,
-    a_page_that_is_no_member_reads_what_its_pass_permits,
-    a_person_puts_erases_and_locks,
-);
+in_all_browsers!(a_page_that_is_no_member_holds_a_lock, a_page_that_is_no_member_reads_what_its_pass_permits,);
 
 /// Three nodes with a secret.
-fn with_secret(options: &[&str]) -> Cluster {
+pub(crate) fn with_secret(options: &[&str]) -> Cluster {
     let mut cluster = Cluster::new(options);
     let file = secret(&cluster);
     write_secret(&file, "0123456789abcdef");
@@ -24,65 +19,8 @@ fn with_secret(options: &[&str]) -> Cluster {
 }
 
 /// The file with their secret.
-fn secret(cluster: &Cluster) -> String {
+pub(crate) fn secret(cluster: &Cluster) -> String {
     cluster.folder().join("secret").display().to_string()
-}
-
-fn a_person_puts_erases_and_locks(kind: Kind) {
-    let (browser, mut cluster) = (Browser::start(kind), Cluster::up(&[]));
-    let [one, two] = [1, 2].map(|seat| browser.open(&format!("http://{}/", cluster.address(seat))));
-    one.shows("#quorum", "3 of 3 seats are up: a quorum");
-    one.fill("#key", "config/theme");
-    one.fill("#value", "dark");
-    one.click("#put");
-    one.shows("#result", "Put: config/theme is dark, token 0");
-    two.shows("#keys tr td:nth-child(2)", "dark");
-    assert_eq!(cluster.run(3, &["get", "config/theme"]).done().line(), "dark");
-    two.fill("#key", "config/theme");
-    two.fill("#value", "light");
-    two.click("#put");
-    two.shows("#result", "Already set: config/theme is dark, token 0");
-    two.click("#keys button");
-    two.shows("#result", "config/theme is erased");
-    // A text that looks like a number is told from one.
-    cluster.run(3, &["put", "seven", r#""7""#]).done();
-    one.shows("#keys tr td:nth-child(2)", r#""7""#);
-
-    one.fill("#lock-name", "printer");
-    one.click("#lock");
-    one.shows("#result", "This page holds printer with token 0");
-    two.fill("#lock-name", "printer");
-    two.click("#lock");
-    two.shows("#result", "the lock \"printer\" is already held");
-    one.click("#locks button");
-    one.shows("#result", "printer is released");
-    two.click("#lock");
-    two.shows("#result", "This page holds printer with token 1");
-    // The page's policy forbids what this takes, which Firefox heeds.
-    if kind == Kind::Chromium {
-        let overhang = "return document.documentElement.scrollWidth - document.documentElement.clientWidth";
-        assert_eq!(one.run(overhang), json!(0));
-        two.shows("#sessions li", "");
-        let held = two.run("return document.querySelector('#sessions').textContent");
-        let held = held.as_str().unwrap();
-        assert!(held.contains("lock printer") && held.contains(", since "), "{held}");
-    }
-
-    cluster.kill(2);
-    one.shows("#quorum", "2 of 3 seats are up: a quorum");
-    two.shows("#quorum", "this node is not responding");
-}
-
-fn a_page_asks_for_the_pass_that_it_needs(kind: Kind) {
-    let (browser, cluster) = (Browser::start(kind), with_secret(&[]));
-    let tab = browser.open(&format!("http://{}/", cluster.address(1)));
-    tab.shows("#quorum", "this cluster has a secret");
-    tab.fill("#pass", run(&["ticket", "--secret-file", &secret(&cluster), "--for", "1h"]).done().line());
-    tab.click("#pass-form button");
-    tab.shows("#quorum", "3 of 3 seats are up");
-    tab.fill("#key", "a");
-    tab.click("#put");
-    tab.shows("#keys tr td", "a");
 }
 
 /// A page of another site, which loads no WebAssembly and has a pass to read some keys.

@@ -38,14 +38,14 @@ fn pages<const N: usize>(browser: &Browser, site: &Site) -> [Tab; N] {
 }
 
 #[track_caller]
-fn put(tab: &Tab, key: &str, value: &str) {
+pub(crate) fn put(tab: &Tab, key: &str, value: &str) {
     tab.fill("#key", key);
     tab.fill("#value", value);
     tab.click("#put");
 }
 
 /// The row of a text key, and one of its cells.
-fn cell(key: &str, cell: &str) -> String {
+pub(crate) fn cell(key: &str, cell: &str) -> String {
     format!("#keys-body tr[data-key='\"{key}\"'] {cell}")
 }
 

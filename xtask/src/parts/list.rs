@@ -7,7 +7,7 @@ use crate::before::{BEFORE_QUEUE, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    BROWSERS, CURL, CXX, IP, KUBERNETES_VALIDATE, NFT, NGINX, NODE, NPM, PROMETHEUS, PROTOC, PYTHON,
+    BROWSERS, CURL, CXX, IP, KUBERNETES_VALIDATE, NFT, NGINX, NODE, NPM, OPENSSL, PROMETHEUS, PROTOC, PYTHON,
     SCHEMATHESIS, SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
 use crate::{check, fuzz, web};
@@ -53,7 +53,7 @@ impl Part {
 
 const NAMESPACES: Need = Tools(&[IP, NFT]);
 const BINDGEN: Need = Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER]);
-const PAGES: Need = Tools(&[NODE, NPM, CURL, PYTHON]);
+const PAGES: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
 
 /// All parts, in the order in which they run. Those that mostly wait come first, which leaves time for the builds
 /// of the later ones.
@@ -63,7 +63,9 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("cluster/more-transports", Binaries::One(CLUSTER), native::more_transports).long(),
     Part::new("cluster/integrations", Binaries::One(CLUSTER), native::integrations).needs(&[Tools(&[
         CURL,
+        NGINX,
         NODE,
+        OPENSSL,
         PYTHON,
         PROMETHEUS,
         SCHEMATHESIS,
