@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use paxoskv_core::Seat;
-use tokio::net::{TcpListener, lookup_host};
+use tokio::net::{TcpListener, TcpSocket, lookup_host};
 
 use crate::start_error::StartError;
 
@@ -42,5 +42,22 @@ pub(crate) async fn bind(address: &str, has_secret: bool) -> Result<TcpListener,
     if let Some(open) = found.iter().find(|address| !address.ip().is_loopback() && !has_secret) {
         return Err(StartError::NeedsSecret { address: *open });
     }
-    TcpListener::bind(found.as_slice()).await.map_err(failed)
+    let none = Err(io::Error::other("the name has no addresses"));
+    found.into_iter().fold(none, |bound, address| bound.or_else(|_| listen(address))).map_err(failed)
+}
+
+/// Like [`TcpListener::bind`], but with a longer backlog. A connection that overflows it is delayed by a second or more.
+fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    // On Windows this option would let two processes share the port.
+    socket.set_reuseaddr(cfg!(not(windows)))?;
+    socket.bind(address)?;
+    socket.listen(1024)
+}
+
+/// Turns `host:port` into a `wss://` URL. URLs and multiaddrs stay as they are.
+pub(crate) fn default_to_tls(address: &mut String) {
+    if !address.contains("://") && !address.trim_start().starts_with('/') {
+        *address = format!("wss://{}", address.trim());
+    }
 }

@@ -36,6 +36,8 @@
 mod addresses;
 #[cfg(feature = "disk")]
 pub mod backup;
+#[cfg(feature = "ws")]
+mod budget;
 mod deprecated;
 #[cfg(feature = "ws")]
 mod folder;

@@ -1,14 +1,15 @@
 //! Combines a native node's transports into one.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::{CloseReason, Event, Joined, LinkId};
 #[cfg(feature = "libp2p")]
 pub(crate) use paxoskv_transport_libp2p::Libp2pTransport;
-use paxoskv_transport_ws::WsTransport;
+use paxoskv_transport_ws::capacity::ThrottledLog;
+use paxoskv_transport_ws::{Tls, WsTransport};
 
 #[cfg(not(feature = "libp2p"))]
 pub(crate) type Libp2pTransport = paxoskv_core::transport::NoTransport;
@@ -39,12 +40,36 @@ impl Known {
     }
 }
 
+/// The TLS errors of the latest failed connection attempts, by address. Shared with the node's handle.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TlsFailures(Arc<Mutex<BTreeMap<String, String>>>);
+
+impl TlsFailures {
+    pub(crate) fn first(&self) -> Option<String> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).values().next().cloned()
+    }
+
+    /// Logs an error once, although every redial repeats it.
+    fn record(&self, address: &str, reason: &str) {
+        let mut failures = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let previous = failures.remove(address);
+        if reason.starts_with(Tls::FAILURE) && failures.len() < MAX_KNOWN {
+            if previous.as_deref() != Some(reason) {
+                tracing::warn!("{reason}");
+            }
+            failures.insert(address.to_owned(), reason.to_owned());
+        }
+    }
+}
+
 /// Both transports. A peer connected over both is recognised by its `Hello`, and only one link is kept.
 pub(crate) struct Links {
     joined: Joined<Part<WsTransport>, Part<Libp2pTransport>>,
     /// Configured addresses that have not been dialled yet.
     given: BTreeSet<String>,
     known: Known,
+    pub(crate) tls_failures: TlsFailures,
+    refusals: ThrottledLog,
 }
 
 impl Links {
@@ -57,7 +82,13 @@ impl Links {
         known: Known,
     ) -> Self {
         let ws = Part { transport: Some(ws), dials: by_ws };
-        Self { joined: Joined::new(ws, Part { transport: libp2p, dials: true }), given, known }
+        Self {
+            joined: Joined::new(ws, Part { transport: libp2p, dials: true }),
+            given,
+            known,
+            tls_failures: TlsFailures::default(),
+            refusals: ThrottledLog::default(),
+        }
     }
 }
 
@@ -79,6 +110,12 @@ impl Transport for Links {
     }
 
     fn close(&mut self, link: LinkId, closing: CloseReason) {
+        // The core tells only the peer that its link limit is reached.
+        if let CloseReason::Refused(reason) = &closing
+            && reason.contains("reached its limit")
+        {
+            self.refusals.warn(format_args!("overloaded: refused a link: {reason}"));
+        }
         self.joined.close(link, closing);
     }
 
@@ -87,7 +124,11 @@ impl Transport for Links {
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        self.joined.poll_event(cx)
+        let event = ready!(self.joined.poll_event(cx));
+        if let Event::Unreachable { address, reason, .. } = &event {
+            self.tls_failures.record(address, reason);
+        }
+        Poll::Ready(event)
     }
 
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()> {

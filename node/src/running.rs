@@ -21,14 +21,15 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Loaded, NoStorage, StorageError};
 use paxoskv_core::transport::NoTransport;
 use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Storage};
-use paxoskv_transport_ws::{Guard, WsConfig, WsTransport, serve};
+use paxoskv_transport_ws::{Guard, Tls, WsConfig, WsTransport};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 #[cfg(feature = "disk")]
 use tracing::{info, warn};
 
-use crate::links::{Known, Libp2pTransport, Links};
+use crate::budget::Budget;
+use crate::links::{Known, Libp2pTransport, Links, TlsFailures};
 use crate::start_error::StartError;
 #[cfg(feature = "disk")]
 use crate::storage::{Aside, LogStorage};
@@ -46,6 +47,8 @@ pub struct NativeNode {
     multiaddrs: Vec<String>,
     folder: Option<PathBuf>,
     known: Known,
+    join_addresses: Vec<String>,
+    tls_failures: TlsFailures,
     doors: Arc<Doors>,
     end: watch::Receiver<Option<Result<(), Error>>>,
 }
@@ -63,6 +66,8 @@ pub(crate) struct Parts {
     /// The addresses to dial at startup.
     pub(crate) join: Vec<String>,
     pub(crate) routes: Router,
+    pub(crate) tls: Tls,
+    pub(crate) budget: Budget,
     /// The secret and the maximum value size in bytes, if the HTTP API is enabled.
     #[cfg(feature = "http")]
     pub(crate) http: Option<(Option<paxoskv_links::Secret>, usize)>,
@@ -75,9 +80,13 @@ impl NativeNode {
     ) -> Result<Self, StartError> {
         #[cfg(feature = "http")]
         let http = parts.http.clone();
-        let Parts { seat, kept, listener, links, by_ws, libp2p, join, routes, .. } = parts;
+        let Parts { seat, kept, listener, links, by_ws, libp2p, join, routes, tls, budget, .. } = parts;
         let address = listener.as_ref().and_then(|listener| listener.local_addr().ok());
-        let (transport, route) = WsTransport::new(WsConfig { listen: address, ..links })?;
+        let (transport, route) = WsTransport::with_tls(WsConfig { listen: address, ..links }, tls.clone())?;
+        let join_addresses = match tls.has_certificate() {
+            true => transport.addresses(),
+            false => address.iter().map(ToString::to_string).collect(),
+        };
         let mut entropy = [0; 32];
         getrandom::fill(&mut entropy).map_err(|e| StartError::Entropy { reason: e.to_string() })?;
         let guard = transport.guard();
@@ -94,19 +103,24 @@ impl NativeNode {
         let known = Known::default();
         let given = join.iter().cloned().collect();
         let transport = Links::new(transport, by_ws, libp2p, given, known.clone());
+        let tls_failures = transport.tls_failures.clone();
         let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy);
         let (cluster, driver) = builder.storage(kept).build()?;
         #[cfg(feature = "http")]
         let routes = match http {
-            Some((secret, max_value)) => {
-                routes.merge(crate::http::routes(cluster.clone(), secret, max_value, outstanding))
-            }
+            Some((secret, max_value)) => routes.merge(crate::http::routes(
+                cluster.clone(),
+                secret,
+                max_value,
+                outstanding,
+                budget.http,
+            )),
             None => routes,
         };
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
         // Merge the routes last, so that their fallback handles unknown paths.
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
-        let server = listener.map(|listener| tokio::spawn(serve(listener, app)));
+        let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
         #[cfg(feature = "disk")]
         let (its, its_folder) = (cluster.clone(), folder.clone());
@@ -124,7 +138,18 @@ impl NativeNode {
             }
             ended.send_replace(Some(result));
         });
-        Ok(Self { cluster, seat, address, multiaddrs, folder, known, doors, end })
+        Ok(Self {
+            cluster,
+            seat,
+            address,
+            multiaddrs,
+            folder,
+            known,
+            join_addresses,
+            tls_failures,
+            doors,
+            end,
+        })
     }
 
     /// Returns the [`Cluster`] handle, which provides puts, gets, locks and all other operations.
@@ -152,6 +177,20 @@ impl NativeNode {
     /// Returns the listen address, or `None` if the node does not listen.
     pub fn address(&self) -> Option<SocketAddr> {
         self.address
+    }
+
+    /// Returns the listen address in the form that [`join`](crate::NativeBuilder::join) takes.
+    ///
+    /// With TLS, these are the `wss://` URLs that the node advertised at startup.
+    pub fn join_addresses(&self) -> &[String] {
+        &self.join_addresses
+    }
+
+    /// Returns a TLS error that this node met when it dialled, such as an untrusted certificate.
+    ///
+    /// The node keeps redialling, so use this only to explain why it is not connected.
+    pub fn tls_failure(&self) -> Option<String> {
+        self.tls_failures.first()
     }
 
     /// Returns the node's libp2p listen addresses at startup, including its peer ID.

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use paxoskv_core::Error;
 use paxoskv_core::storage::StorageError;
-use paxoskv_transport_ws::SetupError;
+use paxoskv_transport_ws::{SetupError, TlsError};
 
 /// An error returned by [`NativeBuilder::start`](crate::NativeBuilder::start).
 #[derive(Debug, thiserror::Error)]
@@ -76,6 +76,9 @@ pub enum StartError {
     /// The WebSocket transport's configuration is invalid.
     #[error(transparent)]
     Links(#[from] SetupError),
+    /// A certificate or private key cannot be used.
+    #[error(transparent)]
+    Tls(#[from] TlsError),
     /// The cluster's configuration is invalid.
     #[error(transparent)]
     Cluster(#[from] Error),

@@ -18,6 +18,7 @@ pub mod network;
 pub mod processes;
 pub mod sim;
 pub mod three;
+pub mod tls;
 
 /// The size of a search: `usual`, or `long` in the long tier, which sets `PAXOSKV_TEST_LONG`.
 pub fn by_tier<T>(usual: T, long: T) -> T {

@@ -53,5 +53,8 @@ mod native;
 pub use browser::WebSockets;
 pub use deprecated::*;
 #[cfg(not(target_family = "wasm"))]
-pub use native::{Connection, Guard, SetupError, WsConfig, WsTransport, serve};
+#[doc(hidden)]
+pub use native::capacity;
+#[cfg(not(target_family = "wasm"))]
+pub use native::{Connection, Guard, Server, SetupError, Tls, TlsError, WsConfig, WsTransport, serve};
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};

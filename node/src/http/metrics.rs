@@ -20,9 +20,9 @@ use prometheus_client::registry::{Registry, Unit};
 use tracing::{Instrument, debug, debug_span};
 
 use super::Served;
+use super::access::{Need, Rights};
 use super::problem::Problem;
 use super::status::current;
-use crate::pass::Action;
 
 type Labels = Vec<(&'static str, String)>;
 
@@ -217,8 +217,8 @@ pub(super) async fn count(State(served): State<Served>, request: Request, next: 
 }
 
 /// Returns all metrics in the OpenMetrics text format.
-pub(super) async fn show(State(served): State<Served>, request: Request) -> Result<Response, Problem> {
-    served.access.check(request.headers(), Action::Read, "", "")?;
+pub(super) async fn show(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {
+    rights.require(Need::Overview)?;
     let metrics = &served.metrics;
     if let Ok(status) = current(&served).await {
         metrics.quorum.set(status.quorum.into());

@@ -1,82 +1,161 @@
-//! Concurrency limits for HTTP clients. They leave capacity for links between seats, health checks and lock renewals,
-//! which must not wait.
+//! Concurrency limits for HTTP clients, taken from the node's [budget](crate::budget).
+//!
+//! Each kind of request has its own permits, so that watchers and waiters cannot starve reads, reads cannot starve
+//! writes, and nothing can starve renewals. Health checks need no permit.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use paxoskv_core::Error;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use axum::http::StatusCode;
+use paxoskv_transport_ws::capacity::{Eviction, Queue, ThrottledLog};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::problem::Problem;
-
-/// The limit on concurrent requests that may block. The server accepts 512 connections.
-const REQUESTS: usize = 384;
-
-/// Further permits for renewals and releases, so that waiters cannot lock holders out. These block without a quorum, so
-/// they need a limit too.
-const HOLDERS: usize = 96;
+use crate::budget::HttpBudget;
 
 /// The limit on single-key watches. Each counts towards the core's request limit, which defaults to 16,384.
-const WATCHERS: usize = 12_000;
+const KEY_WATCHES: usize = 12_000;
 
 /// The limit on prefix watches. Each tracks the generation of every matching key.
-const WATCHERS_OF_MANY: usize = 256;
+const PREFIX_WATCHES: usize = 256;
+
+/// The limit on request bodies being received, which bounds their memory.
+const UPLOADS: usize = 384;
+
+/// A limit, and the log of its refusals.
+struct Limit {
+    what: &'static str,
+    most: usize,
+    log: ThrottledLog,
+}
+
+impl Limit {
+    fn new(what: &'static str, most: usize) -> Self {
+        Self { what, most, log: ThrottledLog::default() }
+    }
+
+    fn refuse(&self) -> Problem {
+        let Self { what, most, log } = self;
+        log.warn(format_args!("overloaded: refused a request at the limit of {most} {what}"));
+        let why = format!("this node is at its limit of {most} {what}: retry later, or use another node");
+        Problem::new(StatusCode::TOO_MANY_REQUESTS, "Overloaded", why)
+    }
+}
+
+struct Pool {
+    limit: Limit,
+    free: Arc<Semaphore>,
+}
+
+impl Pool {
+    fn new(what: &'static str, most: usize) -> Self {
+        Self { limit: Limit::new(what, most), free: Arc::new(Semaphore::new(most)) }
+    }
+
+    /// Takes a permit from this pool, or else borrows one from the pools of less important requests.
+    fn take(&self, lenders: &[&Self]) -> Result<OwnedSemaphorePermit, Problem> {
+        let mut pools = std::iter::once(&self).chain(lenders);
+        pools
+            .find_map(|pool| Arc::clone(&pool.free).try_acquire_owned().ok())
+            .ok_or_else(|| self.limit.refuse())
+    }
+
+    fn in_use(&self) -> usize {
+        self.limit.most - self.free.available_permits()
+    }
+}
 
 /// Permits for requests and watches.
 pub(super) struct Room {
-    requests: Semaphore,
-    holders: Semaphore,
-    watchers: Arc<Semaphore>,
-    most_watchers: usize,
-    watchers_of_many: Arc<Semaphore>,
+    requests: Pool,
+    writes: Pool,
+    holders: Pool,
+    waiters: Pool,
+    streams: Pool,
+    key_watches: Pool,
+    prefix_watches: Pool,
+    uploads: Queue,
+    upload_limit: Limit,
 }
 
 impl Room {
-    pub(super) fn new() -> Self {
-        // Leave half of the file descriptors for the store and other uses.
-        let most_watchers = most_files().map_or(WATCHERS, |files| WATCHERS.min(files / 2));
-        let [requests, holders, watchers, watchers_of_many] =
-            [REQUESTS, HOLDERS, most_watchers, WATCHERS_OF_MANY].map(Semaphore::new);
-        let (watchers, watchers_of_many) = (Arc::new(watchers), Arc::new(watchers_of_many));
-        Self { requests, holders, watchers, most_watchers, watchers_of_many }
+    pub(super) fn new(budget: HttpBudget) -> Self {
+        Self {
+            requests: Pool::new("concurrent requests", budget.requests),
+            writes: Pool::new("writes beyond its other requests", budget.writes),
+            holders: Pool::new("renewals and releases beyond its other requests", budget.holders),
+            waiters: Pool::new("waiting requests", budget.waiters),
+            streams: Pool::new("watch connections", budget.streams.min(KEY_WATCHES + PREFIX_WATCHES)),
+            key_watches: Pool::new("key watches", KEY_WATCHES),
+            prefix_watches: Pool::new("prefix watches", PREFIX_WATCHES),
+            uploads: Queue::default(),
+            upload_limit: Limit::new("unfinished uploads", UPLOADS),
+        }
     }
 
-    /// Acquires a permit to hold while a request is served.
-    pub(super) fn for_request(&self) -> Result<SemaphorePermit<'_>, Problem> {
-        let full = |_| Error::Overloaded { limit: REQUESTS as u64 }.into();
-        self.requests.try_acquire().map_err(full)
+    /// Acquires a permit for a read.
+    pub(super) fn for_request(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        self.requests.take(&[])
     }
 
-    /// Acquires a permit for a renewal or a release.
-    pub(super) fn for_holder(&self) -> Result<SemaphorePermit<'_>, Problem> {
-        self.holders.try_acquire().or_else(|_| self.for_request())
+    /// Acquires a permit for a write whose body has been [received](Self::upload).
+    pub(super) fn for_write(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        self.writes.take(&[&self.requests])
+    }
+
+    /// Acquires a permit for a renewal or a release. These block without a quorum, so they need a limit too.
+    pub(super) fn for_holder(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        self.holders.take(&[&self.requests, &self.writes])
+    }
+
+    /// Acquires a permit to wait for a value, a lock or a leadership. A waiter must hold no other permit.
+    pub(super) fn for_waiter(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        self.waiters.take(&[])
+    }
+
+    /// Acquires a permit for a connection that carries watches.
+    pub(super) fn for_socket(&self) -> Result<OwnedSemaphorePermit, Problem> {
+        self.streams.take(&[])
     }
 
     /// Acquires a permit for a single-key watch or, with `of_many`, a prefix watch.
-    pub(super) fn for_watcher(&self, of_many: bool) -> Result<OwnedSemaphorePermit, Problem> {
-        let (room, limit) = match of_many {
-            true => (&self.watchers_of_many, WATCHERS_OF_MANY),
-            false => (&self.watchers, self.most_watchers),
-        };
-        let full = |_| Error::Overloaded { limit: limit as u64 }.into();
-        Arc::clone(room).try_acquire_owned().map_err(full)
+    pub(super) fn for_watch(&self, of_many: bool) -> Result<OwnedSemaphorePermit, Problem> {
+        if of_many { &self.prefix_watches } else { &self.key_watches }.take(&[])
+    }
+
+    /// Receives a request body. At the limit, the oldest upload is refused, so that slow clients cannot block writes.
+    pub(super) async fn upload<T>(
+        &self,
+        body: impl Future<Output = Result<T, Problem>>,
+    ) -> Result<T, Problem> {
+        let eviction = Eviction::default();
+        let _place = self.uploads.enter(1, &eviction);
+        if self.uploads.weight() > UPLOADS {
+            self.uploads.evict(Duration::ZERO);
+        }
+        tokio::select! {
+            biased;
+            received = body => received,
+            () = eviction.wait() => Err(self.upload_limit.refuse()),
+        }
     }
 
     /// The number of open watches.
     pub(super) fn watchers(&self) -> usize {
-        self.most_watchers + WATCHERS_OF_MANY
-            - self.watchers.available_permits()
-            - self.watchers_of_many.available_permits()
+        self.key_watches.in_use() + self.prefix_watches.in_use()
     }
 }
 
-/// The soft limit on open file descriptors, if known.
-#[cfg(unix)]
-fn most_files() -> Option<usize> {
-    use nix::sys::resource::{Resource, getrlimit};
-    getrlimit(Resource::RLIMIT_NOFILE).ok().and_then(|(now, _)| usize::try_from(now).ok())
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-#[cfg(not(unix))]
-fn most_files() -> Option<usize> {
-    None
+    #[test]
+    fn each_kind_of_request_leaves_permits_for_more_important_ones() {
+        let room = Room::new(HttpBudget { streams: 5, waiters: 4, requests: 3, writes: 2, holders: 1 });
+        let kinds =
+            [Room::for_socket, Room::for_waiter, Room::for_request, Room::for_write, Room::for_holder];
+        let taken = kinds.map(|take| std::iter::from_fn(|| take(&room).ok()).collect::<Vec<_>>());
+        assert_eq!(taken.map(|permits| permits.len()), [5, 4, 3, 2, 1]);
+    }
 }

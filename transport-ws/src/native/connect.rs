@@ -14,7 +14,7 @@ use tokio_tungstenite::tungstenite::http::{Response, StatusCode};
 use super::hub::Hub;
 use super::link::{Ready, establish};
 use super::socket::{Gate, Socket, socket_config};
-use super::tls;
+use super::tls::{TLS_ONLY, Tls, trust};
 use crate::address::Address;
 
 /// Connects within the handshake timeout. `turn` is the number of failed attempts so far.
@@ -44,21 +44,37 @@ pub(super) async fn open(hub: &Hub, address: &Address, turn: u32) -> Result<Sock
     if let Ok(local) = tcp.local_addr() {
         hub.record_local(local);
     }
-    let stream = if address.tls {
-        let connector = hub.tls.get_or_try_init(|| tls::connector(&hub.config)).await.map_err(broken)?;
-        let name = ServerName::try_from(address.host.clone()).map_err(broken)?;
-        let stream = connector.connect(name, tcp).await;
-        Gate::new(stream.map_err(|error| broken(format!("TLS with {}: {error}", address.host)))?)
-    } else {
-        Gate::new(tcp)
-    };
+    let stream = if address.tls { secure(hub, address, tcp).await? } else { Gate::new(tcp) };
     let config = socket_config(hub.config.max_message());
     let (socket, _) =
         client_async_with_config(address.url(), stream, Some(config)).await.map_err(|error| match error {
+            Error::Http(response) if response.body().as_deref() == Some(TLS_ONLY.as_bytes()) => {
+                misconfigured(
+                    address,
+                    "the node requires TLS: connect with wss://, and --ca-file if its issuer is private",
+                )
+            }
             Error::Http(response) => turned_away(&response),
             error => broken(format!("WebSocket upgrade failed: {error}")),
         })?;
     Ok(socket)
+}
+
+async fn secure(hub: &Hub, address: &Address, tcp: TcpStream) -> Result<Gate, Failure> {
+    let roots = hub.system_roots.get_or_init(trust::system_roots).await.clone();
+    let mut trusted = hub.tls.trusted();
+    trusted.extend(hub.config.extra_roots.iter().cloned().map(Into::into));
+    let connector = trust::connector(roots, trusted).map_err(|why| misconfigured(address, &why))?;
+    let name = ServerName::try_from(address.host.clone()).map_err(broken)?;
+    connector.connect(name, tcp).await.map(Gate::new).map_err(|error| match trust::explain(&error) {
+        Some(why) => misconfigured(address, &why),
+        None => broken(format!("connection lost during the TLS handshake: {error}")),
+    })
+}
+
+/// Not a refusal, which could stop a new node: a reloaded certificate may fix the cause at any time.
+fn misconfigured(address: &Address, why: &str) -> Failure {
+    broken(format!("{}{} failed: {}", Tls::FAILURE, address.authority(), printable(why)))
 }
 
 /// Orders the resolved addresses of a host name, which may cover all nodes. This node's own are skipped unless there

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 
 use paxoskv_links::inbox::Events;
 use paxoskv_links::{LinkSettings, random};
-use tokio::sync::{OnceCell, Semaphore};
-use tokio_rustls::TlsConnector;
+use rustls::RootCertStore;
+use tokio::sync::OnceCell;
 
+use super::capacity::{Queue, ThrottledLog};
 use super::config::{SetupError, WsConfig};
 use super::guard::Guard;
+use super::tls::Tls;
 use super::waiting::Waiting;
 use crate::address::Address;
 use crate::relay::Name;
@@ -32,10 +34,14 @@ pub(super) struct Hub {
     pub(super) config: WsConfig,
     pub(super) links: Arc<Links>,
     pub(super) guard: Guard,
-    /// Limits concurrent incoming handshakes.
-    pub(super) handshakes: Arc<Semaphore>,
-    /// Created on first use.
-    pub(super) tls: OnceCell<TlsConnector>,
+    /// Incoming handshakes in progress.
+    pub(super) handshakes: Queue,
+    pub(super) overload_log: ThrottledLog,
+    pub(super) tls: Tls,
+    /// Loaded on first use.
+    pub(super) system_roots: OnceCell<RootCertStore>,
+    /// Guards the warning that the certificate covers no advertised address.
+    uncovered: Once,
     /// The nodes waiting at this relay.
     pub(super) waiting: Waiting,
     /// This node's name at relays.
@@ -44,12 +50,15 @@ pub(super) struct Hub {
 }
 
 impl Hub {
-    pub(super) fn new(config: WsConfig) -> Result<(Arc<Self>, Events), SetupError> {
+    pub(super) fn new(config: WsConfig, tls: Tls) -> Result<(Arc<Self>, Events), SetupError> {
         let (links, events) = Links::new(config.link.clone());
         let hub = Self {
             guard: Guard::new(&config.allow_origins, &config.allow_hosts)?,
-            handshakes: Arc::new(Semaphore::new(config.link.max_handshakes)),
-            tls: OnceCell::new(),
+            handshakes: Queue::default(),
+            overload_log: ThrottledLog::default(),
+            tls,
+            system_roots: OnceCell::new(),
+            uncovered: Once::new(),
             waiting: Waiting::new(config.max_relays),
             name: Name::new(random()?, config.secret.as_ref()),
             local_ips: Mutex::default(),
@@ -78,9 +87,34 @@ impl Hub {
         }
     }
 
-    /// The addresses to advertise, with loopback addresses last.
+    /// The addresses to advertise. With TLS, peers can use only the IP addresses and host names in the certificate.
     pub(super) fn addresses(&self) -> Vec<Address> {
         let Some(listen) = self.config.listen else { return Vec::new() };
+        let ips = self.ip_addresses(listen);
+        if !self.tls.has_certificate() {
+            return ips;
+        }
+        let at = |host: &str| Address { tls: true, host: host.to_ascii_lowercase(), ..listen.into() };
+        let names = self.config.allow_hosts.iter().chain(ips.iter().map(|ip| &ip.host));
+        let covered: Vec<_> = names.filter(|host| self.tls.covers(host)).map(|host| at(host)).collect();
+        if !covered.is_empty() || ips.is_empty() {
+            return covered;
+        }
+        if ips.iter().filter_map(Address::ip).all(|ip| ip.is_loopback()) && self.tls.covers("localhost") {
+            return vec![at("localhost")];
+        }
+        self.uncovered.call_once(|| {
+            tracing::warn!(
+                "the certificate is not valid for {}, which this node advertises: add that to its subjectAltName, \
+                 or give one of its names with --allow-host",
+                ips[0].host
+            );
+        });
+        ips.iter().map(|ip| at(&ip.host)).collect()
+    }
+
+    /// The listener's IP addresses, with loopback addresses last.
+    fn ip_addresses(&self, listen: SocketAddr) -> Vec<Address> {
         if !listen.ip().is_unspecified() {
             return vec![listen.into()];
         }
@@ -93,7 +127,7 @@ impl Hub {
     /// Whether this address leads to this node.
     pub(super) fn is_own(&self, address: &Address) -> bool {
         let Some(listen) = self.config.listen else { return false };
-        if address.tls || address.port != listen.port() {
+        if address.tls && !self.tls.has_certificate() || address.port != listen.port() {
             return false;
         }
         let everywhere = listen.ip().is_unspecified();

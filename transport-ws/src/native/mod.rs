@@ -6,13 +6,15 @@
 //! |---|---|
 //! | `transport` | The handle that the core polls |
 //! | `config`, `guard` | Configuration; `Host` and `Origin` checks |
-//! | `serve`, `stall`, `route`, `upgrade` | Incoming connections |
-//! | `dial`, `connect`, `tls` | Outgoing connections |
+//! | `server`, `capacity`, `route`, `upgrade` | Incoming connections |
+//! | `dial`, `connect` | Outgoing connections |
+//! | `tls` | Certificates, for both directions |
 //! | `link`, `socket` | The handshake and frame transfer |
 //! | `relay`, `waiting` | Relaying between nodes that cannot reach each other |
 //! | `wait` | Accepting connections through a relay |
 //! | `hub` | Shared state |
 
+pub mod capacity;
 mod config;
 mod connect;
 mod dial;
@@ -21,9 +23,8 @@ mod hub;
 mod link;
 mod relay;
 mod route;
-mod serve;
+mod server;
 mod socket;
-mod stall;
 mod tls;
 mod transport;
 mod upgrade;
@@ -32,5 +33,6 @@ mod waiting;
 
 pub use config::{SetupError, WsConfig};
 pub use guard::Guard;
-pub use serve::{Connection, serve};
+pub use server::{Connection, Server, serve};
+pub use tls::{Tls, TlsError};
 pub use transport::WsTransport;

@@ -18,7 +18,7 @@ use tokio_tungstenite::tungstenite::{Bytes, Message};
 
 use super::hub::Hub;
 use super::socket::{Socket, close_message, cut_off};
-use super::upgrade::{Admitted, Denied, Upgraded, admit, denied};
+use super::upgrade::{Admitted, Denied, Upgraded, admit, denied, overloaded};
 use crate::relay::Name;
 
 /// Validates an upgrade request and authenticates its relay name.
@@ -37,7 +37,7 @@ pub(super) async fn wait(
 ) -> Result<Response, Denied> {
     let (admitted, name) = check(&hub, &mut request, &name)?;
     let Some(place) = hub.waiting.place() else {
-        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, "this relay has no free slots"));
+        return Err(overloaded(&hub, "this relay has no free slots"));
     };
     let (answer, upgraded) = admitted.grant();
     tokio::spawn(async move {

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
 use paxoskv_links::Failure;
@@ -14,7 +14,11 @@ use tokio::time::timeout;
 use super::hub::{Hub, Path};
 use super::link::{Ready, establish, run};
 use super::relay;
-use super::upgrade::{Denied, Upgraded, admit, denied, sender};
+use super::server::{Slot, Unauthenticated};
+use super::upgrade::{Denied, Upgraded, admit, overloaded, sender};
+
+/// At the limit, a handshake that has taken this long gives way to a new one, so that stalled ones cannot lock out seats.
+const GRACE: Duration = Duration::from_millis(500);
 
 pub(super) fn route(hub: Arc<Hub>) -> Router {
     Router::new()
@@ -27,19 +31,31 @@ pub(super) fn route(hub: Arc<Hub>) -> Router {
 async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Response, Denied> {
     let admitted = admit(&hub, &mut request)?;
     if hub.links.is_full() {
-        let reason = "this node has reached its link limit";
-        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, reason));
+        return Err(overloaded(&hub, "this node has reached its link limit"));
     }
-    let Ok(permit) = Arc::clone(&hub.handshakes).try_acquire_owned() else {
-        let reason = "too many incoming connections; try again";
-        return Err(denied(StatusCode::SERVICE_UNAVAILABLE, reason));
-    };
+    if hub.handshakes.weight() >= hub.settings().max_handshakes {
+        if !hub.handshakes.evict(GRACE) {
+            return Err(overloaded(&hub, "too many incoming connections; try again"));
+        }
+        hub.overload_log.warn("overloaded: closed a stalled handshake to admit a new one");
+    }
+    // There is no slot if the application uses its own server.
+    let slot = request.extensions_mut().remove::<Arc<Slot>>();
+    let eviction = slot.as_ref().map(|slot| slot.eviction.clone()).unwrap_or_default();
+    let place = hub.handshakes.enter(1, &eviction);
     let connection = admitted.connection;
-    let (answer, upgraded) = admitted.grant();
+    let (mut answer, upgraded) = admitted.grant();
+    answer.extensions_mut().insert(Unauthenticated);
     tokio::spawn(async move {
-        let ready = accept(&hub, upgraded, connection.map(|at| at.peer)).await;
-        drop(permit);
+        let ready = tokio::select! {
+            ready = accept(&hub, upgraded, connection.map(|at| at.peer)) => ready,
+            () = eviction.wait() => None,
+        };
+        drop(place);
         if let Some(ready) = ready {
+            if let Some(slot) = slot {
+                slot.keep();
+            }
             if let Some(at) = connection {
                 hub.record_local(at.local);
             }

@@ -17,6 +17,7 @@ use super::dial::Dialed;
 use super::guard::Guard;
 use super::hub::{Hub, Path};
 use super::route::route;
+use super::tls::Tls;
 use crate::address::Address;
 use crate::relay::is_relayed;
 
@@ -49,8 +50,19 @@ impl WsTransport {
     /// Returns an error if called outside a Tokio runtime, if an allowed origin or host is invalid, or if the system's
     /// random number generator fails.
     pub fn new(config: WsConfig) -> Result<(Self, Router), SetupError> {
+        Self::with_tls(config, Tls::default())
+    }
+
+    /// Like [`new`](Self::new), but also trusts the certificates of `tls`.
+    ///
+    /// If `tls` has a certificate, the transport advertises `wss://`, so give it to the [`Server`](super::Server) too.
+    ///
+    /// # Errors
+    ///
+    /// As for [`new`](Self::new).
+    pub fn with_tls(config: WsConfig, tls: Tls) -> Result<(Self, Router), SetupError> {
         let runtime = Runtime::current().ok_or(SetupError::NoRuntime)?;
-        let (hub, events) = Hub::new(config)?;
+        let (hub, events) = Hub::new(config, tls)?;
         let route = route(Arc::clone(&hub));
         let port = Port::new(Arc::clone(&hub.links), events, runtime);
         Ok((Self { hub, port, dialed: HashMap::new() }, route))

@@ -13,7 +13,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::Role;
 
 use super::hub::Hub;
-use super::serve::Connection;
+use super::server::Connection;
 use super::socket::{Gate, Socket, socket_config};
 
 /// The status and body of a rejection.
@@ -21,6 +21,12 @@ pub(super) type Denied = (StatusCode, String);
 
 pub(super) fn denied(status: StatusCode, reason: impl Into<String>) -> Denied {
     (status, reason.into())
+}
+
+/// Rejects a request because of a limit, and logs that.
+pub(super) fn overloaded(hub: &Hub, reason: &str) -> Denied {
+    hub.overload_log.warn(format_args!("overloaded: refused a link: {reason}"));
+    denied(StatusCode::SERVICE_UNAVAILABLE, reason)
 }
 
 /// A validated upgrade request.

@@ -10,6 +10,8 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
+use super::slots::Slot;
+
 /// A stream whose writes fail after blocking for too long. Links are exempt, as they have their own timeouts.
 pub(super) struct Impatient<T> {
     io: T,
@@ -18,11 +20,13 @@ pub(super) struct Impatient<T> {
     is_link: Arc<AtomicBool>,
     /// The timer for the currently blocked write.
     limit: Option<Pin<Box<Sleep>>>,
+    /// Released when the socket closes.
+    _slot: Arc<Slot>,
 }
 
 impl<T> Impatient<T> {
-    pub(super) fn new(io: T, most: Duration, is_link: Arc<AtomicBool>) -> Self {
-        Self { io, most, is_link, limit: None }
+    pub(super) fn new(io: T, most: Duration, is_link: Arc<AtomicBool>, slot: Arc<Slot>) -> Self {
+        Self { io, most, is_link, limit: None, _slot: slot }
     }
 
     fn check<R>(&mut self, cx: &mut Context<'_>, done: Poll<io::Result<R>>) -> Poll<io::Result<R>> {
@@ -88,7 +92,8 @@ mod tests {
     /// Returns both ends of a connection whose 16-byte buffer is full.
     async fn full(is_link: bool) -> (Impatient<tokio::io::DuplexStream>, tokio::io::DuplexStream) {
         let (here, there) = tokio::io::duplex(16);
-        let mut here = Impatient::new(here, MOST, Arc::new(AtomicBool::new(is_link)));
+        let slot = super::super::Slots::new(1, 1).admit().await.unwrap();
+        let mut here = Impatient::new(here, MOST, Arc::new(AtomicBool::new(is_link)), slot);
         here.write_all(&[0; 16]).await.unwrap();
         (here, there)
     }

@@ -1,0 +1,307 @@
+//! The builder for native nodes.
+
+mod start;
+
+use std::path::PathBuf;
+
+use axum::Router;
+use paxoskv_core::Settings;
+use paxoskv_core::memory::MemoryStorage;
+use paxoskv_links::Secret;
+use paxoskv_transport_ws::WsConfig;
+use tokio::net::TcpListener;
+
+#[cfg(doc)]
+use crate::{Cluster, NativeNode, data_folder};
+
+/// Returns a builder for a node of the named cluster.
+///
+/// By default the node runs on Tokio, stores its data on disk and connects over WebSocket. Three nodes on one machine
+/// that take seats (voting members' slots) 1, 2 and 3 find each other without further configuration:
+///
+/// ```no_run
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// let node = paxoskv::native("demo").seat(1).start().await?;
+/// println!("listening on {:?}", node.address());
+/// node.cluster().put("leader", "me").await?; // waits until two seats form a quorum
+/// # Ok(()) }
+/// ```
+///
+/// Without a [`seat`](NativeBuilder::seat), the node is an observer: it does not vote or store data, and forwards
+/// requests to the seats.
+pub fn native(cluster: impl Into<String>) -> NativeBuilder {
+    NativeBuilder {
+        cluster: Some(cluster.into()),
+        cluster_size: None,
+        spare: false,
+        no_bootstrap: false,
+        seat: None,
+        stands_in: None,
+        keep: Keep::Default,
+        listen: Listen::Default,
+        join: None,
+        secret: None,
+        certificate: None,
+        ca_file: None,
+        max_open_files: usize::MAX,
+        links: WsConfig::default(),
+        by_ws: true,
+        #[cfg(feature = "libp2p")]
+        libp2p: Libp2p::default(),
+        settings: Settings::default(),
+        routes: Router::new(),
+        #[cfg(feature = "http")]
+        http: false,
+    }
+}
+
+enum Keep {
+    Default,
+    #[cfg(feature = "disk")]
+    Folder(PathBuf),
+    Memory(MemoryStorage),
+}
+
+enum Listen {
+    Default,
+    Address(String),
+    Listener(TcpListener),
+}
+
+/// A builder for a [`NativeNode`], created by [`native`].
+#[must_use = "a node does nothing until it is started"]
+pub struct NativeBuilder {
+    cluster: Option<String>,
+    cluster_size: Option<u8>,
+    spare: bool,
+    no_bootstrap: bool,
+    seat: Option<u8>,
+    stands_in: Option<u8>,
+    keep: Keep,
+    listen: Listen,
+    join: Option<Vec<String>>,
+    secret: Option<Secret>,
+    /// The files with the certificate chain and its key.
+    certificate: Option<(PathBuf, PathBuf)>,
+    ca_file: Option<PathBuf>,
+    max_open_files: usize,
+    links: WsConfig,
+    /// Whether seats are linked over WebSocket.
+    by_ws: bool,
+    #[cfg(feature = "libp2p")]
+    libp2p: Libp2p,
+    settings: Settings,
+    routes: Router,
+    #[cfg(feature = "http")]
+    http: bool,
+}
+
+/// The configuration of libp2p.
+#[cfg(feature = "libp2p")]
+#[derive(Default)]
+struct Libp2p {
+    wanted: bool,
+    listen: Vec<String>,
+}
+
+impl NativeBuilder {
+    /// Clears the cluster's name, so that an observer joins whichever cluster it finds.
+    pub fn any_cluster(mut self) -> Self {
+        self.cluster = None;
+        self
+    }
+
+    /// Sets the number of seats at bootstrap. Defaults to 3.
+    ///
+    /// All seats must use the same size. An observer does not need to set it.
+    pub fn cluster_size(mut self, size: u8) -> Self {
+        self.cluster_size = Some(size);
+        self
+    }
+
+    /// Makes the node a spare, which joins an existing cluster of any size and never takes part in a bootstrap.
+    ///
+    /// If its seat does not exist yet, the node copies the data while it waits for a [`Cluster::resize`].
+    pub fn spare(mut self) -> Self {
+        self.spare = true;
+        self
+    }
+
+    /// Forbids the node to bootstrap a cluster, so that with an empty store it waits for an existing one, of any size.
+    pub fn no_bootstrap(mut self) -> Self {
+        self.no_bootstrap = true;
+        self
+    }
+
+    /// Sets the node's seat, from 1 to the cluster's size. Without a seat, the node is an observer.
+    pub fn seat(mut self, seat: u8) -> Self {
+        self.seat = Some(seat);
+        self
+    }
+
+    /// Makes a [spare](Self::spare) wait for `seat`, whose store is unreachable, instead of its own seat.
+    ///
+    /// The spare takes over the seat once a quorum has not seen that store for [`Settings::auto_replace`]. If the store
+    /// returns first, the spare is [refused](Cluster::refused).
+    pub fn stand_in(mut self, seat: u8) -> Self {
+        self.stands_in = Some(seat);
+        self
+    }
+
+    /// Sets the data directory, which no other seat may use. Defaults to [`data_folder`].
+    #[cfg(feature = "disk")]
+    pub fn data(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.keep = Keep::Folder(folder.into());
+        self
+    }
+
+    /// Keeps the seat's data in memory, for experiments and tests.
+    ///
+    /// The store is lost when the node stops. The next node started in this seat replaces it after
+    /// [`Settings::auto_replace`], which this option defaults to 10 s.
+    pub fn memory(self) -> Self {
+        self.memory_in(MemoryStorage::new())
+    }
+
+    /// Like [`memory`](Self::memory), but uses a store that outlives the node.
+    ///
+    /// A node started later with the same store resumes where this one stopped.
+    pub fn memory_in(mut self, storage: MemoryStorage) -> Self {
+        self.keep = Keep::Memory(storage);
+        self
+    }
+
+    /// Sets the listen address, as `host:port`.
+    ///
+    /// Port 0 selects a free port, which [`NativeNode::address`] reports. By default, seat 1 listens on
+    /// `127.0.0.1:7401`, seat 2 on port 7402 and so on, and an observer does not listen.
+    pub fn listen(mut self, address: impl Into<String>) -> Self {
+        self.listen = Listen::Address(address.into());
+        self
+    }
+
+    /// Listens on an already bound socket.
+    pub fn listener(mut self, listener: TcpListener) -> Self {
+        self.listen = Listen::Listener(listener);
+        self
+    }
+
+    /// Adds the address of a node to connect to. The other members' addresses are learned from that node.
+    ///
+    /// The address is `host:port`, a `ws://` or `wss://` URL or, with libp2p, a multiaddr such as
+    /// `/ip4/10.0.0.1/tcp/7411`. If no address is added, the node tries the default ports on this machine.
+    pub fn join(mut self, address: impl Into<String>) -> Self {
+        self.join.get_or_insert_default().push(address.into());
+        self
+    }
+
+    /// Stops the node from trying the default ports, where another cluster may be running.
+    ///
+    /// Unless an address is added with [`join`](Self::join), the node waits for its peers to connect to it.
+    pub fn join_nobody(mut self) -> Self {
+        self.join.get_or_insert_default();
+        self
+    }
+
+    /// Sets the cluster secret. The node connects only to peers that have the same secret.
+    ///
+    /// A secret is required to listen on an address other than loopback.
+    pub fn secret(mut self, secret: Secret) -> Self {
+        self.links.secret = Some(secret.clone());
+        self.secret = Some(secret);
+        self
+    }
+
+    /// Requires TLS on the listen address, with a certificate chain and a private key from PEM files.
+    ///
+    /// The files are reloaded when they change. The node also offers HTTP/2, advertises `wss://`, and uses TLS to
+    /// [`join`](Self::join) addresses without a scheme. See `docs/operations/tls.md`.
+    pub fn tls(mut self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.certificate = Some((certificate.into(), key.into()));
+        self
+    }
+
+    /// Trusts the certificates in a PEM file besides the system's. Defaults to the node's own [chain](Self::tls).
+    ///
+    /// The file is reloaded when it changes. The node uses TLS to [`join`](Self::join) addresses without a scheme.
+    pub fn ca_file(mut self, file: impl Into<PathBuf>) -> Self {
+        self.ca_file = Some(file.into());
+        self
+    }
+
+    /// Sets how many file descriptors the node may use, from 128 up to the process's limit, which is the default.
+    ///
+    /// The node derives its connection limits from this. Lower it if the application, or another node in the same
+    /// process, needs many descriptors too.
+    pub fn max_open_files(mut self, files: usize) -> Self {
+        self.max_open_files = files;
+        self
+    }
+
+    /// Enables libp2p (TCP, QUIC and WebSocket) in addition to the WebSocket transport.
+    ///
+    /// With libp2p, nodes discover each other on the local network, and nodes that cannot connect directly are relayed
+    /// by others. A cluster may mix nodes with and without libp2p.
+    #[cfg(feature = "libp2p")]
+    pub fn libp2p(mut self) -> Self {
+        self.libp2p.wanted = true;
+        self
+    }
+
+    /// Adds a libp2p listen address. Implies [`libp2p`](Self::libp2p).
+    ///
+    /// By default, a seat listens on `/ip4/0.0.0.0/tcp/0` if it has a secret and on a loopback port otherwise, and an
+    /// observer does not listen.
+    #[cfg(feature = "libp2p")]
+    pub fn libp2p_listen(mut self, multiaddr: impl Into<String>) -> Self {
+        self.libp2p.listen.push(multiaddr.into());
+        self.libp2p()
+    }
+
+    /// Connects to other seats only over [`libp2p`](Self::libp2p).
+    ///
+    /// Observers can still connect to the node's listen address over WebSocket.
+    #[cfg(feature = "libp2p")]
+    pub fn libp2p_only(mut self) -> Self {
+        self.by_ws = false;
+        self.libp2p()
+    }
+
+    /// Allows web pages from an origin, such as `https://example.org`, to connect. Call it once for each origin.
+    pub fn allow_origin(mut self, origin: impl Into<String>) -> Self {
+        self.links.allow_origins.push(origin.into());
+        self
+    }
+
+    /// Accepts requests addressed to a host name, such as `example.org`. Call it once for each name.
+    ///
+    /// IP addresses and `localhost` are always accepted.
+    pub fn allow_host(mut self, name: impl Into<String>) -> Self {
+        self.links.allow_hosts.push(name.into());
+        self
+    }
+
+    /// Sets the node's limits and timeouts.
+    pub fn settings(mut self, settings: Settings) -> Self {
+        self.settings = settings;
+        self
+    }
+
+    /// Serves the HTTP API on the node's listen address (see `docs/reference/http.md`).
+    ///
+    /// If the cluster has a secret, requests need a [pass](crate::pass) (access token).
+    #[cfg(feature = "http")]
+    pub fn http(mut self) -> Self {
+        self.http = true;
+        self
+    }
+
+    /// Serves additional axum 0.8 routes on the node's listen address.
+    ///
+    /// Requests from other origins or to unknown host names are refused, as they are for links. See
+    /// [`allow_origin`](Self::allow_origin) and [`allow_host`](Self::allow_host).
+    pub fn routes(mut self, routes: Router) -> Self {
+        self.routes = self.routes.merge(routes);
+        self
+    }
+}

@@ -1,0 +1,280 @@
+//! Turns a builder's options into a running node.
+
+use std::time::Duration;
+
+use paxoskv_core::{Cluster, Error, Seat};
+use paxoskv_links::LinkSettings;
+use paxoskv_transport_ws::{Tls, WsConfig};
+
+use super::{Keep, Listen, NativeBuilder};
+#[cfg(feature = "libp2p")]
+use crate::addresses::default_multiaddr;
+use crate::addresses::{bind, default_address, default_to_tls, loopback_seats};
+use crate::budget::{Budget, Uses};
+#[cfg(feature = "disk")]
+use crate::folder::data_folder;
+use crate::running::{Kept, NativeNode, Parts};
+use crate::start_error::StartError;
+
+/// The default number of seats.
+const CLUSTER_SIZE: u8 = 3;
+
+/// The default `auto_replace` for a node with in-memory storage.
+const REPLACE_IN_MEMORY: Duration = Duration::from_secs(10);
+
+impl NativeBuilder {
+    /// Starts the node on the current Tokio runtime.
+    ///
+    /// The node runs until it [leaves](NativeNode::leave) or its storage fails (see [`NativeNode::stopped`]). Dropping
+    /// the handle does not stop it.
+    ///
+    /// # Errors
+    /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
+    /// used. Unreachable peers are not an error, because they may start later.
+    pub async fn start(mut self) -> Result<NativeNode, StartError> {
+        let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
+        let seats = if self.spare || self.no_bootstrap { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
+        let seat = self.seat.map(|n| seat_of(n, seats)).transpose()?;
+        let tls = self.load_tls().await?;
+        let listen = std::mem::replace(&mut self.listen, Listen::Default);
+        let listener = match (listen, seat) {
+            (Listen::Listener(listener), _) => Some(listener),
+            (Listen::Address(address), _) => Some(bind(&address, self.secret.is_some()).await?),
+            (Listen::Default, Some(seat)) => Some(bind(&default_address(seat), true).await?),
+            (Listen::Default, None) => None,
+        };
+        let budget = self.budget();
+        let kept = self.open_store(seat).await?;
+        let size_or_usual = size.unwrap_or(CLUSTER_SIZE).max(seat.map_or(0, Seat::get));
+        let mut join = match &self.join {
+            Some(join) => join.clone(),
+            None => self.usual(size_or_usual, seat.map_or(0, Seat::get)),
+        };
+        join.iter().try_for_each(|address| self.check_join(address))?;
+        if self.certificate.is_some() || self.ca_file.is_some() {
+            join.iter_mut().for_each(default_to_tls);
+        }
+        let mut builder = Cluster::builder(self.cluster.clone().unwrap_or_default());
+        if self.cluster.is_none() {
+            builder = builder.any_cluster();
+        }
+        if let Some(size) = size {
+            builder = builder.cluster_size(size);
+        }
+        if let Some(seat) = seat {
+            builder = builder.seat(self.stands_in.unwrap_or(seat.get()));
+        }
+        if self.spare {
+            builder = builder.spare();
+        }
+        if self.no_bootstrap || !self.spare && kept.is_successor() {
+            builder = builder.no_bootstrap();
+        }
+        #[cfg(feature = "libp2p")]
+        let libp2p = self.start_libp2p(seat, kept.path(), &budget).await?;
+        #[cfg(not(feature = "libp2p"))]
+        let libp2p = None;
+        let links = budget.limit_ws(WsConfig { link: self.link_settings(), ..self.links });
+        #[cfg(feature = "http")]
+        let http = self.http.then_some((self.secret, self.settings.max_value));
+        let builder = builder.settings(self.settings);
+        let (by_ws, routes) = (self.by_ws, self.routes);
+        let parts = Parts {
+            seat,
+            kept,
+            listener,
+            links,
+            by_ws,
+            libp2p,
+            join,
+            routes,
+            tls,
+            budget,
+            #[cfg(feature = "http")]
+            http,
+        };
+        NativeNode::start(builder, parts)
+    }
+
+    async fn load_tls(&self) -> Result<Tls, StartError> {
+        let mut tls = Tls::default();
+        if let Some((chain, key)) = self.certificate.clone() {
+            tls = tls.with_certificate(chain, key).await?;
+        }
+        if let Some(file) = self.ca_file.clone() {
+            tls = tls.with_ca_file(file).await?;
+        }
+        Ok(tls)
+    }
+
+    /// Divides the file descriptors, and lowers the core's link limit to fit.
+    fn budget(&mut self) -> Budget {
+        let uses = Uses {
+            http: cfg_select! { feature = "http" => self.http, _ => false },
+            libp2p: cfg_select! { feature = "libp2p" => self.libp2p.wanted, _ => false },
+        };
+        let budget = Budget::new(self.max_open_files, &self.settings, uses);
+        // An invalid limit is left for the core to reject.
+        if self.settings.max_links <= 1 << 16 {
+            budget.limit_core(&mut self.settings);
+        }
+        budget
+    }
+
+    async fn open_store(&mut self, seat: Option<Seat>) -> Result<Kept, StartError> {
+        let keep = std::mem::replace(&mut self.keep, Keep::Default);
+        if matches!(keep, Keep::Memory(_)) {
+            self.settings.auto_replace.get_or_insert(REPLACE_IN_MEMORY);
+        }
+        let kept = match (seat, keep) {
+            (None, _) => Kept::Nothing,
+            (Some(_), Keep::Memory(storage)) => Kept::Memory(storage),
+            #[cfg(feature = "disk")]
+            (Some(_), Keep::Folder(folder)) => Kept::folder(folder).await?,
+            #[cfg(feature = "disk")]
+            (Some(seat), Keep::Default) => {
+                let cluster = self.cluster.as_deref().unwrap_or_default();
+                Kept::folder(data_folder(cluster, seat).ok_or(StartError::NoFolder)?).await?
+            }
+            #[cfg(not(feature = "disk"))]
+            (Some(_), Keep::Default) => return Err(StartError::NoFolder),
+        };
+        Ok(kept)
+    }
+
+    /// The default addresses to join.
+    fn usual(&self, size: u8, except: u8) -> Vec<String> {
+        let mut all = Vec::new();
+        if self.by_ws {
+            all.extend(loopback_seats(size, except));
+        }
+        // With a secret, seats listen on all interfaces and are discovered on the local network.
+        #[cfg(feature = "libp2p")]
+        if self.libp2p.wanted && self.secret.is_none() {
+            all.extend(Seat::all(size).filter(|seat| seat.get() != except).map(default_multiaddr));
+        }
+        all
+    }
+
+    /// Checks that the address is valid for one of this node's transports.
+    fn check_join(&self, address: &str) -> Result<(), StartError> {
+        let wrong =
+            |reason: &str| StartError::Join { address: address.to_owned(), reason: reason.to_owned() };
+        if address.trim_start().starts_with('/') {
+            #[cfg(feature = "libp2p")]
+            if self.libp2p.wanted {
+                if cfg!(not(feature = "quic")) && address.contains("/quic") {
+                    return Err(wrong(
+                        "this build does not support QUIC: build with --features quic, or join over TCP",
+                    ));
+                }
+                let parsed = address.parse::<paxoskv_transport_libp2p::address::Address>();
+                return parsed.map(drop).map_err(|error| wrong(&error.to_string()));
+            }
+            return Err(wrong("it is a multiaddr, but libp2p is not enabled on this node"));
+        }
+        if !self.by_ws {
+            return Err(wrong(
+                "this node uses only libp2p, so it needs a multiaddr such as /ip4/10.0.0.1/tcp/7411",
+            ));
+        }
+        let parsed = address.parse::<paxoskv_transport_ws::address::Address>();
+        parsed.map(drop).map_err(|error| wrong(&error.to_string()))
+    }
+
+    /// The link settings for every transport, derived from the core's settings.
+    fn link_settings(&self) -> LinkSettings {
+        self.links.link.clone().with_max_frame(self.settings.max_frame)
+    }
+
+    #[cfg(feature = "libp2p")]
+    async fn start_libp2p(
+        &self,
+        seat: Option<Seat>,
+        folder: Option<&std::path::Path>,
+        budget: &Budget,
+    ) -> Result<Option<paxoskv_transport_libp2p::Libp2pTransport>, StartError> {
+        use paxoskv_core::Transport;
+        use paxoskv_transport_libp2p::{Identity, Libp2pConfig, Libp2pTransport, SetupError};
+
+        if !self.libp2p.wanted {
+            return Ok(None);
+        }
+        let identity = match folder {
+            Some(folder) => crate::identity::kept_in(folder)?,
+            None => Identity::generate(),
+        };
+        let kept = folder.and_then(crate::identity::port_kept_in);
+        let listen = |port: u16| match seat {
+            _ if !self.libp2p.listen.is_empty() => self.libp2p.listen.clone(),
+            Some(_) if self.secret.is_some() => vec![format!("/ip4/0.0.0.0/tcp/{port}")],
+            Some(seat) => vec![default_multiaddr(seat)],
+            None => Vec::new(),
+        };
+        let config = |port| Libp2pConfig {
+            identity: identity.clone(),
+            cluster: self.cluster.clone(),
+            listen: listen(port),
+            secret: self.secret.clone(),
+            link: budget.limit_libp2p(self.link_settings()),
+            ..Libp2pConfig::default()
+        };
+        let given = !self.libp2p.listen.is_empty() || self.secret.is_none();
+        let transport = match Libp2pTransport::new(config(kept.unwrap_or(0))).await {
+            // Another process has taken the saved port.
+            Err(SetupError::InUse { .. }) if kept.is_some() && !given => {
+                Libp2pTransport::new(config(0)).await?
+            }
+            started => started?,
+        };
+        if let Some(folder) = folder.filter(|_| !given) {
+            crate::identity::keep_port(folder, &transport.addresses());
+        }
+        Ok(Some(transport))
+    }
+}
+
+fn seat_of(n: u8, size: u8) -> Result<Seat, StartError> {
+    let seat = Seat::new(n).filter(|seat| seat.get() <= size);
+    seat.ok_or_else(|| {
+        Error::invalid(format!("there is no seat {n} in a cluster of {size}: choose 1 to {size}")).into()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::native;
+
+    #[tokio::test]
+    async fn a_port_in_use_is_named() {
+        let taken = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().map(|_| ());
+        assert!(taken.is_ok());
+        let holder = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = holder.local_addr().unwrap().to_string();
+        let error = native("t").seat(1).memory().listen(&address).start().await.err().unwrap();
+        assert!(matches!(&error, StartError::InUse { address: named } if *named == address), "{error}");
+    }
+
+    #[tokio::test]
+    async fn listening_beyond_loopback_needs_a_secret() {
+        let error = native("t").seat(1).memory().listen("0.0.0.0:0").start().await.err().unwrap();
+        assert!(matches!(error, StartError::NeedsSecret { .. }), "{error}");
+    }
+
+    #[tokio::test]
+    async fn there_is_no_seat_beyond_the_size() {
+        for seat in [0, 4, 200] {
+            let error = native("t").seat(seat).memory().listen("127.0.0.1:0").start().await.err().unwrap();
+            assert!(matches!(error, StartError::Cluster(Error::InvalidArgument { .. })), "{error}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_wrong_address_is_an_error() {
+        let error = native("t").seat(1).memory().listen("nowhere").start().await.err().unwrap();
+        assert!(matches!(error, StartError::Listen { .. }), "{error}");
+    }
+}

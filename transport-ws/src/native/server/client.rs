@@ -1,0 +1,150 @@
+//! Serves one connection: the TLS handshake, then HTTP/1.1 or HTTP/2.
+
+use std::convert::Infallible;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use axum::extract::ConnectInfo;
+use axum::http::{HeaderValue, Request, Response, StatusCode, Version, header};
+use axum::{BoxError, Router};
+use hyper::body::Incoming;
+use hyper::server::conn::{http1, http2};
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout_at};
+use tokio_rustls::TlsAcceptor;
+
+use super::bodies::{Download, Upload};
+use super::slots::Slot;
+use super::stall::Impatient;
+use super::{Connection, Unauthenticated};
+use crate::native::socket::ByteStream;
+use crate::native::tls::TLS_ONLY;
+
+/// The time allowed for the TLS handshake, and for sending a request's headers, including idle time before them.
+const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a client may go without reading its response.
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
+/// The limit on a request's headers, and on a stream's send buffer, in bytes.
+const BUFFER: u32 = 128 << 10;
+/// More streams than a node admits watches and requests. With fewer, a client's renewal would queue behind its watches.
+const MAX_STREAMS: u32 = 16_384;
+/// The first byte of a TLS connection.
+const TLS_HANDSHAKE: u8 = 0x16;
+
+/// An accepted connection.
+#[derive(Clone)]
+pub(super) struct Client {
+    pub(super) connection: Connection,
+    pub(super) router: Router,
+    pub(super) slot: Arc<Slot>,
+    pub(super) is_upgraded: Arc<AtomicBool>,
+}
+
+impl Client {
+    /// Serves the connection until it is closed, upgraded or evicted.
+    pub(super) async fn run(self, tcp: TcpStream, tls: Option<TlsAcceptor>) {
+        let (eviction, peer) = (self.slot.eviction.clone(), self.connection.peer);
+        tokio::select! {
+            biased;
+            () = eviction.wait() => {}
+            served = self.serve(tcp, tls) => if let Err(error) = served {
+                tracing::debug!(%peer, %error, "HTTP connection failed");
+            },
+        }
+    }
+
+    async fn serve(self, tcp: TcpStream, tls: Option<TlsAcceptor>) -> Result<(), BoxError> {
+        match tls {
+            // Boxed, so that plain connections do not pay for the state of TLS and HTTP/2.
+            Some(tls) => Box::pin(self.tls(tcp, tls)).await,
+            None => self.http1(self.socket(tcp)).await,
+        }
+    }
+
+    fn socket(&self, tcp: TcpStream) -> Impatient<TcpStream> {
+        Impatient::new(tcp, READ_TIMEOUT, Arc::clone(&self.is_upgraded), Arc::clone(&self.slot))
+    }
+
+    async fn tls(mut self, tcp: TcpStream, tls: TlsAcceptor) -> Result<(), BoxError> {
+        let (deadline, mut first) = (Instant::now() + HEAD_TIMEOUT, [0]);
+        timeout_at(deadline, tcp.peek(&mut first)).await??;
+        if first != [TLS_HANDSHAKE] {
+            self.router = Router::new().fallback((StatusCode::BAD_REQUEST, TLS_ONLY));
+            return self.http1(self.socket(tcp)).await;
+        }
+        let stream = timeout_at(deadline, tls.accept(self.socket(tcp))).await??;
+        match stream.get_ref().1.alpn_protocol() {
+            Some(b"h2") => self.http2(stream).await,
+            _ => self.http1(stream).await,
+        }
+    }
+
+    async fn http1(&self, stream: impl ByteStream + 'static) -> Result<(), BoxError> {
+        let client = self.clone();
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(HEAD_TIMEOUT)
+            .max_buf_size(BUFFER as usize)
+            .serve_connection(
+                TokioIo::new(stream),
+                service_fn(move |request| client.clone().respond(request)),
+            );
+        Ok(connection.with_upgrades().await?)
+    }
+
+    async fn http2(&self, stream: impl ByteStream + 'static) -> Result<(), BoxError> {
+        let client = self.clone();
+        let connection = http2::Builder::new(TokioExecutor::new())
+            .timer(TokioTimer::new())
+            .keep_alive_interval(READ_TIMEOUT)
+            .keep_alive_timeout(READ_TIMEOUT)
+            .max_concurrent_streams(MAX_STREAMS)
+            .max_header_list_size(BUFFER)
+            .max_send_buf_size(BUFFER as usize)
+            .serve_connection(
+                TokioIo::new(stream),
+                service_fn(move |request| client.clone().respond(request)),
+            );
+        let mut connection = pin!(connection);
+        // The first timeout announces the end, which lets requests in flight complete. The second one enforces it.
+        for idle in [HEAD_TIMEOUT, READ_TIMEOUT] {
+            tokio::select! {
+                served = &mut connection => return Ok(served?),
+                () = self.slot.idle_for(idle) => connection.as_mut().graceful_shutdown(),
+            }
+        }
+        Ok(())
+    }
+
+    async fn respond(self, mut request: Request<Incoming>) -> Result<Response<Download>, Infallible> {
+        let Self { connection, router, slot, is_upgraded } = self;
+        let _busy = slot.busy();
+        let is_http2 = request.version() == Version::HTTP_2;
+        // HTTP/2 carries the host in the URI, but the guard and handlers look for the header.
+        let authority = request.uri().authority().filter(|_| is_http2);
+        if let Some(host) = authority.and_then(|host| HeaderValue::from_str(host.as_str()).ok()) {
+            request.headers_mut().entry(header::HOST).or_insert(host);
+        }
+        request.extensions_mut().insert(connection);
+        request.extensions_mut().insert(ConnectInfo(connection.peer));
+        request.extensions_mut().insert(Arc::clone(&slot));
+        let request = request.map(|body| Upload { body, slot: Arc::clone(&slot), stalled: None });
+        let mut response = TowerToHyperService::new(router).call(request).await?;
+        if response.status() == StatusCode::SWITCHING_PROTOCOLS {
+            is_upgraded.store(true, Ordering::Relaxed);
+            if response.extensions().get::<Unauthenticated>().is_none() {
+                slot.keep();
+            }
+        } else if !is_http2 {
+            // One request per connection: a client that pipelines requests without reading the responses could
+            // otherwise block this task with no timeout.
+            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        }
+        Ok(response.map(|body| Download::new(body, &slot)))
+    }
+}

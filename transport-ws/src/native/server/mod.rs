@@ -1,0 +1,96 @@
+//! An HTTP server with TLS, connection limits and timeouts.
+//!
+//! `axum::serve` is not used because it waits indefinitely for a request and does not expose the local address.
+
+mod bodies;
+mod client;
+mod slots;
+mod stall;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+use super::capacity::ThrottledLog;
+use super::tls::Tls;
+use client::Client;
+pub(super) use slots::Slot;
+use slots::Slots;
+
+/// The delay after `accept` fails, for example because file descriptors have run out.
+const PAUSE: Duration = Duration::from_millis(10);
+
+/// The socket addresses of a request's connection. [`serve`] adds this to each request's extensions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Connection {
+    /// The local address.
+    pub local: SocketAddr,
+    /// The remote address.
+    pub peer: SocketAddr,
+}
+
+/// Marks a 101 response whose connection stays idle until its handler calls [`Slot::keep`].
+#[derive(Clone, Copy)]
+pub(super) struct Unauthenticated;
+
+/// Serves `router` over HTTP/1.1 with the default [`Server`], until the future is dropped.
+pub async fn serve(listener: TcpListener, router: Router) {
+    Server::default().serve(listener, router).await;
+}
+
+/// The configuration of an HTTP server.
+///
+/// At either connection limit, a new connection replaces the one that has kept the server waiting for longest. Running
+/// handlers, streaming responses and WebSockets are never interrupted, so the routes should limit those.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Server {
+    /// If this has a certificate, the server requires TLS and also offers HTTP/2. Default: no certificate.
+    pub tls: Tls,
+    /// The maximum number of connections, including WebSockets. Default: 65,536.
+    pub max_connections: usize,
+    /// The maximum number of connections on which the server waits for the client. Default: 512.
+    pub max_idle: usize,
+}
+
+impl Default for Server {
+    fn default() -> Self {
+        Self { tls: Tls::default(), max_connections: 1 << 16, max_idle: 512 }
+    }
+}
+
+impl Server {
+    /// Serves `router` until the future is dropped.
+    ///
+    /// Dropping the future closes the listener and its HTTP connections, but established links stay up.
+    ///
+    /// An HTTP/1.1 connection serves one request and is then closed or upgraded. Handlers can extract axum's
+    /// [`ConnectInfo<SocketAddr>`](axum::extract::ConnectInfo).
+    pub async fn serve(self, listener: TcpListener, router: Router) {
+        let slots = Slots::new(self.max_connections, self.max_idle);
+        let (mut connections, failures) = (JoinSet::new(), ThrottledLog::default());
+        loop {
+            // Reap finished connection tasks.
+            while connections.try_join_next().is_some() {}
+            let (tcp, peer) = match listener.accept().await {
+                Ok(accepted) => accepted,
+                Err(error) => {
+                    failures.warn(format_args!("cannot accept a connection: {error}"));
+                    slots.evict_idle();
+                    tokio::time::sleep(PAUSE).await;
+                    continue;
+                }
+            };
+            // These fail only if the client has already disconnected.
+            let Ok(local) = tcp.set_nodelay(true).and_then(|()| tcp.local_addr()) else { continue };
+            let Some(slot) = slots.admit().await else { continue };
+            let connection = Connection { local, peer };
+            let client = Client { connection, router: router.clone(), slot, is_upgraded: Arc::default() };
+            connections.spawn(client.run(tcp, self.tls.acceptor()));
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! The listener's certificate and key.
+
+use std::sync::Arc;
+
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
+
+use super::files::{Load, Pem};
+use super::{TlsError, provider};
+
+#[derive(Debug)]
+pub(super) struct Identity {
+    /// Starts with the node's own certificate.
+    pub(super) chain: Vec<CertificateDer<'static>>,
+    pub(super) config: Arc<ServerConfig>,
+}
+
+impl Identity {
+    pub(super) fn parse(certificate: &Pem, key: &Pem, load: Load) -> Result<Self, TlsError> {
+        let chain = certificate.certificates()?;
+        let private = PrivateKeyDer::from_pem_slice(key.text()).map_err(|_| {
+            key.error("it has no private key: expected PEM (BEGIN PRIVATE KEY) without a passphrase")
+        })?;
+        let config = ServerConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain.clone(), private));
+        let mut config = config.map_err(|error| match error {
+            Error::InconsistentKeys(_) => key.error(format!(
+                "the key does not match the first certificate in {}",
+                certificate.path.display()
+            )),
+            Error::InvalidCertificate(why) => {
+                certificate.error(format!("expected an X.509 v3 certificate with a subjectAltName ({why})"))
+            }
+            _ => key.error("unsupported key: use ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 4096 bits"),
+        })?;
+        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec(), b"http/1.0".to_vec()];
+        match check_dates(&chain[0]) {
+            Err(why) if load == Load::Reload => return Err(certificate.error(why)),
+            // The seat can still dial its peers and vote, so it starts.
+            Err(why) => tracing::warn!("clients will reject {}: {why}", certificate.path.display()),
+            Ok(()) => {}
+        }
+        Ok(Self { chain, config: Arc::new(config) })
+    }
+
+    pub(super) fn covers(&self, host: &str) -> bool {
+        match (ParsedCertificate::try_from(&self.chain[0]), ServerName::try_from(host)) {
+            (Ok(certificate), Ok(name)) => verify_server_name(&certificate, &name).is_ok(),
+            _ => false,
+        }
+    }
+}
+
+/// Verification checks the dates before it looks for an issuer, so this needs no roots.
+fn check_dates(certificate: &CertificateDer<'_>) -> Result<(), &'static str> {
+    let verified = ParsedCertificate::try_from(certificate).and_then(|parsed| {
+        verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], UnixTime::now(), &[])
+    });
+    match verified {
+        Err(Error::InvalidCertificate(error)) => date_problem(&error).map_or(Ok(()), Err),
+        _ => Ok(()),
+    }
+}
+
+/// Describes an error about the validity period, without the current time, so that repeats can be recognised.
+pub(super) fn date_problem(error: &CertificateError) -> Option<&'static str> {
+    match error {
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
+            Some("the certificate has expired: renew it")
+        }
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+            Some("the certificate is not valid yet: check the clocks")
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,96 @@
+//! TLS for the listener and for dialling `wss://`.
+
+mod files;
+mod identity;
+pub(super) mod trust;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use rustls::RootCertStore;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::CertificateDer;
+use tokio_rustls::TlsAcceptor;
+
+use files::{Pem, Reloaded};
+use identity::Identity;
+
+/// The body of a TLS listener's response to a plain request. Dialers recognise it.
+pub(super) const TLS_ONLY: &str = "this node uses TLS: connect with https:// or wss://\n";
+
+/// The error returned when a certificate or key cannot be used. Its message names the file.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct TlsError(String);
+
+/// A node's certificate and the certificates that it trusts. The default has none, and trusts the system's roots.
+///
+/// The files are checked every second, and changes apply to new connections. An invalid change is logged and ignored.
+/// Pass clones to [`WsTransport::with_tls`](super::WsTransport::with_tls) and to the [`Server`](super::Server).
+#[derive(Clone, Debug, Default)]
+pub struct Tls {
+    identity: Option<Arc<Reloaded<Identity>>>,
+    authorities: Option<Arc<Reloaded<Vec<CertificateDer<'static>>>>>,
+}
+
+impl Tls {
+    /// How the reason in an `Unreachable` event starts if the TLS configuration of either side is at fault.
+    pub const FAILURE: &str = "TLS with ";
+
+    /// Sets the listener's certificate chain and private key, from PEM files.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if a file is unreadable or invalid, or if the key does not match the first certificate.
+    pub async fn with_certificate(self, chain: PathBuf, key: PathBuf) -> Result<Self, TlsError> {
+        let loaded =
+            Reloaded::load(vec![chain, key], |files, load| Identity::parse(&files[0], &files[1], load));
+        Ok(Self { identity: Some(loaded.await?), ..self })
+    }
+
+    /// Trusts the certificates in a PEM file besides the system's. Without this, a node trusts its own chain instead.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file is unreadable or invalid.
+    pub async fn with_ca_file(self, file: PathBuf) -> Result<Self, TlsError> {
+        let loaded = Reloaded::load(vec![file], |files, _| parse_authorities(&files[0]));
+        Ok(Self { authorities: Some(loaded.await?), ..self })
+    }
+
+    /// Returns `true` if the listener has a certificate.
+    #[must_use]
+    pub fn has_certificate(&self) -> bool {
+        self.identity.is_some()
+    }
+
+    /// Whether the listener's certificate is valid for a host name or IP address.
+    pub(super) fn covers(&self, host: &str) -> bool {
+        self.identity.as_ref().is_some_and(|identity| identity.get().covers(host))
+    }
+
+    pub(super) fn acceptor(&self) -> Option<TlsAcceptor> {
+        self.identity.as_ref().map(|identity| Arc::clone(&identity.get().config).into())
+    }
+
+    pub(super) fn trusted(&self) -> Vec<CertificateDer<'static>> {
+        match (&self.authorities, &self.identity) {
+            (Some(authorities), _) => authorities.get().to_vec(),
+            (None, Some(identity)) => identity.get().chain.clone(),
+            (None, None) => Vec::new(),
+        }
+    }
+}
+
+fn parse_authorities(file: &Pem) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    let all = file.certificates()?;
+    match all.iter().position(|certificate| RootCertStore::empty().add(certificate.clone()).is_err()) {
+        Some(index) => Err(file.error(format!("certificate {} in it is malformed", index + 1))),
+        None => Ok(all),
+    }
+}
+
+/// Chosen explicitly, because rustls panics if a process has several providers and no default.
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
