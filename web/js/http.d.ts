@@ -1,10 +1,12 @@
+import type { Disposes } from "./types/cluster.js";
+
 /** A key: most are strings. */
 export type Key = unknown;
 
 /** Milliseconds. */
 export type Milliseconds = number;
 
-/** The value of a key. Values are whatever JSON carries; anything else is `{ $cbor: "…" }`, with its bytes in hexadecimal. */
+/** The value of a key. See `ConnectOptions.typed` for values that JSON lacks. */
 export interface Found<T = unknown> {
   value: T;
   /** The fencing token: higher for each new entry of the key. A swap does not change it. */
@@ -45,7 +47,7 @@ export interface CallOptions {
 
 /** For calls with a time limit. */
 export interface TimedOptions extends CallOptions {
-  /** The time limit, which can start again after a failover. Defaults to 10 s. */
+  /** The time limit, within which the client retries where that is safe. Without it, each node gets 10 s. */
   timeout?: Milliseconds | undefined;
 }
 
@@ -57,7 +59,13 @@ export interface KeyOptions extends TimedOptions {
 
 /** For `put`. Without these options a value stays for ever. */
 export interface PutOptions extends KeyOptions {
-  /** The key is vacant after so long. */
+  /** The key is vacant after this long. */
+  expiresIn?: Milliseconds | undefined;
+  /** The key is vacant once the current entry of this other key ends. */
+  boundTo?: Key;
+  /** The bucket of `boundTo`. Defaults to the unnamed bucket. */
+  boundToBucket?: string | undefined;
+  /** The same as `expiresIn`: a duration, whereas the other entry points take a moment. */
   until?: Milliseconds | undefined;
   /** Anyone may `erase` the entry. */
   erasable?: boolean | undefined;
@@ -69,6 +77,21 @@ export interface PutOptions extends KeyOptions {
 
 /** `PutOptions` that also accept a `Session`. */
 export type WriteOptions = Omit<PutOptions, "session"> & { session?: Session | string | undefined };
+
+/** For `get`. */
+export interface GetOptions extends KeyOptions {
+  /** Waits for a value: for this long, or with `true` until the `timeout`, which rejects. */
+  wait?: Milliseconds | boolean | undefined;
+  /** Reads only what one node has learned, which may be stale. */
+  local?: boolean | undefined;
+}
+
+/** For `watch` and `watchPrefix`. */
+export interface WatchOptions extends CallOptions {
+  bucket?: string | undefined;
+  /** Called when the node loses its quorum or none is reachable, and when that ends. Defaults to a console warning. */
+  onQuorum?: ((hasQuorum: boolean) => void) | undefined;
+}
 
 /** For `erase`. */
 export interface EraseOptions extends KeyOptions {
@@ -89,14 +112,22 @@ export interface HoldOptions extends CallOptions {
    * request the same claim through it.
    */
   session?: Session | string | undefined;
-  /** How long to wait before rejecting with `Taken`. Defaults to one hour. */
+  /** How long to wait before rejecting with `Taken`. Defaults to one hour, unless `timeout` is given. */
   wait?: Milliseconds | undefined;
+  /** How long to wait before rejecting with `Timeout`. */
+  timeout?: Milliseconds | undefined;
+  /** Ends the holder's session and takes over. The holder notices at its next renewal. Needs an unrestricted pass. */
+  steal?: boolean | undefined;
 }
 
 /** For `lock`. */
 export interface LockOptions extends HoldOptions {
   /** A name, for people who look who holds the lock. */
   by?: string | undefined;
+  /** Defaults to `"exclusive"`. */
+  mode?: "exclusive" | "shared" | undefined;
+  /** Calls the task with `null` instead of waiting. */
+  ifAvailable?: boolean | undefined;
 }
 
 /** A lock, until it is released or lost. */
@@ -110,15 +141,21 @@ export interface Held {
 }
 
 /** A lock or a leadership, with the means to end it. */
-export interface Holding extends Held {
+export interface Holding extends Held, Disposes {
   /** Releases it. A session that was opened for it ends too. */
   release(): Promise<void>;
   /** Leaves it held, and returns the ID of its session, which the caller must then renew. Do not use `signal` again. */
   detach(): string;
 }
 
+/** A lock that is held. */
+export interface HeldLock extends Holding {
+  readonly name: string;
+  readonly mode: "exclusive" | "shared";
+}
+
 /** A session with a TTL, which this client renews until it is closed, detached or lost. */
-export interface Session {
+export interface Session extends Disposes {
   readonly id: string;
   /** How long the session lasts after each renewal. */
   readonly ttl: Milliseconds;
@@ -146,20 +183,20 @@ export interface Election<T = unknown> {
   /** Waits until elected. `signal` cancels the wait, not the leadership. */
   campaign(value: T, options?: HoldOptions): Promise<Holding>;
   /** The leader's value, with its fencing token as the generation. */
-  leader(options?: CallOptions): Promise<Found<T> | undefined>;
+  leader(options?: TimedOptions): Promise<Found<T> | undefined>;
   /** Releases the leadership that this object has won, if any. */
   resign(): Promise<void>;
 }
 
 /** A client of a cluster. */
-export interface Client {
+export interface Client extends Disposes {
   /** Associates a key with a value, once: a later put gets the value that was chosen. `won`: whether that is this one. */
   put<T>(key: Key, value: T, options?: WriteOptions): Promise<Found<T> & { won: boolean }>;
   /** Creates a mutable key or overwrites its value. It cannot change the `session` or `until` of an existing key. */
   set<T>(key: Key, value: T, options?: WriteOptions): Promise<Revised<T>>;
   /**
    * Replaces a mutable key's value if it still has `version`. Resolves to `undefined` if the key is vacant, and rejects
-   * with `WriteOnce` if it is not mutable. If the response is lost, it rejects with `outcomeUnknown`.
+   * with `WriteOnce` if it is not mutable. If the response is lost, it retries and learns the true result.
    */
   swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
   /**
@@ -168,24 +205,29 @@ export interface Client {
    */
   update<T>(key: Key, change: (old: T | undefined) => T | PromiseLike<T>, options?: KeyOptions): Promise<Revised<T>>;
   /** The value of a key, if it has one. With `wait`, waits for it for so long. */
-  get<T = unknown>(key: Key, options?: KeyOptions & { wait?: Milliseconds }): Promise<Found<T> | undefined>;
+  get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /** Erases an erasable or mutable key. Resolves to `false` if it is vacant or does not have `ifVersion`. */
   erase(key: Key, options?: EraseOptions): Promise<boolean>;
   /** The text keys that begin with `prefix`, or all keys. */
   keys<T = unknown>(
     prefix?: string,
-    options?: CallOptions & { bucket?: string },
+    options?: KeyOptions,
   ): AsyncGenerator<Found<T> & { key: Key; owner?: string }, void>;
   /** The states of a key, now and as they change. Connects again when the connection breaks. */
-  watch<T = unknown>(key: Key, options?: CallOptions & { bucket?: string }): AsyncGenerator<State<T>, never>;
+  watch<T = unknown>(key: Key, options?: WatchOptions & { from?: number | undefined }): AsyncGenerator<State<T>, never>;
   /** The states of all keys that begin with `prefix`. */
   watchPrefix<T = unknown>(
     prefix?: string,
-    options?: CallOptions & { bucket?: string },
+    options?: WatchOptions,
   ): AsyncGenerator<State<T> & { key: Key }, never>;
   /** Calls `task` while this page holds the lock of that name. Rejected with `LeaseEnded` where the lock was lost before it was done. */
-  lock<R>(name: string, task: (held: Holding) => R | PromiseLike<R>): Promise<R>;
-  lock<R>(name: string, options: LockOptions, task: (held: Holding) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
+  lock<R>(
+    name: string,
+    options: LockOptions & { ifAvailable: true },
+    task: (held: HeldLock | null) => R | PromiseLike<R>,
+  ): Promise<R>;
+  lock<R>(name: string, options: LockOptions, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;
   /** Opens a session for keys, locks and leaderships. */
@@ -197,7 +239,7 @@ export interface Client {
   /** Ends a session, unless it has already ended. */
   endSession(session: Session | string, options?: TimedOptions): Promise<void>;
   /** The state of the cluster, as the node sees it. */
-  status(options?: CallOptions): Promise<{
+  status(options?: TimedOptions): Promise<{
     cluster: string;
     cluster_size: number;
     quorum: boolean;
@@ -205,6 +247,18 @@ export interface Client {
     seats: { seat: number; state: "self" | "connected" | "lost" | "empty" | "waiting" }[];
     observers: number;
   }>;
+  /** Ends calls, watches and renewals. Releases locks and leaderships, except those with a `ttl` or `session`. */
+  leave(): Promise<void>;
+}
+
+/** For `connect`. */
+export interface ConnectOptions {
+  pass?: string | undefined;
+  /**
+   * Encodes keys and values exactly as the other entry points do. Otherwise keys are JSON, and values are JSON with
+   * `Map`, `Set` and typed arrays; any other stored item is read as `{ $cbor: "…" }`, with its bytes in hexadecimal.
+   */
+  typed?: boolean | undefined;
 }
 
 /**
@@ -212,4 +266,4 @@ export interface Client {
  * which it fails over. A page's origin must be in the nodes' `--allow-origin`. A cluster with a secret requires a pass
  * (access token), which `paxoskv ticket --for 30d` prints.
  */
-export function connect(address: string | readonly string[], options?: { pass?: string | undefined }): Client;
+export function connect(address: string | readonly string[], options?: ConnectOptions): Client;

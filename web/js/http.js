@@ -1,10 +1,15 @@
 // The module "paxoskv/http": a client for the nodes' HTTP API. It does not join the cluster and needs no WebAssembly.
 
-import { erase, get, put, swap, update } from "./lib/http_keys.js";
+import { DISPOSE } from "./lib/dispose.js";
+import { call } from "./lib/http_call.js";
+import { erase, get, keys, put, swap, update } from "./lib/http_keys.js";
 import { election, lock } from "./lib/http_locks.js";
 import { Nodes } from "./lib/http_nodes.js";
-import { PaxosError, invalid, query, written } from "./lib/http_request.js";
-import { end, open, renew, resume } from "./lib/http_session.js";
+import { lacking, read, readPrefix } from "./lib/http_options.js";
+import { PaxosError, invalid } from "./lib/http_request.js";
+import { end, idOf, open, renew, resume } from "./lib/http_session.js";
+import { SharedSocket } from "./lib/http_socket.js";
+import { Watch, iteration } from "./lib/http_watch.js";
 
 export { PaxosError };
 
@@ -16,117 +21,93 @@ export function connect(address, options) {
 
 class Client {
   #nodes;
+  #socket;
 
-  constructor(addresses, { pass } = {}) {
-    this.#nodes = new Nodes(addresses, pass);
+  constructor(addresses, options) {
+    this.#nodes = new Nodes(addresses, read("connect", options));
+    this.#socket = new SharedSocket(this.#nodes);
   }
 
-  put(key, value, options = {}) {
-    return put(this.#nodes, key, value, options);
+  async put(key, value, options) {
+    return put(this.#nodes, key, value, read("put", options));
   }
 
-  set(key, value, options = {}) {
-    return put(this.#nodes, key, value, options, { set: true });
+  async set(key, value, options) {
+    return put(this.#nodes, key, value, read("set", options), { set: true });
   }
 
-  swap(key, version, value, options = {}) {
-    return swap(this.#nodes, key, version, value, options);
+  async swap(key, version, value, options) {
+    return swap(this.#nodes, key, version, value, read("swap", options));
   }
 
-  update(key, change, options = {}) {
-    return update(this.#nodes, key, change, options);
+  async update(key, change, options) {
+    return update(this.#nodes, key, change, read("update", options));
   }
 
-  get(key, options = {}) {
-    return get(this.#nodes, key, options);
+  async get(key, options) {
+    return get(this.#nodes, key, read("get", options));
   }
 
-  erase(key, options = {}) {
-    return erase(this.#nodes, key, options);
+  async erase(key, options) {
+    return erase(this.#nodes, key, read("erase", options));
   }
 
-  async *keys(prefix = "", { bucket, signal } = {}) {
-    let after;
-    do {
-      const path = `/v1/keys${query({ prefix, bucket, after })}`;
-      const page = await this.#nodes.send({ method: "GET", path, signal });
-      yield* page.keys;
-      after = page.next ?? undefined;
-    } while (after !== undefined);
+  keys(prefix, options) {
+    return iteration(keys(this.#nodes, readPrefix(prefix), read("keys", options)));
   }
 
-  watch(key, { bucket, signal } = {}) {
-    return this.#states(`/v1/watch/${written(key)}${query({ bucket })}`, signal);
+  watch(key, options) {
+    return new Watch(this.#nodes, this.#socket, { key: this.#nodes.codec.key(key) }, read("watch", options)).states;
   }
 
-  watchPrefix(prefix = "", { bucket, signal } = {}) {
-    return this.#states(`/v1/watch${query({ prefix, bucket })}`, signal);
-  }
-
-  // A connection that breaks is made again, and goes on after the last state.
-  async *#states(path, signal) {
-    let last;
-    for (;;) {
-      const ended = new AbortController();
-      try {
-        const headers = last === undefined ? {} : { "last-event-id": last };
-        const body = await this.#nodes.open({ method: "GET", path, signal, headers }, ended.signal, ({ body }) => body);
-        for await (const [id, data] of events(body)) {
-          last = id;
-          yield JSON.parse(data);
-        }
-      } catch (error) {
-        // A proxy's 5xx has the code "Refused".
-        const isUnreachable = error?.code === "Closed" || (error?.code === "Refused" && error.status >= 500);
-        if (signal?.aborted || (error instanceof PaxosError && !isUnreachable)) throw error;
-      } finally {
-        ended.abort();
-      }
-      await new Promise((resolve) => setTimeout(resolve, 1000));
-    }
+  watchPrefix(prefix, options) {
+    return new Watch(this.#nodes, this.#socket, { prefix: readPrefix(prefix) }, read("watchPrefix", options)).states;
   }
 
   async lock(name, options, task) {
     if (typeof options === "function") [options, task] = [{}, options];
-    return lock(this.#nodes, name, options, task);
+    return lock(this.#nodes, name, read("lock", options), task);
   }
 
   election(name) {
     return election(this.#nodes, name);
   }
 
-  openSession(options = {}) {
-    return open(this.#nodes, options);
+  async openSession(options) {
+    return open(this.#nodes, read("openSession", options));
   }
 
-  async resumeSession(session, { timeout, signal } = {}) {
-    return resume(this.#nodes, String(session), { timeout, signal });
+  async resumeSession(session, options) {
+    return resume(this.#nodes, idOf(session), read("resumeSession", options));
   }
 
-  async renewSession(session, { timeout, signal } = {}) {
-    return (await renew(this.#nodes, String(session), { timeout, signal })).ttl;
+  async renewSession(session, options) {
+    return (await renew(this.#nodes, idOf(session), read("renewSession", options))).ttl;
   }
 
-  async endSession(session, { timeout, signal } = {}) {
-    return end(this.#nodes, String(session), { timeout, signal });
+  async endSession(session, options) {
+    return end(this.#nodes, idOf(session), read("endSession", options));
   }
 
-  async status({ signal } = {}) {
-    return this.#nodes.send({ method: "GET", path: "/v1/status", signal });
+  async status(options) {
+    return call(this.#nodes, { method: "GET", path: "/v1/status" }, read("status", options));
+  }
+
+  leave() {
+    return this.#nodes.leave();
+  }
+
+  [DISPOSE]() {
+    return this.leave();
+  }
+
+  // Keeps Vue from wrapping the client in a proxy, which has no private fields.
+  get [Symbol.toStringTag]() {
+    return "Client";
   }
 }
 
-// The events of a response: their ids and their data.
-async function* events(body) {
-  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-  let text = "";
-  let id;
-  for (let part = await reader.read(); !part.done; part = await reader.read()) {
-    const lines = (text + part.value).split("\n");
-    text = lines.pop();
-    for (const line of lines) {
-      if (line.startsWith("id: ")) id = line.slice(4);
-      if (line.startsWith("data: ")) yield [id, line.slice(6)];
-    }
-  }
-}
+lacking(Client.prototype, {
+  calls: "owner createBucket dropBucket query barrier register whereis monitor send call replace resize".split(" "),
+  iterations: ["locks", "messages", "statuses"],
+});

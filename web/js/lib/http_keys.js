@@ -1,25 +1,28 @@
-// Reads and writes of single keys in "paxoskv/http".
+// Reads and writes of keys in "paxoskv/http".
 
-import { PaxosError, checkOptions, ignoreAbsent, invalid, query, time, written } from "./http_request.js";
+import { GRACE, PATIENCE, call, callOnce } from "./http_call.js";
+import { RETRY } from "./http_nodes.js";
+import { PaxosError, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
+import { idOf } from "./http_session.js";
+import { updateFrom } from "./update.js";
 import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
- * @typedef {import("../http.js").KeyOptions} KeyOptions
- * @typedef {import("../http.js").PutOptions} PutOptions
+ * @typedef {import("./http_options.js").Options} Options
  */
 
-const COMMON = ["bucket", "timeout", "signal"];
+/** The longest wait for a value in one request, in milliseconds. Proxies commonly give up after 60 s. */
+const POLL = 50_000;
+
+/** A duration of over 30 years, in milliseconds, was probably meant as a moment. */
+const MOMENT = 1e12;
 
 /**
+ * @param {Nodes} nodes
  * @param {unknown} key
- * @param {KeyOptions} options
- * @param {Record<string, unknown>} parameters
  */
-const target = (key, { bucket, timeout, signal }, parameters) => ({
-  path: `/v1/kv/${written(key)}${query({ bucket, ...parameters, timeout: time(timeout) })}`,
-  signal,
-});
+const pathOf = (nodes, key) => `/v1/kv/${encodeURIComponent(nodes.codec.key(key))}`;
 
 /** @param {unknown} given */
 function condition(given) {
@@ -29,26 +32,76 @@ function condition(given) {
 }
 
 /**
+ * Returns a function that gives the options for the next step of a call, with what is left of the timeout.
+ *
+ * @param {Options} options
+ * @param {string} detail The message for when nothing is left.
+ */
+function steps(options, detail) {
+  const deadline = performance.now() + (options.timeout ?? Infinity);
+  return () => {
+    const timeout = deadline - performance.now();
+    if (timeout <= 0) throw new PaxosError({ code: "Timeout", detail });
+    return options.timeout === undefined ? options : { ...options, timeout };
+  };
+}
+
+/**
  * @param {Nodes} nodes
  * @param {unknown} key
- * @param {KeyOptions & { wait?: number }} options
+ * @param {Options} options
  */
-export const get = async (nodes, key, options) =>
-  nodes.send({ method: "GET", ...target(key, options, { wait: time(options.wait) }) }).catch(ignoreAbsent);
+export async function get(nodes, key, options) {
+  const { bucket, local, wait = 0, signal } = options;
+  const request = { method: "GET", path: pathOf(nodes, key), parameters: { bucket, local }, signal };
+  // With a duration as `wait`, the timeout applies only to the first read.
+  const next = steps(wait === Infinity ? options : {}, "the key got no value in time");
+  let found = await call(nodes, request, options).catch(ignoreAbsent);
+  for (const end = performance.now() + wait; !found && performance.now() < end; ) {
+    const { timeout = Infinity } = next();
+    const share = Math.max(0, Math.min(end - performance.now(), timeout, POLL));
+    const path = request.path + query({ bucket, local, wait: time(share) });
+    try {
+      found = nodes.codec.entry(await nodes.send({ ...request, path, limit: Math.min(timeout, PATIENCE) + GRACE }));
+    } catch (error) {
+      if (isTransient(error) && (await nodes.canRecover(error, signal))) await sleep(RETRY, signal);
+      else ignoreAbsent(error);
+    }
+  }
+  return found;
+}
+
+/**
+ * @param {Nodes} nodes
+ * @param {Options} options
+ */
+async function leases(nodes, { bucket = "", until = Infinity, expiresIn = Infinity, session, boundTo, boundToBucket }) {
+  if (until > MOMENT && until < Infinity) warn("options.until: a duration here, not a moment; use expiresIn");
+  const [lifetime, isBound] = [Math.min(until, expiresIn), boundTo !== undefined];
+  if (!isBound && boundToBucket !== undefined) warn("options.boundToBucket: has no effect without boundTo");
+  return {
+    until: lifetime < Infinity && time(lifetime),
+    session: session !== undefined && idOf(await session),
+    bound_to: isBound && nodes.codec.key(boundTo),
+    // Older nodes refuse this parameter, and all default to the key's bucket.
+    bound_to_bucket: isBound && (boundToBucket ?? "") !== bucket && (boundToBucket ?? ""),
+  };
+}
 
 /**
  * @param {Nodes} nodes
  * @param {unknown} key
  * @param {unknown} value
- * @param {PutOptions} options
+ * @param {Options} options
  * @param {{ set?: boolean }} mode
  */
 export async function put(nodes, key, value, options, { set } = {}) {
-  const { until, erasable, mutable, session } = options;
-  if (set) checkOptions("set", options, [...COMMON, "until", "session", "erasable", "mutable"]);
+  const { bucket, erasable, mutable } = options;
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
-  const parameters = { until: time(until), erasable, mutable, set, session };
-  return nodes.send({ method: "PUT", body: JSON.stringify(value), ...target(key, options, parameters) });
+  if (mutable && erasable === false) warn("options.erasable: false has no effect on a mutable key");
+  const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
+  const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
+  return call(nodes, { ...request, parameters }, options);
 }
 
 /**
@@ -56,52 +109,69 @@ export async function put(nodes, key, value, options, { set } = {}) {
  * @param {unknown} key
  * @param {unknown} version
  * @param {unknown} value
- * @param {KeyOptions} options
+ * @param {Options} options
  */
-export async function swap(nodes, key, version, value, options) {
-  checkOptions("swap", options, COMMON);
-  const [{ headers }, body] = [condition(version), JSON.stringify(value)];
-  // A node without swaps would ignore the header and put the value, but it refuses this parameter.
-  return nodes.send({ method: "PUT", body, headers, ...target(key, options, { mutable: true }) }).catch(ignoreAbsent);
+export function swap(nodes, key, version, value, options) {
+  const [{ headers }, path, body] = [condition(version), pathOf(nodes, key), nodes.codec.value(value)];
+  // A node without swaps would ignore the header and put the value, but it refuses `mutable`.
+  const parameters = { bucket: options.bucket, mutable: true };
+  return callOnce(nodes, { method: "PUT", path, parameters, headers, body }, options).catch(ignoreAbsent);
+}
+
+/** `PaxosError` with the constructor of the other entry points. */
+class UpdateError extends PaxosError {
+  /**
+   * @param {string} code
+   * @param {string} detail
+   */
+  constructor(code, detail) {
+    super({ code, detail });
+  }
 }
 
 /**
- * Tries again only after a definite loss, so the change is applied at most once.
- *
  * @param {Nodes} nodes
  * @param {unknown} key
  * @param {(old: unknown) => unknown} change
- * @param {KeyOptions} options
+ * @param {Options} options
  */
 export async function update(nodes, key, change, options) {
   if (typeof change !== "function") throw invalid("update expects a function from the old value to the new one");
-  checkOptions("update", options, COMMON);
-  const deadline = options.timeout === undefined ? undefined : performance.now() + options.timeout;
-  let current = await get(nodes, key, options);
-  while (!current?.won) {
-    if (current && current.revision === undefined) {
-      throw new PaxosError({ code: "WriteOnce", detail: "this key is write-once: only a mutable key can change" });
-    }
-    const value = await change(current?.value);
-    const timeout = deadline === undefined ? undefined : deadline - performance.now();
-    if (timeout !== undefined && timeout <= 0) {
-      throw new PaxosError({ code: "Timeout", detail: "the update timed out without changing the key" });
-    }
-    current = current
-      ? await swap(nodes, key, current, value, { ...options, timeout })
-      : await put(nodes, key, value, { ...options, timeout, mutable: true });
-  }
-  return current;
+  const next = steps(options, "the update timed out without changing the key");
+  /** @type {Parameters<typeof updateFrom>[1]} */
+  const writes = {
+    change,
+    create: (value) => put(nodes, key, value, { ...next(), mutable: true }),
+    swap: (version, value) => swap(nodes, key, version, value, next()),
+  };
+  return updateFrom(await get(nodes, key, options), writes, UpdateError);
 }
 
 /**
  * @param {Nodes} nodes
  * @param {unknown} key
- * @param {import("../http.js").EraseOptions} options
+ * @param {Options} options
  */
 export async function erase(nodes, key, options) {
   // A node without swaps ignores the header, but checks the generation.
-  const { generation, headers } = "ifVersion" in Object(options) ? condition(options.ifVersion) : {};
-  const request = { method: "DELETE", headers, ...target(key, options, { generation }) };
-  return (await nodes.send(request).catch(ignoreAbsent))?.erased === true;
+  const { generation, headers } = "ifVersion" in options ? condition(options.ifVersion) : {};
+  const parameters = { bucket: options.bucket, generation };
+  const request = { method: "DELETE", path: pathOf(nodes, key), parameters, headers };
+  return (await (headers ? callOnce : call)(nodes, request, options).catch(ignoreAbsent))?.erased === true;
+}
+
+/**
+ * @param {Nodes} nodes
+ * @param {string} prefix
+ * @param {Options} options
+ */
+export async function* keys(nodes, prefix, options) {
+  /** @type {string | undefined} */
+  let after;
+  do {
+    const parameters = { prefix, bucket: options.bucket, after };
+    const page = await call(nodes, { method: "GET", path: "/v1/keys", parameters }, options);
+    for (const listed of page.keys) yield nodes.codec.entry(listed);
+    after = page.next ?? undefined;
+  } while (after !== undefined);
 }

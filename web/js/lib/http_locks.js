@@ -1,20 +1,40 @@
 // Locks and elections of "paxoskv/http".
 
+import { DISPOSE } from "./dispose.js";
+import { isBroken } from "./encode.js";
+import { GRACE, LONGEST, PATIENCE, call } from "./http_call.js";
 import { RETRY } from "./http_nodes.js";
-import {
-  PaxosError, checkOptions, either, ignoreAbsent, invalid, isTransient, query, sleep, time,
-} from "./http_request.js";
-import { Renewals, Session, claimsOf, insist, renew } from "./http_session.js";
+import { lacking, read } from "./http_options.js";
+import { PaxosError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
+import { Renewals, Session, claimsOf, idOf, insist, renew } from "./http_session.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
- * @typedef {import("../http.js").LockOptions} LockOptions
+ * @typedef {import("./http_options.js").Options} LockOptions
  * @typedef {import("../http.js").Holding} Holding
- * @typedef {{ kind: "locks" | "elections", name: string, what: string, path: string, body?: string }} Claim
+ * @typedef {ReturnType<typeof claimOf> & { body?: string }} Claim
  */
+
+/** In milliseconds: the default wait, and the shortest for which a node queues a request. */
+const WAIT = 3_600_000;
+const QUEUES = 1000;
 
 /** The longest single wait for a claim that the same session may already hold, in milliseconds. */
 const DOUBTFUL_WAIT = 10_000;
+
+/**
+ * @param {"locks" | "elections"} kind
+ * @param {unknown} given
+ */
+function claimOf(kind, given) {
+  const name = String(given);
+  if (isBroken(name)) throw invalid("name: cannot encode a string with a lone surrogate");
+  if (name !== given) warn("name: expected a string");
+  // A URL cannot have these as a segment of its path.
+  const parameters = ["", ".", ".."].includes(name) ? { name } : {};
+  const path = `/v1/${kind}/${"name" in parameters ? "-" : encodeURIComponent(name)}`;
+  return { kind, name, path, parameters, what: kind === "locks" ? `lock ${name}` : `the leadership of ${name}` };
+}
 
 /**
  * Releases a grant whose response was lost. Resolves to `false` if the client cannot tell whether there is one: the
@@ -25,7 +45,7 @@ const DOUBTFUL_WAIT = 10_000;
  * @param {string} session
  */
 async function releaseUnanswered(nodes, claim, session) {
-  const { kind, name, path } = claim;
+  const { kind, name, path, parameters } = claim;
   try {
     /** @type {{ name: string, session: string, token: number }[]} */
     const holders = (await insist(nodes, session, "GET", `/v1/${kind}`, {})).body[kind];
@@ -33,7 +53,7 @@ async function releaseUnanswered(nodes, claim, session) {
     if (token === undefined) return true;
     const claims = claimsOf.get(session);
     if (!claims || [...claims].some((other) => other !== claim && other.path === path)) return false;
-    await insist(nodes, session, "DELETE", path + query({ session, token }), {}).catch(ignoreAbsent);
+    await insist(nodes, session, "DELETE", path + query({ ...parameters, session, token }), {}).catch(ignoreAbsent);
     return true;
   } catch {
     return false;
@@ -51,25 +71,31 @@ async function releaseUnanswered(nodes, claim, session) {
  * @param {LockOptions} options
  * @returns {Promise<{ token: number, session: string, ttl_ms: number }>}
  */
-async function request(nodes, claim, { ttl, session, by, wait = 3_600_000, signal }) {
-  const deadline = performance.now() + wait;
-  for (let isDoubtful = false; ; ) {
+async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailable, wait, timeout, signal }) {
+  const started = performance.now();
+  const deadline = started + (timeout ?? Infinity);
+  const end = started + (ifAvailable ? 0 : (wait ?? (timeout === undefined ? WAIT : Infinity)));
+  const left = (now = performance.now()) => Math.min(end, deadline) - now;
+  const parameters = { ...claim.parameters, ttl: time(ttl), session, by, shared: mode === "shared", steal };
+  for (let [isDoubtful, now] = [false, started]; ; now = performance.now()) {
     try {
-      const path = claim.path + query({ ttl: time(ttl), session, wait: time(wait), by });
-      return await nodes.send({ method: "POST", path, body: claim.body, signal });
+      const share = Math.round(Math.min(left(now), isDoubtful ? DOUBTFUL_WAIT : LONGEST));
+      const path = claim.path + query({ ...parameters, wait: time(share < QUEUES ? 0 : share) });
+      const limit = Math.min(deadline - now, share + PATIENCE) + GRACE;
+      return await nodes.send({ method: "POST", path, body: claim.body, signal, limit });
     } catch (error) {
       if (signal?.aborted && claimsOf.has(String(session))) releaseUnanswered(nodes, claim, String(session));
       if (signal?.aborted || !(error instanceof PaxosError) || error.code === "LeaseEnded") throw error;
       const { code, status, message, outcomeUnknown } = error;
       isDoubtful ||= outcomeUnknown && session !== undefined;
-      const isCleared = isDoubtful && (await releaseUnanswered(nodes, claim, String(session)));
-      const mayRetry = code === "Taken" ? isCleared : isTransient(error) && (await nodes.findReady(signal));
-      wait = Math.min(deadline - performance.now(), isDoubtful ? DOUBTFUL_WAIT : Infinity);
-      if (!mayRetry || wait <= 0) {
-        const detail = `${message}; the session may hold ${claim.what}: close it to be sure`;
-        throw isDoubtful ? new PaxosError({ code, detail }, status, true) : error;
+      const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
+      const recovers = () => isTransient(error) && nodes.canRecover(error, signal);
+      if (left() <= 0 || !(code === "Taken" ? isClear : await recovers())) {
+        const detail = isDoubtful ? `${message}; the session may hold ${claim.what}: close it to be sure` : message;
+        const isLate = code === "Taken" && deadline < end;
+        throw new PaxosError({ code: isLate ? "Timeout" : code, detail }, status, isDoubtful || outcomeUnknown);
       }
-      await sleep(RETRY);
+      await sleep(RETRY, signal);
     }
   }
 }
@@ -83,23 +109,25 @@ async function request(nodes, claim, { ttl, session, by, wait = 3_600_000, signa
 async function acquire(nodes, claim, options) {
   const isOwn = options.session === undefined;
   if (!isOwn && options.ttl !== undefined) throw invalid("give either ttl or session, not both");
-  let signal = options.session instanceof Session ? options.session.signal : undefined;
-  const claims = claimsOf.get(String(options.session))?.add(claim);
-  const granted = request(nodes, claim, { ...options, signal: either(options.signal, signal) });
+  const through = await options.session;
+  let signal = through instanceof Session ? through.signal : undefined;
+  const claims = claimsOf.get(idOf(through))?.add(claim);
+  const id = isOwn ? undefined : idOf(through);
+  const granted = request(nodes, claim, { ...options, session: id, signal: either(options.signal, signal) });
   granted.catch(() => claims?.delete(claim));
   const { token, session, ttl_ms: ttl } = await granted;
   /** @type {Renewals | undefined} */
   let renewals;
-  let isOver = false;
+  const over = new AbortController();
   const detach = () => {
-    isOver = true;
+    over.abort();
     renewals?.stop();
     return session;
   };
   const release = async () => {
     claims?.delete(claim);
     // A session of its own acquires only once, so it needs no token, which older nodes would refuse.
-    const path = claim.path + query({ session: detach(), token: isOwn ? undefined : token });
+    const path = claim.path + query({ ...claim.parameters, session: detach(), token: isOwn ? undefined : token });
     const timeout = isOwn ? Math.min(ttl, 5000) : undefined;
     await insist(nodes, session, "DELETE", path, { ttl, timeout }).catch(ignoreAbsent);
   };
@@ -111,26 +139,39 @@ async function acquire(nodes, claim, options) {
       signal = renewals.expiry.signal;
     }
     signal.throwIfAborted();
+    if (isOwn && options.ttl === undefined) {
+      nodes.onLeave(() => insist(nodes, session, "DELETE", `/v1/sessions/${session}`, {}), either(over.signal, signal));
+    }
   } catch (error) {
     await release().catch(() => {});
     throw error;
   }
-  return { held: { fencingToken: token, session, signal, release, detach }, isOver: () => isOver };
+  const isOver = () => over.signal.aborted;
+  const dispose = async () => (isOver() ? undefined : release());
+  const held = { fencingToken: token, session, signal, release, detach, [DISPOSE]: dispose };
+  return { held: /** @type {any} */ (lacking(held, { iterations: ["messages"] })), isOver };
 }
 
 /**
  * @param {Nodes} nodes
  * @param {string} name
  * @param {LockOptions} options
- * @param {(held: Holding) => unknown} task
+ * @param {(held: Holding | null) => unknown} task
  */
 export async function lock(nodes, name, options, task) {
   if (typeof task !== "function") throw invalid("lock expects a function to call while the lock is held");
-  /** @type {Claim} */
-  const claim = { kind: "locks", name, what: `lock ${name}`, path: `/v1/locks/${encodeURIComponent(name)}` };
-  const { held, isOver } = await acquire(nodes, claim, options);
+  const { mode = "exclusive", ifAvailable, steal, wait } = options;
+  if (steal && ifAvailable) throw invalid("lock: steal cannot be used with ifAvailable");
+  if (steal && mode === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
+  if (ifAvailable && wait) warn("options.wait: has no effect with ifAvailable");
+  const claim = claimOf("locks", name);
+  const acquired = await acquire(nodes, claim, options).catch((error) => {
+    if (!ifAvailable || error?.code !== "Taken") throw error;
+  });
+  if (!acquired) return task(null);
+  const { held, isOver } = acquired;
   try {
-    const result = await task(held);
+    const result = await task(Object.assign(held, { name, mode }));
     if (!isOver()) held.signal.throwIfAborted();
     return result;
   } finally {
@@ -150,16 +191,20 @@ export async function lock(nodes, name, options, task) {
  * @returns {import("../http.js").Election}
  */
 export function election(nodes, name) {
-  const claim = { name, what: `the leadership of ${name}`, path: `/v1/elections/${encodeURIComponent(name)}` };
+  const claim = claimOf("elections", name);
   /** @type {Holding | undefined} */
   let won;
-  return {
-    async campaign(value, options = {}) {
-      checkOptions("campaign", options, ["ttl", "session", "wait", "signal"]);
-      won = (await acquire(nodes, { ...claim, kind: "elections", body: JSON.stringify(value) }, options)).held;
+  /** @type {import("../http.js").Election} */
+  const methods = {
+    async campaign(value, options) {
+      won = (await acquire(nodes, { ...claim, body: nodes.codec.value(value) }, read("campaign", options))).held;
       return won;
     },
-    leader: ({ signal } = {}) => nodes.send({ method: "GET", path: claim.path, signal }).catch(ignoreAbsent),
+    async leader(options) {
+      const { path, parameters } = claim;
+      return call(nodes, { method: "GET", path, parameters }, read("leader", options)).catch(ignoreAbsent);
+    },
     resign: async () => won?.release(),
   };
+  return lacking(methods, { calls: ["call"], iterations: ["observe"] });
 }

@@ -4,7 +4,9 @@
 // or a change, so the client checks the node's readiness while a request is pending.
 
 import { now } from "./expiry.js";
-import { PaxosError, attempt, either, isAbsent, isTransient } from "./http_request.js";
+import { CLUSTER_ID, Identity, MixedClusters } from "./http_identity.js";
+import { PaxosError, after, attempt, either, isAbsent, isTransient, unlessAborted, warn } from "./http_request.js";
+import { Codec } from "./http_values.js";
 
 /** @typedef {import("./http_request.js").Request} Request */
 
@@ -15,7 +17,13 @@ const SLOW = 2000;
 /** The delay after every node has failed, in milliseconds. */
 export const RETRY = 100;
 
+/** The fewest attempts at a request that reaches no node, since one address may be a load balancer for several. */
+const ATTEMPTS = 3;
+
+const left = () => new PaxosError({ code: "Closed", detail: "this client has left: connect again" });
+
 export class Nodes {
+  hasLeft = false;
   #addresses;
   /** @type {Record<string, string>} */
   #headers;
@@ -24,14 +32,65 @@ export class Nodes {
   #trustedUntil = 0;
   /** @type {Map<number, Promise<number | undefined>>} The pending readiness checks, by the node that each prefers. */
   #checks = new Map();
+  /** @type {Promise<void> | undefined} */
+  #survey;
+  /** @type {Set<string>} The addresses of older nodes, to which a page may not send the cluster's ID. */
+  #older = new Set();
+  /** @type {PaxosError | undefined} A node's report that it has no quorum, until a request succeeds. */
+  #noQuorum;
+  /** @type {Set<(reason: PaxosError) => unknown>} */
+  #onLeave = new Set();
 
   /**
    * @param {readonly string[]} addresses
-   * @param {string} [pass]
+   * @param {{ pass?: string, typed?: boolean }} options
    */
-  constructor(addresses, pass) {
+  constructor(addresses, { pass, typed = false }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
-    this.#headers = pass ? { authorization: `Bearer ${pass}` } : {};
+    this.pass = pass?.trim();
+    this.#headers = this.pass ? { authorization: `Bearer ${this.pass}` } : {};
+    this.codec = new Codec(typed);
+    this.identity = new Identity(addresses.length === 1);
+  }
+
+  /** The addresses, starting with the preferred one. */
+  inTurn() {
+    return [...this.#addresses.slice(this.#current), ...this.#addresses.slice(0, this.#current)];
+  }
+
+  /**
+   * Has `leave` call `action`, unless `done` is aborted first. Throws if the client has left.
+   *
+   * @param {(reason: PaxosError) => unknown} action
+   * @param {AbortSignal} done
+   */
+  onLeave(action, done) {
+    if (this.hasLeft) throw left();
+    this.#onLeave.add(action);
+    done.addEventListener("abort", () => this.#onLeave.delete(action));
+  }
+
+  async leave() {
+    this.hasLeft = true;
+    await Promise.allSettled([...this.#onLeave].map((action) => action(left())));
+  }
+
+  /** Checks once that the addresses belong to one cluster. One that is slow or down is checked when it is used. */
+  async survey() {
+    if (this.#addresses.length === 1) return;
+    const run = async () => {
+      const done = new AbortController();
+      const timers = [after(SLOW, () => done.abort())];
+      const ask = (/** @type {number} */ at) =>
+        this.#attempt(at, { method: "GET", path: "/readyz", signal: done.signal }, (response) => response.text())
+          .then(() => void timers.push(after(TRUSTED, () => done.abort())), (error) => error);
+      const errors = await Promise.all([...this.#addresses.keys()].map(ask));
+      timers.forEach((timer) => clearTimeout(timer));
+      const mixed = errors.find((error) => error instanceof MixedClusters);
+      if (mixed) throw mixed;
+      if (errors.includes(undefined)) this.#current = errors.indexOf(undefined);
+    };
+    await (this.#survey ??= run());
   }
 
   /**
@@ -41,11 +100,19 @@ export class Nodes {
    */
   async send(request) {
     const done = new AbortController();
+    this.onLeave((reason) => done.abort(reason), done.signal);
+    const timer = after(request.limit ?? Infinity, () => done.abort(this.#timeout()));
     try {
       return await this.open(request, done.signal);
     } finally {
+      clearTimeout(timer);
       done.abort();
     }
+  }
+
+  #timeout() {
+    const { code = "Timeout", message = "no node answered in time" } = this.#noQuorum ?? {};
+    return new PaxosError({ code, detail: message });
   }
 
   /**
@@ -56,21 +123,26 @@ export class Nodes {
    * @param {(response: Response) => unknown} [read]
    */
   async open(request, done, read) {
-    request.signal?.throwIfAborted();
+    const [count, stopped] = [this.#addresses.length, either(request.signal, done)];
+    await unlessAborted(this.survey(), stopped);
     // A write cannot move once it is sent, so it must not be what discovers a failed node.
-    if (request.method !== "GET" && performance.now() > this.#trustedUntil) await this.findReady(request.signal);
-    for (let left = this.#addresses.length - 1; ; left--) {
+    if (count > 1 && request.method !== "GET" && performance.now() > this.#trustedUntil) {
+      await unlessAborted(this.#check(this.#current), stopped);
+    }
+    for (let attempts = 1; ; attempts++) {
       const [at, abandon] = [this.#current, new AbortController()];
       const signal = either(request.signal, done, abandon.signal);
-      this.#supervise(at, signal, () => abandon.abort());
+      this.supervise(String(this.#addresses[at]), signal, () => abandon.abort());
       try {
         return await this.#attempt(at, { ...request, signal }, read);
       } catch (error) {
         abandon.abort();
         request.signal?.throwIfAborted();
         if (!isTransient(error)) throw error;
-        if (this.#current === at) [this.#current, this.#trustedUntil] = [(at + 1) % this.#addresses.length, 0];
-        if (error.outcomeUnknown || left === 0) throw error;
+        if (this.#current === at) [this.#current, this.#trustedUntil] = [(at + 1) % count, 0];
+        if (done.aborted) throw Object.assign(done.reason, { outcomeUnknown: error.outcomeUnknown });
+        const isUnreachable = ["Closed", "Refused"].includes(error.code);
+        if (error.outcomeUnknown || attempts >= Math.max(count, isUnreachable ? ATTEMPTS : 1)) throw error;
       }
     }
   }
@@ -108,13 +180,14 @@ export class Nodes {
           [this.#current, this.#trustedUntil] = [at, performance.now() + TRUSTED];
           resolve({ body, at, sent });
         } catch (error) {
-          if (isTransient(error)) failure = error;
+          if (error instanceof MixedClusters) warn(error.message);
+          if (error instanceof MixedClusters || isTransient(error)) failure = error;
           else if (!isLocal || !isAbsent(error) || absentAt.add(at).size === count) return reject(error);
           schedule(tries % count === 0 ? RETRY : 0);
         }
       };
       signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-      timers[0] = setTimeout(() => reject(Object.assign(failure, { outcomeUnknown: true })), limit);
+      timers[0] = after(limit, () => reject(Object.assign(failure, { outcomeUnknown: true })));
       start();
     }).finally(() => {
       timers.forEach((timer) => clearTimeout(timer));
@@ -123,19 +196,14 @@ export class Nodes {
   }
 
   /**
-   * Moves to a node that has a quorum. Resolves to `false` if there is none, or no choice.
+   * Moves to a node that has a quorum after a transient error. Resolves to `false` if there is none.
    *
+   * @param {PaxosError} error
    * @param {AbortSignal} [signal]
-   * @returns {Promise<boolean>}
    */
-  async findReady(signal) {
-    signal?.throwIfAborted();
-    if (this.#addresses.length === 1) return false;
-    const own = either(signal);
-    return new Promise((resolve, reject) => {
-      own.onabort = () => reject(own.reason);
-      this.#check(this.#current).then((ready) => resolve(ready !== undefined));
-    }).finally(() => (own.onabort = null));
+  async canRecover(error, signal) {
+    if (this.hasLeft || (error.status === 429 && this.#addresses.length === 1)) return false;
+    return (await unlessAborted(this.#check(this.#current), signal)) !== undefined;
   }
 
   /**
@@ -144,7 +212,7 @@ export class Nodes {
    * @param {number} first
    */
   #check(first) {
-    const plan = { gap: SLOW, limit: SLOW * this.#addresses.length, first };
+    const plan = { gap: SLOW, limit: SLOW * Math.max(this.#addresses.length, ATTEMPTS), first };
     const check =
       this.#checks.get(first) ??
       this.hedge({ method: "GET", path: "/readyz" }, plan, (response) => response.text())
@@ -157,11 +225,12 @@ export class Nodes {
   /**
    * Until `signal` is aborted, calls `abandon` if the node fails a readiness check that another node passes.
    *
-   * @param {number} at
+   * @param {string} address
    * @param {AbortSignal} signal
    * @param {() => void} abandon
    */
-  #supervise(at, signal, abandon) {
+  supervise(address, signal, abandon) {
+    const at = this.#addresses.indexOf(address);
     if (this.#addresses.length === 1 || signal.aborted) return;
     const timer = setInterval(async () => {
       if (at === this.#current && performance.now() < this.#trustedUntil) return;
@@ -176,9 +245,30 @@ export class Nodes {
    * @param {(response: Response) => unknown} [read]
    */
   async #attempt(at, request, read) {
+    const [address, isWrite, swapId] = [String(this.#addresses[at]), request.method !== "GET", request.swapId?.()];
     const headers = { ...this.#headers, ...request.headers };
-    const body = await attempt(String(this.#addresses[at]), { ...request, headers }, read);
-    if (at === this.#current) this.#trustedUntil = performance.now() + TRUSTED;
-    return body;
+    if (swapId) headers["paxoskv-swap-id"] = swapId;
+    // A node of another cluster then refuses the write, instead of the client noticing afterwards.
+    if (isWrite && this.identity.id && this.#addresses.length > 1 && !this.#older.has(address)) {
+      headers[CLUSTER_ID] = this.identity.id;
+    }
+    const check = (/** @type {Response} */ { ok, status, headers }) => {
+      const id = headers.get(CLUSTER_ID);
+      if (id) this.#older.delete(address);
+      else if (ok) this.#older.add(address);
+      this.identity.check(address, id, isWrite && (ok || status >= 500));
+      if (!id && status === 404 && swapId?.endsWith(";retry")) {
+        throw new PaxosError({ code: "Unsupported", detail: `${address} cannot recognise a repeat: upgrade it` });
+      }
+    };
+    try {
+      const body = await attempt(address, { ...request, headers }, { check, read, parse: (t) => this.codec.parse(t) });
+      if (at === this.#current) this.#trustedUntil = performance.now() + TRUSTED;
+      this.#noQuorum = undefined;
+      return body;
+    } catch (error) {
+      if (error instanceof PaxosError && error.code === "NoQuorum") this.#noQuorum = error;
+      throw error;
+    }
   }
 }

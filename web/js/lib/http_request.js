@@ -1,7 +1,5 @@
 // One request of "paxoskv/http" to one node: its encoding and its errors.
 
-import { isAlteredByJson, warnIfAmbiguous } from "./ambiguous_keys.js";
-
 /**
  * @typedef {object} Request
  * @property {string} method
@@ -9,6 +7,8 @@ import { isAlteredByJson, warnIfAmbiguous } from "./ambiguous_keys.js";
  * @property {string} [body] JSON text.
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
+ * @property {number} [limit] The time for all attempts, in milliseconds.
+ * @property {() => string} [swapId] Returns the header for the next attempt of a conditional write.
  */
 
 /** Failures to connect, as Node and Bun name them. Browsers do not reveal whether a request was sent. */
@@ -41,7 +41,7 @@ export const invalid = (detail) => new PaxosError({ code: "InvalidArgument", det
 export const isTransient = (error) =>
   error instanceof PaxosError &&
   error.code !== "Unsupported" &&
-  (error.code === "Closed" || error.status === 429 || (error.status ?? 0) >= 500);
+  (["Closed", "Timeout", "NoQuorum"].includes(error.code) || error.status === 429 || (error.status ?? 0) >= 500);
 
 /** @param {unknown} error */
 export const isAbsent = (error) => error instanceof PaxosError && error.code === "Absent";
@@ -54,20 +54,19 @@ export function ignoreAbsent(error) {
   if (!isAbsent(error)) throw error;
 }
 
+/** @type {Set<string>} */
+const warned = new Set();
+
 /**
- * Encodes a key for a path. A node parses it as JSON if it can, so strings that look like JSON need quotes.
+ * Logs a warning, unless it was logged recently.
  *
- * @param {unknown} key
+ * @param {string} text
  */
-export function written(key) {
-  warnIfAmbiguous(key, isAlteredByJson);
-  if (typeof key !== "string" || key === "") return encodeURIComponent(JSON.stringify(key));
-  try {
-    JSON.parse(key);
-    return encodeURIComponent(JSON.stringify(key));
-  } catch {
-    return encodeURIComponent(key);
-  }
+export function warn(text) {
+  if (warned.has(text)) return;
+  if (warned.size >= 1000) warned.clear();
+  warned.add(text);
+  console.warn(`paxoskv: ${text}`);
 }
 
 /** @param {Record<string, unknown>} options */
@@ -92,35 +91,66 @@ export function either(...signals) {
 }
 
 /**
- * @param {string} method
- * @param {object} options
- * @param {string[]} known
+ * @template T
+ * @param {Promise<T>} promise
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<T>}
  */
-export function checkOptions(method, options, known) {
-  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name));
-  if (unknown) throw invalid(`${method} has no option ${unknown[0]}: it takes ${known.join(", ")}`);
-}
+export const unlessAborted = (promise, signal) =>
+  new Promise((resolve, reject) => {
+    const abort = () => reject(signal?.reason);
+    if (signal?.aborted) abort();
+    signal?.addEventListener("abort", abort, { once: true });
+    promise.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+  });
 
-/** @param {number} milliseconds */
-export const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));
+/**
+ * Like `setTimeout`, which would fire at once for a delay of more than 24 days.
+ *
+ * @param {number} milliseconds
+ * @param {(value?: unknown) => void} action
+ */
+export const after = (milliseconds, action) => setTimeout(action, Math.min(milliseconds, 2 ** 31 - 1));
+
+/**
+ * @param {number} milliseconds
+ * @param {AbortSignal} [signal]
+ */
+export function sleep(milliseconds, signal) {
+  /** @type {ReturnType<typeof setTimeout>} */
+  let timer;
+  const elapsed = new Promise((resolve) => (timer = after(milliseconds, resolve)));
+  return unlessAborted(elapsed, signal).finally(() => clearTimeout(timer));
+}
 
 /**
  * Sends a request once. Resolves to what `read` makes of a success, or the current entry of a lost conditional write.
  *
  * @param {string} address
  * @param {Request} request
- * @param {(response: Response) => unknown} read
+ * @param {object} reader
+ * @param {(response: Response) => void} reader.check Throws if the response must not be used.
+ * @param {(text: string) => unknown} reader.parse
+ * @param {(response: Response) => unknown} [reader.read]
  * @returns {Promise<any>}
  */
-export async function attempt(address, { path, ...init }, read = readJson) {
-  const isWrite = init.method !== "GET";
-  if (init.body !== undefined) init.headers = { "content-type": "application/json", ...init.headers };
+export async function attempt(address, { path, method, headers, body, signal }, { check, parse, read }) {
+  const isWrite = method !== "GET";
+  if (body !== undefined) headers = { "content-type": "application/json", ...headers };
+  // Older nodes do not forbid caching. Some server runtimes refuse this option.
+  const uncached = globalThis.location ? { cache: /** @type {const} */ ("no-store") } : {};
   let response, problem;
   try {
-    response = await fetch(address + path, init);
-    if (response.ok) return await read(response);
-    problem = Object(await response.json().catch(() => {}));
+    response = await fetch(address + path, { method, headers, body, signal, ...uncached });
+    check(response);
+    response.headers.get("paxoskv-warning")?.match(/"[^"]*"/g)?.forEach((text) => warn(text.slice(1, -1)));
+    if (response.ok && read) return await read(response);
+    if (response.status === 204) return undefined;
+    const parsed = response.text().then(parse);
+    if (response.ok) return await parsed;
+    problem = Object(await (response.status === 412 ? parsed : parsed.catch(() => {})));
   } catch (error) {
+    if (error instanceof PaxosError && error !== signal?.reason) throw error;
     const { cause, code } = Object(error);
     const isUnknown = isWrite && !NOT_SENT.includes(cause?.code ?? code);
     const detail = `${address} is unreachable or blocks this origin${isUnknown ? "; the outcome is unknown" : ""}`;
@@ -130,9 +160,6 @@ export async function attempt(address, { path, ...init }, read = readJson) {
   if (status === 412 && "generation" in problem) return problem;
   // Only a node's own 503 means that nothing happened. A proxy may send one after it has forwarded the request.
   const isFromNode = problem.status === status && typeof problem.code === "string";
-  if (!isFromNode) problem = { detail: statusText, ...problem };
+  if (!isFromNode) problem = { detail: `${address} answered ${status} ${statusText}`.trim(), ...problem };
   throw new PaxosError(problem, status, isWrite && status >= 500 && !(isFromNode && status === 503));
 }
-
-/** @param {Response} response */
-const readJson = (response) => (response.status === 204 ? undefined : response.json());

@@ -1,6 +1,9 @@
 // Sessions of "paxoskv/http". The client relies on one until a TTL after it sent the last successful renewal.
 
+import { DISPOSE } from "./dispose.js";
 import { Expiry } from "./expiry.js";
+import { GRACE, LONGEST, PATIENCE } from "./http_call.js";
+import { lacking } from "./http_options.js";
 import { PaxosError, ignoreAbsent, isAbsent, query, time } from "./http_request.js";
 
 /**
@@ -21,6 +24,9 @@ const DRIFT = 0.001;
  * @type {Map<string, Set<{ path: string }>>}
  */
 export const claimsOf = new Map();
+
+/** @param {unknown} session A session of any entry point, or its ID. */
+export const idOf = (session) => String(Object(session).id ?? session);
 
 /** @param {string} id */
 const pathOf = (id) => `/v1/sessions/${encodeURIComponent(id)}`;
@@ -69,11 +75,15 @@ export async function end(nodes, id, options) {
  * @param {Options} options
  */
 export async function open(nodes, { ttl, timeout, signal }) {
-  const request = { method: "POST", path: `/v1/sessions${query({ ttl: time(ttl), wait: time(timeout) })}`, signal };
+  const wait = timeout === undefined ? undefined : Math.min(Math.max(timeout, 1000), LONGEST);
+  const path = `/v1/sessions${query({ ttl: time(ttl), wait: time(wait) })}`;
+  const request = { method: "POST", path, signal, limit: (timeout ?? PATIENCE) + GRACE };
+  const deadline = performance.now() + (timeout ?? Infinity);
   // If the first attempt did open a session, that one holds nothing and expires.
   const opened = await nodes.send(request).catch(async (error) => {
-    if (error?.outcomeUnknown && (await nodes.findReady(signal))) return nodes.send(request);
-    throw error;
+    const limit = Math.min(deadline - performance.now(), PATIENCE);
+    if (!error?.outcomeUnknown || limit <= 0 || !(await nodes.canRecover(error, signal))) throw error;
+    return nodes.send({ ...request, limit });
   });
   const session = await resume(nodes, opened.session, { ttl: opened.ttl_ms, timeout, signal });
   claimsOf.set(session.id, new Set());
@@ -107,6 +117,7 @@ export class Renewals {
     this.id = id;
     this.ttl = ttl;
     this.expiry = new Expiry(ttl * (1 - DRIFT), new PaxosError({ code: "LeaseEnded", detail }));
+    nodes.onLeave(() => this.expiry.expire(), this.#stopped.signal);
     this.expiry.signal.addEventListener("abort", () => this.stop());
     this.expiry.renewed(sent);
     this.#schedule(sent.steady);
@@ -165,6 +176,10 @@ export class Session {
     return end(this.#nodes, this.detach(), { ttl: this.ttl });
   }
 
+  [DISPOSE]() {
+    return this.signal.aborted ? Promise.resolve() : this.close();
+  }
+
   detach() {
     this.#expiry.expire();
     return this.id;
@@ -178,3 +193,5 @@ export class Session {
     return this.id;
   }
 }
+
+lacking(Session.prototype, { iterations: ["states"] });

@@ -1,38 +1,22 @@
-// Scenarios for `http_client.rs`, which passes a scenario's name and the nodes that it has started.
+// Calls, and what becomes of them when responses are lost or nodes fail.
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { createServer, request } from "node:http";
-import { buffer } from "node:stream/consumers";
 
-import { connect } from "../../../web/js/http.js";
+import { LONG, connect, given, hangUp, increment, proxy, tokenOf, urls, warnings } from "./setup.mjs";
 
-const nodes = JSON.parse(process.argv[3]);
-const urls = nodes.map(({ url }) => url);
+const { nodes } = given;
 const client = connect(urls);
 const other = connect(urls.at(-1));
-const LONG = 600_000;
 
-const increment = (count = 0) => count + 1;
-const tokenOf = (held) => held.fencingToken;
 const assertTaken = (name, wait = 0) => assert.rejects(other.lock(name, { wait }, tokenOf), { code: "Taken" });
 
-/** Starts a proxy for the first node. Once that has answered a `method` request, `fault` gets the client's response. */
-async function proxy(method, fault) {
-  const server = createServer(async (incoming, response) => {
-    const forwarded = request(urls[0] + incoming.url, { method: incoming.method, headers: incoming.headers });
-    const [answer] = await once(incoming.pipe(forwarded), "response");
-    const body = await buffer(answer);
-    if (incoming.method === method) await fault(response);
-    if (!response.headersSent) response.writeHead(answer.statusCode, answer.headers).end(body);
-  });
-  await once(server.listen(0, "127.0.0.1").unref(), "listening");
-  return `http://127.0.0.1:${server.address().port}`;
-}
+const FAULTS = [
+  hangUp,
+  (response) => response.writeHead(503, { connection: "close" }).end("no upstream"),
+  (response) => response.writeHead(200, { connection: "close" }).end('{"value":'),
+];
 
-const hangUp = (response) => response.destroy();
-
-async function keys() {
+export async function keys() {
   assert.equal(await client.swap("k", "0.0", 1), undefined);
   const first = await client.put("k", "a", { mutable: true });
   assert.deepEqual(first, { value: "a", generation: 0, revision: 0, won: true });
@@ -67,7 +51,7 @@ async function keys() {
   await assert.rejects(client.get("none", { wait: LONG, signal: AbortSignal.timeout(50) }), { name: "TimeoutError" });
 }
 
-async function sessions() {
+export async function sessions() {
   const session = await client.openSession({ ttl: LONG });
   await client.set("k", 1, { session });
   const leading = await client.election("e").campaign("anna", { session });
@@ -97,24 +81,79 @@ async function sessions() {
   await clamped.close();
 }
 
-async function lostWrites() {
-  const faults = [
-    hangUp,
-    (response) => response.writeHead(503, { connection: "close" }).end("no upstream"),
-    (response) => response.writeHead(200, { connection: "close" }).end('{"value":'),
-  ];
-  for (const [key, fault] of faults.entries()) {
-    const faulty = async (method) => connect([await proxy(method, fault), urls[0]]);
-    // The first creates the key, and the second swaps.
+export async function lostWrites() {
+  for (const [key, fault] of FAULTS.entries()) {
+    const faulty = async (method) => connect([await proxy(method, fault), await proxy(method, fault)]);
+    // A vacant key is created by a put.
     await assert.rejects((await faulty("PUT")).update(key, increment), { outcomeUnknown: true });
-    await assert.rejects((await faulty("PUT")).update(key, increment), { outcomeUnknown: true });
-    await assert.rejects((await faulty("PUT")).swap(key, "0.1", 3), { outcomeUnknown: true });
-    assert.deepEqual(await (await faulty("GET")).get(key), { value: 3, generation: 0, revision: 2 });
-    await assert.rejects((await faulty("DELETE")).erase(key, { ifVersion: "0.2" }), { outcomeUnknown: true });
+    await assert.rejects((await faulty("PUT")).set(key, 2, { timeout: LONG }), { outcomeUnknown: true });
+    const reader = connect([await proxy("GET", (response, { url }) => url !== "/readyz" && fault(response)), urls[0]]);
+    assert.deepEqual(await reader.get(key), { value: 2, generation: 0, revision: 1 });
+    await assert.rejects((await faulty("DELETE")).erase(key), { outcomeUnknown: true });
   }
 }
 
-async function lostGrants() {
+export async function lostSwaps() {
+  const lanes = new Set();
+  /** A client whose first write loses its response, after `meanwhile`. Each request goes to another node. */
+  const lossy = async (method, fault, meanwhile) => {
+    let [writes, turn] = [0, 0];
+    const lose = async (response, { headers }) => {
+      lanes.add(headers["paxoskv-swap-id"]?.split(".")[0]);
+      if (writes++ > 0) return assert.match(headers["paxoskv-swap-id"], /;retry$/);
+      await meanwhile?.();
+      fault(response);
+    };
+    return connect(await proxy(method, lose, (path) => urls[turn++ % urls.length] + path));
+  };
+  for (const [key, fault] of FAULTS.entries()) {
+    const at = (revision, won) => ({ value: revision, generation: 0, revision, won });
+    const overtake = () => other.update(key, increment).then(() => other.update(key, increment));
+    await other.set(key, 0);
+    assert.deepEqual(await (await lossy("PUT", fault)).swap(key, "0.0", 1), at(1, true));
+    assert.deepEqual(await (await lossy("PUT", fault)).swap(key, "0.0", 1), at(1, false));
+    assert.deepEqual(await (await lossy("PUT", fault, overtake)).update(key, increment), at(2, true));
+    assert.deepEqual(await connect([await proxy("PUT", fault), urls[1]]).update(key, increment), at(5, true));
+    assert.equal(await (await lossy("DELETE", fault, () => other.set(key, 0))).erase(key, { ifVersion: "0.5" }), true);
+    assert.equal(await (await lossy("DELETE", fault)).erase(key, { ifVersion: "0.5" }), false);
+    assert.equal((await other.get(key)).value, 0);
+  }
+  assert.equal(lanes.size, 1);
+
+  // No response ever arrives.
+  await other.set("k", 0);
+  const cut = connect(await proxy("PUT", hangUp));
+  await assert.rejects(cut.swap("k", "0.0", 1, { timeout: 1000 }), { outcomeUnknown: true });
+
+  await other.set("n", 0);
+  let responses = 0;
+  const flaky = connect(await proxy("PUT", (response) => ++responses % 3 === 0 && hangUp(response)));
+  const results = await Promise.all(Array.from({ length: 10 }, () => flaky.update("n", increment)));
+  assert.deepEqual([new Set(results.map(({ value }) => value)).size, (await other.get("n")).value], [10, 10]);
+}
+
+export async function twoClusters() {
+  const refusal = { code: "Refused", message: /different clusters/, outcomeUnknown: false };
+  const mixed = connect([urls[0], given.foreign]);
+  for (const call of [() => mixed.get("k"), () => mixed.put("k", 1), () => mixed.watch("k").next()]) {
+    await assert.rejects(call, refusal);
+  }
+
+  // The addresses change their cluster after the client has checked them.
+  let target = urls[0];
+  const moving = () => proxy(undefined, undefined, (path) => target + path);
+  const [several, single] = [connect([await moving(), await moving()]), connect(await moving())];
+  await Promise.all([several.status(), single.status()]);
+  target = given.foreign;
+  await assert.rejects(several.put("k", 1), refusal);
+  await assert.rejects(several.get("k"), refusal);
+  assert.deepEqual([await single.get("k"), await other.get("k")], [undefined, undefined]);
+  assert.match(warnings.join(), /now answers for a different cluster/);
+  target = urls[0];
+  await assert.rejects(single.get("k"), refusal);
+}
+
+export async function lostGrants() {
   const session = await client.openSession({ ttl: LONG });
   const lossy = await proxy("POST", hangUp);
   assert.equal(await connect([lossy, urls[0]]).lock("a", { session }, tokenOf), 1);
@@ -140,7 +179,7 @@ async function lostGrants() {
   assert.ok(isCut);
 }
 
-async function failover() {
+export async function failover() {
   await client.set("k", 0);
   const states = connect(urls).watch("k");
   assert.equal((await states.next()).value.value, 0);
@@ -161,7 +200,7 @@ async function failover() {
 }
 
 /** The last node runs the previous release. */
-async function heldByNode() {
+export async function heldByNode() {
   await assert.rejects(other.swap("k", "0.0", 1), { code: "InvalidArgument" });
   await assert.rejects(client.set("k", 1), { code: "Unsupported", outcomeUnknown: false });
   const id = await other.lock("old", { ttl: LONG }, async ({ session }) => {
@@ -170,8 +209,15 @@ async function heldByNode() {
     return session;
   });
   await assert.rejects(client.renewSession(id), { code: "LeaseEnded" });
-}
 
-// This also fails a scenario that leaves a timer or a connection behind.
-setTimeout(() => assert.fail("the scenario did not exit"), 90_000).unref();
-await { keys, sessions, lostWrites, lostGrants, failover, heldByNode }[process.argv[2]]();
+  // Without receipts, a repeated erase cannot know that it has won.
+  for (const url of [urls[0], urls[2]]) {
+    const ifVersion = await other.put(url, new Set([1]), { erasable: true, expiresIn: LONG });
+    const states = other.watch(url);
+    assert.deepEqual((await states.next()).value.value, new Set([1]));
+    await states.return();
+    const lose = (response) => !lose.isDone && (lose.isDone = hangUp(response));
+    const lossy = connect(await proxy("DELETE", lose, (path) => url + path));
+    await assert.rejects(lossy.erase(url, { ifVersion }), { outcomeUnknown: true });
+  }
+}

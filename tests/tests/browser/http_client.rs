@@ -1,0 +1,60 @@
+//! `paxoskv/http` under a browser's cache and connection limit.
+
+use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
+use paxoskv_tests::processes::{Cluster, run, write_secret};
+use serde_json::json;
+use tempfile::TempDir;
+
+in_both_browsers!(back_does_not_show_an_erased_value, many_watches_leave_room_for_writes_and_renewals);
+
+/// Browsers prefer their cache for requests that a page makes while it loads after Back.
+fn back_does_not_show_an_erased_value(kind: Kind) {
+    let files = TempDir::new().unwrap();
+    let copy = std::process::Command::new("cp")
+        .args(["-R", concat!(env!("CARGO_MANIFEST_DIR"), "/../web/pkg")])
+        .arg(files.path())
+        .status();
+    assert!(copy.unwrap().success());
+    // The lock and the listener keep the page out of the back/forward cache, so that its script runs again.
+    let page = "<!doctype html><output></output><script type=module>
+        import { connect } from './pkg/http.js';
+        navigator.locks.request('page', () => new Promise(() => {}));
+        addEventListener('unload', () => {});
+        const found = await connect(`http://${location.search.slice(1)}`).get('k');
+        document.querySelector('output').textContent = found?.value ?? 'vacant';
+        </script>";
+    std::fs::write(files.path().join("first.html"), page).unwrap();
+    std::fs::write(files.path().join("second.html"), "<!doctype html>second").unwrap();
+    let (browser, site) = (Browser::start(kind), Site::of(files));
+    let cluster = Cluster::up(&["--allow-origin", &site.origin()]);
+    cluster.run(1, &["put", "k", "stored", "--erasable"]).done();
+    let tab = browser.open(&format!("{}/second.html", site.origin()));
+    tab.go(&format!("{}/first.html?{}", site.origin(), cluster.address(1)));
+    tab.shows("output", "stored");
+    tab.go(&format!("{}/second.html", site.origin()));
+    cluster.run(1, &["erase", "k"]).done();
+    tab.back();
+    tab.shows("output", "vacant");
+}
+
+fn many_watches_leave_room_for_writes_and_renewals(kind: Kind) {
+    let (browser, site, directory) = (Browser::start(kind), Site::new(), TempDir::new().unwrap());
+    let secret = directory.path().join("secret").display().to_string();
+    write_secret(&secret, "a secret for the tests of watches");
+    let cluster = Cluster::up(&["--allow-origin", &site.origin(), "--secret-file", &secret]);
+    let pass = run(&["ticket", "--secret-file", &secret, "--for", "1h"]).done();
+    let seen = browser.tab(&site).run_with(
+        "const { connect } = await import('/pkg/http.js');
+         const client = connect(given.url, { pass: given.pass });
+         return client.lock('door', { ttl: 60000 }, async (held) => {
+             const watches = Array.from({ length: 20 }, (_, key) => client.watch(key));
+             const next = () => Promise.all(watches.map(async (watch) => (await watch.next()).value.value));
+             await next();
+             for (const key of watches.keys()) await client.put(key, key, { mutable: true });
+             const values = await next();
+             return [values, (await client.swap(0, '0.0', 1)).won, await client.renewSession(held.session)];
+         })",
+        json!({ "url": format!("http://{}", cluster.address(1)), "pass": pass.line() }),
+    );
+    assert_eq!(seen, json!([(0..20).collect::<Vec<_>>(), true, 60_000]));
+}

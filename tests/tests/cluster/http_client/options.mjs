@@ -1,0 +1,126 @@
+// Options, keys and values: each takes effect, or is refused or warned about by name.
+
+import assert from "node:assert/strict";
+import { runInNewContext } from "node:vm";
+
+import { LONG, connect, hangUp, next, proxy, tokenOf, until, urls, warnings } from "./setup.mjs";
+
+const [client, other] = urls.map((url) => connect(url));
+const assertWarned = (pattern) => assert.match(warnings.splice(0).join("\n"), pattern);
+
+async function leases() {
+  await client.put("a", 1, { expiresIn: 3000, session: null, timeout: Infinity });
+  await client.put("parent", 1, { erasable: true });
+  await client.put("child", 1, { bucket: "b", boundTo: "parent" });
+  await client.erase("parent");
+  assert.equal(await client.get("child", { bucket: "b" }), undefined);
+  await until(async () => !(await client.get("a")));
+  await client.put("moment", 1, { until: Date.now() });
+  assertWarned(/options.until: a duration/);
+}
+
+async function unknownOptions() {
+  const [typo, election] = [{ typo: 1 }, client.election("e")];
+  connect(urls, typo);
+  assertWarned(/options.typo: not an option of connect/);
+  const lenient = { put: ["k", 1], get: ["k"], erase: [0], keys: [""], watch: [0], watchPrefix: [""], lock: ["l"] };
+  for (const [method, args] of Object.entries({ ...lenient, status: [] })) {
+    await client[method](...args, typo, tokenOf);
+    assertWarned(new RegExp(`options.typo: not an option of ${method};`));
+  }
+  const sessions = { openSession: [], resumeSession: [""], renewSession: [""], endSession: [""] };
+  const strict = { ...sessions, set: [0, 1], swap: [0, "0.0", 1], update: [0, tokenOf], campaign: [1], leader: [] };
+  for (const [method, args] of Object.entries(strict)) {
+    const called = (method in election ? election : client)[method](...args, typo);
+    await assert.rejects(called, { code: "InvalidArgument", message: /options.typo/ });
+  }
+  await assert.rejects(client.get("k", { timeout: -1 }), { code: "InvalidArgument", message: /options.timeout/ });
+  await assert.rejects(client.barrier("b", 2), { code: "Unsupported", message: /barrier/ });
+  await client.lock("l", { ttl: 7_200_000 }, tokenOf);
+  assertWarned(/ttl: lowered/);
+}
+
+async function names() {
+  for (const name of ["", ".", "..", "a/../b", "a//b", "a?b#c%", "7", "\u2028"]) {
+    assert.equal((await client.put(name, name, { bucket: "names" })).won, true);
+    assert.equal((await client.get(name, { bucket: "names" })).value, name);
+    assert.equal(await client.lock(name, tokenOf), 0);
+  }
+  await assert.rejects(client.get("\ud800"), { code: "InvalidArgument" });
+}
+
+async function values() {
+  const source = "[new Map([['a', 1]]), { set: new Set([2n]) }, Uint8Array.of(1, 2), Float32Array.of(3)]";
+  const expected = [new Map([["a", 1]]), { set: new Set([2n]) }, Uint8Array.of(1, 2), Float32Array.of(3)];
+  const { value } = await client.set("v", runInNewContext(source));
+  assert.deepEqual(value, expected);
+  assert.deepEqual([value[2].$cbor, JSON.stringify(value[2])], ["420102", '{"$cbor":"420102"}']);
+  assert.equal((await client.update("v", ([map]) => map.set("b", 2))).value.size, 2);
+  assert.deepEqual(warnings, []);
+  assert.deepEqual((await client.set("v", [new Date(0), NaN])).value, ["1970-01-01T00:00:00.000Z", null]);
+  assertWarned(/Date.*typed[^]*NaN/);
+  await assert.rejects(client.set("v", 1n), { code: "InvalidArgument", message: /BigInt/ });
+
+  const typed = connect(urls[0], { typed: true });
+  const all = [...expected, new Date(1), NaN, -0, 2n ** 70n, 2 ** 60, undefined, { $cbor: "00" }, { a: undefined }];
+  const key = [Uint8Array.of(1), 2n ** 53n + 1n];
+  await typed.put(key, all, { bucket: "typed" });
+  for (const iterator of [typed.keys("", { bucket: "typed" }), typed.watchPrefix("", { bucket: "typed" })]) {
+    assert.deepEqual(await next(iterator), { key, value: all, generation: 0 });
+    await iterator[Symbol.asyncDispose]();
+  }
+}
+
+async function locks() {
+  await client.lock("m", { mode: "shared", ttl: LONG }, async () => {
+    assert.equal(await other.lock("m", { ifAvailable: true }, (held) => held), null);
+    assert.equal(await other.lock("m", { mode: "shared" }, (held) => held.mode), "shared");
+    await assert.rejects(other.lock("m", { timeout: 200 }, tokenOf), { code: "Timeout" });
+  });
+  const session = await client.lock("s", { ttl: LONG }, (held) => held.detach());
+  assert.equal(await other.lock("s", { steal: true }, tokenOf), 1);
+  await assert.rejects(client.renewSession(session), { code: "LeaseEnded" });
+  (await client.election("s").campaign("old", { ttl: LONG })).detach();
+  const leading = await other.election("s").campaign("new", { steal: true });
+  assert.equal((await client.election("s").leader()).value, "new");
+  await leading[Symbol.asyncDispose]();
+  assert.equal(await client.election("s").leader(), undefined);
+}
+
+async function disposal() {
+  const leaving = connect(urls[0]);
+  const session = await leaving.openSession({ ttl: LONG });
+  await session[Symbol.asyncDispose]();
+  await assert.rejects(client.renewSession(session), { code: "LeaseEnded" });
+  const held = await leaving.election("d").campaign(1);
+  const pending = [leaving.get("none", { wait: true }), leaving.watchPrefix("none").next()];
+  const rejections = pending.map((call) => assert.rejects(call, { code: "Closed" }));
+  await Promise.all([...rejections, leaving[Symbol.asyncDispose]()]);
+  assert.deepEqual([held.signal.aborted, await client.election("d").leader()], [true, undefined]);
+}
+
+/** Each wait passes at once, and one of 300 s loses its connection, as it does in Node's `fetch`. */
+async function longWaits() {
+  const session = await client.lock("w", { ttl: LONG }, (held) => held.detach());
+  const hurried = async (method, finish) => {
+    let waited = 0;
+    const pass = (response, { url }) => {
+      const wait = Number(/wait=(\d+)/.exec(url)?.[1] ?? 0);
+      return wait >= 300_000 ? hangUp(response) : (waited += wait) > 400_000 && finish();
+    };
+    return connect(await proxy(method, pass, (path) => urls[0] + path.replace(/wait=\d+/, "wait=0")));
+  };
+  assert.equal(await (await hurried("POST", () => client.endSession(session))).lock("w", tokenOf), 1);
+  assert.equal((await (await hurried("GET", () => client.put("w", 1))).get("w", { wait: LONG })).value, 1);
+}
+
+async function timeouts() {
+  await assert.rejects(client.get("none", { wait: true, timeout: 100 }), { code: "Timeout" });
+  const silent = connect(await proxy("PUT", () => new Promise(() => {})));
+  await assert.rejects(silent.put("t", 1, { timeout: 100 }), { code: "Timeout", outcomeUnknown: true });
+}
+
+export async function options() {
+  for (const check of [leases, unknownOptions, names, values, locks, disposal, longWaits, timeouts]) await check();
+  assert.deepEqual(warnings, []);
+}

@@ -1,0 +1,88 @@
+// The time limit and the retries of one call of "paxoskv/http".
+
+import { RETRY } from "./http_nodes.js";
+import { PaxosError, isTransient, query, sleep, time } from "./http_request.js";
+
+/**
+ * @typedef {import("./http_nodes.js").Nodes} Nodes
+ * @typedef {import("./http_options.js").Options} Options
+ * @typedef {import("./http_request.js").Request & { parameters?: Record<string, unknown> }} Request
+ */
+
+/** How long after a timeout the node's own error may arrive, which says more than the client's. In milliseconds. */
+export const GRACE = 1000;
+
+/** The limit for a call without a timeout, in milliseconds. A node that works answers much sooner. */
+export const PATIENCE = 60_000;
+
+/** The longest that one request waits, in milliseconds. Node's `fetch` gives up after 300 s. */
+export const LONGEST = 240_000;
+
+/** A node's default timeout, in milliseconds. */
+const ATTEMPT = 10_000;
+
+/**
+ * The idle lanes of swap IDs. The cluster keeps a record of each lane for ever, so all clients share them.
+ *
+ * @type {{ name: string, swaps: number }[]}
+ */
+const lanes = [];
+
+function newLane() {
+  // Node 18 has no global `crypto`.
+  const bytes = new Uint8Array(10).map(() => Math.random() * 256);
+  globalThis.crypto?.getRandomValues(bytes);
+  return { name: Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""), swaps: 0 };
+}
+
+/**
+ * Sends a request, and repeats it within a given `timeout` where that is safe. A swap whose outcome is unknown is
+ * repeated even without one.
+ *
+ * @param {Nodes} nodes
+ * @param {Request} request
+ * @param {Options} options
+ */
+export async function call(nodes, { parameters, ...request }, { timeout, signal }) {
+  const deadline = performance.now() + (timeout ?? PATIENCE);
+  const left = () => Math.max(0, deadline - performance.now());
+  const isRepeatable = request.method === "GET" || request.swapId !== undefined;
+  const longest = isRepeatable ? ATTEMPT : LONGEST;
+  for (let [pause, isDoubtful] = [RETRY, false]; ; pause = Math.min(2 * pause, 1000)) {
+    const share = Math.min(left(), timeout === undefined ? ATTEMPT : longest);
+    const path = request.path + query({ ...parameters, timeout: parameters && timeout !== undefined && time(share) });
+    try {
+      // A swap leaves time for a repeat, in case its response never comes.
+      const limit = Math.min(left(), request.swapId ? 2 * ATTEMPT : Math.max(share, PATIENCE)) + GRACE;
+      return nodes.codec.entry(await nodes.send({ ...request, path, signal, limit }));
+    } catch (error) {
+      if (signal?.aborted || !(error instanceof PaxosError)) throw error;
+      isDoubtful ||= error.outcomeUnknown;
+      const mayRepeat = isDoubtful ? isRepeatable : timeout !== undefined;
+      const isFinal = !isTransient(error) || error.code === "LeaseEnded" || nodes.hasLeft;
+      if (isFinal || !mayRepeat || left() <= pause) {
+        // These two are results of the swap. Any other error says nothing about an earlier attempt.
+        throw Object.assign(error, { outcomeUnknown: isDoubtful && !["Absent", "WriteOnce"].includes(error.code) });
+      }
+    }
+    await sleep(pause, signal);
+  }
+}
+
+/**
+ * Like `call`, for a conditional write. Its ID lets any node report the true result to a repeat.
+ *
+ * @param {Nodes} nodes
+ * @param {Request} request
+ * @param {Options} options
+ */
+export async function callOnce(nodes, request, options) {
+  const lane = lanes.pop() ?? newLane();
+  const id = `${lane.name}.${++lane.swaps}`;
+  let attempts = 0;
+  try {
+    return await call(nodes, { ...request, swapId: () => (attempts++ === 0 ? id : `${id};retry`) }, options);
+  } finally {
+    lanes.push(lane);
+  }
+}

@@ -1,0 +1,139 @@
+// The options of "paxoskv/http", and its refusal of methods that only members of a cluster have.
+
+import { PaxosError, invalid, warn } from "./http_request.js";
+
+/**
+ * Checked options. Times are in milliseconds.
+ *
+ * @typedef {Partial<
+ *   Record<"timeout" | "wait" | "ttl" | "until" | "expiresIn" | "from", number> &
+ *   Record<"erasable" | "mutable" | "local" | "ifAvailable" | "steal" | "typed", boolean> &
+ *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
+ *   Record<"session" | "boundTo" | "ifVersion", unknown> &
+ *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void }
+ * >} Options
+ * @typedef {[expected: string, read: (value: any) => unknown]} Kind `read` returns `undefined` for a wrong value.
+ */
+
+const TIMED = "timeout signal";
+const KEY = `bucket ${TIMED}`;
+const WRITE = `until expiresIn session boundTo boundToBucket erasable mutable ${KEY}`;
+const HOLD = `ttl session wait steal ${TIMED}`;
+
+const OPTIONS = {
+  connect: "pass typed",
+  put: WRITE,
+  set: WRITE,
+  get: `wait local ${KEY}`,
+  swap: KEY,
+  update: KEY,
+  erase: `ifVersion ${KEY}`,
+  keys: KEY,
+  watch: "bucket from onQuorum signal",
+  watchPrefix: "bucket onQuorum signal",
+  lock: `mode ifAvailable by ${HOLD}`,
+  campaign: HOLD,
+  leader: TIMED,
+  openSession: `ttl ${TIMED}`,
+  resumeSession: TIMED,
+  renewSession: TIMED,
+  endSession: TIMED,
+  status: TIMED,
+};
+
+/** Existing programs may pass unknown options to these methods, and numbers or flags as strings. */
+const LENIENT = ["connect", "put", "get", "erase", "keys", "watch", "watchPrefix", "lock", "status"];
+
+/** @param {unknown} value */
+const wellFormed = (value) => String(value).replace(/\p{Surrogate}/gu, "\ufffd");
+
+/** @type {Kind} */
+const TIME = ["a non-negative number of milliseconds", (value) => (Number(value) >= 0 ? Number(value) : undefined)];
+const FLAGS = new Map([["true", true], ["1", true], ["", true], ["false", false], ["0", false]]);
+/** @type {Kind} */
+const FLAG = ["true or false", (value) => FLAGS.get(String(value))];
+/** @type {Kind} */
+const TEXT = ["a well-formed string", (value) => (value === false ? null : wellFormed(value))];
+
+/** @type {Record<string, Kind>} */
+const KINDS = {
+  timeout: TIME,
+  ttl: TIME,
+  until: TIME,
+  expiresIn: TIME,
+  wait: [`true, or ${TIME[0]}`, (value) => (value === true ? Infinity : TIME[1](value))],
+  from: ["a non-negative integer", (value) => (Number.isSafeInteger(value) && value >= 0 ? value : undefined)],
+  erasable: FLAG,
+  mutable: FLAG,
+  local: FLAG,
+  ifAvailable: FLAG,
+  steal: FLAG,
+  typed: FLAG,
+  bucket: TEXT,
+  boundToBucket: TEXT,
+  by: TEXT,
+  pass: TEXT,
+  session: ["a session", (value) => (value === false ? null : value)],
+  mode: ['"exclusive" or "shared"', (value) => ["exclusive", "shared"].find((mode) => mode === value)],
+  signal: ["an AbortSignal", (value) => (typeof value.throwIfAborted === "function" ? value : undefined)],
+  onQuorum: ["a function", (value) => (typeof value === "function" ? value : undefined)],
+};
+
+/**
+ * Checks a method's options. `null` counts as missing, except that it is a key, and is no version.
+ *
+ * @param {keyof typeof OPTIONS} method
+ * @param {any} given
+ * @returns {Options}
+ */
+export function read(method, given) {
+  const complain = (/** @type {string} */ text) => {
+    if (!LENIENT.includes(method)) throw invalid(text);
+    warn(text);
+  };
+  if (typeof (given ??= {}) !== "object") {
+    complain(`options of ${method}: expected an object`);
+    return {};
+  }
+  const known = OPTIONS[method].split(" ");
+  for (const name of Object.keys(given).filter((name) => !known.includes(name) && given[name] !== undefined)) {
+    complain(`options.${name}: not an option of ${method}; expected one of ${known.join(", ")}`);
+  }
+  /** @type {Record<string, unknown>} */
+  const options = {};
+  for (const name of known.filter((name) => name in given)) {
+    const [value, kind] = [given[name], KINDS[name]];
+    if (!kind) options[name] = value;
+    if (!kind || value === undefined || value === null) continue;
+    const [checked, expected] = [kind[1](value), `options.${name}: expected ${kind[0]}`];
+    if (checked === undefined) throw invalid(expected);
+    if (checked !== null && checked !== value && name !== "wait") complain(expected);
+    options[name] = checked ?? undefined;
+  }
+  return options;
+}
+
+/** @param {unknown} given */
+export function readPrefix(given) {
+  const prefix = wellFormed(given === false ? "" : (given ?? ""));
+  if (prefix !== (given ?? "")) warn(`prefix: expected ${TEXT[0]}`);
+  return prefix;
+}
+
+/**
+ * Adds methods that fail with `Unsupported`.
+ *
+ * @template {object} T
+ * @param {T} target
+ * @param {{ calls?: string[], iterations?: string[] }} names Calls reject, and iterations throw.
+ */
+export function lacking(target, { calls = [], iterations = [] }) {
+  for (const name of [...calls, ...iterations]) {
+    const refuse = () => {
+      throw new PaxosError({ code: "Unsupported", detail: `paxoskv/http does not support ${name}: use paxoskv/ws` });
+    };
+    const value = calls.includes(name) ? async () => refuse() : refuse;
+    Object.defineProperty(target, name, { value, writable: true, configurable: true });
+  }
+  return target;
+}

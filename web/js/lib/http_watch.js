@@ -1,0 +1,174 @@
+// Watches of "paxoskv/http": reconnecting, the order of states, and reports about the quorum.
+
+import { DISPOSE } from "./dispose.js";
+import { stream } from "./http_events.js";
+import { RETRY } from "./http_nodes.js";
+import { PaxosError, isTransient, sleep } from "./http_request.js";
+import { REDIAL } from "./http_socket.js";
+
+/**
+ * @typedef {import("./http_nodes.js").Nodes} Nodes
+ * @typedef {import("./http_options.js").Options} Options
+ * @typedef {import("./http_socket.js").SharedSocket} SharedSocket
+ * @typedef {import("./http_events.js").Command} Command
+ */
+
+/** The number of unread states from which only the latest of each key is kept. A WebSocket has no backpressure. */
+const BACKLOG = 256;
+
+/** The number of keys whose versions are remembered. Others can be reported again after a reconnection. */
+const REMEMBERED = 100_000;
+
+/** The number of consecutive failures to connect after which the quorum counts as lost. */
+const FAILURES = 3;
+
+/** Longer keys and prefixes might exceed the limit for a message, which would close the socket for all watches. */
+const LONGEST_COMMAND = 16_000;
+
+/**
+ * Makes a generator disposable, and lets `return` end it while `next` waits.
+ *
+ * @param {AsyncGenerator<unknown, void>} generator
+ * @param {() => void} [interrupt]
+ */
+export function iteration(generator, interrupt) {
+  const finish = generator.return.bind(generator);
+  const end = (/** @type {void} */ value) => (interrupt?.(), finish(value));
+  return Object.assign(generator, { return: end, [DISPOSE]: async () => void (await end()) });
+}
+
+export class Watch {
+  #nodes;
+  #socket;
+  #command;
+  #options;
+  #ended = new AbortController();
+  /** @type {{ error: unknown } | undefined} */
+  #failure;
+  /** @type {[key: string, state: unknown][]} */
+  #unread = [];
+  #backlog = BACKLOG;
+  #wake = () => {};
+  /** @type {Map<string, { generation: number, revision: number, connection: number, cluster?: string }>} */
+  #latest = new Map();
+  #connection = 0;
+  #failures = 0;
+  #wasOpen = false;
+  #hasQuorum = true;
+
+  /**
+   * @param {Nodes} nodes
+   * @param {SharedSocket} socket
+   * @param {Command} subject
+   * @param {Options} options
+   */
+  constructor(nodes, socket, subject, options) {
+    this.#nodes = nodes;
+    this.#socket = socket;
+    this.#command = { ...subject, bucket: options.bucket };
+    this.#options = options;
+    this.states = iteration(this.#read(), () => this.#end());
+  }
+
+  async *#read() {
+    const [{ signal }, ended] = [this.#options, this.#ended.signal];
+    signal?.throwIfAborted();
+    const abort = () => this.#end({ error: signal?.reason });
+    this.#nodes.onLeave((error) => this.#end({ error }), ended);
+    signal?.addEventListener("abort", abort);
+    this.#socket.use(ended);
+    this.#run().catch((error) => this.#end({ error }));
+    try {
+      while (!ended.aborted) {
+        const next = this.#unread.shift();
+        if (next) yield this.#nodes.codec.entry(next[1]);
+        else await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
+      }
+      if (this.#failure) throw this.#failure.error;
+    } finally {
+      signal?.removeEventListener("abort", abort);
+      this.#end();
+    }
+  }
+
+  /** @param {{ error: unknown }} [failure] */
+  #end(failure) {
+    if (!this.#ended.signal.aborted) this.#failure = failure;
+    this.#ended.abort();
+    this.#wake();
+  }
+
+  async #run() {
+    for (const ended = this.#ended.signal; ; this.#connection++) {
+      const done = new AbortController();
+      const stop = () => done.abort();
+      ended.addEventListener("abort", stop);
+      try {
+        await this.#connect(done);
+      } catch (error) {
+        // A new watch is refused by a full node. One that was running waits for capacity.
+        if (error instanceof PaxosError && (error.status === 429 ? !this.#wasOpen : !isTransient(error))) throw error;
+      } finally {
+        ended.removeEventListener("abort", stop);
+      }
+      if (++this.#failures > FAILURES) this.#report(false);
+      await sleep(Math.min(RETRY * 2 ** this.#failures, 2000) * (0.5 + Math.random() / 2), ended);
+    }
+  }
+
+  /** @param {AbortController} done */
+  async #connect(done) {
+    await this.#nodes.survey();
+    const fits = JSON.stringify(this.#command).length < LONGEST_COMMAND;
+    const socket = fits && (await this.#socket.get());
+    if (socket) return socket.carry(this.#command, (event) => this.#receive(event), done.signal);
+    // The handshake may have failed only because a node was restarting.
+    const upgrade = async () => {
+      for (let pause = 4 * REDIAL; ; pause = Math.min(4 * pause, 300_000)) {
+        await sleep(pause, done.signal);
+        if (await this.#socket.get()) return done.abort();
+      }
+    };
+    if (fits) upgrade().catch(() => {});
+    return stream(this.#nodes, this.#command, (event) => this.#receive(event), done);
+  }
+
+  /** @param {import("./http_socket.js").Event} event */
+  #receive({ event, id, data }) {
+    [this.#failures, this.#wasOpen] = [0, true];
+    if (event === "quorum") this.#report(data.quorum);
+    if (event !== "state") return;
+    const key = JSON.stringify(data.key);
+    if (!this.#advance(key, data) || data.generation < (this.#options.from ?? 0)) return;
+    this.#command.last = id;
+    if (this.#unread.push([key, data]) > this.#backlog) {
+      this.#unread = [...new Map(this.#unread)];
+      this.#backlog = BACKLOG + 2 * this.#unread.length;
+    }
+    this.#wake();
+  }
+
+  /**
+   * Records a state, unless a new connection repeats it or comes from a node that lags.
+   *
+   * @param {string} key
+   * @param {import("../http.js").State} state
+   */
+  #advance(key, { generation, vacant, revision = vacant ? -1 : 0 }) {
+    const [known, connection, cluster] = [this.#latest.get(key), this.#connection, this.#nodes.identity.id];
+    const isComparable = known && known.connection !== connection && cluster && known.cluster === cluster;
+    if (isComparable && (generation - known.generation || revision - known.revision) <= 0) return false;
+    if (this.#latest.size >= REMEMBERED) this.#latest.clear();
+    this.#latest.set(key, { generation, revision, connection, cluster });
+    return true;
+  }
+
+  /** @param {boolean} hasQuorum */
+  #report(hasQuorum) {
+    if (hasQuorum === this.#hasQuorum || this.#ended.signal.aborted) return;
+    this.#hasQuorum = hasQuorum;
+    const { onQuorum } = this.#options;
+    if (onQuorum) queueMicrotask(() => onQuorum(hasQuorum));
+    else console.warn(`paxoskv: a watch has ${hasQuorum ? "a quorum again" : "no quorum, so it may be outdated"}`);
+  }
+}
