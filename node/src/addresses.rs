@@ -46,7 +46,7 @@ pub(crate) async fn bind(address: &str, has_secret: bool) -> Result<TcpListener,
     found.into_iter().fold(none, |bound, address| bound.or_else(|_| listen(address))).map_err(failed)
 }
 
-/// Like [`TcpListener::bind`], but with a longer backlog. A connection that overflows it is delayed by a second or more.
+/// Like [`TcpListener::bind`], but with a longer backlog. A connection that overflows it waits a second or more.
 fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     // On Windows this option would let two processes share the port.

@@ -17,7 +17,7 @@ use super::relay;
 use super::server::{Slot, Unauthenticated};
 use super::upgrade::{Denied, Upgraded, admit, overloaded, sender};
 
-/// At the limit, a handshake that has taken this long gives way to a new one, so that stalled ones cannot lock out seats.
+/// At the limit, a handshake this old gives way to a new one, so that stalled ones cannot lock out seats.
 const GRACE: Duration = Duration::from_millis(500);
 
 pub(super) fn route(hub: Arc<Hub>) -> Router {
