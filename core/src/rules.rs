@@ -281,6 +281,11 @@ rules! {
     /// * A peer sends Hello before any bootstrap and then joins another cluster. Its votes there are counted here.
     /// * An observer is linked to seats of two clusters of one name, and gets answers from each in turn.
     one_bootstrap: OneBootstrap,
+    /// A store that has met a seat of an existing cluster takes no part in a bootstrap.
+    ///
+    /// Counterexample: two wiped seats of five are configured for a size of three, and bootstrap a second cluster
+    /// before the rosters of the first arrive.
+    no_bootstrap_after_meeting: NoBootstrapAfterMeeting,
     /// Two new stores that claim one seat use different ballots, also after they were outbid.
     ///
     /// Counterexample: seat 1 has promised round r, and rejects two stores that claim seat 2. Both continue with round

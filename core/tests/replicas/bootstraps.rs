@@ -249,8 +249,8 @@ fn a_node_that_meets_a_cluster_founds_no_other() {
     (2..=3).for_each(|seat| world.start(seat));
     world.link_all(&[1, 2, 3]);
     world.pass(5);
-    assert_eq!(world.refused, [2, 3]);
-    assert_eq!(world.put_number(2, "key", 2), None);
+    assert_eq!(world.status(3).cluster_size, 1);
+    assert_eq!(world.put_number(2, "key", 2), Some((1, false)));
 }
 
 /// Tabs can take any seat, and must not begin anew while the one with the data hangs.
@@ -290,7 +290,7 @@ fn a_cluster_of_one_that_is_about_to_begin_counts_as_one() {
 }
 
 #[test]
-fn a_node_that_waited_for_long_is_refused_by_another_cluster_too() {
+fn a_node_that_waited_for_long_joins_a_cluster_of_another_size() {
     let mut world = World::default();
     world.start(2);
     world.pass(5);
@@ -298,5 +298,33 @@ fn a_node_that_waited_for_long_is_refused_by_another_cluster_too() {
     world.start(1);
     world.link(1, 2);
     world.pass(5);
-    assert_eq!(world.refused, [2]);
+    assert_eq!(world.refused, []);
+    assert_eq!(world.status(2).cluster_size, 1);
+}
+
+#[test]
+fn seats_with_different_sizes_do_not_bootstrap() {
+    let mut world = World::default();
+    world.start(1);
+    world.size = Some(2);
+    world.start(2);
+    world.link(1, 2);
+    world.pass(5);
+    assert_eq!(world.refused, [1, 2]);
+}
+
+/// Seats 2 and 3 are a quorum of their configured size, and the rosters of the existing cluster do not reach them.
+#[test]
+fn seats_that_have_met_a_cluster_do_not_bootstrap_before_they_learn_its_roster() {
+    needs!(NoBootstrapAfterMeeting, |mut world| {
+        world.size = Some(1);
+        world.start(1);
+        assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
+        world.size = Some(3);
+        (2..=3).for_each(|seat| world.start(seat));
+        world.arrives = Some(|from, _, message| from != 1 || matches!(message, Message::Hello { .. }));
+        world.link_all(&[1, 2, 3]);
+        world.pass(5);
+        world.put_number(2, "key", 2).is_none()
+    });
 }

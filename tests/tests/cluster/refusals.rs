@@ -87,8 +87,9 @@ fn another_name_or_size() {
         cluster.arguments(2).with("--data", data).elsewhere().with("--join", all(&cluster))
     };
     reports(&other(1).with("--cluster", "another").start().end(), "cluster names differ");
-    reports(&other(2).with("--cluster-size", 5).start().end(), "cluster sizes differ");
-    reports(&other(3).with("--cluster-size", 2).start().end(), "cluster sizes differ");
+    // A seat's size matters only at bootstrap.
+    reports(&other(2).with("--cluster-size", 5).start().end(), "seat 2 is held by store");
+    reports(&other(3).with("--cluster-size", 2).start().end(), "seat 2 is held by store");
     refused_at_once(&cluster, &["--cluster", "another"], "cluster names differ");
     refused_at_once(&cluster, &["--cluster-size", "5"], "cluster sizes differ");
     cluster.run(1, &["put", "k", "v", "--cluster", cluster.name(), "--cluster-size", "3"]).done();

@@ -10,7 +10,7 @@ use crate::codec::Quoted;
 use crate::replica::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_SWAPS, versions_differ};
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Error, Generation, StoreId};
+use crate::types::{Epoch, Error, Generation, StoreId};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
 /// How long a refused node waits for a peer that accepts it, before it gives up.
@@ -52,12 +52,10 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
     }
     if let (Some(ours), Some(theirs)) = (membership.size(), hello.cluster_size)
         && u32::from(ours) != theirs
-        && (membership.cluster_id().is_none() || hello.cluster_id.is_none())
+        && sizes_must_match(cx, membership, hello)
         && !cx.settings.first_seat_founds
     {
-        return Err(format!(
-            "cluster sizes differ: {theirs} and {ours}; a node with --spare joins a cluster of any size"
-        ));
+        return Err(format!("cluster sizes differ: {theirs} and {ours}; use the same size on all nodes"));
     }
     if let (Some(ours), Some(theirs)) = (membership.cluster_id(), hello.cluster_id)
         && ours != theirs
@@ -71,6 +69,17 @@ fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result
         return Err(format!("node {} is running twice: its data directory was copied", cx.me.node));
     }
     Ok(())
+}
+
+/// Seats must agree on the size only to bootstrap, which a seat that has met a cluster never does. An observer's
+/// expected size is checked until the first reconfiguration, after which its configuration may just be older.
+fn sizes_must_match(cx: &Context, membership: &Membership, hello: &Hello) -> bool {
+    match (membership.cluster_id(), hello.cluster_id) {
+        (None, None) => true,
+        (None, Some(_)) => cx.me.seat.is_none() && hello.epoch == Epoch(0),
+        (Some(_), None) => hello.claim.is_none() && membership.epoch() == Epoch(0),
+        (Some(_), Some(_)) => false,
+    }
 }
 
 /// One of two links to the same peer.
@@ -222,7 +231,9 @@ impl Peers {
         if hello.node == cx.me.node && hello.boot == cx.me.boot {
             return self.close(cx, membership, link, CloseReason::Itself);
         }
-        membership.meet(&hello);
+        if cx.rules.no_bootstrap_after_meeting() {
+            membership.meet(&hello);
+        }
         if let Err(refusal) = self.check(cx, membership, &hello) {
             if !cx.outbox.is_open() {
                 return; // The reason cannot be sent yet. The peer will repeat its `Hello`.
