@@ -1,14 +1,21 @@
 //! Reconfiguration: replacing a seat's store and resizing the cluster.
 
 use std::future::IntoFuture;
+use std::time::Duration;
 
 use super::Cluster;
-use super::call::{BoxFuture, Call, Caller, timeout_method, unexpected};
+use super::call::{BoxFuture, Call, Caller, Limit, timeout_method, unexpected};
 use crate::types::{
     Effect, Entry, Error, Generation, NextRoster, RequestId, Seat, SeatState, SeatStatus, Status, StoreId,
     quorum,
 };
 use crate::wire::{Op, Outcome};
+
+/// How long a change without a timeout waits for missing nodes.
+const DEFAULT_WAIT: Duration = Duration::from_secs(5);
+
+/// How often it checks for them.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Cluster {
     /// Permanently removes the store that holds `seat`, for example after a disk failure or to move the seat.
@@ -79,6 +86,9 @@ impl Cluster {
 
 /// A membership change. Created by [`Cluster::replace`](crate::Cluster::replace),
 /// [`Cluster::replace_with`](crate::Cluster::replace_with) and [`Cluster::resize`](crate::Cluster::resize).
+///
+/// If seats or spares that the change needs are missing, it waits for them to connect and catch up: for half of its
+/// [timeout](Self::timeout), or for 5 s if it has none. It then fails with [`Error::InvalidArgument`].
 #[must_use = "nothing changes until this is awaited"]
 pub struct ChangeSeats {
     pub(super) caller: Caller,
@@ -113,12 +123,27 @@ impl ChangeSeats {
     }
 
     async fn run(mut self) -> Result<(), Error> {
+        let limit = match self.caller.limit {
+            Limit::Within(timeout) if timeout < Duration::MAX => timeout / 2,
+            _ => DEFAULT_WAIT,
+        };
         let call: Call = self.caller.begin();
+        let shared = &call.cluster.shared;
+        let mut wait = Wait {
+            until: shared.published.now().saturating_add(limit),
+            settling: shared.settings.heartbeat.saturating_mul(2),
+            blocked: None,
+        };
         loop {
             let status = match call.run(Op::Status {}).await? {
                 Outcome::Status { status } => status,
                 other => return Err(unexpected(&other)),
             };
+            let now = shared.published.now();
+            if !wait.is_over(&mut self.change, &status, now)? {
+                shared.sleep_until(now.saturating_add(POLL_INTERVAL)).await?;
+                continue;
+            }
             let (mut latest, mut is_decided) = (status.epoch, false);
             if let Some(next) = self.change.next(&status)? {
                 let (id, value) = (NextRoster::register(latest), next.to_value());
@@ -144,7 +169,68 @@ impl ChangeSeats {
     }
 }
 
+/// The wait for nodes that a change needs.
+struct Wait {
+    /// When to give up.
+    until: Duration,
+    /// How long the nodes must have been present. A seat that has just connected reveals that it is behind only when it
+    /// has received a ping.
+    settling: Duration,
+    /// When nodes were last missing, and the cluster's size then.
+    blocked: Option<(Duration, u32)>,
+}
+
+impl Wait {
+    /// Whether the change can proceed. One that has had to wait does not count nodes that are still catching up.
+    fn is_over(&mut self, change: &mut Change, status: &Status, now: Duration) -> Result<bool, Error> {
+        let mut checked = change.next(status).map(|next| next.is_some());
+        if let Some((_, size)) = self.blocked.filter(|_| !matches!(checked, Ok(false))) {
+            // Otherwise a call that was meant to add seats could remove some.
+            if size != status.cluster_size {
+                return Err(Error::invalid("a concurrent membership change won: check the seats"));
+            }
+            if checked.is_ok() && change.next(&caught_up(status)).is_err() {
+                checked = Err(Error::invalid("nodes are still catching up: try again with a longer timeout"));
+            }
+        }
+        match checked {
+            Ok(_) => Ok(self.blocked.is_none_or(|(at, _)| now >= at.saturating_add(self.settling))),
+            Err(error) if now >= self.until || !change.lacks_only_nodes(status) => Err(error),
+            Err(_) => {
+                self.blocked = Some((now, status.cluster_size));
+                Ok(false)
+            }
+        }
+    }
+}
+
+/// The status with all nodes that are still catching up marked as lost. A seat that was never behind has no percentage.
+fn caught_up(status: &Status) -> Status {
+    let mut status = status.clone();
+    for seat in &mut status.seats {
+        if !seat.has_copied() && (seat.copied.is_some() || seat.state == SeatState::Waiting) {
+            seat.state = SeatState::Lost;
+        }
+    }
+    status
+}
+
 impl Change {
+    /// Whether a change that was just rejected could succeed with more nodes up.
+    fn lacks_only_nodes(&self, status: &Status) -> bool {
+        let seats = status.cluster_size;
+        match *self {
+            Self::Replace { removed, heir, .. } => {
+                seats > 2
+                    && status.seats_store(removed)
+                    && heir.is_none_or(|(waiting, _)| u32::from(waiting) > seats)
+            }
+            Self::Resize { size, .. } => {
+                Seat::new(size).is_some() && (seats == 1 || quorum(size) <= seats as usize)
+            }
+        }
+    }
+
     /// Returns the roster to propose next, or `None` if `status` already reflects the change.
     fn next(&mut self, status: &Status) -> Result<Option<NextRoster>, Error> {
         match self {
@@ -158,6 +244,7 @@ impl Change {
             }
             Self::Replace { seat, removed, heir } => {
                 let store = *removed.insert(store_in(status, *seat)?);
+                check_others(status, *seat)?;
                 Ok(Some(match heir {
                     Some((waiting, heir)) => {
                         let heir = *heir.insert(waiting_for(status, *waiting)?);
@@ -178,23 +265,25 @@ impl Change {
     }
 }
 
-/// Returns the store in `seat`, provided that the other seats that are up form a quorum.
 fn store_in(status: &Status, seat: u8) -> Result<StoreId, Error> {
-    let (size, quorum) = (status.cluster_size, status.needed());
+    let size = status.cluster_size;
     let held = status.seats.iter().find(|other| other.seat.get() == seat && u32::from(seat) <= size);
     let Some(held) = held else {
         return Err(Error::invalid(format!("there is no seat {seat} in a cluster of {size} seats")));
     };
-    let Some(store) = held.store else {
-        return Err(Error::invalid(format!("seat {seat} is empty: start a node in it")));
-    };
-    let others = status.up() - usize::from(held.is_up());
+    held.store.ok_or_else(|| Error::invalid(format!("seat {seat} is empty: start a node in it")))
+}
+
+/// Checks that the seats other than `seat` that are up form a quorum.
+fn check_others(status: &Status, seat: u8) -> Result<(), Error> {
+    let quorum = status.needed();
+    let others = status.seats.iter().filter(|other| other.is_up() && other.seat.get() != seat).count();
     if others < quorum {
         return Err(Error::invalid(format!(
             "cannot replace seat {seat}: {quorum} other seats have to be up (currently up: {others})"
         )));
     }
-    Ok(store)
+    Ok(())
 }
 
 /// Returns the store of the spare that is waiting for `seat`, which must be above the cluster's size.
@@ -252,5 +341,43 @@ impl IntoFuture for ChangeSeats {
     type IntoFuture = BoxFuture<()>;
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(self.run())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::Epoch;
+
+    /// Three seats that are up, except that `seat` has the given state. Seat 4 is a spare.
+    fn status(seat: u8, state: SeatState, copied: Option<u32>) -> Status {
+        let of = |n| SeatStatus {
+            seat: Seat::new(n).unwrap(),
+            state: if n == seat { state } else { SeatState::Connected },
+            store: Some(StoreId([n; 16])),
+            since: None,
+            copied: copied.filter(|_| n == seat),
+        };
+        let seats = (1..=seat.max(3)).map(of).collect();
+        Status { cluster: String::new(), cluster_size: 3, quorum: true, epoch: Epoch(0), seats, observers: 0 }
+    }
+
+    #[test]
+    fn nodes_that_arrive_during_the_wait_count_once_they_have_caught_up() {
+        for (mut change, seat, state) in [
+            (Change::Replace { seat: 2, removed: None, heir: None }, 3, SeatState::Connected),
+            (Change::Replace { seat: 2, removed: None, heir: Some((4, None)) }, 4, SeatState::Waiting),
+            (Change::Resize { size: 5, needs_spares: true }, 4, SeatState::Waiting),
+        ] {
+            let at = Duration::from_secs;
+            let mut wait = Wait { until: at(60), settling: at(2), blocked: None };
+            let mut is_over =
+                |now, state, copied| wait.is_over(&mut change, &status(seat, state, copied), at(now));
+            assert_eq!(is_over(0, SeatState::Lost, None), Ok(false));
+            assert_eq!(is_over(1, state, None), Ok(false));
+            assert_eq!(is_over(10, state, Some(99)), Ok(false));
+            assert_eq!(is_over(12, state, Some(100)), Ok(true));
+            assert!(is_over(60, state, Some(99)).unwrap_err().to_string().contains("still catching up"));
+        }
     }
 }

@@ -19,7 +19,7 @@ fn three_seats_become_five_and_three_again() {
     let mut lock = cluster.lock(&[1, 2, 3], "held");
     lock.prints(0);
     assert!(cluster.run(1, &["resize", "7"]).failed(1).contains("4 of the existing seats"));
-    assert!(cluster.run(1, &["resize", "5"]).failed(1).contains("`paxoskv node 5 --spare`"));
+    assert!(cluster.run(1, &["resize", "5", "--timeout=4s"]).failed(1).contains("`paxoskv node 5 --spare`"));
 
     for seat in 4..=5 {
         cluster.start_spare(seat);
@@ -78,7 +78,12 @@ fn a_cluster_begins_with_one_seat() {
     let mut cluster = Cluster::default();
     cluster.start_by(&cluster.arguments(1).with("--cluster-size", 1));
     assert_eq!(cluster.run(1, &["put", "before", "1"]).done().line(), "1");
-    assert!(cluster.run(1, &["resize", "3"]).failed(1).contains("have to be up (currently up: 1)"));
+    assert!(
+        cluster
+            .run(1, &["resize", "3", "--timeout=4s"])
+            .failed(1)
+            .contains("have to be up (currently up: 1)")
+    );
     for seat in 2..=3 {
         cluster.start_spare(seat);
     }
