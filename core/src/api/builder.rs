@@ -4,7 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use super::Cluster;
-use crate::driver::{Driver, Published};
+use crate::driver::{Driver, Published, survey};
 use crate::random::Random;
 use crate::replica::Setup;
 use crate::settings::Settings;
@@ -31,16 +31,18 @@ struct Plan {
     cluster: Option<String>,
     cluster_size: Option<u8>,
     spare: bool,
+    may_bootstrap: bool,
     seat: Option<u8>,
     entropy: Option<[u8; 32]>,
     settings: Settings,
     dial: Vec<String>,
+    survey: Option<survey::Start>,
 }
 
 impl Plan {
     /// Validates and returns the cluster size, if known, and the seat.
     fn place(&self) -> Result<(Option<u8>, Option<Seat>), Error> {
-        let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE)).filter(|_| !self.spare);
+        let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE)).filter(|_| self.may_bootstrap);
         if size.is_some_and(|size| Seat::new(size).is_none()) {
             return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)));
         }
@@ -67,10 +69,12 @@ impl Cluster {
             cluster: Some(name.into()),
             cluster_size: None,
             spare: false,
+            may_bootstrap: true,
             seat: None,
             entropy: None,
             settings: Settings::default(),
             dial: Vec::new(),
+            survey: None,
         };
         Builder { plan, storage: NoStorage, transport: NoTransport, timer: NoTimer }
     }
@@ -79,7 +83,8 @@ impl Cluster {
 impl<S, T, C> Builder<S, T, C> {
     /// Sets the number of seats at bootstrap, from 1 to 31. The default is 3.
     ///
-    /// An observer that does not set this joins a cluster of any size.
+    /// A seat joins an existing cluster of any size. An observer that sets this is refused by a cluster of another
+    /// size, unless that cluster has been reconfigured since its bootstrap.
     pub fn cluster_size(mut self, size: u8) -> Self {
         self.plan.cluster_size = Some(size);
         self
@@ -89,8 +94,20 @@ impl<S, T, C> Builder<S, T, C> {
     ///
     /// If the node's seat does not exist yet, the node copies the data while it waits for [`Cluster::resize`] or
     /// [`Cluster::replace_with`].
+    ///
+    /// A spare with an existing store resumes its role in that store's cluster, and logs a warning. It is
+    /// [refused](Cluster::refused) if an [address](Self::dial) leads to a different cluster, as after a restore.
     pub fn spare(mut self) -> Self {
         self.plan.spare = true;
+        self.no_bootstrap()
+    }
+
+    /// Forbids the node to take part in a bootstrap. With an empty store, it waits for an existing cluster.
+    ///
+    /// Set this once the cluster exists. Otherwise a majority of seats that have lost their stores bootstrap a new,
+    /// empty cluster while the other seats are down.
+    pub fn no_bootstrap(mut self) -> Self {
+        self.plan.may_bootstrap = false;
         self
     }
 
@@ -141,8 +158,12 @@ impl<S, T, C> Builder<S, T, C> {
     }
 
     /// Adds addresses of other nodes, in the format of any of the transports. One reachable address is enough.
+    ///
+    /// When it starts, an observer or spare waits up to 500 ms for all of them to answer. If they lead to different
+    /// clusters, it stops, and all calls fail with [`Error::Refused`].
     pub fn dial(mut self, addresses: impl IntoIterator<Item = String>) -> Self {
         self.plan.dial.extend(addresses);
+        self.plan.survey = Some(survey::start);
         self
     }
 }
@@ -170,7 +191,9 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let settings = plan.settings;
         let (cluster, commands) = Cluster::new(name, settings.clone(), random, published.clone());
         let setup = Setup { cluster: plan.cluster, cluster_size, seat, settings, entropy };
-        let driver = Driver { setup, storage, transport, timer, commands, published, dial: plan.dial };
+        let (dial, is_spare) = (plan.dial, plan.spare);
+        let survey = plan.survey.filter(|_| is_spare || seat.is_none()).map(|start| start(&setup, &dial));
+        let driver = Driver { setup, storage, transport, timer, commands, published, dial, is_spare, survey };
         Ok((cluster, driver.run()))
     }
 }

@@ -401,7 +401,7 @@ impl Cluster {
     }
 
     /// Waits until this node, without ever having joined, has been refused by every seat that it could reach, and
-    /// returns the reason.
+    /// returns the reason. It also resolves if the node's [addresses](Builder::dial) lead to different clusters.
     ///
     /// This never resolves for a node that is accepted, so race it against other work.
     pub async fn refused(&self) -> Error {

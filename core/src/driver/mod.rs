@@ -6,6 +6,7 @@
 //! | `pending` | Calls awaiting replies, and their deadlines |
 //! | `sources` | Fair polling of the event sources |
 //! | `running` | Dispatch of inputs and outputs |
+//! | `survey` | The check that all addresses lead to one cluster |
 //! | `published` | State that handles can read and wait on |
 //!
 //! The driver implements group commit. In each turn it passes all ready inputs to the replica, and persists the
@@ -17,6 +18,7 @@ mod pending;
 mod published;
 mod running;
 mod sources;
+pub(crate) mod survey;
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -26,6 +28,7 @@ use std::task::{Context, Poll};
 use futures::channel::mpsc;
 use futures::future::{Fuse, FusedFuture};
 use futures::{FutureExt, StreamExt};
+use tracing::{info, warn};
 
 pub(crate) use command::{Command, Deadline, Task};
 pub(crate) use published::{Published, Topic, Waiting};
@@ -49,6 +52,8 @@ pub(crate) struct Driver<S, T, C> {
     pub(crate) commands: mpsc::UnboundedReceiver<Command>,
     pub(crate) published: Arc<Published>,
     pub(crate) dial: Vec<String>,
+    pub(crate) is_spare: bool,
+    pub(crate) survey: Option<Box<dyn survey::Gate>>,
 }
 
 /// Marks the node as closed however the driver ends, including by being dropped.
@@ -68,10 +73,17 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             Some(_) => self.storage.open().await.map_err(|e| Error::Storage { why: e.to_string() })?,
             None => Default::default(),
         };
+        let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         let replica = Replica::new(self.setup, loaded)?;
+        if only_joins {
+            log_role(self.is_spare, &replica);
+        }
+        if let Some(survey) = &mut self.survey {
+            survey.set_stored(replica.cluster_id());
+        }
         self.transport.dial(&self.dial);
         let mut commands = self.commands.fuse();
-        let mut node = Running::new(replica, self.transport, &self.timer, self.published);
+        let mut node = Running::new(replica, self.transport, &self.timer, self.published, self.survey);
         let mut storage = Some(self.storage);
         let mut applying = pin!(Fuse::terminated());
         let mut sleeping = pin!(Fuse::terminated());
@@ -118,6 +130,18 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                 yield_now().await;
             }
         }
+    }
+}
+
+/// Logs what an operator may not expect of a node that cannot bootstrap.
+fn log_role(is_spare: bool, replica: &Replica) {
+    match replica.cluster_id() {
+        Some(id) if is_spare => warn!(
+            "this spare's store already belongs to cluster {id}, and resumes its role there; to join a restored or \
+             new cluster, use an empty data directory"
+        ),
+        Some(_) => {}
+        None => info!("this node has no data and may not bootstrap, so it waits for an existing cluster"),
     }
 }
 

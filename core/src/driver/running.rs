@@ -13,6 +13,7 @@ use tracing::{debug, error, info};
 use super::command::{Command, Task};
 use super::pending::{Pending, Reply};
 use super::published::Published;
+use super::survey::Gate;
 use crate::replica::{Input, Liveness, Output, Replica};
 use crate::storage::{Batch, StorageError};
 use crate::timer::{Moment, Timer};
@@ -36,6 +37,8 @@ pub(super) struct Running<'a, T, C> {
     timer: &'a C,
     published: Arc<Published>,
     pending: Pending,
+    /// `None` once the survey is over.
+    survey: Option<Box<dyn Gate>>,
     tasks: FuturesUnordered<Task>,
     /// Dropped sessions, to be unpublished at the end of this turn.
     unused: Vec<u64>,
@@ -54,13 +57,20 @@ pub(super) struct Running<'a, T, C> {
 }
 
 impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
-    pub(super) fn new(replica: Replica, transport: T, timer: &'a C, published: Arc<Published>) -> Self {
+    pub(super) fn new(
+        replica: Replica,
+        transport: T,
+        timer: &'a C,
+        published: Arc<Published>,
+        survey: Option<Box<dyn Gate>>,
+    ) -> Self {
         Self {
             replica,
             transport,
             timer,
             published,
             pending: Pending::default(),
+            survey,
             tasks: FuturesUnordered::new(),
             unused: Vec::new(),
             leaving: Vec::new(),
@@ -92,7 +102,17 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     pub(super) fn wake_at(&self) -> Option<Duration> {
-        [self.replica.wake_at(), self.pending.next_due()].into_iter().flatten().min()
+        [self.replica.wake_at(), self.pending.next_due(), self.survey_ends_at()].into_iter().flatten().min()
+    }
+
+    fn survey_ends_at(&self) -> Option<Duration> {
+        self.survey.as_ref()?.ends_at(self.pending.next_due())
+    }
+
+    fn finish_survey(&mut self) {
+        if let Some(survey) = self.survey.take() {
+            survey.finish(&mut self.replica).into_iter().for_each(|event| self.take_event(event));
+        }
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -134,6 +154,11 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     fn take_event(&mut self, event: Event) {
+        let admitted = match &mut self.survey {
+            Some(survey) => survey.admit(self.timer.now(), event),
+            None => Some(event),
+        };
+        let Some(event) = admitted else { return };
         match event {
             Event::Up { link, dialed, attested } => {
                 let addresses = self.transport.addresses();
@@ -195,6 +220,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
 
     /// Ends a turn, executes its outputs and fails overdue calls. Returns the batch to persist, if any.
     pub(super) fn end_turn(&mut self) -> Option<Batch> {
+        if self.survey_ends_at().is_some_and(|at| at <= self.timer.now()) {
+            self.finish_survey();
+        }
         let batch = self.carry_out_all();
         let now = self.timer.now();
         let mut timed_out = false;

@@ -15,6 +15,7 @@ mod fairness;
 #[cfg(not(target_family = "wasm"))]
 mod keys;
 mod leases;
+mod membership;
 mod messages;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod mutations;

@@ -57,7 +57,7 @@ impl Replica {
             Input::CloseSession { n } => self.sessions.close(cx, n),
             Input::Tick => {}
             Input::Leave => {
-                self.sessions.end_all(cx);
+                self.sessions.end_all(cx, &Error::Closed);
                 self.mailboxes.close_ended(cx, &self.sessions);
                 self.peers.send_goodbye(cx);
                 self.stop(Error::Closed);

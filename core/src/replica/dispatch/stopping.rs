@@ -20,7 +20,7 @@ impl Replica {
         let leaving = error == Error::Closed;
         // Local handles must be notified before the links close. Peers end the sessions of a node as soon as it leaves,
         // so in the opposite order another node could acquire a lock while its old holder still relies on it.
-        self.sessions.end_all(&mut self.cx);
+        self.sessions.end_all(&mut self.cx, &error);
         self.fail_all(&error);
         let reason = match leaving {
             true => CloseReason::Leaving,
@@ -35,6 +35,14 @@ impl Replica {
             _ => self.cx.outbox.drop_held(),
         }
         self.stopped = Some(error);
+    }
+
+    /// Stops a node that must not join any cluster, and reports it as refused.
+    pub(crate) fn stop_refused(&mut self, error: Error) {
+        if self.stopped.is_none() {
+            self.stop(error.clone());
+            self.cx.outbox.output(Output::Refused(error));
+        }
     }
 
     pub(in crate::replica) fn handle_stopped(&mut self, input: Input) {

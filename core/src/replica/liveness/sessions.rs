@@ -159,14 +159,14 @@ impl Sessions {
     }
 
     /// Notifies the owners that all sessions have ended, because the node has stopped.
-    pub(crate) fn end_all(&mut self, cx: &mut Context) {
+    pub(crate) fn end_all(&mut self, cx: &mut Context, error: &Error) {
         for (n, open) in &mut self.open {
             open.ended = true;
             self.changed.insert(*n);
         }
         self.publish(cx);
         for open in std::mem::take(&mut self.open).into_values() {
-            cx.outbox.output(Output::Opened { call: open.call, result: Err(Error::Closed) });
+            cx.outbox.output(Output::Opened { call: open.call, result: Err(error.clone()) });
         }
     }
 

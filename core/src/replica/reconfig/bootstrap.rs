@@ -170,6 +170,14 @@ pub(crate) fn apply_decision(
         if let Some(id) = membership.cluster_id() {
             info!(cluster = %id, "the cluster is bootstrapped");
         }
+        let has_empty_seat =
+            Seat::all(membership.seats()).any(|seat| membership.roster().holder(seat).is_none());
+        if membership.epoch() == Epoch(0) && membership.is_member(&cx.me) && has_empty_seat {
+            warn!(
+                "a new, empty cluster was bootstrapped without some of its seats; to prevent this after a loss of \
+                 data, start nodes with --no-bootstrap"
+            );
+        }
         membership.bootstrap_learned();
     } else if Bootstrap::read_seat(&register.id, &entry.value)
         .is_ok_and(|(epoch, ..)| epoch == membership.epoch())
