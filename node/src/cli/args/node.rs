@@ -34,15 +34,12 @@ pub(crate) struct NodeArgs {
     /// Cluster name
     #[arg(long, env = "PAXOSKV_CLUSTER", value_name = "NAME", default_value = "default")]
     pub(crate) cluster: String,
-    /// Number of seats; must match the cluster when the node first joins
+    /// Number of seats at bootstrap; an existing cluster keeps its own size
     #[arg(long, env = "PAXOSKV_CLUSTER_SIZE", value_name = "N", default_value_t = 3, value_parser = sizes())]
     pub(crate) cluster_size: u8,
     /// Join an existing cluster of any size, copy its data and wait for a seat
     #[arg(long, env = "PAXOSKV_SPARE", action = ArgAction::SetTrue, conflicts_with = "cluster_size")]
     pub(crate) spare: bool,
-    /// Never take part in bootstrapping a new cluster; set this once the cluster exists
-    #[arg(long, env = "PAXOSKV_NO_BOOTSTRAP", action = ArgAction::SetTrue)]
-    pub(crate) no_bootstrap: bool,
     /// Data directory; with `_`, the parent of one per seat [default: $XDG_DATA_HOME/paxoskv/CLUSTER/SEAT]
     #[arg(long, env = "PAXOSKV_DATA", value_name = "DIR", conflicts_with = "memory")]
     pub(crate) data: Option<PathBuf>,
@@ -72,30 +69,8 @@ pub(crate) struct NodeArgs {
     /// File with the cluster's shared secret
     #[arg(long, env = "PAXOSKV_SECRET_FILE", value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
-    /// File with a second secret to accept during rotation
-    #[arg(long, env = "PAXOSKV_SECOND_SECRET_FILE", value_name = "FILE")]
-    pub(crate) second_secret_file: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) tls: TlsArgs,
-    /// Web origin that may connect, such as https://example.org; repeatable
-    #[arg(long, env = "PAXOSKV_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
-    pub(crate) allow_origin: Vec<String>,
-    /// Host name that clients may use for this node; repeatable
-    #[arg(long, env = "PAXOSKV_ALLOW_HOST", value_name = "NAME", value_delimiter = ',')]
-    pub(crate) allow_host: Vec<String>,
-    /// Suspect a peer after this much silence; at least 60ms
-    #[arg(long, env = "PAXOSKV_PEER_TIMEOUT", value_name = "TIME", default_value = "3s", value_parser = time)]
-    pub(crate) peer_timeout: Duration,
-    /// End a node's sessions once a quorum has suspected it this long; at least 20ms; use one value on all seats
-    #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", default_value = "1s", value_parser = time)]
-    pub(crate) session_grace: Duration,
-    /// Minimum time before compaction removes vacant keys; at least 10ms
-    #[arg(long, env = "PAXOSKV_KEEP_NAMES_FOR", value_name = "TIME", default_value = "10m", value_parser = time)]
-    pub(crate) keep_names_for: Duration,
-    /// Replace a node that is absent this long; use one value on all nodes [default: never; 10s with --memory]
-    #[arg(long, env = "PAXOSKV_AUTO_REPLACE", value_name = "TIME", value_parser = time,
-          default_value_if("memory", "true", "10s"))]
-    pub(crate) auto_replace: Option<Duration>,
+    pub(crate) common: CommonArgs,
 }
 
 #[derive(Args, Debug)]
@@ -124,14 +99,48 @@ pub(crate) struct BootstrapArgs {
     /// Listen address for WebSocket and HTTP [default: 127.0.0.1:7401]
     #[arg(long, env = "PAXOSKV_LISTEN", value_name = "ADDR")]
     pub(crate) listen: Option<String>,
+    /// Another node, to find the cluster again after a restart; repeatable
+    #[arg(long, env = "PAXOSKV_JOIN", value_name = "ADDR", value_delimiter = ',')]
+    pub(crate) join: Vec<String>,
+    /// Transports between seats [default: all in this build]
+    #[arg(long, env = "PAXOSKV_TRANSPORT", value_delimiter = ',')]
+    pub(crate) transport: Vec<TransportArg>,
     /// libp2p listen address; browsers need one ending in /ws; repeatable [default: /ip4/0.0.0.0/tcp/0]
     #[arg(long, env = "PAXOSKV_LIBP2P_LISTEN", value_name = "MULTIADDR", value_delimiter = ',')]
     pub(crate) libp2p_listen: Vec<String>,
-    #[command(flatten)]
-    pub(crate) tls: TlsArgs,
     /// File with the cluster's shared secret [default: generate one]
     #[arg(long, env = "PAXOSKV_SECRET_FILE", value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) common: CommonArgs,
+}
+
+// The options that `node` and `bootstrap` share. A doc comment would replace their descriptions in the help.
+#[derive(Args, Debug)]
+pub(crate) struct CommonArgs {
+    /// Never take part in bootstrapping a new cluster; set this once the cluster exists
+    #[arg(long, env = "PAXOSKV_NO_BOOTSTRAP", action = ArgAction::SetTrue)]
+    pub(crate) no_bootstrap: bool,
+    /// File with a second secret to accept during rotation
+    #[arg(long, env = "PAXOSKV_SECOND_SECRET_FILE", value_name = "FILE")]
+    pub(crate) second_secret_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) tls: TlsArgs,
+    /// Web origin that may connect, such as https://example.org; repeatable
+    #[arg(long, env = "PAXOSKV_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
+    pub(crate) allow_origin: Vec<String>,
+    /// Host name that clients may use for this node; repeatable
+    #[arg(long, env = "PAXOSKV_ALLOW_HOST", value_name = "NAME", value_delimiter = ',')]
+    pub(crate) allow_host: Vec<String>,
+    /// Suspect a peer after this much silence; at least 60ms
+    #[arg(long, env = "PAXOSKV_PEER_TIMEOUT", value_name = "TIME", default_value = "3s", value_parser = time)]
+    pub(crate) peer_timeout: Duration,
+    /// End a node's sessions once a quorum has suspected it this long; at least 20ms; use one value on all seats
+    #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", default_value = "1s", value_parser = time)]
+    pub(crate) session_grace: Duration,
+    /// Minimum time before compaction removes vacant keys; at least 10ms
+    #[arg(long, env = "PAXOSKV_KEEP_NAMES_FOR", value_name = "TIME", default_value = "10m", value_parser = time)]
+    pub(crate) keep_names_for: Duration,
     /// Replace a node that is absent this long; use one value on all nodes [default: never; 10s with --memory]
     #[arg(long, env = "PAXOSKV_AUTO_REPLACE", value_name = "TIME", value_parser = time,
           default_value_if("memory", "true", "10s"))]

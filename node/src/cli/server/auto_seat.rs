@@ -33,8 +33,7 @@ pub(super) async fn start(
     args: &mut NodeArgs,
     secret: &Option<Secret>,
 ) -> Result<(NativeNode, bool), Failure> {
-    let existing = |seat: &u8| seat_dir(args, *seat).is_some_and(|folder| LogStorage::exists(&folder));
-    let existing: Vec<u8> = (1..=Seat::MAX).filter(existing).collect();
+    let existing: Vec<u8> = (1..=Seat::MAX).filter(|seat| has_store(args, *seat)).collect();
     if !existing.is_empty() {
         let was_spare = args.spare;
         args.spare |= existing.iter().any(|seat| *seat > args.cluster_size);
@@ -140,6 +139,10 @@ async fn seat_conflict(node: &NativeNode) {
     }
 }
 
+pub(super) fn has_store(args: &NodeArgs, seat: u8) -> bool {
+    seat_dir(args, seat).is_some_and(|folder| LogStorage::exists(&folder))
+}
+
 /// The data directory for a seat, or `None` with `--memory` or without a default location.
 fn seat_dir(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
     let folder = folder(args, seat).or_else(|| data_folder(&args.cluster, Seat::new(seat)?));
@@ -154,7 +157,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
         cluster: Some(args.cluster.clone()),
         cluster_size: None,
         secret_file: None,
-        ca_file: args.tls.trusted(),
+        ca_file: args.common.tls.trusted(),
         ticket: None,
         session_grace: None,
     };
@@ -172,7 +175,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
     tokio::time::timeout(LEAVE_TIMEOUT, observer.leave()).await.ok();
     let status = status?;
     // With `--auto-replace`, the seat of a lost store counts as free.
-    let replaces = args.auto_replace.is_some();
+    let replaces = args.common.auto_replace.is_some();
     let is_free = |state| state == SeatState::Empty || replaces && state == SeatState::Lost;
     // The cluster may currently have fewer seats than the ticket specifies.
     let state = |n: u8| status.seats.iter().find(|seat| seat.seat.get() == n).map(|seat| seat.state);

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use paxoskv::codec::Hex;
 use paxoskv::memory::MemoryStorage;
+use paxoskv::storage::LogStorage;
 use paxoskv::ticket::Ticket;
-use paxoskv::{Cluster, NativeNode, Seat, SeatState, SeatStatus, Secret, Settings, Status, data_folder};
+use paxoskv::{Cluster, NativeNode, Seat, SeatState, SeatStatus, Secret, Status, data_folder};
 use tracing::{info, warn};
 
 use super::{launch, node};
@@ -29,12 +30,19 @@ const SECRET_FILE: &str = "secret";
 /// Starts the node, prints a ticket and runs until the node stops.
 pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
     let dir = args.data.clone().or_else(|| data_folder(&args.cluster, Seat::new(1)?));
-    let secret = match &args.secret_file {
+    let dir = dir.filter(|_| !args.memory);
+    if args.common.no_bootstrap && !dir.as_deref().is_some_and(LogStorage::exists) {
+        let why = "--no-bootstrap is set, and there is no store to resume; unset it to start a new cluster";
+        return Err(Failure::new(Exit::Usage, why));
+    }
+    let saved = dir.map(|dir| dir.join(SECRET_FILE));
+    let secret = match args.secret_file.as_deref().or(saved.as_deref().filter(|file| file.exists())) {
         Some(file) => secret::read(Some(file)).await?,
-        None => Some(load_or_generate_secret(dir.as_deref().filter(|_| !args.memory))?),
+        None => Some(generate_secret(saved.as_deref())?),
     };
     let (size, grows) = (args.cluster_size, args.allow_one);
     let args = node_args(args);
+    let secret = node::with_second_secret(secret, &args).await?;
     let first = launch::start(&args, &secret, 1).await?;
     let text = ticket(&first, &args, &secret, size)?;
     ticket::print(&text)?;
@@ -56,39 +64,27 @@ fn node_args(args: BootstrapArgs) -> NodeArgs {
         cluster: args.cluster,
         cluster_size: if args.allow_one { 1 } else { args.cluster_size },
         spare: false,
-        no_bootstrap: false,
-        tls: args.tls,
         data: args.data,
         memory: args.memory,
         storage: MemoryStorage::default(),
         listen: args.listen,
-        join: Vec::new(),
+        join: args.join,
         is_first: true,
-        transport: TransportArg::built().to_vec(),
+        transport: if args.transport.is_empty() { TransportArg::built().to_vec() } else { args.transport },
         libp2p_listen: args.libp2p_listen,
         secret_file: args.secret_file,
-        second_secret_file: None,
-        allow_origin: Vec::new(),
-        allow_host: Vec::new(),
-        peer_timeout: Duration::from_secs(3),
-        session_grace: Duration::from_secs(1),
-        keep_names_for: Settings::default().keep_names_for,
-        auto_replace: args.auto_replace,
+        common: args.common,
     }
 }
 
-/// Loads the secret from `dir`, or generates one and saves it there. Without a directory it is not saved.
-fn load_or_generate_secret(dir: Option<&Path>) -> Result<Secret, Failure> {
+/// Generates a secret, and saves it in `file` if there is one.
+fn generate_secret(file: Option<&Path>) -> Result<Secret, Failure> {
     let failed = |error: String| Failure::error(format!("cannot create a secret: {error}"));
-    let file = dir.map(|dir| dir.join(SECRET_FILE));
-    if let Some(known) = file.as_ref().and_then(|file| std::fs::read(file).ok()) {
-        return Secret::new(&known).map_err(|e| failed(e.to_string()));
-    }
     let mut random = [0; 24];
     getrandom::fill(&mut random).map_err(|e| failed(e.to_string()))?;
     let text = Hex(&random).to_string();
     if let Some(file) = file {
-        write_private(&file, text.as_bytes()).map_err(|e| failed(format!("{}: {e}", file.display())))?;
+        write_private(file, text.as_bytes()).map_err(|e| failed(format!("{}: {e}", file.display())))?;
     }
     Secret::new(text.as_bytes()).map_err(|e| failed(e.to_string()))
 }
@@ -105,8 +101,7 @@ fn write_private(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
 
 /// Encodes the ticket for a cluster whose target size is `size`.
 fn ticket(first: &NativeNode, args: &NodeArgs, secret: &Option<Secret>, size: u8) -> Result<String, Failure> {
-    let address = first.address().map(|address| address.to_string());
-    let addresses = first.multiaddrs().iter().cloned().chain(address).collect();
+    let addresses = first.multiaddrs().iter().chain(first.join_addresses()).cloned().collect();
     ticket::text(&Ticket {
         cluster: args.cluster.clone(),
         cluster_size: size,
@@ -158,8 +153,9 @@ mod tests {
             #[command(flatten)]
             args: BootstrapArgs,
         }
-        let time =
-            |line: &str| node_args(<Line as clap::Parser>::parse_from(line.split(' ')).args).auto_replace;
+        let time = |line: &str| {
+            node_args(<Line as clap::Parser>::parse_from(line.split(' ')).args).common.auto_replace
+        };
         assert_eq!(time("bootstrap"), None);
         assert_eq!(time("bootstrap --auto-replace 10m"), Some(Duration::from_secs(600)));
     }

@@ -30,33 +30,14 @@ pub(super) async fn start_as(
     seat: u8,
     stands_in: Option<Seat>,
 ) -> Result<NativeNode, Failure> {
-    let (peer_timeout, session_grace) = (args.peer_timeout, args.session_grace);
-    // The derived settings have their own limits. Check them here, so that the error names the option to change.
-    for (option, time, min) in [
-        ("--peer-timeout", peer_timeout, MIN_PEER_TIMEOUT),
-        ("--session-grace", session_grace, MIN_SESSION_GRACE),
-    ] {
-        if time < min {
-            let message = format!("{option} must be at least {}ms", min.as_millis());
-            return Err(Failure::new(Exit::Usage, message));
-        }
-    }
-    // A holder must detect the loss of its session well before other nodes do.
-    let suspend_after = session_grace / 2;
-    let (auto_replace, keep_names_for) = (args.auto_replace, args.keep_names_for);
-    let mut settings = Settings {
-        peer_timeout,
-        session_grace,
-        suspend_after,
-        auto_replace,
-        keep_names_for,
-        ..Settings::default()
-    };
-    settings.heartbeat = settings.heartbeat.min(args.peer_timeout / HEARTBEATS);
+    let settings = settings(args)?;
     let mut builder =
         native(&args.cluster).cluster_size(args.cluster_size).seat(seat).settings(settings).http();
     if args.spare {
         builder = builder.spare();
+    }
+    if args.common.no_bootstrap {
+        builder = builder.no_bootstrap();
     }
     if let Some(seat) = stands_in {
         builder = builder.stand_in(seat.get());
@@ -72,10 +53,16 @@ pub(super) async fn start_as(
     if let Some(secret) = secret {
         builder = builder.secret(secret.clone());
     }
-    for origin in &args.allow_origin {
+    if let (Some(certificate), Some(key)) = (&args.common.tls.tls_cert, &args.common.tls.tls_key) {
+        builder = builder.tls(certificate, key);
+    }
+    if let Some(file) = &args.common.tls.ca_file {
+        builder = builder.ca_file(file);
+    }
+    for origin in &args.common.allow_origin {
         builder = builder.allow_origin(origin);
     }
-    for name in &args.allow_host {
+    for name in &args.common.allow_host {
         builder = builder.allow_host(name);
     }
     if args.transport.contains(&TransportArg::Libp2p) {
@@ -92,6 +79,33 @@ pub(super) async fn start_as(
         builder = builder.join(address);
     }
     Ok(builder.start().await?)
+}
+
+fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
+    let (peer_timeout, session_grace) = (args.common.peer_timeout, args.common.session_grace);
+    // The derived settings have their own limits. Check them here, so that the error names the option to change.
+    for (option, time, min) in [
+        ("--peer-timeout", peer_timeout, MIN_PEER_TIMEOUT),
+        ("--session-grace", session_grace, MIN_SESSION_GRACE),
+    ] {
+        if time < min {
+            let message = format!("{option} must be at least {}ms", min.as_millis());
+            return Err(Failure::new(Exit::Usage, message));
+        }
+    }
+    // A holder must detect the loss of its session well before other nodes do.
+    let suspend_after = session_grace / 2;
+    let (auto_replace, keep_names_for) = (args.common.auto_replace, args.common.keep_names_for);
+    let mut settings = Settings {
+        peer_timeout,
+        session_grace,
+        suspend_after,
+        auto_replace,
+        keep_names_for,
+        ..Settings::default()
+    };
+    settings.heartbeat = settings.heartbeat.min(args.common.peer_timeout / HEARTBEATS);
+    Ok(settings)
 }
 
 /// Enables libp2p, and keeps WebSocket between seats only if it was also requested.
@@ -143,13 +157,18 @@ pub(super) async fn start_lowest(
 pub(super) fn banner(node: &NativeNode, args: &NodeArgs) -> String {
     let seat = node.seat().map_or("no seat".into(), |seat| seat.to_string());
     let seat = if args.spare { format!("a spare for {seat}") } else { seat };
-    let address = node.address().map(|address| address.to_string());
+    let tls = if args.common.tls.tls_cert.is_some() { " with TLS" } else { "" };
+    let address = node.address().map(|address| format!("{address}{tls}"));
     let all: Vec<String> = address.into_iter().chain(node.multiaddrs().iter().cloned()).collect();
     let address = if all.is_empty() { "nowhere".to_owned() } else { all.join(" and ") };
     let folder = node.folder().map(|folder| folder.to_path_buf());
     let folder = folder.or_else(|| data_folder(&args.cluster, node.seat()?).filter(|_| !args.memory));
     let data = folder.map_or("in memory".into(), |folder| format!("in {}", folder.display()));
-    let of = if args.spare { String::new() } else { format!(" of {}", args.cluster_size) };
+    let of = if args.spare || args.common.no_bootstrap {
+        String::new()
+    } else {
+        format!(" of {}", args.cluster_size)
+    };
     format!("{seat}{of} in cluster {}, listening on {address}, data {data}", args.cluster)
 }
 

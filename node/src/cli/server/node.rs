@@ -2,9 +2,9 @@
 
 use std::future::pending;
 
-use paxoskv::NativeNode;
 use paxoskv::ticket::Ticket;
-use tracing::info;
+use paxoskv::{NativeNode, Secret};
+use tracing::{info, warn};
 
 use super::launch::{banner, start, start_lowest, wait};
 use super::{auto_seat, shell, spare};
@@ -22,19 +22,16 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
         }
         None => secret::read(args.secret_file.as_deref()).await?,
     };
-    let secret = match (secret, secret::read(args.second_secret_file.as_deref()).await?) {
-        (Some(secret), Some(second)) => Some(secret.accepting(&second)),
-        (None, Some(_)) => {
-            let why = "--second-secret-file requires a primary secret; add --secret-file";
-            return Err(Failure::new(Exit::Usage, why));
-        }
-        (secret, None) => secret,
-    };
+    let secret = with_second_secret(secret, &args).await?;
     if args.transport.is_empty() {
         args.transport.push(TransportArg::Ws);
     }
     let (node, is_new) = match args.seat {
-        Some(SeatArg::Seat(seat)) => (start(&args, &secret, seat).await?, false),
+        Some(SeatArg::Seat(seat)) => {
+            // The store may have got this seat in a resize.
+            args.common.no_bootstrap |= seat > args.cluster_size && auto_seat::has_store(&args, seat);
+            (start(&args, &secret, seat).await?, false)
+        }
         Some(SeatArg::Lowest) if !args.spare => {
             let seats: Vec<u8> = (1..=args.cluster_size).collect();
             match start_lowest(&args, &secret, &seats).await {
@@ -46,13 +43,33 @@ pub(crate) async fn run(mut args: NodeArgs) -> Result<Exit, Failure> {
     };
     args.spare |= spare::is_successor(&node);
     if args.shell {
+        if args.spare {
+            warn!(
+                "with --shell, a spare does not take over another seat by itself; restart it after `replace --with`"
+            );
+        }
         serve(&node, &args).await
     } else if is_new {
         auto_seat::serve(node, args, &secret).await
-    } else if args.spare {
+    } else if args.spare || args.common.no_bootstrap {
         spare::serve(node, &args, &secret).await
     } else {
         serve(&node, &args).await
+    }
+}
+
+/// Makes the secret accept that of `--second-secret-file` as well.
+pub(super) async fn with_second_secret(
+    secret: Option<Secret>,
+    args: &NodeArgs,
+) -> Result<Option<Secret>, Failure> {
+    match (secret, secret::read(args.common.second_secret_file.as_deref()).await?) {
+        (Some(secret), Some(second)) => Ok(Some(secret.accepting(&second))),
+        (None, Some(_)) => {
+            let why = "--second-secret-file requires a primary secret; add --secret-file";
+            Err(Failure::new(Exit::Usage, why))
+        }
+        (secret, None) => Ok(secret),
     }
 }
 

@@ -64,7 +64,7 @@ pub(super) async fn serve(
 ) -> Result<Exit, Failure> {
     let mut signals = signals::listen()?;
     let Some(own) = node.seat() else { return Err(Failure::error("a spare needs a seat number")) };
-    let mut spare = Spare { own, stands_in: None, last: None, auto_replace: args.auto_replace };
+    let mut spare = Spare { own, stands_in: None, last: None, auto_replace: args.common.auto_replace };
     loop {
         info!("{}", banner(&node, args));
         spare.stands_in = match wait(&node, &mut signals, spare.next_move(&node)).await {
