@@ -14,8 +14,8 @@ use super::value::Dash;
 use crate::cli::args::{ConnectionArgs, Operation};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
-use crate::cli::system::secret;
 use crate::cli::system::signals::{self, Signals};
+use crate::cli::system::{secret, warnings};
 
 /// The number of local ports to try if the cluster size is unknown.
 const PORTS: u8 = 7;
@@ -59,8 +59,22 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
         Err(failure) if failure.exit == Exit::Unavailable => Err(explain(&node, failure, &addresses).await),
         done => done,
     };
+    warn_of_other_size(&node, &connection).await;
     tokio::time::timeout(LEAVE_TIMEOUT, node.leave()).await.ok();
     done.map(|()| Exit::Done)
+}
+
+/// A reconfigured cluster accepts clients that expect another size.
+async fn warn_of_other_size(node: &NativeNode, connection: &ConnectionArgs) {
+    if let Some(expected) = connection.cluster_size
+        && let Some(status) = node.cluster().statuses().next().await
+        && status.cluster_size != u32::from(expected)
+    {
+        warnings::warn(format!(
+            "--cluster-size is {expected}, but the cluster now has {} seats",
+            status.cluster_size
+        ));
+    }
 }
 
 /// Clears `unconnected` once a seat is connected, and prints a notice if that is slow. Never returns.
@@ -70,7 +84,11 @@ async fn track_first_connection(node: &NativeNode, unconnected: &Cell<bool>, add
         let mut connected =
             pin!(async { while statuses.next().await.is_some_and(|status| status.up() == 0) {} });
         if tokio::time::timeout(NOTICE_AFTER, &mut connected).await.is_err() {
-            logs::print(format!("waiting: {}\n", Unreachable::examine(addresses).await));
+            let why = match node.tls_failure() {
+                Some(why) => why,
+                None => Unreachable::examine(addresses).await.to_string(),
+            };
+            logs::print(format!("waiting: {why}\n"));
             connected.await;
         }
         unconnected.set(false);
@@ -137,6 +155,9 @@ pub(crate) async fn observer_with(
     if let Some(secret) = secret {
         builder = builder.secret(secret);
     }
+    if let Some(file) = &connection.ca_file {
+        builder = builder.ca_file(file);
+    }
     if let Some(session_grace) = connection.session_grace {
         let suspend_after = session_grace / 2;
         builder = builder.settings(Settings { session_grace, suspend_after, ..Settings::default() });
@@ -159,6 +180,9 @@ pub(crate) async fn explain(node: &NativeNode, failure: Failure, addresses: &[St
         // A refusal fails all pending requests, including this probe.
         Err(refused @ Error::Refused { .. }) => return refused.into(),
         _ => return failure,
+    }
+    if let Some(message) = node.tls_failure() {
+        return Failure { message, code: "NoQuorum", ..failure };
     }
     let unreachable = Unreachable::examine(addresses).await;
     if unreachable.may_refuse()

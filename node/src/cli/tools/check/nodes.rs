@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use futures::StreamExt;
 use futures::future::join_all;
-use paxoskv::{SeatState, Secret, Status};
+use paxoskv::{Error, SeatState, Secret, Status};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -30,6 +30,10 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
             format!("no node answered at {}; start one, or give its address with --at", given.join(", "));
         return vec![("nodes".to_owned(), Err(why))];
     }
+    if let Some(why) = conflict(connection, secret, &given, &all).await {
+        all.push(("cluster".to_owned(), Err(why)));
+        return all;
+    }
     let Some((status, announced)) = connect_to_seats(connection, secret, &given).await else { return all };
     let given: Vec<&str> = given.iter().filter_map(|address| plain(address)).collect();
     let others = announced.iter().filter_map(|address| plain(address)).filter(|other| !given.contains(other));
@@ -51,6 +55,22 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
     };
     all.push(("seats".to_owned(), found));
     all
+}
+
+/// Why the addresses are refused together although one works alone, which means that they lead to different clusters.
+async fn conflict(
+    connection: &ConnectionArgs,
+    secret: &Option<Secret>,
+    addresses: &[String],
+    alone: &[(String, Finding)],
+) -> Option<String> {
+    if alone.len() < 2 || alone.iter().all(|(_, found)| found.is_err()) {
+        return None;
+    }
+    let node = oneshot::observer_with(connection, secret.clone(), addresses).await.ok()?;
+    let status = node.cluster().status().timeout(PROBE_TIMEOUT).await;
+    timeout(PROBE_TIMEOUT, node.leave()).await.ok();
+    if let Err(Error::Refused { why }) = status { Some(why) } else { None }
 }
 
 /// Checks each address. Unless `required` is set, addresses that accept no connection are omitted.
@@ -91,7 +111,9 @@ async fn check_node(connection: &ConnectionArgs, secret: &Option<Secret>, addres
     let node =
         oneshot::observer_with(connection, secret.clone(), &one).await.map_err(|failure| failure.message)?;
     let status = tokio::select! {
-        status = node.cluster().status().timeout(PROBE_TIMEOUT) => status.map_err(|error| error.to_string()),
+        status = node.cluster().status().timeout(PROBE_TIMEOUT) => {
+            status.map_err(|error| node.tls_failure().unwrap_or_else(|| error.to_string()))
+        }
         refused = node.cluster().refused() => Err(refused.to_string()),
     };
     timeout(PROBE_TIMEOUT, node.leave()).await.ok();
@@ -170,7 +192,9 @@ async fn remote_time(address: &str) -> Option<SystemTime> {
 
 /// Whether the listener at `address` is a PaxosKV node.
 pub(super) async fn is_node(address: &str) -> bool {
-    http_get(address, "/readyz").await.is_some_and(|response| response.contains("[quorum:"))
+    http_get(address, "/readyz")
+        .await
+        .is_some_and(|response| response.contains("[quorum:") || response.contains("this node uses TLS"))
 }
 
 /// Returns the response to a GET request, including its headers.
