@@ -3,6 +3,7 @@
 #![cfg(target_os = "linux")]
 
 mod counters;
+mod deployment;
 mod nemesis;
 
 use std::time::Instant;
