@@ -75,7 +75,7 @@ client. The benchmark fails if a client completes none, or if the final value di
 pub(crate) fn revisions(stages: &[Footprint]) -> Section {
     let text = "\
 1,000 clients swap one key each. A row shows the peak of any of the three seats since the row above. Old revisions are
-discarded, but each swap leaves one bit for ever, by which a retry recognises that it has won.";
+discarded, and each client keeps one receipt.";
     let mut table = Table::new(["swaps", "resident memory, MiB", "disk, MiB"]);
     for stage in stages {
         let mebibytes = |bytes: u64| Some(number(bytes as f64 / f64::from(1 << 20)));

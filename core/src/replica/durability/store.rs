@@ -273,7 +273,11 @@ impl Store {
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
             let Writes { puts: rows, removes: ended } = registers.take_writes(cx.rules);
-            puts.extend(rows);
+            if puts.is_empty() {
+                puts = rows;
+            } else {
+                puts.extend(rows);
+            }
             removes = ended;
             for store in std::mem::take(&mut self.dirty_seen) {
                 puts.push(Record { key: encode(&store), value: encode(&self.seen(store)) });

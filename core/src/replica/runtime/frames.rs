@@ -72,7 +72,7 @@ impl Frames {
                 queue.last.bytes.extend_from_slice(&HEAD);
             } else if queue.last.messages == 1 {
                 // The link is busy, so skip the next few reallocations.
-                queue.last.bytes.reserve(8 * message.len().min(512));
+                queue.last.bytes.reserve(16 * message.len().min(256));
             }
             queue.last.messages += 1;
             queue.last.bytes.extend_from_slice(message);

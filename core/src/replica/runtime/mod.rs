@@ -4,6 +4,7 @@ mod context;
 mod frames;
 mod ids;
 mod io;
+mod lists;
 mod outbox;
 mod page;
 mod parts;
@@ -14,6 +15,7 @@ pub(crate) use context::{Context, Event, Identity, own_session};
 pub(crate) use ids::{Origin, Slot};
 pub(crate) use io::Liveness;
 pub use io::{Input, Output, Setup};
+pub(crate) use lists::take_list;
 pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time};
 #[cfg(all(test, not(target_family = "wasm")))]
 pub(crate) use page::PAGE_BYTES;

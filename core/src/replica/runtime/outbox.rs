@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use super::frames::{Frames, HEAD};
 use super::io::Output;
+use super::lists::take_list;
 use super::parts;
 use crate::codec::{Wire, Writer, encode};
 use crate::rules::Rules;
@@ -282,7 +283,7 @@ impl Outbox {
             self.free.drain_into(&mut frames);
         }
         self.awaiting_batch.drain_into(&mut frames);
-        self.in_progress = Some(Held { frames, to_self: mem::take(&mut self.waiting_to_self) });
+        self.in_progress = Some(Held { frames, to_self: take_list(&mut self.waiting_to_self) });
     }
 
     /// Releases the messages that waited for the batch, which is now durable. Returns those from this seat to itself.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::changes::Changes;
 use super::records::{Dirty, KeyRecord, Records};
-use crate::replica::runtime::{Context, Page, Slot};
+use crate::replica::runtime::{Context, Page, Slot, take_list};
 use crate::types::{Entry, Generation, Register, is_page};
 use crate::wire::{Decision, EndedLeases, Message};
 
@@ -86,7 +86,7 @@ impl Journal {
     /// Takes the dirty records for the batch that starts now.
     pub(super) fn start_batch(&mut self) -> Vec<Slot> {
         (self.is_urgent, self.lazy_since, self.batched) = (false, None, self.changes.last());
-        std::mem::take(&mut self.dirty)
+        take_list(&mut self.dirty)
     }
 
     pub(crate) fn last_change(&self) -> u64 {

@@ -4,7 +4,7 @@ use super::super::expected;
 use super::held::Held;
 use super::index::Index;
 use crate::paxos::Acceptor;
-use crate::replica::runtime::Slot;
+use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::types::{
@@ -249,7 +249,7 @@ impl Records {
 
     /// Takes the keys whose state may have changed since the last call.
     pub(crate) fn take_changed(&mut self) -> Vec<Slot> {
-        std::mem::take(&mut self.changed)
+        take_list(&mut self.changed)
     }
 
     /// The newest generation of a key that this store knows.
