@@ -9,9 +9,8 @@ use tracing::{Instrument, Span, debug, debug_span};
 
 use super::Cluster;
 use super::found::{Chosen, Found, State};
-use super::lanes::Try;
 use crate::driver::{Command, Deadline};
-use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, Value};
+use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, SwapId, Value};
 use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
@@ -115,6 +114,15 @@ impl Target {
     }
 }
 
+/// One try of a call whose ID the caller chose. `B` is the call's builder, and `T` its result.
+pub(super) struct Try<B, T> {
+    pub(super) id: SwapId,
+    /// Whether a seat may have received the call before.
+    pub(super) is_retry: bool,
+    /// A pointer, so that programs that choose no IDs, such as the browser build, do not link the code.
+    pub(super) run: fn(B, Self) -> BoxFuture<T>,
+}
+
 /// A running call.
 #[derive(Clone)]
 pub(crate) struct Call {
@@ -157,17 +165,15 @@ impl Call {
         }
     }
 
-    /// Replaces one version of a key with a value, or with a tombstone. `given` has the ID, if the caller chose one.
+    /// Replaces one version of a key with a value, or with a tombstone.
     pub(super) async fn replace(
         &self,
         id: KeyId,
         expected: KeyVersion,
         value: Option<Value>,
-        given: Option<Try>,
     ) -> Result<Outcome, Error> {
         let lane = self.cluster.shared.lanes.take(|| self.cluster.random());
-        let Try { id: swap, is_retry } = given.unwrap_or(Try { id: lane.id, is_retry: false });
-        self.run(Op::Swap { id, expected, value, request: swap.into(), is_retry }).await
+        self.run(Op::Swap { id, expected, value, request: lane.id.into(), is_retry: false }).await
     }
 
     /// Returns `None` if the key is vacant.
@@ -176,14 +182,9 @@ impl Call {
         id: KeyId,
         expected: KeyVersion,
         value: Value,
-        given: Option<Try>,
     ) -> Result<Option<Chosen>, Error> {
         check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
-        match self.replace(id, expected, Some(value), given).await? {
-            Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(entry, generation, won))),
-            Outcome::Absent { .. } => Ok(None),
-            other => Err(unexpected(&other)),
-        }
+        swapped(self.replace(id, expected, Some(value)).await?)
     }
 
     /// Ends a lease.
@@ -241,6 +242,14 @@ fn span_of(op: &Op) -> Span {
         _ => return debug_span!("call"),
     };
     debug_span!("call", op = name, key = format_args!("{:016x}", id.fnv()))
+}
+
+pub(super) fn swapped(outcome: Outcome) -> Result<Option<Chosen>, Error> {
+    match outcome {
+        Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(entry, generation, won))),
+        Outcome::Absent { .. } => Ok(None),
+        other => Err(unexpected(&other)),
+    }
 }
 
 pub(super) fn check_size(what: &str, size: usize, limit: usize) -> Result<(), Error> {

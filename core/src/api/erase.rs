@@ -2,10 +2,9 @@
 
 use std::future::IntoFuture;
 
-use super::call::{BoxFuture, Caller, Target, bucket_method, timeout_method, unexpected};
-use super::found::{Found, State};
-use super::lanes::Try;
-use crate::types::{Effect, Error, Generation, KeyVersion, Lease, SwapId};
+use super::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method, unexpected};
+use super::found::Found;
+use crate::types::{Error, Generation, KeyVersion, Lease};
 use crate::wire::{Op, Outcome};
 
 /// An erase and its options. Created by [`Cluster::erase`](crate::Cluster::erase).
@@ -15,7 +14,7 @@ pub struct Erase {
     pub(super) target: Target,
     pub(super) generation: Option<Generation>,
     pub(super) revision: Option<u64>,
-    pub(super) given: Option<Try>,
+    pub(super) identified: Option<Try<Self, bool>>,
 }
 
 impl Erase {
@@ -38,18 +37,6 @@ impl Erase {
         self.only(version.generation)
     }
 
-    /// Gives an erase [of one version](Self::if_version) an ID, like [`Swap::id`](crate::Swap::id).
-    pub fn id(mut self, id: SwapId) -> Self {
-        self.given = Some(Try { id, is_retry: false });
-        self
-    }
-
-    /// Repeats the erase that had this [ID](Self::id), like [`Swap::retry_of`](crate::Swap::retry_of).
-    pub fn retry_of(mut self, id: SwapId) -> Self {
-        self.given = Some(Try { id, is_retry: true });
-        self
-    }
-
     /// Reads the entry, then ends it. Only the second step is retried, because retrying both could erase a newer entry.
     async fn run(self) -> Result<bool, Error> {
         let call = self.caller.begin();
@@ -58,39 +45,13 @@ impl Erase {
             self.generation.is_none_or(|only| found.generation() == only)
                 && self.revision.is_none_or(|only| found.version().revision == only)
         };
-        let State { generation, found: mut current } = call.state(Op::Get { id: id.clone() }).await?;
-        // Receipts make an erase's result exact even after its generation, so it costs nothing to assume a duplicate.
-        let again = self.given.map(Try::again);
-        if let Some(given) = self.given {
-            let expected = self
-                .generation
-                .zip(self.revision)
-                .ok_or_else(|| Error::invalid("an erase with an ID needs a version"))?;
-            let expected = KeyVersion { generation: expected.0, revision: expected.1 };
-            if generation > expected.generation {
-                return match call.replace(id, expected, None, again).await {
-                    Err(Error::Unsupported { .. }) if !given.is_retry => Ok(false),
-                    // Without swaps there are no receipts.
-                    Err(Error::Unsupported { .. }) => Err(Error::LeaseEnded),
-                    outcome => Ok(matches!(outcome?, Outcome::Ended {})),
-                };
-            }
-            if given.is_retry && current.as_ref().is_none_or(|found| found.version() < expected) {
-                // The first try could still win, once the key reaches that version.
-                return Err(Error::Timeout { effect: Effect::Unknown });
-            }
-        }
+        let mut current = call.state(Op::Get { id: id.clone() }).await?.found;
         while let Some(found) = current.filter(is_meant) {
-            if !found.entry().is_erasable() {
-                return Err(Error::invalid(
-                    "this entry is not erasable: it was put without the erasable option",
-                ));
-            }
-            let latch = Lease::own_latch(found.entry().request);
+            let latch = latch_of(&found)?;
             if self.generation.is_none() {
                 return call.end(latch).await.map(|()| true);
             }
-            current = match call.replace(id.clone(), found.version(), None, again).await {
+            current = match call.replace(id.clone(), found.version(), None).await {
                 Ok(Outcome::Ended {}) => return Ok(true),
                 Ok(Outcome::Value { entry, generation, .. }) => Some(Found::new(entry, generation)),
                 Ok(Outcome::Absent { .. }) => None,
@@ -108,7 +69,18 @@ impl Erase {
 impl IntoFuture for Erase {
     type Output = Result<bool, Error>;
     type IntoFuture = BoxFuture<bool>;
-    fn into_future(self) -> Self::IntoFuture {
+    fn into_future(mut self) -> Self::IntoFuture {
+        if let Some(attempt) = self.identified.take() {
+            return (attempt.run)(self, attempt);
+        }
         Box::pin(self.run())
+    }
+}
+
+/// The latch whose end erases an entry.
+pub(super) fn latch_of(found: &Found) -> Result<Lease, Error> {
+    match found.entry().is_erasable() {
+        true => Ok(Lease::own_latch(found.entry().request)),
+        false => Err(Error::invalid("this entry is not erasable: it was put without the erasable option")),
     }
 }

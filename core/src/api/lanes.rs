@@ -32,20 +32,6 @@ impl Drop for Lane<'_> {
     }
 }
 
-/// One transmission of a swap.
-#[derive(Clone, Copy)]
-pub(super) struct Try {
-    pub(super) id: SwapId,
-    /// Whether a seat may have received this swap before.
-    pub(super) is_retry: bool,
-}
-
-impl Try {
-    pub(super) fn again(self) -> Self {
-        Self { is_retry: true, ..self }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -14,6 +14,7 @@ pub(crate) mod call;
 mod erase;
 mod found;
 mod get;
+mod identified;
 mod keys;
 mod known;
 mod lanes;
@@ -241,7 +242,7 @@ impl Cluster {
             target: Target::new(key.into_key()),
             generation: None,
             revision: None,
-            given: None,
+            identified: None,
         }
     }
 

@@ -207,7 +207,7 @@ async fn overwrite(call: &Call, id: KeyId, entry: Entry) -> Result<Chosen, Error
                  or erase the key first",
             ));
         }
-        swapped = call.swap(id.clone(), chosen.version(), entry.value.clone(), None).await?;
+        swapped = call.swap(id.clone(), chosen.version(), entry.value.clone()).await?;
     }
 }
 

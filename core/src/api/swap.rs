@@ -6,10 +6,9 @@ use std::pin::Pin;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::call::{BoxFuture, Caller, Target, bucket_method, timeout_method};
-use super::lanes::Try;
+use super::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method};
 use super::{Chosen, Cluster, IntoKey, IntoValue, Put};
-use crate::types::{Error, KeyVersion, SwapId, Value};
+use crate::types::{Error, KeyVersion, Value};
 use crate::wire::Op;
 
 impl Cluster {
@@ -55,7 +54,7 @@ impl Cluster {
             target: Target::new(key.into_key()),
             version,
             value: value.into_value(),
-            given: None,
+            identified: None,
         }
     }
 
@@ -89,55 +88,28 @@ impl Cluster {
 /// A compare-and-swap and its options. Created by [`Cluster::swap`].
 #[must_use = "a swap does nothing until it is awaited"]
 pub struct Swap {
-    caller: Caller,
-    target: Target,
-    version: KeyVersion,
-    value: Result<Value, Error>,
-    given: Option<Try>,
+    pub(super) caller: Caller,
+    pub(super) target: Target,
+    pub(super) version: KeyVersion,
+    pub(super) value: Result<Value, Error>,
+    pub(super) identified: Option<Try<Self, Option<Chosen>>>,
 }
 
 impl Swap {
     timeout_method!(caller);
     bucket_method!(target.bucket);
-
-    /// Gives the swap an ID, so that it can be [retried](Self::retry_of) after a timeout or the loss of this node.
-    pub fn id(mut self, id: SwapId) -> Self {
-        self.given = Some(Try { id, is_retry: false });
-        self
-    }
-
-    /// Repeats the swap that had this [ID](Self::id), at any node. It takes effect at most once, and has won if any of
-    /// its tries has.
-    ///
-    /// The key, the version and the value must be the same, and the lane must not have been used since.
-    pub fn retry_of(mut self, id: SwapId) -> Self {
-        self.given = Some(Try { id, is_retry: true });
-        self
-    }
 }
 
 impl IntoFuture for Swap {
     type Output = Result<Option<Chosen>, Error>;
     type IntoFuture = BoxFuture<Option<Chosen>>;
-    fn into_future(self) -> Self::IntoFuture {
+    fn into_future(mut self) -> Self::IntoFuture {
+        if let Some(attempt) = self.identified.take() {
+            return (attempt.run)(self, attempt);
+        }
         Box::pin(async move {
             let call = self.caller.begin();
-            let (id, value, mut given) = (call.key_id(self.target)?, self.value?, self.given);
-            let is_overtaken = |chosen: &Chosen| {
-                !chosen.won()
-                    && chosen.generation() == self.version.generation
-                    && chosen.version() > self.version.next()
-            };
-            loop {
-                let chosen = call.swap(id.clone(), self.version, value.clone(), given).await?;
-                match given {
-                    // A proxy may have repeated the request without marking it. Only the receipt can tell.
-                    Some(first) if !first.is_retry && chosen.as_ref().is_some_and(is_overtaken) => {
-                        given = Some(first.again())
-                    }
-                    _ => return Ok(chosen),
-                }
-            }
+            call.swap(call.key_id(self.target)?, self.version, self.value?).await
         })
     }
 }
@@ -164,8 +136,7 @@ impl Update<'_> {
             let chosen = match current {
                 Some(found) if found.revision().is_none() => return Err(Error::WriteOnce),
                 Some(found) => {
-                    call.swap(id.clone(), found.version(), (self.change)(Some(&found.entry().value))?, None)
-                        .await?
+                    call.swap(id.clone(), found.version(), (self.change)(Some(&found.entry().value))?).await?
                 }
                 None => {
                     let put = Put::new(self.caller.clone(), self.target.clone(), (self.change)(None));

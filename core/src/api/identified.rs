@@ -1,0 +1,84 @@
+//! Swaps and erases whose ID the caller chooses, so that it can repeat them at any node.
+
+use super::call::{BoxFuture, Try, check_size, swapped};
+use super::erase::latch_of;
+use super::{Chosen, Erase, Swap};
+use crate::types::{Effect, Error, KeyVersion, SwapId};
+use crate::wire::{Op, Outcome};
+
+impl Swap {
+    /// Gives the swap an ID, so that it can be [retried](Self::retry_of) after a timeout or the loss of this node.
+    pub fn id(self, id: SwapId) -> Self {
+        Self { identified: Some(Try { id, is_retry: false, run: swap }), ..self }
+    }
+
+    /// Repeats the swap that had this [ID](Self::id), at any node. It takes effect at most once, and has won if any of
+    /// its tries has.
+    ///
+    /// The key, the version and the value must be the same, and the lane must not have been used since.
+    pub fn retry_of(self, id: SwapId) -> Self {
+        Self { identified: Some(Try { id, is_retry: true, run: swap }), ..self }
+    }
+}
+
+impl Erase {
+    /// Gives an erase [of one version](Self::if_version) an ID, like [`Swap::id`].
+    pub fn id(self, id: SwapId) -> Self {
+        Self { identified: Some(Try { id, is_retry: false, run: erase }), ..self }
+    }
+
+    /// Repeats the erase that had this [ID](Self::id), like [`Swap::retry_of`].
+    pub fn retry_of(self, id: SwapId) -> Self {
+        Self { identified: Some(Try { id, is_retry: true, run: erase }), ..self }
+    }
+}
+
+fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chosen>> {
+    Box::pin(async move {
+        let call = swap.caller.begin();
+        let (id, expected, value, request) =
+            (call.key_id(swap.target)?, swap.version, swap.value?, attempt.id.into());
+        check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        let send = |is_retry| {
+            call.run(Op::Swap { id: id.clone(), expected, value: Some(value.clone()), request, is_retry })
+        };
+        let is_overtaken = |chosen: &Chosen| {
+            !chosen.won() && chosen.generation() == expected.generation && chosen.version() > expected.next()
+        };
+        match swapped(send(attempt.is_retry).await?)? {
+            // A proxy may have repeated the request without marking it. Only the receipt can tell.
+            Some(chosen) if !attempt.is_retry && is_overtaken(&chosen) => swapped(send(true).await?),
+            chosen => Ok(chosen),
+        }
+    })
+}
+
+fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
+    Box::pin(async move {
+        let Some((generation, revision)) = erase.generation.zip(erase.revision) else {
+            return Err(Error::invalid("an erase with an ID needs a version"));
+        };
+        let (call, expected) = (erase.caller.begin(), KeyVersion { generation, revision });
+        let id = call.key_id(erase.target)?;
+        let state = call.state(Op::Get { id: id.clone() }).await?;
+        let latch = match &state.found {
+            _ if state.generation > generation => None,
+            Some(found) if found.version() == expected => {
+                Some(latch_of(found)?).filter(|_| found.revision().is_none())
+            }
+            Some(found) if found.version() > expected => return Ok(false),
+            // The first try could still win, once the key reaches that version.
+            _ if attempt.is_retry => return Err(Error::Timeout { effect: Effect::Unknown }),
+            _ => return Ok(false),
+        };
+        // Receipts make an erase's result exact even after its generation, so it costs nothing to assume a duplicate.
+        let op = Op::Swap { id, expected, value: None, request: attempt.id.into(), is_retry: true };
+        match (call.run(op).await, latch) {
+            // Without swaps, only write-once entries exist, and erases have no receipts.
+            (Err(Error::Unsupported { .. }), Some(latch)) => call.end(latch).await.map(|()| true),
+            (Err(Error::Unsupported { .. }), None) if attempt.is_retry => Err(Error::LeaseEnded),
+            (Err(Error::Unsupported { .. }), None) if state.generation > generation => Ok(false),
+            (outcome, _) => Ok(matches!(outcome?, Outcome::Ended {})),
+        }
+    })
+}
