@@ -1,7 +1,8 @@
 //! Counters and locks under the nemesis, during a rolling restart and two resizes.
 //!
-//! Rust and JavaScript clients increment one counter, which must end at the exact total. HTTP clients behind a
-//! round-robin nginx increment another, and compete for locks. Each stage also checks a history for linearizability.
+//! Rust and `paxoskv/ws` increment one counter, and `paxoskv/http`, which they would outrun, a second. Both must end at
+//! the exact total. Plain HTTP clients behind a round-robin nginx increment a third, and compete for locks. Each stage
+//! also checks a history for linearizability.
 //!
 //! Every client is a process that prints one line of JSON per event, and stops when its standard input ends.
 
@@ -30,7 +31,9 @@ fn counters_are_exact_and_lock_holders_never_overlap() {
     let mut nemesis = Nemesis::new(number("PAXOSKV_TEST_SEED").unwrap_or(1), program());
     nemesis.grow(3);
     nemesis.enable_swaps();
-    command(&nemesis, &["put", "http-counter", "0", "--mutable"]);
+    for key in ["package-counter", "http-counter"] {
+        command(&nemesis, &["put", key, "0", "--mutable"]);
+    }
     let _proxy = start_proxy(&nemesis);
     let mut clients = Clients::start(&nemesis);
     clients.http.until("the long-lived lock", |printed| events(printed, "acquired-long").next());
@@ -45,9 +48,11 @@ fn counters_are_exact_and_lock_holders_never_overlap() {
         clients.http.until(event, |printed| events(printed, event).next());
     }
 
-    let [rust, javascript, http] = clients.stop();
+    clients.package.until("a repeated swap", |printed| events(printed, "repeated").next());
+    let [rust, javascript, package, http] = clients.stop();
     let total = |key| command(&nemesis, &["get", key])["value"].as_u64().unwrap();
-    check_exact(&rust, &javascript, total("counter"));
+    check_exact(&[rust, javascript], total("counter"));
+    check_exact(&[package], total("package-counter"));
     check_bounded(&http, total("http-counter"));
     check_locks(&http);
 }
@@ -82,6 +87,8 @@ fn start_proxy(nemesis: &Nemesis) -> Shell {
 struct Clients {
     rust: Shell,
     javascript: Shell,
+    /// `paxoskv/http`.
+    package: Shell,
     http: Shell,
 }
 
@@ -96,21 +103,28 @@ impl Clients {
         Self {
             rust: start(nemesis, "env", &[&role, &this, "--exact", TEST, "--nocapture", "--quiet"]),
             javascript: start(nemesis, "node", &ws),
+            package: start(
+                nemesis,
+                "node",
+                &[&script("package_client.mjs"), PROXY, pass.line(), &addresses().join(",")],
+            ),
             http: start(nemesis, "node", &[&script("http_client.mjs"), PROXY, pass.line()]),
         }
     }
 
     /// Waits until every client has succeeded again, so that none passes by being stuck.
     fn await_progress(&self) {
-        let Self { rust, javascript, http } = self;
-        for (client, event) in [(rust, "won"), (javascript, "won"), (http, "won"), (http, "held")] {
+        let Self { rust, javascript, package, http } = self;
+        for (client, event) in
+            [(rust, "won"), (javascript, "won"), (package, "won"), (http, "won"), (http, "held")]
+        {
             let seen = client.printed().out.len();
             client.until(event, |printed| printed.out[seen..].iter().find_map(|line| parse(line, event)));
         }
     }
 
-    fn stop(&mut self) -> [Printed; 3] {
-        let mut all = [&mut self.rust, &mut self.javascript, &mut self.http];
+    fn stop(&mut self) -> [Printed; 4] {
+        let mut all = [&mut self.rust, &mut self.javascript, &mut self.package, &mut self.http];
         all.iter_mut().for_each(|client| client.hang_up());
         all.map(|client| {
             let printed = client.end();
@@ -134,10 +148,10 @@ fn written(printed: &Printed) -> Vec<u64> {
 }
 
 /// Compares each value as well as the sum, in which a lost and a repeated increment would cancel out.
-fn check_exact(rust: &Printed, javascript: &Printed, total: u64) {
-    let (rust, javascript) = (written(rust), written(javascript));
-    println!("Rust: {}, JavaScript: {}, counter: {total}", rust.len(), javascript.len());
-    let mut values = [rust, javascript].concat();
+fn check_exact(clients: &[Printed], total: u64) {
+    let values: Vec<_> = clients.iter().map(written).collect();
+    println!("acknowledged: {:?}, counter: {total}", values.iter().map(Vec::len).collect::<Vec<_>>());
+    let mut values = values.concat();
     values.sort_unstable();
     assert_eq!(values.iter().zip(1..).find(|(value, expected)| *value != expected), None);
     assert_eq!(values.len() as u64, total);
