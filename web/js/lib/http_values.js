@@ -6,6 +6,7 @@ import { encode, isBroken } from "./encode.js";
 import { invalid, warn } from "./http_request.js";
 import { tagOf } from "./realms.js";
 
+const HEX = "0123456789abcdef";
 const ADVICE = "connect with { typed: true } to keep it";
 
 /** A string or a number in JSON text. */
@@ -19,7 +20,14 @@ const NORMALISED = /(^|\/)(\/|\.\.?(\/|$))/;
  * @param {string} [what]
  */
 function escape(value, what) {
-  return { $cbor: Array.from(encode(value, what), (byte) => byte.toString(16).padStart(2, "0")).join("") };
+  const bytes = encode(value, what);
+  // A string for each byte would be slow for large values.
+  const digits = new Uint8Array(2 * bytes.length);
+  bytes.forEach((byte, at) => {
+    digits[2 * at] = HEX.charCodeAt(byte >> 4);
+    digits[2 * at + 1] = HEX.charCodeAt(byte & 15);
+  });
+  return { $cbor: new TextDecoder().decode(digits) };
 }
 
 /**
@@ -86,8 +94,9 @@ function collectionOf(escaped) {
 
 /** @param {{ $cbor: string }} escaped */
 function unescape(escaped) {
+  const digit = (/** @type {number} */ at) => HEX.indexOf(escaped.$cbor.charAt(at));
   try {
-    return decode(Uint8Array.from(escaped.$cbor.match(/../g) ?? [], (pair) => parseInt(pair, 16)));
+    return decode(new Uint8Array(escaped.$cbor.length / 2).map((_, at) => 16 * digit(2 * at) + digit(2 * at + 1)));
   } catch {
     // JavaScript has no such value.
     return escaped;

@@ -47,6 +47,8 @@ async function outages(refuses, bucket) {
   await writer.set("k", 2, { bucket });
   assert.equal((await next(states)).value, 2);
   await states.return();
+  // Node keeps a WebSocket open until its closing handshake is answered.
+  path.links.forEach((link) => link.cut());
 }
 
 async function slowReader() {
