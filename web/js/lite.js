@@ -53,12 +53,13 @@ function idOf(key) {
 
 async function addressOf(session, what) {
   const address = (await session)?.id ?? (await session);
-  if (!address || typeof address !== "string") throw invalid(`${what}: expected a session`);
+  if (typeof address !== "string" || !/^[\w-]{36}/.test(address)) throw invalid(`${what}: expected a session`);
   return address;
 }
 
 /** The address for requests to a leader. */
 const mailboxOf = (id, { owner, generation }) => [owner, ...id, generation].join("/");
+const isSame = (one, other) => ["generation", "revision", "vacant"].every((name) => one?.[name] === other?.[name]);
 const isThere = ({ vacant }) => !vacant;
 
 /** A record has a `generation`, and a `value` or `vacant`. It may be `erasable`, and have an end: `until`, or that of its `owner`. */
@@ -70,7 +71,8 @@ class Cluster {
 
   constructor(name, tab, store) {
     this.name = name;
-    [this.#tab, this.#store] = [tab, store];
+    this.#tab = tab;
+    this.#store = store;
     this.closed = aborted(tab.over);
     this.session = Promise.resolve({ id: tab.id, toString: () => tab.id });
   }
@@ -110,7 +112,7 @@ class Cluster {
       try {
         const changed = this.#tab.on(({ changed }) => changed && indexedDB.cmp(changed, id) === 0, turn.signal);
         const record = await this.#read(id);
-        if (["generation", "revision", "vacant"].some((name) => seen?.[name] !== record[name])) yield (seen = record);
+        if (!isSame(seen, record)) yield (seen = record);
         const ends = [changed, aborted(over, turn.signal)];
         // A timer stands still while the machine sleeps.
         if (record.until) ends.push(sleep(Math.min(record.until - Date.now(), 60_000), turn.signal));
@@ -303,8 +305,7 @@ class Cluster {
       await this.#tab.isGone(this.#tab.id);
       lost.throwIfAborted();
       const generation = before ? before.generation + (before.vacant ? 0 : 1) : 0;
-      const isSame = (old) => old?.generation === before?.generation && old?.vacant === before?.vacant;
-      const next = (old) => (isSame(old) ? { value, owner: this.#tab.id, session, generation } : undefined);
+      const next = (old) => (isSame(old, before) ? { value, owner: this.#tab.id, session, generation } : undefined);
       const { record, changed } = await this.#store.transact(id, next);
       if (changed) return record;
     }
@@ -330,11 +331,11 @@ class Cluster {
   /** Asks whoever is in office, and the next one where nobody has received that. */
   async #ask(id, request, over) {
     while (!over.aborted) {
-      const { generation, owner } = await this.#first(id, over, isThere);
-      const isLost = (record) => record.vacant || record.generation !== generation;
+      const leader = await this.#first(id, over, isThere);
+      const isLost = (record) => !isSame(record, leader);
       const lost = (signal) => this.#first(id, AbortSignal.any([over, signal]), isLost);
-      const answer = await this.#tab.send(mailboxOf(id, { owner, generation }), request, true, lost);
-      if (answer) return { value: answer.value, generation };
+      const answer = await this.#tab.send(mailboxOf(id, leader), request, true, lost);
+      if (answer) return { value: answer.value, generation: leader.generation };
       await sleep(100);
     }
     return undefined;

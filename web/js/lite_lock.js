@@ -22,7 +22,8 @@ export class Hold {
   ended = AbortSignal.any([this.lost, this.#freed.signal]);
 
   constructor(tab, name) {
-    [this.#tab, this.#name] = [tab, name];
+    this.#tab = tab;
+    this.#name = name;
     this.#suffix = `:${encodeURIComponent(JSON.stringify(name))}`;
     /** It has a presence lock, as a tab has, so tabs of every release see it end. */
     this.session = tab.id + crypto.randomUUID() + this.#suffix;

@@ -35,7 +35,7 @@ export class Store {
       request.onupgradeneeded = () => {
         request.result.createObjectStore(STORE);
         // It stays empty. Its name distinguishes this database from a deleted one.
-        request.result.createObjectStore(this.#tab.id);
+        request.result.createObjectStore(crypto.randomUUID());
       };
       request.onsuccess = () => {
         const identity = String([...request.result.objectStoreNames]);

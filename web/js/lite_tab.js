@@ -46,7 +46,8 @@ export class Tab {
 
   constructor(scope) {
     this.scope = scope;
-    [this.#ear, this.#mouth] = [new BroadcastChannel(scope), new BroadcastChannel(scope)];
+    this.#ear = new BroadcastChannel(scope);
+    this.#mouth = new BroadcastChannel(scope);
     this.#ear.onmessage = ({ data }) => {
       if (data.to?.startsWith(this.id)) this.#deliver(data);
       this.#notify(data);
@@ -76,7 +77,6 @@ export class Tab {
   }
 
   leave(reason = new PaxosError("Closed", "this tab has left")) {
-    if (this.over.aborted) return;
     this.#over.abort(reason);
     this.#ear.close();
     this.#mouth.close();
@@ -131,7 +131,7 @@ export class Tab {
         if (found) resolve(found);
       };
       this.#listeners.add(listener);
-      signal.addEventListener("abort", () => this.#listeners.delete(listener), { once: true });
+      signal.addEventListener("abort", () => this.#listeners.delete(listener));
     });
   }
 
@@ -222,7 +222,7 @@ export function sleep(time, signal) {
   return new Promise((resolve) => {
     // A timer has 31 bits.
     const timer = setTimeout(() => resolve(time > 2e9 && sleep(time - 2e9, signal)), Math.min(time, 2e9));
-    signal?.addEventListener("abort", () => clearTimeout(timer), { once: true });
+    signal?.addEventListener("abort", () => clearTimeout(timer));
   });
 }
 
@@ -238,8 +238,7 @@ export function iterate(signal, generate) {
     },
     async return() {
       left.abort();
-      await items.return();
-      return { done: true, value: undefined };
+      return items.return();
     },
     [DISPOSE]() {
       return this.return();
