@@ -3,6 +3,7 @@
 import { connect } from "../js/http.js";
 
 /**
+ * @typedef {import("../js/http.js").Client} Client
  * @typedef {import("../js/http.js").Session} Session
  * @typedef {Omit<import("../js/http.js").WriteOptions, "session"> & { session?: Promise<Session> }} WriteOptions
  */
@@ -17,6 +18,7 @@ export class NodeCluster {
   /** A proxy may serve the node under a sub-path. */
   #base = new URL(".", location.href).href;
   #client;
+  #untyped;
   #pass;
   /** @type {Session | undefined} */
   ownSession;
@@ -25,9 +27,9 @@ export class NodeCluster {
   constructor(pass) {
     const client = connect(this.#base, { pass, typed: true });
     this.#client = client;
+    this.#untyped = connect(this.#base, { pass });
     this.#pass = pass;
     this.get = client.get.bind(client);
-    this.swap = client.swap.bind(client);
     this.erase = client.erase.bind(client);
     this.lock = client.lock.bind(client);
     this.watch = client.watch.bind(client);
@@ -40,11 +42,44 @@ export class NodeCluster {
     return this.#client.openSession().then((session) => (this.ownSession = session));
   }
 
-  /** @type {(key: unknown, value: unknown, options: WriteOptions) => Promise<unknown>} */
-  put = async (key, value, options) => this.#client.put(key, value, { ...options, session: await options.session });
+  put = this.#create.bind(this, "put");
+  set = this.#create.bind(this, "set");
 
-  /** @type {(key: unknown, value: unknown, options: WriteOptions) => Promise<unknown>} */
-  set = async (key, value, options) => this.#client.set(key, value, { ...options, session: await options.session });
+  /** @type {(key: unknown, version: string, value: unknown, options: object) => Promise<unknown>} */
+  swap = (key, version, value, options) =>
+    this.#write([key, value], (client, [key, value]) => client.swap(key, version, value, options));
+
+  /**
+   * @param {"put" | "set"} method
+   * @param {unknown} key
+   * @param {unknown} value
+   * @param {WriteOptions} options
+   */
+  async #create(method, key, value, options) {
+    const session = await options.session;
+    return this.#write([key, value], (client, [key, value]) => client[method](key, value, { ...options, session }));
+  }
+
+  /**
+   * Writes long integers as the CLI does. The typed client would store bignums, which JSON shows as escapes.
+   *
+   * @param {unknown[]} entry The key and the value.
+   * @param {(client: Client, entry: unknown[]) => Promise<{ won: boolean } | undefined>} write
+   */
+  async #write(entry, write) {
+    let hasLong = false;
+    /** @type {(item: unknown) => unknown} */
+    const exact = (item) => {
+      hasLong ||= typeof item === "bigint";
+      if (typeof item === "bigint") return Object(JSON).rawJSON(String(item));
+      if (Array.isArray(item)) return item.map(exact);
+      if (typeof item !== "object" || item === null) return item;
+      return Object.fromEntries(Object.entries(item).map(([name, member]) => [name, exact(member)]));
+    };
+    const json = entry.map(exact);
+    const chosen = await write(hasLong ? this.#untyped : this.#client, json);
+    return chosen?.won ? { ...chosen, value: entry[1] } : chosen;
+  }
 
   /**
    * @param {unknown} key
