@@ -13,6 +13,9 @@ def filter_failure(context, failure, case, response):
         return False
     if response.status_code == 400 and "cannot steal a lock in shared mode" in response.text:
         return False
+    # The coverage phase counts this value as valid, although the header's pattern forbids it.
+    if str((case.headers or {}).get("Paxoskv-Swap-Id")) == "0" and "malformed Paxoskv-Swap-Id" in response.text:
+        return False
     # OpenAPI cannot express that one header needs another.
     if "Paxoskv-Swap-Id" in (case.headers or {}) and response.status_code == 400 and "needs If-Match" in response.text:
         return False
