@@ -2,12 +2,12 @@
 
 use std::future::IntoFuture;
 
-use super::holding::{Opened, Try, holding, wait_for};
+use super::holding::{Try, holding};
+use super::taking::{Otherwise, take_in};
 use super::tenure::{Tenure, release, tenure_methods};
 use crate::api::call::{BoxFuture, Caller, timeout_method};
 use crate::api::{Cluster, Found, Get, IntoValue, Keys, SessionCall, Watch};
-use crate::types::{Error, Generation, SessionId, Value};
-use crate::wire::Turn;
+use crate::types::{Effect, Error, Generation, Key, SessionId, Value};
 
 holding! {
     /// The leadership of an election. Created by awaiting [`Election::campaign`].
@@ -168,11 +168,27 @@ impl Campaign {
     timeout_method!(caller);
     tenure_methods!();
 
-    async fn run(self) -> Result<Leadership, Error> {
+    /// Becomes the leader ahead of other candidates, by ending the current leader's session.
+    ///
+    /// As with [`Lock::steal`](super::Lock::steal), that leader is notified only afterwards, so its work must be
+    /// protected by its [fencing token](Leadership::token).
+    ///
+    /// # Errors
+    /// The errors of [`Election::campaign`].
+    pub async fn steal(self) -> Result<Leadership, Error> {
+        self.boxed(Otherwise::Steal).await.map_err(|error| error.with_effect(Effect::Unknown))
+    }
+
+    /// Avoids duplicating the code in every caller.
+    fn boxed(self, otherwise: Otherwise) -> BoxFuture<Leadership> {
+        Box::pin(self.run(otherwise))
+    }
+
+    async fn run(self, otherwise: Otherwise) -> Result<Leadership, Error> {
         let value = self.value?;
         let call = self.caller.begin();
-        let put = call.cluster.put(&self.name, value).library("$election").in_turn(Turn::Last);
-        match wait_for(&call, &self.tenure, &Opened::default(), put).await {
+        let put = call.cluster.put(&self.name, value).library("$election");
+        match take_in("$election", &call, &self.tenure, Key::new(&self.name)?, put, otherwise).await {
             Ok(Try::Granted(holding)) => Ok(Leadership(holding)),
             Err(error) => Err(self.tenure.failed(&call, error).await),
             // Only campaigns write this key, and their entries are never permanent.
@@ -185,7 +201,7 @@ impl IntoFuture for Campaign {
     type Output = Result<Leadership, Error>;
     type IntoFuture = BoxFuture<Leadership>;
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
+        self.boxed(Otherwise::Wait)
     }
 }
 

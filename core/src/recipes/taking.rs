@@ -26,8 +26,20 @@ pub(super) enum Otherwise {
     Steal,
 }
 
-/// Acquires `key` exclusively with `put`.
-pub(super) async fn take(
+/// Acquires the lock's `key` exclusively with `put`.
+pub(super) fn take(
+    call: &Call,
+    tenure: &Tenure,
+    key: Key,
+    put: Put,
+    otherwise: Otherwise,
+) -> impl Future<Output = Result<Try, Error>> {
+    take_in(BUCKET, call, tenure, key, put, otherwise)
+}
+
+/// Acquires `key` of a system bucket exclusively with `put`.
+pub(super) async fn take_in(
+    bucket: &'static str,
     call: &Call,
     tenure: &Tenure,
     key: Key,
@@ -44,7 +56,7 @@ pub(super) async fn take(
     if otherwise != Otherwise::Steal {
         return taken.await;
     }
-    match select(taken, pin!(end_holders(call, key, &own))).await {
+    match select(taken, pin!(end_holders(call, bucket, key, &own))).await {
         Either::Left((taken, _)) => taken,
         Either::Right((error, _)) => Err(error),
     }
@@ -52,10 +64,10 @@ pub(super) async fn take(
 
 /// Ends each holder's session, starting once this attempt's put has been sent. It is polled together with the put, so
 /// the first wait needs no waker.
-async fn end_holders(call: &Call, key: Key, own: &Opened) -> Error {
+async fn end_holders(call: &Call, bucket: &'static str, key: Key, own: &Opened) -> Error {
     let own = || *own.lock().unwrap_or_else(PoisonError::into_inner);
     poll_fn(|_| if own().is_some() { Poll::Ready(()) } else { Poll::Pending }).await;
-    let mut states = call.cluster.watch(key).library(BUCKET);
+    let mut states = call.cluster.watch(key).library(bucket);
     while let Some(state) = states.next().await {
         let holder = state.map(|state| state.found.and_then(|found| found.owner()));
         let ended = match holder {
