@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::task::Waker;
 
-use js_sys::{ArrayBuffer, JsString, Reflect, Uint8Array};
+use js_sys::{JsString, Reflect, Uint8Array};
 use paxoskv_links::goodbye::printable;
 use paxoskv_links::{CloseCode, Goodbye};
 use wasm_bindgen::closure::Closure;
@@ -91,9 +91,12 @@ impl Socket {
         let opened = Listener::new(move |_| opens.borrow_mut().push(number, SocketEvent::Opened));
         let message = Listener::new(move |message: Event| {
             let message: &MessageEvent = message.unchecked_ref();
-            let event = match message.data().dyn_ref::<ArrayBuffer>() {
-                Some(buffer) => SocketEvent::Message(Uint8Array::new(buffer).to_vec()),
-                None => SocketEvent::Invalid("received a text message instead of a binary frame"),
+            // Under jsdom the buffer can belong to another realm, for which `instanceof` is false.
+            let data = message.data();
+            let event = if data.is_string() {
+                SocketEvent::Invalid("received a text message instead of a binary frame")
+            } else {
+                SocketEvent::Message(Uint8Array::new(&data).to_vec())
             };
             messages.borrow_mut().push(number, event);
         });
