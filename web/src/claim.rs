@@ -7,7 +7,7 @@ use crate::call::Call;
 use crate::owned::{Granted, Session};
 use crate::ports::duration;
 
-/// What to do if a lock is already held.
+/// What to do if a lock or a leadership is already held.
 #[wasm_bindgen]
 #[derive(Clone, Copy)]
 pub enum Otherwise {
@@ -21,7 +21,7 @@ pub enum Otherwise {
 
 pub(crate) enum Wanted {
     Lock(Lock, Otherwise),
-    Leadership(Campaign),
+    Leadership(Campaign, Otherwise),
     Name(Registering),
 }
 
@@ -37,7 +37,7 @@ impl Claim {
         let ttl = duration(ttl);
         let wanted = match self.0 {
             Wanted::Lock(lock, otherwise) => Wanted::Lock(lock.ttl(ttl), otherwise),
-            Wanted::Leadership(campaign) => Wanted::Leadership(campaign.ttl(ttl)),
+            Wanted::Leadership(campaign, otherwise) => Wanted::Leadership(campaign.ttl(ttl), otherwise),
             Wanted::Name(name) => Wanted::Name(name.ttl(ttl)),
         };
         Self(wanted).start()
@@ -48,7 +48,9 @@ impl Claim {
     pub fn start_in(self, session: &Session) -> Call {
         let wanted = match self.0 {
             Wanted::Lock(lock, otherwise) => Wanted::Lock(lock.bound_to(&session.0), otherwise),
-            Wanted::Leadership(campaign) => Wanted::Leadership(campaign.bound_to(&session.0)),
+            Wanted::Leadership(campaign, otherwise) => {
+                Wanted::Leadership(campaign.bound_to(&session.0), otherwise)
+            }
             Wanted::Name(name) => Wanted::Name(name.bound_to(&session.0)),
         };
         Self(wanted).start()
@@ -61,7 +63,8 @@ impl Claim {
                 Wanted::Lock(lock, Otherwise::Wait) => Some(lock.await?.into()),
                 Wanted::Lock(lock, Otherwise::GiveUp) => lock.try_now().await?.map(Into::into),
                 Wanted::Lock(lock, Otherwise::Steal) => Some(lock.steal().await?.into()),
-                Wanted::Leadership(campaign) => Some(campaign.await?.into()),
+                Wanted::Leadership(campaign, Otherwise::Steal) => Some(campaign.steal().await?.into()),
+                Wanted::Leadership(campaign, _) => Some(campaign.await?.into()),
                 Wanted::Name(name) => name.try_now().await?.map(Into::into),
             }))
         })

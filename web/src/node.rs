@@ -12,6 +12,7 @@ use wasm_bindgen::prelude::*;
 use crate::answer::{Answer, Thrown, bytes};
 use crate::call::{Call, Items};
 use crate::claim::{Claim, Otherwise, Wanted};
+use crate::owned::Holding;
 use crate::ports::duration;
 
 /// A node, as created by [`start`](crate::start()).
@@ -124,6 +125,32 @@ impl Node {
         #[wasm_bindgen(unchecked_param_type = "object")] leases: &Leases,
         timeout: f64,
     ) -> Result<Call, Thrown> {
+        self.put_in(None, bucket, key, value, leases, timeout)
+    }
+
+    /// Like [`put`](Self::put), but the entry ends with `holding` instead of the session in `leases`.
+    #[wasm_bindgen(js_name = putHeld)]
+    pub fn put_held(
+        &self,
+        holding: &Holding,
+        bucket: &str,
+        key: &[u8],
+        value: Vec<u8>,
+        #[wasm_bindgen(unchecked_param_type = "object")] leases: &Leases,
+        timeout: f64,
+    ) -> Result<Call, Thrown> {
+        self.put_in(Some(holding), bucket, key, value, leases, timeout)
+    }
+
+    fn put_in(
+        &self,
+        holding: Option<&Holding>,
+        bucket: &str,
+        key: &[u8],
+        value: Vec<u8>,
+        leases: &Leases,
+        timeout: f64,
+    ) -> Result<Call, Thrown> {
         let (key, value) = (Key::from_cbor(key)?, Value::from_cbor(value)?);
         let put = match leases.overwrites() {
             Some(true) => self.cluster.set(key, value),
@@ -146,7 +173,9 @@ impl Node {
             put =
                 put.bound_to_key_in(&leases.bound_to_bucket().unwrap_or_default(), Key::from_cbor(&parent)?);
         }
-        if let Some(session) = leases.session() {
+        if let Some(holding) = holding {
+            put = put.bound_to(holding.0.session());
+        } else if let Some(session) = leases.session() {
             put = put.bound_to_peer(session.parse()?);
         }
         Ok(Call::new(put.timeout(duration(timeout))))
@@ -318,10 +347,17 @@ impl Node {
         Items::new(holders.timeout(duration(timeout)))
     }
 
-    /// Prepares a campaign with `value`.
-    pub fn campaign(&self, election: String, value: Vec<u8>, timeout: f64) -> Result<Claim, Thrown> {
+    /// Prepares a campaign with `value`, which deposes the leader if `steal` is set.
+    pub fn campaign(
+        &self,
+        election: String,
+        value: Vec<u8>,
+        timeout: f64,
+        steal: bool,
+    ) -> Result<Claim, Thrown> {
         let campaign = self.cluster.election(election).campaign(Value::from_cbor(value)?);
-        Ok(Claim(Wanted::Leadership(campaign.timeout(duration(timeout)))))
+        let otherwise = if steal { Otherwise::Steal } else { Otherwise::Wait };
+        Ok(Claim(Wanted::Leadership(campaign.timeout(duration(timeout)), otherwise)))
     }
 
     /// Ends the leadership of `session`, and resolves to whether it was the leader.

@@ -75,7 +75,7 @@ impl Session {
 
 /// Ownership of a lock, an election's leadership or a registered name.
 #[wasm_bindgen]
-pub struct Holding(recipes::Holding);
+pub struct Holding(pub(crate) recipes::Holding);
 
 /// The result of an attempt to acquire a holding. `None` becomes `undefined`.
 pub(crate) struct Granted(pub(crate) Option<recipes::Holding>);

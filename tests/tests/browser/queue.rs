@@ -225,7 +225,9 @@ fn a_database_that_is_closed_or_fails_holds_up_no_lock(kind: Kind) {
     );
     assert!(tab.run(TOKEN).as_u64() > before);
     let code = "return cluster.lock('door', { timeout: 30_000 }, () => {}).catch(({ code }) => code)";
-    assert_eq!(tab.run(&format!("database.close(); {code}")), "Storage");
+    assert_eq!(tab.run(&format!("database.close(); {code}")), json!(null), "lost without an event");
+    let fail = "database.transaction = () => { throw new DOMException('I/O error', 'UnknownError') }";
+    assert_eq!(tab.run(&format!("{fail}; {code}")), "Storage");
     assert!(tab.run(TOKEN).as_u64() > before);
     tab.run("await new Promise((onsuccess) => Object.assign(indexedDB.open('paxoskv/demo/queue', 2), { onsuccess }))");
     assert_eq!(tab.run(code), "Outdated");

@@ -38,7 +38,7 @@ fn tabs_whose_data_are_deleted_begin_anew(kind: Kind) {
     }
     assert_eq!(tabs[0].put("before", json!(2))["won"], true);
     assert_eq!(tabs[1].get("before")["value"], 2);
-    assert_eq!(tabs[3].run("return (await cluster.closed).code"), "Refused");
+    assert_eq!(tabs[3].run("return (await cluster.closed).code"), "Storage");
     tabs[3].join("demo", json!({}));
     assert_eq!(tabs[3].get("before")["value"], 2);
 }
@@ -50,10 +50,10 @@ fn a_store_that_the_browser_closes_is_opened_again(kind: Kind) {
     tab.run(
         "const { transaction } = IDBDatabase.prototype;
          const [open, closed] = [new Set(), new Set()];
-         window.sleep = () => {
-             for (const database of open) {
+         window.sleep = (notifies) => {
+             for (const database of [...open]) {
                  closed.add(database);
-                 database.dispatchEvent(new Event('close'));
+                 if (notifies) database.dispatchEvent(new Event('close'));
              }
          };
          IDBDatabase.prototype.transaction = function (...given) {
@@ -62,13 +62,35 @@ fn a_store_that_the_browser_closes_is_opened_again(kind: Kind) {
              return transaction.apply(this, given);
          }",
     );
-    tab.join("demo", json!({}));
-    assert_eq!(tab.put("before", json!(1))["won"], true);
-    tab.up(3);
-    tab.run("sleep()");
-    assert_eq!(tab.put("after", json!(2))["won"], true);
-    tab.up(3);
-    assert_eq!(tab.get("before")["value"], 1);
+    // Without the tabs transport, as beside native nodes, calls go to the node in the seat.
+    for (seats, options) in [(3, json!({})), (1, json!({ "transport": [], "clusterSize": 1 }))] {
+        tab.join(&format!("of {seats}"), options);
+        tab.run("await cluster.set('count', 0)");
+        for notifies in [true, true, false, false] {
+            tab.up(seats);
+            tab.run_with("sleep(given)", json!(notifies));
+            tab.run("await cluster.lock('door', () => cluster.update('count', (count) => count + 1))");
+        }
+        assert_eq!(tab.get("count")["value"], 4);
+        tab.run("await cluster.leave()");
+    }
+}
+
+/// It has no seat, and wakes to stores that already belong to a new cluster.
+#[test]
+fn a_tab_that_was_frozen_serves_no_cleared_value() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [other, frozen] = cluster(&browser, &site);
+    frozen.run(
+        "await cluster.put('key', 'cleared');
+         await cluster.get('key');
+         document.onresume = () => (window.read = cluster.get('key').catch(({ code }) => code))",
+    );
+    frozen.freeze(true);
+    other.devtools("Storage.clearDataForOrigin", json!({ "origin": site.origin(), "storageTypes": "all" }));
+    other.run("await cluster.closed; await enter('demo'); await cluster.put('key', 'new')");
+    frozen.freeze(false);
+    assert_eq!(frozen.run("return read"), "Storage");
 }
 
 /// As by the browser's settings. Only Chromium can be told to.
@@ -85,7 +107,9 @@ fn tabs_begin_anew_when_the_sites_data_are_cleared() {
             json!({ "origin": site.origin(), "storageTypes": "all" }),
         );
         for tab in &tabs {
-            tab.run("await cluster.closed");
+            let reason = tab.throws("throw await cluster.closed");
+            assert!(reason.message.contains("this site's data was deleted"), "{reason}");
+            assert_eq!(tab.throws("await cluster.get('before')"), reason);
             tab.join("demo", options.clone());
         }
         assert_eq!(tabs[0].put("before", json!(2))["won"], true, "of {size}");

@@ -76,6 +76,7 @@ fn check_all(one: Tab, two: &Tab) {
     all_kinds_of_request_exclude_each_other(&one, two);
     one_session_holds_several_claims(&one, two);
     stealing_ends_only_the_holders_session(&one, two);
+    keys_of_a_holder_end_with_its_lock(&one);
     a_detached_lock_expires(&one);
     a_lock_outlives_its_tab(one, two);
 }
@@ -158,6 +159,25 @@ fn stealing_ends_only_the_holders_session(one: &Tab, two: &Tab) {
     assert_eq!(two.run("return cluster.lock('stolen', { steal: true, ttl: 600_000 }, Boolean)"), true);
     assert_eq!(one.run("await holder.ended; return held.stolen.signal.aborted"), true);
     assert_eq!(one.run("return cluster.lock('stolen', { session: waiter }, Boolean)"), true);
+}
+
+fn keys_of_a_holder_end_with_its_lock(tab: &Tab) {
+    tab.run("window.outer = await cluster.openSession({ ttl: 600_000 })");
+    hold(tab, "part", "{ session: outer }");
+    tab.run(
+        "for (const value of [1, 2]) await cluster.set('of the lock', value, { session: held.part.session });
+         await cluster.put('of the session', 3, { session: outer.id });
+         await cluster.renewSession(held.part.session);
+         await held.part.release()",
+    );
+    expect(
+        tab,
+        &[
+            ("cluster.get('of the lock')", json!(null)),
+            ("(await cluster.get('of the session')).value", json!(3)),
+            ("cluster.put('late', 1, { session: held.part.session })", json!("LeaseEnded")),
+        ],
+    );
 }
 
 fn a_detached_lock_expires(tab: &Tab) {

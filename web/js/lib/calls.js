@@ -1,7 +1,9 @@
 // The calls and streams of the WebAssembly (`src/call.rs`), as promises and async iterables.
 
 import { decode } from "./decode.js";
+import { DISPOSE } from "./dispose.js";
 import { PaxosError, ignore } from "./errors.js";
+import { Handle } from "./handle.js";
 import { onAbort } from "./waiting.js";
 
 /** The errors of nodes whose stores were taken out of their seats. */
@@ -36,7 +38,7 @@ export async function settle(begin, ...signals) {
 }
 
 /** An iterable for `for await`. It is its own iterator, so it can be iterated over once. */
-export class Iteration {
+export class Iteration extends Handle {
   #take;
   #signal;
   #left = new AbortController();
@@ -45,8 +47,18 @@ export class Iteration {
 
   /** `take` resolves to the next item, or to `undefined` at the end. It gets signals to heed. `end` is called when no more are wanted. */
   constructor(take, signal, end = ignore) {
+    super();
     [this.#take, this.#signal] = [take, signal];
     this.#left.signal.addEventListener("abort", end);
+  }
+
+  /** Aborted when no more items are wanted. */
+  get ended() {
+    return this.#left.signal;
+  }
+
+  async [DISPOSE]() {
+    await this.return();
   }
 
   [Symbol.asyncIterator]() {

@@ -6,12 +6,16 @@
 import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { Iteration } from "./calls.js";
 import { clock } from "./clock.js";
+import { DISPOSE } from "./dispose.js";
 import { encode } from "./encode.js";
 import { PaxosError, ignore, invalid } from "./errors.js";
-import { fromCluster, hold } from "./held.js";
+import { Handle } from "./handle.js";
+import { fromCluster, hold, holdingOf } from "./held.js";
+import { warnAllIgnored, warnIgnored } from "./ignored.js";
 import { holders, lock, query } from "./locks.js";
 import { swap, update } from "./mutable.js";
 import { count, read, seatNumber, sessionId, text, version } from "./options.js";
+import { withQuorum } from "./quorum.js";
 import { isUp } from "./seats.js";
 import { adoptSession, messages, openSession } from "./session.js";
 import { unlessAborted } from "./waiting.js";
@@ -22,6 +26,7 @@ const TIMED = "timeout signal";
 const KEY = `bucket ${TIMED}`;
 const LEASED = `session until expiresIn boundTo boundToBucket ${KEY}`;
 const HELD = `ttl session ${TIMED}`;
+const WATCH = "onQuorum signal";
 const FOR_EVER = { timeout: Infinity, signal: undefined };
 
 /** How long new seats may take to copy all keys, in milliseconds, and how often that is looked at. After that the cluster says what it lacks. */
@@ -34,12 +39,15 @@ function keyOf(key) {
   return bytes;
 }
 
+const watch = (tab, begin, options) => withQuorum(tab, tab.iterate(begin, options.signal, tab.unlessCleared), options);
+
 /** @implements {Promised} */
-export class Cluster {
+export class Cluster extends Handle {
   /** @type {import("./tab.js").Tab} */
   #tab;
 
   constructor(tab) {
+    super();
     this.#tab = tab;
   }
 
@@ -72,7 +80,7 @@ export class Cluster {
   }
 
   async update(key, change, options) {
-    return update(this.#tab, keyOf(key), change, read("update", options, KEY));
+    return update(this.#tab, keyOf(key), change, read("update", options, KEY)).catch(this.#tab.fail);
   }
 
   async #put(key, value, { bucket, timeout, signal, ...leases }) {
@@ -82,13 +90,21 @@ export class Cluster {
     if (leases.session?.then) {
       leases.session = await clock.within(timeout, () => tab.timedOut(), (late) => unlessAborted(leases.session, signal, late));
     }
-    if ("session" in leases) leases.session = sessionId(leases.session);
-    return tab.call((core) => core.put(bucket, bytes, item, leases, end - performance.now()), signal);
+    if ("boundToBucket" in leases && !leases.boundTo) warnIgnored("options.boundToBucket", "it needs boundTo");
+    const { session } = leases;
+    if ("session" in leases) leases.session = sessionId(session);
+    const put = (core, left) => {
+      const holding = holdingOf(tab, session);
+      if (!holding) return core.put(bucket, bytes, item, leases, left);
+      return core.putHeld(holding, bucket, bytes, item, leases, left);
+    };
+    const run = (left) => tab.request((core) => put(core, left), signal);
+    return tab.admit(bytes, item, run, { timeout: end - performance.now(), signal });
   }
 
   async get(key, options) {
     const { bucket, local = false, wait = false, timeout, signal } = read("get", options, `local wait ${KEY}`);
-    return this.#tab.call((core) => core.get(bucket, keyOf(key), local, wait, timeout), signal);
+    return this.#tab.request((core) => core.get(bucket, keyOf(key), local, wait, timeout), signal);
   }
 
   async erase(key, options) {
@@ -96,14 +112,14 @@ export class Cluster {
     // The result of a get that found nothing must not make the erase unconditional.
     if (options && "ifVersion" in options) {
       const { generation, revision } = version(options.ifVersion, "options.ifVersion");
-      return this.#tab.call((core) => core.eraseVersion(bucket, keyOf(key), generation, revision, timeout), signal);
+      return this.#tab.request((core) => core.eraseVersion(bucket, keyOf(key), generation, revision, timeout), signal);
     }
-    return this.#tab.call((core) => core.erase(bucket, keyOf(key), timeout), signal);
+    return this.#tab.request((core) => core.erase(bucket, keyOf(key), timeout), signal);
   }
 
   async owner(key, options) {
     const { bucket, timeout, signal } = read("owner", options, KEY);
-    return this.#tab.call((core) => core.owner(bucket, keyOf(key), timeout), signal);
+    return this.#tab.request((core) => core.owner(bucket, keyOf(key), timeout), signal);
   }
 
   keys(prefix, options) {
@@ -112,27 +128,27 @@ export class Cluster {
   }
 
   watch(key, options) {
-    const { bucket, from, signal } = read("watch", options, "bucket from signal");
-    return this.#tab.iterate((core) => core.watch(bucket, keyOf(key), from), signal);
+    const { bucket, from, ...rest } = read("watch", options, `bucket from ${WATCH}`);
+    return watch(this.#tab, (core) => core.watch(bucket, keyOf(key), from), rest);
   }
 
   watchPrefix(prefix, options) {
-    const { bucket, signal } = read("watchPrefix", options, "bucket signal");
-    return this.#tab.iterate((core) => core.watchPrefix(bucket, text(prefix ?? "", "prefix")), signal);
+    const { bucket, ...rest } = read("watchPrefix", options, `bucket ${WATCH}`);
+    return watch(this.#tab, (core) => core.watchPrefix(bucket, text(prefix ?? "", "prefix")), rest);
   }
 
   async createBucket(name, options) {
     const { droppable = false, timeout, signal } = read("createBucket", options, `droppable ${TIMED}`);
-    return this.#tab.call((core) => core.createBucket(text(name, "name"), droppable, timeout), signal);
+    return this.#tab.request((core) => core.createBucket(text(name, "name"), droppable, timeout), signal);
   }
 
   async dropBucket(name, options) {
     const { timeout, signal } = read("dropBucket", options, TIMED);
-    return this.#tab.call((core) => core.dropBucket(text(name, "name"), timeout), signal);
+    return this.#tab.request((core) => core.dropBucket(text(name, "name"), timeout), signal);
   }
 
   lock(name, options, task) {
-    return lock(this.#tab, name, options, task);
+    return lock(this.#tab, name, options, task).catch(this.#tab.fail);
   }
 
   locks(options) {
@@ -140,28 +156,29 @@ export class Cluster {
   }
 
   query(options) {
-    return query(this.#tab, options);
+    return query(this.#tab, options).catch(this.#tab.fail);
   }
 
-  election(name) {
+  election(name, options) {
+    warnAllIgnored(options, "election takes no options; pass them to campaign");
     return new Election(this.#tab, text(name, "name"));
   }
 
   async barrier(name, parties, options) {
     const { timeout, signal } = read("barrier", options, TIMED);
-    return this.#tab.call((core) => core.barrier(text(name, "name"), count(parties, "parties"), timeout), signal);
+    return this.#tab.request((core) => core.barrier(text(name, "name"), count(parties, "parties"), timeout), signal);
   }
 
   async register(given, value, options) {
     const [name, item, checked] = [text(given, "name"), encode(value), read("register", options, HELD)];
     const take = fromCluster(this.#tab, checked, (core, timeout) => core.register(name, item, timeout));
-    const owner = await hold(this.#tab, take, checked);
+    const owner = await hold(this.#tab, take, { ...checked, value: item });
     return owner?.held;
   }
 
   async whereis(name, options) {
     const { timeout, signal } = read("whereis", options, TIMED);
-    return this.#tab.call((core) => core.whereis(text(name, "name"), timeout), signal);
+    return this.#tab.request((core) => core.whereis(text(name, "name"), timeout), signal);
   }
 
   get session() {
@@ -174,17 +191,17 @@ export class Cluster {
 
   async resumeSession(session, options) {
     const [{ timeout, signal }, tab] = [read("resumeSession", options, TIMED), this.#tab];
-    return adoptSession(tab, await tab.call((core) => core.resumeSession(sessionId(session), timeout), signal)).session;
+    return adoptSession(tab, await tab.request((core) => core.resumeSession(sessionId(session), timeout), signal)).session;
   }
 
   async renewSession(session, options) {
     const { timeout, signal } = read("renewSession", options, TIMED);
-    return this.#tab.call((core) => core.renewSession(sessionId(session), timeout), signal);
+    return this.#tab.request((core) => core.renewSession(sessionId(session), timeout), signal);
   }
 
   async endSession(session, options) {
     const [{ timeout, signal }, tab] = [read("endSession", options, TIMED), this.#tab];
-    const end = (late) => tab.call((core) => core.endSession(sessionId(session)), signal, late);
+    const end = (late) => tab.request((core) => core.endSession(sessionId(session)), signal, late);
     const timedOut = () => new PaxosError(tab.timedOut().code, "timed out: the session may still be ended");
     return clock.within(timeout, timedOut, end);
   }
@@ -196,12 +213,12 @@ export class Cluster {
 
   async send(to, message, options) {
     const { timeout, signal } = read("send", options, TIMED);
-    return this.#tab.call((core) => core.send(sessionId(to), encode(message), timeout), signal);
+    return this.#tab.request((core) => core.send(sessionId(to), encode(message), timeout), signal);
   }
 
   async call(to, request, options) {
     const { timeout, signal } = read("call", options, TIMED);
-    return this.#tab.call((core) => core.call(sessionId(to), encode(request), timeout), signal);
+    return this.#tab.request((core) => core.call(sessionId(to), encode(request), timeout), signal);
   }
 
   messages(options) {
@@ -218,7 +235,7 @@ export class Cluster {
 
   async replace(seat, options) {
     const { with: heir, timeout, signal } = read("replace", options, `with ${TIMED}`);
-    return this.#tab.call((core) => core.replace(seatNumber(seat, "seat"), heir, timeout), signal);
+    return this.#tab.request((core) => core.replace(seatNumber(seat, "seat"), heir, timeout), signal);
   }
 
   async resize(given, options) {
@@ -228,7 +245,7 @@ export class Cluster {
     const seats = tab.plan.anySeat ? tab.seats : undefined;
     try {
       if (seats) await prepare(tab, size, timeout / 2, signal);
-      return await tab.call((core) => core.resize(size, !seats, end - performance.now()), signal);
+      return await tab.request((core) => core.resize(size, !seats, end - performance.now()), signal);
     } finally {
       seats?.expect(0);
     }
@@ -236,14 +253,20 @@ export class Cluster {
 
   async status(options) {
     const [{ timeout, signal }, tab] = [read("status", options, TIMED), this.#tab];
-    return tab.show(await tab.call(() => tab.informed.core.status(timeout), signal));
+    const asked = tab.informed;
+    return tab.show(await tab.request(() => asked.core.status(timeout), signal), asked);
   }
 
   statuses(options) {
     return this.#tab.statuses(read("statuses", options, "signal").signal);
   }
 
-  async leave() {
+  [DISPOSE]() {
+    return this.leave();
+  }
+
+  async leave(options) {
+    warnAllIgnored(options, "leave takes no options");
     this.#tab.leave();
     await this.#tab.closed;
   }
@@ -251,7 +274,7 @@ export class Cluster {
 
 /** Where one seat decides alone, the new ones have to know all keys before the change. So this tab takes them, and waits a while for them. */
 async function prepare(tab, size, patience, signal) {
-  const status = (timeout) => tab.call((core) => core.status(timeout), signal).catch(ignore);
+  const status = (timeout) => tab.request((core) => core.status(timeout), signal).catch(ignore);
   if ((await status(patience))?.clusterSize !== 1) return;
   tab.seats.expect(size);
   for (const end = performance.now() + Math.min(COPYING, patience); ; await clock.sleep(LOOK)) {
@@ -261,7 +284,7 @@ async function prepare(tab, size, patience, signal) {
   }
 }
 
-class Election {
+class Election extends Handle {
   /** @type {import("./tab.js").Tab} */
   #tab;
   #name;
@@ -269,32 +292,35 @@ class Election {
   #offices = [];
 
   constructor(tab, name) {
+    super();
     [this.#tab, this.#name] = [tab, name];
   }
 
   async campaign(value, options) {
-    const [item, checked] = [encode(value), read("campaign", options, HELD)];
-    const take = fromCluster(this.#tab, checked, (core, timeout) => core.campaign(this.#name, item, timeout));
-    const owner = await hold(this.#tab, take, checked);
+    const [item, checked] = [encode(value), read("campaign", options, `steal ${HELD}`)];
+    const prepare = (core, timeout) => core.campaign(this.#name, item, timeout, checked.steal ?? false);
+    const take = fromCluster(this.#tab, checked, prepare);
+    const owner = await hold(this.#tab, take, { ...checked, value: item });
     this.#offices = [...this.#offices.filter((office) => this.#tab.holdings.has(office)), owner];
     return owner?.held;
   }
 
-  async resign() {
-    await Promise.all(this.#offices.splice(0).map((office) => office.release()));
+  async resign(options) {
+    warnAllIgnored(options, "resign takes no options");
+    await Promise.all(this.#offices.splice(0).map((office) => office.confirmRelease()));
   }
 
   async leader(options) {
     const { timeout, signal } = read("leader", options, TIMED);
-    return this.#tab.call((core) => core.leader(this.#name, timeout), signal);
+    return this.#tab.request((core) => core.leader(this.#name, timeout), signal);
   }
 
   async call(request, options) {
     const { timeout, signal } = read("call", options, TIMED);
-    return this.#tab.call((core) => core.callLeader(this.#name, encode(request), timeout), signal);
+    return this.#tab.request((core) => core.callLeader(this.#name, encode(request), timeout), signal);
   }
 
   observe(options) {
-    return this.#tab.iterate((core) => core.observe(this.#name), read("observe", options, "signal").signal);
+    return watch(this.#tab, (core) => core.observe(this.#name), read("observe", options, WATCH));
   }
 }

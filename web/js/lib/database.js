@@ -13,8 +13,12 @@ function failed(error) {
     QuotaExceededError: "storage is full (QuotaExceededError): free disk space or clear other sites' data",
     VersionError: "it was written by a newer release (VersionError): reload the page",
   };
-  return new Error(error ? `the browser's database failed: ${advice[error.name] ?? describe(error)}` : "the browser's database aborted a transaction");
+  if (!error) return new Error("the browser's database aborted a transaction");
+  return new Error(`the browser's database failed: ${advice[error.name] ?? describe(error)}`, { cause: error });
 }
+
+/** Whether an error of a `Database` means that storage is full. */
+export const isFull = (error) => error?.cause?.name === "QuotaExceededError";
 
 /** The answer to a request. */
 export function result(request) {
@@ -41,15 +45,16 @@ export class Database {
 
   /** Opens it. `make` adds what a new or older database lacks. */
   async open(name, version, make) {
+    let upgrade;
     try {
       if (!globalThis.indexedDB) throw new DOMException("this browser has no IndexedDB", "NotSupportedError");
       const request = indexedDB.open(name, version);
       request.onblocked = () => console.warn("paxoskv: a hung tab of an older release blocks the database: reload or close it");
-      request.onupgradeneeded = () => make(request.result);
+      request.onupgradeneeded = () => ((upgrade = request.transaction), make(request.result));
       this.#database = await result(request);
     } catch (error) {
       if (error?.name === "VersionError") this.end ??= NEWER;
-      throw failed(error);
+      throw failed(upgrade?.error ?? error);
     }
     // To delete the database, or to open it in a newer version, waits until it is closed here.
     this.#database.onversionchange = ({ newVersion }) => this.#lose(newVersion === null ? DELETED : NEWER);
@@ -82,6 +87,11 @@ export class Database {
     try {
       const names = [...this.#database.objectStoreNames];
       transaction = this.#database.transaction(names, mode, { durability });
+      // After a quota error, Firefox uses the next transaction to reclaim space, and refuses puts in it.
+      if (transaction.mode === "cleanup") {
+        transaction.objectStore(names[0]).get(0);
+        transaction = this.#database.transaction(names, mode, { durability });
+      }
       this.#transactions.add(transaction);
       const done = completion(transaction);
       const stores = Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)]));
@@ -90,6 +100,11 @@ export class Database {
       return outcome;
     } catch (error) {
       abort(transaction);
+      // Safari can lose a connection without a `close` event.
+      const isLost = error?.name === "UnknownError" && /connection/i.test(error.message);
+      if (isLost || (!transaction && error?.name === "InvalidStateError")) this.#lose(CLOSED);
+      // The requests of an aborted transaction do not report the cause.
+      if (transaction?.error?.name === "QuotaExceededError") throw failed(transaction.error);
       throw error instanceof Error && error.name === "Error" ? error : failed(error);
     } finally {
       this.#transactions.delete(transaction);
@@ -100,7 +115,10 @@ export class Database {
 function completion(transaction) {
   const done = new Promise((resolve, reject) => {
     // Firefox completes a transaction that was committed, though a request has failed. So an error counts, whatever follows.
-    transaction.onerror = ({ target }) => (transaction.oncomplete = transaction.onabort = () => reject(target.error));
+    transaction.onerror = ({ target }) => {
+      transaction.onerror = null;
+      transaction.oncomplete = transaction.onabort = () => reject(target.error);
+    };
     transaction.onabort = () => reject(transaction.error);
     transaction.oncomplete = resolve;
   });

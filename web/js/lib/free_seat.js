@@ -9,12 +9,19 @@ const PATIENCE = 10_000;
 const CERTAIN = 2_000;
 
 /** `join` joins with the caller's options and some more. */
-export async function joinFreeSeat(join, { sizeByTicket }, signal) {
-  const observer = await join({ seat: [] });
-  const { cluster, clusterSize, seats } = await observer.status({ timeout: PATIENCE, signal }).catch(async (error) => {
-    await observer.leave();
+export async function joinFreeSeat(join, plan, signal) {
+  const members = [];
+  try {
+    return await findSeat((more) => join(more).then((member) => (members.push(member), member)), plan, signal);
+  } catch (error) {
+    await Promise.all(members.map((member) => member.leave()));
     throw error;
-  });
+  }
+}
+
+async function findSeat(join, { sizeByTicket }, signal) {
+  const observer = await join({ seat: [] });
+  const { cluster, clusterSize, seats } = await observer.status({ timeout: PATIENCE, signal });
   const free = seats.filter(({ seat, state }) => state === "empty" && seat <= clusterSize).map(({ seat }) => seat);
   // A cluster gets the seats that its ticket says, and one of one seat two more, when there are devices for them.
   const size = sizeByTicket ? Math.max(sizeByTicket, clusterSize === 1 ? 3 : 0) : 0;

@@ -1,10 +1,12 @@
 // Locks, offices and names that are held, and what becomes of them when their page is frozen.
 
 import { Iteration } from "./calls.js";
-import { Channel, once } from "./channel.js";
+import { Channel, once, randomHex } from "./channel.js";
 import { checkOnRead } from "./checked_signal.js";
 import { decode } from "./decode.js";
+import { DISPOSE } from "./dispose.js";
 import { PaxosError, ignore, invalid } from "./errors.js";
+import { warnAllIgnored } from "./ignored.js";
 import { read } from "./options.js";
 import { messages } from "./session.js";
 import { cannotDetach, hasTtl, startClaim } from "./tenure.js";
@@ -20,6 +22,9 @@ const LOSSES = {
   left: "this node has left, so ownership ends when the TTL runs out",
   detached: "detached: ownership ends when the TTL runs out, unless the session is renewed",
 };
+
+/** A holder's value up to this many bytes needs no admission, so that locks and elections work while storage is full. */
+const SMALL = 1024;
 
 /** The channel on which a frozen tab names the sessions that it has given up, and the beginning of the names of locks that say the same. */
 const abandonedIn = (cluster) => `paxoskv/${cluster}/abandoned/`;
@@ -53,8 +58,9 @@ export function endAbandoned(tab) {
  * signals. A page that is frozen leaves the queue, since it could not use its turn, and is the last in it when it goes on. `show` gets a signal
  * for the time in the queue.
  */
-export async function hold(tab, take, { timeout, signal }, lock, show) {
+export async function hold(tab, take, { timeout, signal, session, value }, lock, show) {
   const end = performance.now() + timeout;
+  if (value.length > SMALL) await tab.admit([], value, async () => {}, { timeout, signal });
   for (;;) {
     if (tab.isFrozen) await tab.changes.until(() => !tab.isFrozen, signal);
     const over = new AbortController();
@@ -62,8 +68,8 @@ export async function hold(tab, take, { timeout, signal }, lock, show) {
     tab.lockRequests.add(request);
     show?.(over.signal);
     try {
-      const owner = await take(end - performance.now(), signal, over.signal);
-      if (!owner || !over.signal.aborted) return owner?.grant();
+      const owner = await tab.guard((stall) => take(end - performance.now(), signal, over.signal, stall));
+      if (!owner || !over.signal.aborted) return owner?.grant(session !== undefined);
       owner.lose("frozen");
     } catch (error) {
       if (error !== over.signal.reason) throw error;
@@ -82,6 +88,13 @@ export function fromCluster(tab, tenure, prepare) {
   };
 }
 
+/** The holding that a tagged `held.session` stands for, or `undefined` for any other session. */
+export function holdingOf(tab, session) {
+  if (typeof session !== "string" || !session.includes("#")) return undefined;
+  for (const owner of tab.holdings) if (owner.lease === session && owner.holding) return owner.holding;
+  throw new PaxosError("LeaseEnded", "this held.session was released, lost or detached, or belongs to another member");
+}
+
 /** Owns what is held, until that is released or lost. */
 export class Owner {
   #tab;
@@ -94,6 +107,8 @@ export class Owner {
   #unwanted = new AbortController();
   #release;
   #isDetached = false;
+  /** Whether the tab left while it held this with a TTL. */
+  #isLeftHeld = false;
   /** Whether it was granted with a TTL. It then stays held when the page is frozen or the tab leaves. */
   outlivesTab = false;
 
@@ -101,7 +116,9 @@ export class Owner {
   constructor(tab, holding, leave) {
     [this.#tab, this.#holding, this.#leave] = [tab, holding, leave];
     const session = (this.session = decode(holding.session()));
-    const useSession = () => ((this.#usesSession = true), session);
+    /** What `held.session` shows. */
+    this.lease = session;
+    const useSession = () => ((this.#usesSession = true), this.lease);
     /** What callers get. */
     this.held = {
       fencingToken: holding.token(),
@@ -110,10 +127,12 @@ export class Owner {
         return useSession();
       },
       messages: (options) => this.#messages(read("messages", options, "signal")),
-      release: async () => {
+      release: async (options) => {
+        warnAllIgnored(options, "release takes no options");
         if (this.#isDetached) throw invalid("cannot release after a detach: use endSession");
-        await this.release();
+        await this.confirmRelease();
       },
+      [DISPOSE]: () => this.dispose(),
       detach: () => {
         if (!this.outlivesTab) throw cannotDetach();
         this.detach();
@@ -126,8 +145,14 @@ export class Owner {
     tab.call(() => holding.lost(), this.#unwanted.signal).then((loss) => this.lose(loss), ignore);
   }
 
+  get holding() {
+    return this.#holding;
+  }
+
   /** Called when the holder gets it, as opposed to a place in the queue. */
-  grant() {
+  grant(sharesSession) {
+    // Keys attached to `held.session` end with this, so it has to differ from the ID of a session that lives on.
+    if (sharesSession) this.lease += `#${randomHex(8)}`;
     this.outlivesTab = hasTtl(this.session);
     // A release in the background would be lost if the tab left right afterwards.
     this.#usesSession ||= this.outlivesTab;
@@ -143,6 +168,7 @@ export class Owner {
 
   /** The signal is aborted because nothing here would notice a loss any more. */
   #letGo(why) {
+    this.#isLeftHeld = why === "left";
     this.#holding.detach();
     [this.#holding, this.#release] = [undefined, Promise.resolve()];
     this.#unwanted.abort();
@@ -174,6 +200,17 @@ export class Owner {
     if (!this.#isDetached) this.#lost.signal.throwIfAborted();
   }
 
+  /** Releases it for a holder, who must not wait for storage space. The release itself goes on. */
+  dispose() {
+    return this.#tab.guard((stall) => unlessAborted(this.release(), stall));
+  }
+
+  /** Like `dispose`, but also fails if the tab had already left it held. */
+  async confirmRelease() {
+    if (this.#isLeftHeld) await this.#tab.fail(this.#tab.leaving.reason);
+    await this.dispose();
+  }
+
   /** Releases it; resolves when that is decided, or at once if it is lost. */
   async release() {
     this.#release ??= this.#end();
@@ -190,7 +227,8 @@ export class Owner {
       if (this.#leave && !this.#usesSession) return this.#leave(holding);
       await this.#tab.call(() => holding.release()).finally(this.#leave);
     } catch (error) {
-      // A node that has left holds nothing.
+      // A node that has left holds nothing, except with a TTL.
+      if (this.outlivesTab) throw error;
       if (!this.#tab.node.hasEnded && !this.#tab.leaving.aborted && error.code !== "Closed") throw error;
     } finally {
       this.#tab.holdings.delete(this);

@@ -13,12 +13,12 @@
 // A site's data may be deleted at any time. That closes a store which is open. One that is opened afterwards is a new one, with a new id, and
 // the cluster refuses it in that seat.
 
-import { Database, result } from "./database.js";
+import { CLOSED, Database, isFull, result } from "./database.js";
 import { skipOldTokens } from "./old_lock_tokens.js";
 import { damaged, sealsBy, takenOver, toBytes, toNumber } from "./seal.js";
 
 /** The version of what this code writes and reads. Releases with version 2 know no queue of locks, and must not get a seat again. */
-const VERSION = 3;
+export const VERSION = 3;
 /** How many entries are read at a time. */
 const CHUNK = 16;
 
@@ -43,17 +43,41 @@ export class IndexedDb {
   #opening = 0;
   /** The number of the next entry. */
   #next = 1;
+  #retry;
+  /** Settles when the latest lost connection has been replaced. */
+  #reconnected;
 
-  constructor(cluster, seat, checksum) {
+  /**
+   * `retry` repeats a transaction while storage is full. A store that `reconnects` replaces a lost connection instead of
+   * ending. That needs a seat that no tab takes by force: a deleted store could otherwise reach the same opening again.
+   */
+  constructor(cluster, seat, checksum, { retry = (attempt) => attempt(), reconnects = false } = {}) {
+    this.#retry = retry;
     this.#cluster = cluster;
     this.#name = `paxoskv/${cluster}/${seat}`;
     this.#seals = sealsBy(checksum);
-    this.database.onend = () => this.onend?.(`this seat's store is closed: ${this.database.end}`);
+    this.database.onend = () => {
+      if (reconnects && this.isLoaded && this.database.end === CLOSED) this.#reconnected = this.#reconnect();
+      else this.onend?.(`this seat's store is closed: ${this.database.end}`);
+    };
+  }
+
+  async #reconnect() {
+    const { onend } = this.database;
+    this.database = new Database();
+    try {
+      await this.database.open(this.#name, VERSION, make);
+      await this.#assert();
+      this.database.onend = onend;
+    } catch (error) {
+      this.close();
+      this.onend?.(`this seat's store was deleted or cannot be reopened: ${error.message}`);
+    }
   }
 
   async open() {
-    await this.database.open(this.#name, VERSION, make);
-    const oldEntries = await this.#takeOver(false);
+    await this.#retry(() => this.database.open(this.#name, VERSION, make));
+    const oldEntries = await this.#retry(() => this.#takeOver(false));
     if (oldEntries) {
       await skipOldTokens(this.#cluster, oldEntries);
       await this.#takeOver(true);
@@ -104,19 +128,40 @@ export class IndexedDb {
     return entries;
   }
 
+  /** Resolves only once the entries are durable. Each attempt writes the same numbers, so it can be repeated. */
+  async write(entries, replace) {
+    const first = this.#next;
+    this.#next += entries.length;
+    const attempt = async () => {
+      if (this.#reconnected) await this.#reconnected;
+      return this.#write(first, entries, replace);
+    };
+    await this.#retry(async () => {
+      const { database } = this;
+      try {
+        await attempt();
+      } catch (error) {
+        if (database !== this.database) return attempt();
+        // A rewrite that does not fit is skipped: the log already has the same records.
+        if (!(replace && entries.length > 0 && isFull(error))) throw error;
+      }
+    });
+  }
+
   /**
    * All requests are made at once, and the transaction ends without waiting for an answer: so a tab that stands still in the middle holds nobody
    * up. It fails where there is a later opening. The request that sees to it has to be the last: Firefox takes back a transaction that ends so
-   * only where its last request fails.
+   * only where its last request fails. For the same reason several changes to the log do wait for their answers, or
+   * Firefox would keep those that fit into the quota.
    */
-  async write(entries, replace) {
+  async #write(first, entries, replace) {
     if (entries.length === 0 && !replace) return this.#assert();
     try {
       await this.database.transact("readwrite", ({ log, turn }, commit) => {
         if (replace) log.clear();
-        for (const entry of entries) log.put(this.#seals.seal(this.#next, entry), this.#next++);
+        entries.forEach((entry, at) => log.put(this.#seals.seal(first + at, entry), first + at));
         turn.put(this.#opening, "now");
-        commit();
+        if (!replace && entries.length === 1) commit();
       });
     } catch (error) {
       // That is the better reason, if it is one.

@@ -5,6 +5,7 @@ import { Cluster } from "./cluster.js";
 import { PaxosError, ignore } from "./errors.js";
 import { joinFreeSeat } from "./free_seat.js";
 import { endAbandoned } from "./held.js";
+import { warnAboutJoin, warnAllIgnored, warnIgnored } from "./ignored.js";
 import { load, loadOnce } from "./load.js";
 import { read, text } from "./options.js";
 import { findAdvice } from "./origin.js";
@@ -19,13 +20,20 @@ let hasAskedToPersist = false;
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
 export function joinWith(imported, locate, loadMissingBuild) {
   const loadImported = loadOnce(() => load(imported, locate));
-  return async function join(name, given) {
+  return (name, given) => join(name, given, warnAboutJoin);
+
+  async function join(name, given, warn) {
     // A ticket has the name.
-    if (typeof name === "object" && name?.ticket !== undefined) [name, given] = ["", name];
+    if (typeof name === "object" && name?.ticket !== undefined) {
+      warnAllIgnored(given, "join({ ticket }) takes all options in its first argument");
+      [name, given] = ["", name];
+    }
     // A pass has no secret, so its holder is no member, and asks a node.
     if (typeof given?.ticket === "string" && given.ticket.startsWith("pass1.")) {
+      const { ticket, http, ...rest } = given;
+      if (name) warnIgnored("the name given to join", "with a pass, the node's address selects the cluster");
       const { connect } = await import("../http.js");
-      return connect(given.http ?? globalThis.location?.origin, { pass: given.ticket });
+      return connect(http ?? globalThis.location?.origin, { ...rest, pass: ticket });
     }
     const isFree = given?.seat === "free";
     const options = read("join", isFree ? { ...given, seat: [] } : given, OPTIONS);
@@ -36,10 +44,14 @@ export function joinWith(imported, locate, loadMissingBuild) {
       const signals = [options.signal, timeout];
       const wasm = await unlessAborted(loading, ...signals);
       const plan = makePlan(wasm, name, options);
-      if (isFree) return joinFreeSeat((more) => join(name, { ...given, ...more }), plan, options.signal);
+      warn(name, given ?? {}, plan);
+      if (isFree) {
+        const signal = AbortSignal.any(signals.filter(Boolean));
+        return joinFreeSeat((more) => join(name, { ...given, ...more, signal }, ignore), plan, signal);
+      }
       return new Cluster(await unlessAborted(start(plan, signals), ...signals));
     });
-  };
+  }
 }
 
 /**
@@ -61,7 +73,7 @@ async function start(plan, signals) {
       return tab;
     } catch (error) {
       tab.leave(error);
-      if (!lock || others.length === 0 || !tab.node?.isUnopened || error.code !== "Storage") throw error;
+      if (!lock || others.length === 0 || !tab.node?.isUnopened || error.code !== "Storage") return tab.fail(error);
       leaveOut(lock.seat, error);
     } finally {
       stop();

@@ -5,6 +5,7 @@ import { clock } from "./clock.js";
 import { encode } from "./encode.js";
 import { invalid } from "./errors.js";
 import { fromCluster, hold } from "./held.js";
+import { warnAllIgnored } from "./ignored.js";
 import { read, text } from "./options.js";
 import { listQueue, takeInTurn } from "./queue.js";
 import { openSession } from "./session.js";
@@ -22,6 +23,7 @@ const clientOf = (session) => session.split(".")[0];
 /** Calls a function while this tab holds a lock. */
 export async function lock(tab, given, options, task) {
   const name = text(given, "name");
+  if (typeof options === "function") warnAllIgnored(task, "lock takes its options before the callback");
   if (typeof options === "function") [options, task] = [undefined, options];
   if (typeof task !== "function") throw invalid("lock: expected a callback function");
   const checked = read("lock", options, "mode ifAvailable steal by ttl session timeout signal");
@@ -30,14 +32,14 @@ export async function lock(tab, given, options, task) {
   if (ifAvailable && steal) throw invalid("lock: steal cannot be used with ifAvailable");
   if (steal && mode === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
   const request = { name, mode, by, ifAvailable, steal, tenure };
-  const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, request, timed);
+  const owner = await (tab.plan.queues ? queueUp : askCluster)(tab, request, { ...timed, session, value: name + by });
   if (!owner) return task(null);
   try {
     const result = await task(Object.assign(owner.held, { name, mode }));
     owner.check();
     return result;
   } finally {
-    await owner.release();
+    await owner.dispose();
   }
 }
 

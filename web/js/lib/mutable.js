@@ -17,7 +17,10 @@ import { unlessAborted } from "./waiting.js";
  * @param {Options} options
  */
 export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal }) {
-  return tab.call((core) => core.swap(bucket, key, generation, revision, encode(value), timeout), signal);
+  const item = encode(value);
+  const run = (/** @type {number} */ left) =>
+    tab.request((core) => core.swap(bucket, key, generation, revision, item, left), signal);
+  return tab.admit(key, item, run, { timeout, signal });
 }
 
 /**
@@ -39,8 +42,13 @@ export async function update(tab, key, change, { bucket, timeout, signal }) {
       const run = (/** @type {AbortSignal} */ late) => unlessAborted(change(value), signal, late, tab.leaving);
       return clock.within(left(), timedOut, run);
     },
-    create: (value) => tab.call((core) => core.put(bucket, key, encode(value), { mutable: true }, left()), signal),
+    create(value) {
+      const item = encode(value);
+      const run = () => tab.request((core) => core.put(bucket, key, item, { mutable: true }, left()), signal);
+      return tab.admit(key, item, run, { timeout: left(), signal });
+    },
     swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal }),
   };
-  return updateFrom(await tab.call((core) => core.get(bucket, key, false, false, timeout), signal), steps, PaxosError);
+  const current = await tab.request((core) => core.get(bucket, key, false, false, timeout), signal);
+  return updateFrom(current, steps, PaxosError);
 }

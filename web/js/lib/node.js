@@ -21,9 +21,11 @@ class Memory {
   close() {}
 }
 
-function diskFor({ name, memory, data, wasm }, seat) {
+function diskFor({ name, memory, data, wasm, tabs }, seat, retry) {
   if (!seat || memory) return new Memory();
-  return data === undefined ? new IndexedDb(name, seat, wasm.checksum) : new Files(data, wasm.checksum);
+  if (data !== undefined) return new Files(data, wasm.checksum);
+  // Among tabs, `seats.js` restarts the node instead of reconnecting.
+  return new IndexedDb(name, seat, wasm.checksum, { retry, reconnects: !tabs });
 }
 
 export class Node {
@@ -45,13 +47,14 @@ export class Node {
   #reason;
 
   /**
-   * Starts a node, in a seat or without one, unless one of the signals `unwanted` is aborted before. `onchange` is called when its status has changed, and when it
+   * Starts a node, in a seat or without one, unless one of the signals `unwanted` is aborted before. The tab is notified when its status has changed, and when it
    * has ended.
    */
-  static async start(plan, seat, unwanted, onchange) {
+  static async start(tab, seat, unwanted) {
+    const { plan } = tab;
     const { wasm, name, tabs } = plan;
     const entropy = crypto.getRandomValues(new Uint8Array(32));
-    const node = new Node(seat, diskFor(plan, seat), tabs ? await Links.open(name, Boolean(seat)) : undefined);
+    const node = new Node(seat, diskFor(plan, seat, tab.retry), tabs ? await Links.open(name, Boolean(seat)) : undefined);
     // Among tabs the seats say how many there are. A seat beyond that number is one that the cluster got later, or is to get.
     const setup = { ...plan.setup, seat, clusterSize: seat || !tabs ? plan.size : undefined, spare: plan.isSpare || seat > plan.size };
     try {
@@ -66,7 +69,7 @@ export class Node {
     if (tabs && seat) watchEnds(name, node.#links, node.#stop.signal);
     if (!seat) node.incarnation = decode(wasm.incarnation(entropy));
     if (tabs && !seat) enter(name, node.incarnation, node.#links);
-    node.ended = node.#run(onchange);
+    node.ended = node.#run(() => tab.changed());
     return node;
   }
 

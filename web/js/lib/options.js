@@ -3,7 +3,8 @@
 import { warnIfAmbiguous } from "./ambiguous_keys.js";
 import { encode, isBroken } from "./encode.js";
 import { invalid } from "./errors.js";
-import { isA } from "./realms.js";
+import { warnIgnored } from "./ignored.js";
+import { isA, tagOf } from "./realms.js";
 import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 
 /** The most seats that a cluster can have. */
@@ -57,6 +58,7 @@ const KINDS = {
   local: FLAG,
   wait: FLAG,
   from: COUNT,
+  onQuorum: kind("a function", (value) => typeof value === "function"),
   droppable: FLAG,
   // Locks.
   mode: kind('"exclusive" or "shared"', (value) => value === "exclusive" || value === "shared"),
@@ -110,6 +112,9 @@ export function read(method, options, names) {
   if (unknown !== undefined) {
     throw invalid(`options.${unknown}: not an option of ${method}; expected one of ${known.sort().join(", ")}`);
   }
+  if (tagOf(options) !== "Object" && !known.some((name) => name in options)) {
+    warnIgnored(`the ${tagOf(options)} given to ${method}`, "options are a plain object, such as { signal }");
+  }
   for (const name of known) {
     const [value, of] = [options[name], KINDS[name]];
     // `null` is a key like any other.
@@ -137,5 +142,5 @@ export const version = (value, what) => argument(value, what, VERSION);
 /** An argument that must say how many there are. */
 export const count = (value, what) => argument(value, what, kind("a non-negative integer", isWithin(0, 2 ** 32 - 1)));
 
-/** The id of a session: that of a `Session`, or a string. The node refuses what is no id. */
-export const sessionId = (session) => [session, session?.id].find((id) => typeof id === "string") ?? "";
+/** The id of a session: that of a `Session`, or a string without the tag of `held.js`. The node refuses what is no id. */
+export const sessionId = (session) => [session, session?.id].find((id) => typeof id === "string")?.split("#")[0] ?? "";

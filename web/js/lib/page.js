@@ -14,6 +14,9 @@ export function onHide(call, signal) {
   listen("pagehide", call, true, signal);
 }
 
+/** Resolves when a page that was left is restored, which may be never. */
+export const restored = () => new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
+
 /** Calls a function after those of `onHide`: listeners that capture come first, and promises that they resolve settle in between. */
 export function afterHide(call, signal) {
   listen("pagehide", call, false, signal);

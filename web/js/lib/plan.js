@@ -127,6 +127,8 @@ export function makePlan(wasm, name, options) {
     tabs,
     /** Whether tabs of this origin share out seats by locks, since two tabs must not open one store. */
     locksSeats: tabs || (!memory && data === undefined && seats.length > 0),
+    /** Whether its calls depend on seats in this origin's IndexedDB. */
+    usesSiteData: queues || (!memory && data === undefined && seats.length > 0),
     memory,
     data,
     persist: options.persist ?? true,

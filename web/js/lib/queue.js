@@ -53,7 +53,7 @@ export function listQueue(tab, timeout, ...signals) {
   return clock.within(timeout, () => tab.timedOut(), async (late) => {
     for (;;) {
       if (tab.isFrozen) await tab.changes.until(() => !tab.isFrozen, ...signals, late);
-      const listed = await unlessAborted(queueOf(tab).list(), ...signals, late);
+      const listed = await tab.guard((stall) => unlessAborted(queueOf(tab).list(), ...signals, late, stall));
       if (listed) return listed;
     }
   });
@@ -85,7 +85,7 @@ export class Queue {
   constructor(tab) {
     this.#tab = tab;
     this.#tokens = new Tokens(tab);
-    this.#rows = new Rows(tab.plan.name, async () => {
+    this.#rows = new Rows(tab.plan.name, tab.retry, async () => {
       const first = await this.#tokens.firstUnused();
       // A quorum of the seats is of this release now, so no older tab gets a lock from here on.
       await outwaitOlderTabs(tab.plan.name, this.#rows.ended);

@@ -31,7 +31,9 @@ export const leaseOf = ({ session, claim }) => claim?.name ?? session;
  */
 export async function openClaim(tab, tenure, signals) {
   const name = `paxoskv/queue/${randomHex(16)}`;
-  const holding = await startClaim(tab, tenure, (core) => core.campaign(name, encode(0), Infinity), Infinity, signals);
+  /** @type {Parameters<typeof startClaim>[2]} */
+  const prepare = (core) => core.campaign(name, encode(0), Infinity, false);
+  const holding = await startClaim(tab, tenure, prepare, Infinity, signals);
   return { holding, claim: { name, generation: holding.token() } };
 }
 

@@ -54,6 +54,7 @@ export class Rows {
   #database = new Database("relaxed");
   #channel;
   #opened;
+  #retry;
   /** The rows that were read, and are not known to be over, by their ids. */
   #known = new Map();
   /** Rows up to this token were read. To read them again would go through all that were deleted, which Chromium keeps for a long time. */
@@ -70,8 +71,9 @@ export class Rows {
   /** Its messages come in the next turn of the event loop, also in a hidden page. */
   #turns = new MessageChannel();
 
-  /** `firstUnused` resolves to a number that is above all tokens that have been used. */
-  constructor(cluster, firstUnused) {
+  /** `firstUnused` resolves to a number that is above all tokens that have been used. `retry` is that of `room.js`. */
+  constructor(cluster, retry, firstUnused) {
+    this.#retry = retry;
     this.#channel = new Channel(nameOf(cluster), (ids) => Array.isArray(ids) && this.#heed(ids));
     this.#turns.port1.onmessage = () => (this.#writeSoon(), this.onidle?.());
     this.#database.onend = () => this.close();
@@ -80,7 +82,7 @@ export class Rows {
 
   async #open(cluster, firstUnused) {
     const name = nameOf(cluster);
-    await openQueue(this.#database, cluster);
+    await this.#retry(() => openQueue(this.#database, cluster));
     const [id] = await this.#transact("readonly", ({ meta }) => [meta.get("id")]);
     // A database can be deleted by force under a holder that is busy. So all tabs that have one open say which, and wait for those of others.
     const own = await acquire(`${name}/${id}`, { mode: "shared", signal: this.ended });
@@ -169,7 +171,9 @@ export class Rows {
     const [added, removed] = [[...this.#added], this.#removed.splice(0)];
     this.#added.clear();
     if (added.length + removed.length === 0) return;
+    let attempts = 0;
     const work = ({ rows }) => {
+      attempts += 1;
       removed.forEach(({ token }) => rows.delete(token));
       return [...added.map(({ request }) => rows.add(request)), this.#readNew(rows)];
     };
@@ -178,6 +182,9 @@ export class Rows {
       this.#withKnown(results.at(-1)).forEach((row) => locks.get(row.name)?.push(row));
       added.forEach(({ request, resolve }, at) => {
         const rows = locks.get(request.name);
+        // Firefox may have kept this row from an attempt in which another one did not fit.
+        const isStale = (row) => leaseOf(row) === leaseOf(request) && row.token < results[at];
+        if (attempts > 1) rows.filter(isStale).forEach((row) => this.remove(row));
         resolve({ rows, at: rows.findLastIndex(({ token }) => token === results[at]) });
       });
       removed.forEach((row) => this.#news.push(idOf(row)));
@@ -199,7 +206,7 @@ export class Rows {
         commit();
         return results;
       };
-      return use(await this.#database.transact(mode, work, durability));
+      return use(await this.#retry(() => this.#database.transact(mode, work, durability)));
     } finally {
       this.#reading -= 1;
       this.#forget();

@@ -6,12 +6,13 @@
 import { removals } from "./calls.js";
 import { clock } from "./clock.js";
 import { CLOSED, DELETED } from "./database.js";
-import { PaxosError, ignore } from "./errors.js";
+import { ignore } from "./errors.js";
 import { IndexedDb } from "./indexed_db.js";
 import { Node } from "./node.js";
 import { onFreeze } from "./page.js";
 import { seatsUpTo } from "./plan.js";
 import { holders, onRequest, takeByForce, tryLowest, waitForAny } from "./seat_locks.js";
+import { dataDeleted } from "./site_data.js";
 import { nextTurn } from "./waiting.js";
 
 /** How often a tab looks for seats that are empty, in milliseconds. Tabs without a seat wait for them, and come first. */
@@ -253,7 +254,9 @@ export class Seats {
     const [tab, awake] = [this.#tab, this.#awake.signal];
     let node;
     try {
-      node = await Node.start(this.#plan, lock.seat, [tab.leaving, awake, lock.lost], () => tab.changed());
+      // After the site's data was cleared, this tab would bootstrap a second cluster.
+      if (tab.hasJoined) await tab.siteData?.check();
+      node = await Node.start(tab, lock.seat, [tab.leaving, awake, lock.lost]);
     } catch (error) {
       lock.release();
       if (awake.aborted || lock.lost.aborted) return undefined;
@@ -276,10 +279,11 @@ export class Seats {
     let reason = await node.ended;
     // Its store may have noticed before the lock that another tab has the seat.
     if (reason.code === "Storage") await nextTurn();
+    if (node.storeEnd === CLOSED) await this.#tab.siteData?.check();
     const isTaken = lock.lost.aborted;
     const mayOpen = () => !isTaken && !this.#tab.leaving.aborted && !this.#awake.signal.aborted;
     const isDeleted = node.storeEnd === DELETED || (node.storeEnd === CLOSED && mayOpen() && (await store().isEmpty().catch(ignore)));
-    if (isDeleted) reason = new PaxosError("Storage", "storage failed: this site's data was deleted");
+    if (isDeleted) reason = dataDeleted();
     // The store is of no use to anybody. Without seat 1 a new one would begin another cluster.
     const isReplaced = removals.has(reason) && (memory || (setup.firstSeatFounds && node.seat > 1));
     if (isReplaced && !memory && mayOpen()) await store().clear().catch(ignore);
@@ -307,7 +311,7 @@ export class Seats {
       this.#wanted.delete(node.seat);
     } else if (reason.code === "Outdated" || (isRefused && this.#held.length === 0 && !hasQuorum)) {
       this.#tab.leave(reason);
-    } else if (!this.#mayTryAgain(node, reason)) {
+    } else if (!this.#tab.leaving.aborted && !this.#mayTryAgain(node, reason)) {
       // Another tab may have more luck.
       leaveOut(node.seat, reason);
       this.#wanted.delete(node.seat);
@@ -316,8 +320,9 @@ export class Seats {
   }
 
   /** Whether the seat's store is opened again: the browser may have closed it for no reason that lasts. */
-  #mayTryAgain({ seat, isUnopened }, reason) {
-    if (reason.code !== "Storage" || isUnopened) return false;
+  #mayTryAgain({ seat, isUnopened, storeEnd, status }, reason) {
+    if (reason.code !== "Storage" || (isUnopened && storeEnd !== CLOSED)) return false;
+    if (storeEnd === CLOSED && status) return true;
     const isRecent = Date.now() < this.#failed.get(seat) + PAUSE;
     this.#failed.set(seat, Date.now());
     return !isRecent;

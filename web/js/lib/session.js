@@ -2,22 +2,28 @@
 
 import { follow } from "./calls.js";
 import { decode } from "./decode.js";
+import { DISPOSE } from "./dispose.js";
 import { encode } from "./encode.js";
+import { Handle } from "./handle.js";
+import { warnAllIgnored } from "./ignored.js";
 import { read } from "./options.js";
 import { cannotDetach } from "./tenure.js";
+import { unlessAborted } from "./waiting.js";
 
 /** A message that this tab has received. If its sender waits for an answer, it hears that there will be none when nobody has this any more. */
-class Message {
+class Message extends Handle {
   #tab;
   #received;
 
   constructor(tab, received) {
+    super();
     [this.#tab, this.#received] = [tab, received];
     this.from = decode(received.sender());
     this.data = decode(received.data());
   }
 
-  async answer(answer) {
+  async answer(answer, options) {
+    warnAllIgnored(options, "answer takes no options");
     const [bytes, received] = [encode(answer), this.#received];
     this.#received = undefined;
     if (received) await this.#tab.call(() => received.answer(bytes));
@@ -30,7 +36,7 @@ export const messages = (tab, begin, signal) => tab.iterate(begin, signal, (rece
 /** Opens a session, or gives the tab's own. There is one object for each, however often it is asked for. */
 export async function openSession(tab, isOwn, { ttl = undefined, timeout, signal }) {
   const open = (core) => (ttl === undefined ? core.session(isOwn, timeout) : core.ttlSession(ttl, timeout));
-  return adoptSession(tab, await tab.call(open, signal));
+  return adoptSession(tab, await tab.request(open, signal));
 }
 
 /** Takes ownership of a session of the WebAssembly. */
@@ -41,7 +47,7 @@ export function adoptSession(tab, opened) {
   return tab.sessions.get(id);
 }
 
-class Session {
+class Session extends Handle {
   #tab;
   /** That of the WebAssembly, until it is closed or has ended. */
   #opened;
@@ -49,6 +55,7 @@ class Session {
   #state = "active";
 
   constructor(tab, id, opened) {
+    super();
     [this.#tab, this.#opened] = [tab, opened];
     this.id = id;
     this.ttl = decode(opened.ttl());
@@ -94,11 +101,17 @@ class Session {
     return follow(this.#tab.changes, now, signal);
   }
 
-  async close() {
+  /** Unlike `close`, this leaves a detached session alone. */
+  async [DISPOSE]() {
+    if (this.#opened && !this.#tab.leaving.aborted) await this.close();
+  }
+
+  async close(options) {
+    warnAllIgnored(options, "close takes no options");
     const opened = this.#take();
     if (opened) this.#closing = this.#tab.call(() => opened.close()).then(() => this.ended);
     else if (this.ttl) this.#closing ??= this.#tab.call((core) => core.endSession(this.id));
-    await this.#closing;
+    await this.#tab.guard((stall) => unlessAborted(this.#closing, stall));
   }
 
   toString() {

@@ -49,7 +49,7 @@ export class Spare {
   /** Runs the node once. Resolves to whether it has to start anew: its store knows in which seat. */
   async #run(seat) {
     const tab = this.#tab;
-    const node = await Node.start(tab.plan, seat, [tab.leaving], () => tab.changed());
+    const node = await Node.start(tab, seat, [tab.leaving]);
     this.nodes = [node];
     const stop = onAbort([tab.leaving], () => node.leave());
     await tab.changes.until(() => node.hasEnded || isMoved(node));

@@ -7,13 +7,18 @@ import { PaxosError, closed, ignore } from "./errors.js";
 import { abandon } from "./held.js";
 import { agreeOnLocks } from "./lock_ways.js";
 import { Node } from "./node.js";
-import { onFreeze, onHide } from "./page.js";
+import { onFreeze, onHide, restored } from "./page.js";
+import { Room } from "./room.js";
 import { Seats } from "./seats.js";
+import { SiteData } from "./site_data.js";
 import { Spare } from "./spare.js";
 import { Changes } from "./waiting.js";
 
 /** The turns of microtasks that a page has for its goodbyes when it is left. */
 const TURNS = 32;
+
+/** The default of `maxValue`, in bytes. */
+const MAX_VALUE = 1 << 20;
 
 export class Tab {
   /** @type {Node} The node that calls go to. */
@@ -24,6 +29,13 @@ export class Tab {
   spare;
   /** @type {import("./queue.js").Queue | undefined} */
   queue;
+  /** @type {SiteData | undefined} */
+  siteData;
+  /** @type {Room | undefined} */
+  #room;
+  /** Set once the page was left. Resolves if it is restored. */
+  #restored;
+  hasJoined = false;
   /** Resolves, once all nodes have ended, to the reason. */
   closed;
   hasEnded = false;
@@ -46,7 +58,7 @@ export class Tab {
     /** Aborted when the tab begins to leave, with the reason. */
     this.leaving = this.#leaving.signal;
     // This listener comes before those of the transports, since a goodbye needs their links.
-    onHide(() => this.#hide(), this.#over.signal);
+    onHide((event) => this.#hide(event), this.#over.signal);
     onFreeze((isFrozen) => this.#freeze(isFrozen), this.#over.signal);
   }
 
@@ -54,7 +66,11 @@ export class Tab {
   async start(seat, lock, others) {
     try {
       if (this.plan.locksSeats) await agreeOnLocks(this);
-      this.node = await Node.start(this.plan, seat, [this.leaving], () => this.changed());
+      if (this.plan.usesSiteData) {
+        [this.siteData, this.#room] = [new SiteData(this), new Room(this)];
+        await Promise.all([this.siteData.open(), this.#room.open()]);
+      }
+      this.node = await Node.start(this, seat, [this.leaving]);
     } catch (error) {
       lock?.release();
       this.#over.abort();
@@ -68,6 +84,7 @@ export class Tab {
     await seated;
     await this.changes.until(() => this.node.status || this.node.hasEnded);
     if (!this.node.status || this.leaving.aborted) throw await this.closed;
+    this.hasJoined = true;
   }
 
   async #run(lock, seated) {
@@ -98,7 +115,9 @@ export class Tab {
   }
 
   /** The page is left, for good or into the cache for going back. A page that comes back from there stood still while the others went on. */
-  async #hide() {
+  async #hide({ isTrusted }) {
+    // After an event that a script has dispatched, the page goes on running.
+    if (isTrusted) this.#restored ??= restored();
     this.leave(closed("this node has left the cluster on pagehide; call join again if the page is restored"));
     // The browser sends what is posted now, even if the page never runs again. Waiting for the disk is of no use.
     for (let turn = 0; turn < TURNS; turn++) await undefined;
@@ -136,10 +155,12 @@ export class Tab {
   }
 
   /** A status as callers get it: all seats of this tab are its own, and it says which it has taken by force. */
-  show(status) {
+  show(status, asked = this.informed) {
     const isOwn = ({ seat, state }) => state === "connected" && this.seats?.nodes.some((node) => node.seat === seat);
+    // A node without a seat gets its answer from a seat, which calls itself "self".
+    const seen = (of) => (of.state === "self" && !asked.seat ? { ...of, state: "connected" } : of);
     const show = (of) => ({ ...of, state: isOwn(of) ? "self" : of.state, ...(this.seats?.stolen.has(of.seat) && { stolen: true }) });
-    return { ...status, seats: status.seats.map(show) };
+    return { ...status, seats: status.seats.map(seen).map(show) };
   }
 
   /** The states of the cluster, from the node of this tab that knows them best. */
@@ -162,7 +183,46 @@ export class Tab {
    * @param {(core: import("../glue.js").Node) => import("../glue.js").Call} begin
    */
   call(begin, ...signals) {
-    return settle(() => begin(this.node.core), ...signals).catch((error) => Promise.reject(this.#explain(error)));
+    return settle(() => begin(this.node.core), ...signals).catch(this.fail);
+  }
+
+  /** The node answers from its cache, which must not outlive the site's data. */
+  unlessCleared = (answer) => this.siteData?.doubt?.then(() => answer) ?? answer;
+
+  /** Rejects with an error. In a page that was left it would only be logged as uncaught, so it waits for the page's return. */
+  fail = async (error) => {
+    if (this.#restored) await this.#restored;
+    throw this.#explain(error);
+  };
+
+  /** Repeats a transaction while storage is full. */
+  retry = (attempt) => (this.#room ? this.#room.retry(attempt) : attempt());
+
+  /** Runs a function with a signal that is aborted if storage stays full. */
+  guard(run) {
+    return this.#room ? this.#room.guard(run) : run();
+  }
+
+  /**
+   * Like `call`, but fails instead of waiting for storage space.
+   *
+   * @param {(core: import("../glue.js").Node) => import("../glue.js").Call} begin
+   */
+  request(begin, ...signals) {
+    return this.guard((stall) => this.call(begin, ...signals, stall)).then(this.unlessCleared);
+  }
+
+  /**
+   * Runs a write of an encoded key and value once there is space for them. `run` gets the time that is left.
+   *
+   * @param {(timeout: number) => Promise<any>} run
+   * @param {{ timeout: number, signal?: AbortSignal }} options
+   */
+  admit(key, value, run, { timeout, signal }) {
+    // The node refuses a value that is too large.
+    if (!this.#room || value.length > (this.plan.setup.maxValue ?? MAX_VALUE)) return run(timeout);
+    const end = performance.now() + timeout;
+    return this.#room.admit(key.length + value.length, () => run(end - performance.now()), timeout, signal);
   }
 
   /**
@@ -184,6 +244,7 @@ export class Tab {
   #explain(error) {
     if (!(error instanceof PaxosError)) return error;
     if (error.code === "Closed" && this.leaving.aborted) return this.leaving.reason;
-    return error.code === "NoQuorum" && this.advice ? new PaxosError(error.code, `${error.message}. ${this.advice}`) : error;
+    const needsAdvice = error.code === "NoQuorum" && this.advice && !error.message.endsWith(this.advice);
+    return needsAdvice ? new PaxosError(error.code, `${error.message}. ${this.advice}`) : error;
   }
 }

@@ -10,6 +10,11 @@ export type SessionLike = Session | string;
 /** A key's version: `"G.R"`, or an object such as an earlier result. A missing `revision` counts as 0. */
 export type Version = string | { readonly generation: number; readonly revision?: number | undefined };
 
+/** Works with `await using`. Empty unless the compiler's `lib` has `Symbol.asyncDispose`. */
+export type Disposes = SymbolConstructor extends { readonly asyncDispose: infer Dispose extends symbol }
+  ? Record<Dispose, () => Promise<void>>
+  : {};
+
 /** The code of an error. The error's `message` says what happened and what to do. */
 export type ErrorCode =
   /**
@@ -25,7 +30,7 @@ export type ErrorCode =
   | "TooLarge"
   /** The node has left the cluster. */
   | "Closed"
-  /** The store failed, or another tab has taken it over. */
+  /** Storage is full, the site's data was deleted, or the store failed or was taken over. */
   | "Storage"
   /** The cluster, or this browser, refuses this node; for instance the page is no secure context, or the WebAssembly was not found. */
   | "Refused"
@@ -143,8 +148,26 @@ export interface ReplaceOptions extends TimedOptions {
   with?: number | undefined;
 }
 
+/** For `campaign`. */
+export interface CampaignOptions extends HoldOptions {
+  /**
+   * Depose the leader by ending its session, and go ahead of other candidates. Its `signal` may be aborted only after
+   * this call has resolved, so protect its work with the fencing token.
+   */
+  steal?: boolean | undefined;
+}
+
+/** For `watch`, `watchPrefix` and `observe`. */
+export interface QuorumOptions extends CallOptions {
+  /**
+   * Called with `false` after a second without a quorum, when the last state may be stale, and with `true` once the
+   * quorum is back. The watch continues. Without this option the console gets a warning.
+   */
+  onQuorum?: ((hasQuorum: boolean) => void) | undefined;
+}
+
 /** For `watch`. */
-export interface WatchOptions extends CallOptions {
+export interface WatchOptions extends QuorumOptions {
   /** The bucket of the key. */
   bucket?: string | undefined;
   /** Only states of that generation and later ones. */
@@ -232,7 +255,7 @@ export interface Status {
  * An iterable for `for await`, which can be iterated over once. Leaving the loop ends it; so does `return()`, also while
  * `next()` waits.
  */
-export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknown> {
+export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknown>, Disposes {
   next(): Promise<IteratorResult<T, undefined>>;
   return(value?: unknown): Promise<IteratorReturnResult<undefined>>;
   [Symbol.asyncIterator](): Iteration<T>;
@@ -245,7 +268,7 @@ export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknow
  * A session with a `ttl` ends only when it is closed or not renewed in time, and is suspended once a TTL has passed
  * without a renewal. After `detach` or `leave` this object reports `ended`, although the session may live on.
  */
-export interface Session {
+export interface Session extends Disposes {
   /** Its id, with which any node can bind keys to it and `monitor` it. */
   readonly id: string;
   /** Its state, as far as this node knows. `suspended`: no quorum has answered for `suspendAfter`, or the page is frozen; it may become active again. */
@@ -276,7 +299,7 @@ export interface Message<T = unknown> {
 }
 
 /** A lock, an office or a name, until it is released or lost. */
-export interface Held {
+export interface Held extends Disposes {
   /**
    * Higher for each holder, not always by one. A resource should refuse lower tokens than it has seen. Those who share a lock may begin in any
    * order.
@@ -287,11 +310,14 @@ export interface Held {
    * page that the browser freezes loses it just before, unless it has a TTL.
    */
   readonly signal: AbortSignal;
-  /** The `id` of the session that it is bound to. Once this was read, a release waits until the cluster has ended the session. */
+  /**
+   * The `id` of its session. Keys attached to this end with it: once this was read, a release waits for that. With the
+   * option `session` it is that session's `id`, `#` and a tag, and only this member can attach keys to it.
+   */
   readonly session: string;
   /** The messages to that session, until this is released or lost. Those to an office come from `election.call`. */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
-  /** Releases it; resolves when another can be granted it. */
+  /** Releases it; resolves when another can be granted it. With a TTL, rejects if the tab leaves before that. */
   release(): Promise<void>;
   /**
    * Leaves it held until its TTL session ends, even after the task of `lock` returns. Returns the session's `id`, and
@@ -336,7 +362,7 @@ export interface LockOptions extends HoldOptions {
 /** One leader at a time, whose value all can see. */
 export interface Election<T = unknown> {
   /** Campaigns, and waits until elected. `signal` ends the waiting, not the office. */
-  campaign(value: T, options?: HoldOptions): Promise<Held>;
+  campaign(value: T, options?: CampaignOptions): Promise<Held>;
   /** The leader's value, with its fencing token as the generation. */
   leader(options?: TimedOptions): Promise<Found<T> | undefined>;
   /**
@@ -346,7 +372,7 @@ export interface Election<T = unknown> {
    */
   call<A = unknown>(request: unknown, options?: TimedOptions): Promise<Found<A>>;
   /** The leader's value, now and as it changes. */
-  observe(options?: CallOptions): Iteration<State<T>>;
+  observe(options?: QuorumOptions): Iteration<State<T>>;
   /** Resigns from the office that this object has won; resolves when that is decided. */
   resign(): Promise<void>;
 }
@@ -354,7 +380,7 @@ export interface Election<T = unknown> {
 /**
  * This tab's handle of the cluster. Calls wait for a quorum as long as it takes, unless they have a `timeout` or a `signal`.
  */
-export interface Cluster {
+export interface Cluster extends Disposes {
   /** Its name. */
   readonly name: string;
   /**
@@ -405,7 +431,7 @@ export interface Cluster {
    */
   watch<T = unknown>(key: Key, options?: WatchOptions): Iteration<State<T>>;
   /** The states of all text keys that begin with `prefix`, or of all keys: what is there, then changes. */
-  watchPrefix<T = unknown>(prefix?: string, options?: PrefixOptions): Iteration<KeyState<T>>;
+  watchPrefix<T = unknown>(prefix?: string, options?: PrefixOptions & QuorumOptions): Iteration<KeyState<T>>;
 
   /** Decides what a bucket is, before the first put into it does. Resolves to what it is, also where it was decided before. */
   createBucket(name: string, options?: TimedOptions & { droppable?: boolean }): Promise<"plain" | "droppable">;

@@ -1,0 +1,144 @@
+//! Seats in IndexedDB under a quota that the browser enforces.
+
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::entries::expect;
+
+in_both_browsers!(only_writes_that_do_not_fit_fail);
+
+/// Holds less than three copies of a megabyte.
+const QUOTA: u32 = 2_800_000;
+
+/// `noise` returns bytes that the browser cannot compress.
+const HELPERS: &str = "
+    window.noise = (length) => new Uint8Array(length).map(() => Math.random() * 256);
+    window.outcome = (call) => call.then(() => 'done', ({ code, message }) => code ?? message)";
+
+fn set_quota(tab: &Tab, site: &Site, bytes: u32) {
+    tab.devtools("Storage.overrideQuotaForOrigin", json!({ "origin": site.origin(), "quotaSize": bytes }));
+}
+
+fn limited_tabs(browser: &Browser, site: &Site) -> [Tab; 2] {
+    let tabs = browser.tabs(site);
+    if browser.kind() == Kind::Chromium {
+        set_quota(&tabs[0], site, QUOTA);
+    }
+    for tab in &tabs {
+        tab.run(HELPERS);
+        tab.join("demo", json!({ "persist": false }));
+    }
+    tabs[0].run("await cluster.set('small', 1)");
+    tabs
+}
+
+#[track_caller]
+fn assert_usable(tab: &Tab) {
+    expect(
+        tab,
+        &[
+            ("(await cluster.get('small')).value", json!(1)),
+            ("cluster.get('large')", json!(null)),
+            ("cluster.lock('door', Boolean)", json!(true)),
+            ("errors", json!([])),
+        ],
+    );
+}
+
+fn only_writes_that_do_not_fit_fail(kind: Kind) {
+    let (profile, site) = (TempDir::new().unwrap(), Site::new());
+    let limit = format!("user_pref('dom.quotaManager.temporaryStorage.fixedLimit', {});", QUOTA / 1024);
+    std::fs::write(profile.path().join("user.js"), limit).unwrap();
+    let browser = Browser::in_profile(kind, profile.path());
+    let tabs = limited_tabs(&browser, &site);
+    tabs[0].run("window.held = await new Promise((got) => cluster.lock('kept', (held) => new Promise(() => got(held))))");
+    large_writes_fail_alone(&tabs[0]);
+    tabs.iter().for_each(assert_usable);
+    erasing_frees_a_full_store(&tabs);
+    assert_eq!(tabs[0].run("return held.signal.aborted"), false);
+    a_rewrite_that_does_not_fit_keeps_the_log(&tabs[0]);
+}
+
+fn large_writes_fail_alone(tab: &Tab) {
+    let outcomes = tab.run(
+        "const [large, version] = [noise(1e6), await cluster.get('small')];
+         return Promise.all([
+             cluster.put('large', large), cluster.put('beside', 1), cluster.swap('small', version, large),
+             cluster.update('large', () => large), cluster.election('chair').campaign(large),
+         ].map(outcome))",
+    );
+    assert_eq!(outcomes, json!(["Storage", "done", "Storage", "Storage", "Storage"]));
+}
+
+fn erasing_frees_a_full_store(tabs: &[Tab; 2]) {
+    let fill = "
+        window.keys = [];
+        for (;;) keys.push(crypto.randomUUID()), await cluster.set(keys.at(-1), noise(40_000))";
+    for call in tabs.each_ref().map(|tab| tab.start(fill)) {
+        let refusal = call.attempt().unwrap_err();
+        assert!(refusal.message.contains("nothing was written"), "{refusal}");
+    }
+    // A seat is reopened from its pruned log, with storage still full.
+    tabs[1].run("await cluster.leave(); await enter('demo', { persist: false })");
+    for tab in tabs {
+        assert_usable(tab);
+        assert_eq!(tab.run("return cluster.get(keys.pop())"), json!(null));
+        assert_eq!(
+            tab.run("return (await Promise.all(keys.map((key) => cluster.erase(key)))).every(Boolean)"),
+            true
+        );
+    }
+    tabs[0].run("while ((await outcome(cluster.put('again', noise(40_000)))) === 'Storage');");
+    assert_eq!(tabs[1].run("return (await cluster.get('again')).value.length"), 40_000);
+}
+
+fn a_rewrite_that_does_not_fit_keeps_the_log(tab: &Tab) {
+    let log = tab.run(
+        "const { IndexedDb } = await import('/pkg/lib/indexed_db.js');
+         const store = new IndexedDb('other', 1, () => new Uint8Array(8));
+         await store.open();
+         await store.write([Uint8Array.of(1)], false);
+         await store.write([noise(3e6)], true);
+         const batch = await outcome(store.write([noise(3e6), Uint8Array.of(2)], false));
+         return [batch.includes('storage is full'), (await store.read()).map(String)]",
+    );
+    assert_eq!(log, json!([true, ["1"]]));
+}
+
+/// Only Chromium's quota can change while it runs. It caches the free space until a write exceeds that.
+#[test]
+fn seats_that_cannot_persist_acknowledge_nothing_and_recover() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [one, two] = limited_tabs(&browser, &site);
+    one.run("await cluster.set('erased', 1)");
+    set_quota(&one, &site, 1);
+    expect(&one, &[("cluster.put('large', noise(1e6))", json!("Storage"))]);
+    // An erase needs no admission, so it reaches the acceptors.
+    let stalled = two.throws("await cluster.erase('erased')");
+    assert!(stalled.message.contains("may still take effect"), "{stalled}");
+    expect(&one, &[("cluster.lock('door', Boolean)", json!("Storage"))]);
+
+    set_quota(&one, &site, QUOTA);
+    one.run("while ((await outcome(cluster.put('saved', 2))) === 'Storage');");
+    for tab in [&one, &two] {
+        assert_usable(tab);
+        tab.run("await cluster.leave()");
+    }
+    one.join("demo", json!({}));
+    assert_eq!([&one.get("small")["value"], &one.get("saved")["value"]], [1, 2]);
+}
+
+#[test]
+fn the_reserve_keeps_locks_working_when_the_application_fills_storage() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let tabs = limited_tabs(&browser, &site);
+    tabs[0].run(
+        "const { Database } = await import('/pkg/lib/database.js');
+         const own = await new Database('relaxed').open('own', 1, (made) => made.createObjectStore('files'));
+         const add = (length) => own.transact('readwrite', ({ files }) => files.put(noise(length), Math.random()));
+         for (let length = 1 << 20; length > 0; length >>= 2) while ((await outcome(add(length))) === 'done');",
+    );
+    tabs.iter().for_each(assert_usable);
+    expect(&tabs[1], &[("cluster.put('large', noise(10_000))", json!("Storage"))]);
+}

@@ -1,0 +1,120 @@
+// Arguments, options and handles of the entry points with WebAssembly, on a cluster of one seat.
+
+import assert from "node:assert/strict";
+import { createRequire } from "node:module";
+import { test } from "node:test";
+import { runInNewContext, runInThisContext } from "node:vm";
+
+import { join } from "../pkg/ws/paxoskv.js";
+
+const { reactive, ref } = createRequire(new URL("../examples/bundlers/", import.meta.url))("vue");
+
+const ALONE = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 };
+const TTL = { ttl: 600_000 };
+
+async function open(t, options = {}) {
+  const cluster = await join("demo", { ...ALONE, ...options });
+  t.after(() => cluster.leave());
+  return cluster;
+}
+
+test("keys and values of every type may come from another realm", async (t) => {
+  t.mock.method(console, "warn", () => {});
+  const cluster = await open(t);
+  const typed = "Uint8 Uint8Clamped Uint16 Uint32 BigUint64 Int8 Int16 Int32 BigInt64 Float32 Float64".split(" ");
+  const others = ["new Date(5)", "new Map([['a', new Set([1])]])", "new Set([2])", "[{ a: Uint8Array.of(1) }]"];
+  for (const source of [...typed.map((name) => `${name}Array.of("1", "2", "3").subarray(1)`), ...others]) {
+    const [foreign, own] = [runInNewContext(source), runInThisContext(source)];
+    await cluster.put(foreign, foreign);
+    assert.deepEqual((await cluster.get(own)).value, own, source);
+  }
+  assert.deepEqual((await cluster.put("buffer", runInNewContext("Uint8Array.of(7).buffer"))).value, Uint8Array.of(7));
+  await assert.rejects(cluster.put("pattern", runInNewContext("/a/")), { code: "InvalidArgument" });
+  assert.equal((await cluster.put("dated", 1, runInNewContext("({ until: new Date(2 ** 42) })"))).won, true);
+});
+
+test("values, options and handles may be in Vue's state", async (t) => {
+  const cluster = ref(await open(t)).value;
+  const value = { list: [{ at: new Date(5) }], map: new Map([[1, new Set([{}])]]), bytes: Uint8Array.of(1) };
+  const state = reactive({ value, session: await cluster.openSession(), election: cluster.election("e") });
+  await cluster.put("key", state.value, reactive({ session: state.session }));
+  assert.deepEqual((await ref(cluster.watch("key")).value.next()).value.value, value);
+  await ref(await state.election.campaign(1)).value.release();
+  await state.session.close();
+  assert.equal(await cluster.get("key"), undefined);
+});
+
+test("a null option counts as missing", async (t) => {
+  const nulls = (names) => Object.fromEntries(names.split(" ").map((name) => [name, null]));
+  const cluster = await open(t, nulls("ws secret seat ticket data timeout signal"));
+  await cluster.put("key", 1, nulls("session until expiresIn erasable mutable bucket timeout signal"));
+  assert.equal((await cluster.watch("key", nulls("from onQuorum")).next()).value.value, 1);
+  assert.equal(await cluster.lock("l", nulls("mode steal by ttl session"), ({ mode }) => mode), "exclusive");
+});
+
+test("disposal ends a handle, unless it was detached", async (t) => {
+  const cluster = await open(t);
+  const election = cluster.election("e");
+  const [held, session, watch] = [await election.campaign(1), await cluster.openSession(), cluster.watch("key")];
+  const detached = [await cluster.register("name", 1, TTL), await cluster.openSession(TTL)];
+  const ids = detached.map((handle) => handle.detach());
+  for (const handle of [held, held, session, session, watch, ...detached]) await handle[Symbol.asyncDispose]();
+  assert.deepEqual([await election.leader(), session.state, (await watch.next()).done], [undefined, "ended", true]);
+  for (const id of ids) assert.equal(await cluster.renewSession(id), TTL.ttl);
+  await cluster[Symbol.asyncDispose]();
+  await assert.rejects(cluster.get("key"), { code: "Closed" });
+});
+
+test("a thief goes ahead of a waiting candidate", async (t) => {
+  const election = (await open(t)).election("e");
+  const first = await election.campaign("first", { steal: true });
+  const waiting = election.campaign("waiting");
+  await election.leader();
+  const thief = await election.campaign("thief", { steal: true });
+  assert.deepEqual(await election.leader(), { value: "thief", generation: first.fencingToken + 1 });
+  await thief.release();
+  assert.deepEqual([(await waiting).signal.aborted, first.signal.aborted], [false, true]);
+});
+
+test("a TTL release that leave interrupts or precedes fails", async (t) => {
+  const cluster = await open(t);
+  const [during, after] = [await cluster.register("during", 1, TTL), await cluster.register("after", 1, TTL)];
+  const [ordinary, election] = [await cluster.register("ordinary", 1), cluster.election("e")];
+  await election.campaign(1, TTL);
+  await Promise.all([assert.rejects(during.release(), { code: "Closed" }), ordinary.release(), cluster.leave()]);
+  await assert.rejects(after.release(), { code: "Closed" });
+  await assert.rejects(election.resign(), { code: "Closed" });
+});
+
+test("an option without an effect is named in one warning", async (t) => {
+  const warnings = [];
+  t.mock.method(console, "warn", (warning) => warnings.push(warning));
+  const cluster = await open(t);
+  await (await cluster.register("listener", 1)).release(new Event("click"));
+  assert.deepEqual(warnings, []);
+  for (const [name, call] of [
+    ["secret", () => open(t, { secret: "sixteen bytes or more" })],
+    ["persist", () => open(t, { persist: true })],
+    ["autoReplace", () => open(t, { seat: [], autoReplace: 1000 })],
+    ["autoReplace", () => open(t, { autoReplace: Infinity })],
+    ["sessionSilence", () => open(t, { sessionSilence: 1000 })],
+    ["sessionGrace", () => open(t, { sessionGrace: Infinity })],
+    ["options.seat", () => open(t, { clusterSize: 3, seat: [1, 2] })],
+    ["boundToBucket", () => cluster.put("key", 1, { boundToBucket: "other" })],
+    ["AbortSignal", () => cluster.get("key", new AbortController().signal)],
+    ["ifAvailable", () => cluster.lock("l", Boolean, { ifAvailable: true })],
+    ["ttl", () => cluster.election("e", TTL)],
+    ["timeout", () => cluster.election("e").resign({ timeout: 1 })],
+    ["timeout", async () => (await cluster.register("name", 1)).release({ timeout: 1 })],
+    ["timeout", async () => (await cluster.openSession()).close({ timeout: 1 })],
+    ["timeout", () => cluster.leave({ timeout: 1 })],
+  ]) {
+    await call();
+    await call();
+    assert.deepEqual(warnings.splice(0).map((warning) => warning.includes(name)), [true], String(call));
+  }
+});
+
+test("the timeout of join covers the search for a free seat", async (t) => {
+  await assert.rejects(open(t, { clusterSize: undefined, seat: "free", timeout: 200 }), { code: "Timeout" });
+});
