@@ -98,7 +98,7 @@ async function leases(nodes, { bucket = "", until = Infinity, expiresIn = Infini
 export async function put(nodes, key, value, options, { set } = {}) {
   const { bucket, erasable, mutable } = options;
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
-  if (mutable && erasable === false) warn("options.erasable: false has no effect on a mutable key");
+  if (mutable && erasable === false) throw invalid("options.erasable: a mutable key is always erasable");
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
   const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
   return call(nodes, { ...request, parameters }, options);

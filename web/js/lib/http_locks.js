@@ -191,6 +191,7 @@ export async function lock(nodes, name, options, task) {
  * @returns {import("../http.js").Election}
  */
 export function election(nodes, name) {
+  if (typeof name !== "string") throw invalid("name: expected a string");
   const claim = claimOf("elections", name);
   /** @type {Holding | undefined} */
   let won;
