@@ -1,5 +1,5 @@
-import type { Election as FullElection } from "./paxoskv.js";
-import type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, PaxosError, State } from "./paxoskv.js";
+import type { Election as FullElection, PaxosError, State } from "./paxoskv.js";
+import type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds } from "./paxoskv.js";
 import type { Disposes, HeldLock, QuorumOptions, Revised, TimedOptions, Version } from "./paxoskv.js";
 
 export type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
