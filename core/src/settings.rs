@@ -32,7 +32,8 @@ pub struct Settings {
     ///
     /// Default: 4 MiB. Range: `max_key` + `max_value` + 4 KiB to 64 MiB.
     pub max_frame: usize,
-    /// The maximum number of requests in flight at this node, including those of its observers.
+    /// The maximum number of requests in flight at this node, including those of its observers. Reads and writes
+    /// may exceed it by an eighth, and renewals may double it, so that watches cannot starve them.
     ///
     /// Default: 16,384. Range: 1 to 1,048,576.
     pub max_requests: usize,

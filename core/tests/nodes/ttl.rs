@@ -170,6 +170,19 @@ fn renewals_continue_at_the_request_limit() {
 }
 
 #[test]
+fn waiting_requests_leave_capacity_for_writes_and_lock_holders() {
+    let mut world = World::with(Settings { max_requests: 32, ..Settings::default() });
+    let node = world.slow(Duration::ZERO);
+    let lock: Holding = world.run(node.lock("a").ttl(TTL)).unwrap().into();
+    (0..64).for_each(|key| drop(world.begin(node.get(&key).wait())));
+    world.pass(2 * TTL);
+    assert_eq!(world.run(node.get("more").wait()).unwrap_err().code(), "Overloaded");
+    assert!(world.run(node.put("k", "v")).unwrap().won());
+    assert!(world.run(node.get("k")).unwrap().is_some());
+    assert!(futures::FutureExt::now_or_never(lock.lost()).is_none());
+}
+
+#[test]
 fn a_holder_is_notified_soon_after_its_machine_wakes() {
     let mut world = World::new();
     let node = world.slow(Duration::ZERO);

@@ -52,9 +52,15 @@ fn is_renewal(op: &Op) -> bool {
     matches!(op, Op::Get { id } | Op::Swap { id, .. } if id.is_in(SESSIONS))
 }
 
-/// How many requests may be in progress when this one starts. Other requests must not crowd out renewals.
+/// How many requests may be in progress when this one starts. Watches must not crowd out reads and writes, and
+/// nothing may crowd out renewals.
 pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
-    cx.settings.max_requests.saturating_mul(if is_renewal(op) { 2 } else { 1 })
+    let limit = cx.settings.max_requests;
+    limit.saturating_add(match op {
+        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } => 0,
+        op if is_renewal(op) => limit,
+        _ => limit / 8,
+    })
 }
 
 /// Whether a seat answers the operation from its own state, without a quorum.
