@@ -127,7 +127,11 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
         Kind::WebKit => json!({}),
     };
     match map {
-        Json::Object(map) => map.into(),
+        Json::Object(mut map) => {
+            // Tests issue their own certificates.
+            map.extend((kind != Kind::WebKit).then(|| ("acceptInsecureCerts".to_owned(), true.into())));
+            map.into()
+        }
         _ => unreachable!("it is an object"),
     }
 }

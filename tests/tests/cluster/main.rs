@@ -5,6 +5,9 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 mod backup;
+mod cli_input;
+mod cli_options;
+mod cli_watch;
 mod damage;
 mod ephemeral;
 mod flood;

@@ -179,3 +179,12 @@ async fn an_unauthenticated_peer_cannot_send_much() {
     let ended = async { while let Some(Ok(_)) = socket.next().await {} };
     tokio::time::timeout(PATIENCE, ended).await.expect("the peer was to be cut off");
 }
+
+#[tokio::test]
+async fn a_stalled_handshake_gives_way_before_its_timeout() {
+    let config = limited(|link| (link.max_handshakes, link.handshake_timeout) = (1, PATIENCE * 10));
+    let mut b = Node::listening(config).await;
+    let (_stalled, answer) = upgraded(b.at, "127.0.0.1", "").await;
+    assert_says(&answer, "101 Switching Protocols");
+    link(&mut Node::dialing(quick()), &mut b).await;
+}
