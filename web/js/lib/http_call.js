@@ -1,5 +1,6 @@
 // The time limit and the retries of one call of "paxoskv/http".
 
+import { CLUSTER_ID } from "./http_identity.js";
 import { RETRY } from "./http_nodes.js";
 import { PaxosError, isTransient, query, sleep, time } from "./http_request.js";
 
@@ -46,14 +47,14 @@ function newLane() {
 export async function call(nodes, { parameters, ...request }, { timeout, signal }) {
   const deadline = performance.now() + (timeout ?? PATIENCE);
   const left = () => Math.max(0, deadline - performance.now());
-  const isRepeatable = request.method === "GET" || request.swapId !== undefined;
+  const isRepeatable = request.method === "GET" || request.identify !== undefined;
   const longest = isRepeatable ? ATTEMPT : LONGEST;
   for (let [pause, isDoubtful] = [RETRY, false]; ; pause = Math.min(2 * pause, 1000)) {
     const share = Math.min(left(), timeout === undefined ? ATTEMPT : longest);
     const path = request.path + query({ ...parameters, timeout: parameters && timeout !== undefined && time(share) });
     try {
       // A swap leaves time for a repeat, in case its response never comes.
-      const limit = Math.min(left(), request.swapId ? 2 * ATTEMPT : Math.max(share, PATIENCE)) + GRACE;
+      const limit = Math.min(left(), request.identify ? 2 * ATTEMPT : Math.max(share, PATIENCE)) + GRACE;
       return nodes.codec.entry(await nodes.send({ ...request, path, signal, limit }));
     } catch (error) {
       if (signal?.aborted || !(error instanceof PaxosError)) throw error;
@@ -70,18 +71,23 @@ export async function call(nodes, { parameters, ...request }, { timeout, signal 
 }
 
 /**
- * Like `call`, for a conditional write. Its ID lets any node report the true result to a repeat.
+ * Like `call`, for a conditional write. Its ID lets any node report the true result to a repeat. All attempts
+ * must reach one cluster, because a restored one has no record of the ID.
  *
  * @param {Nodes} nodes
  * @param {Request} request
- * @param {Options} options
+ * @param {Options & { cluster?: string }} options
  */
 export async function callOnce(nodes, request, options) {
   const lane = lanes.pop() ?? newLane();
   const id = `${lane.name}.${++lane.swaps}`;
-  let attempts = 0;
+  let [attempts, cluster] = [0, options.cluster];
+  const identify = () => {
+    cluster ??= nodes.identity.id;
+    return { "paxoskv-swap-id": attempts++ === 0 ? id : `${id};retry`, ...(cluster && { [CLUSTER_ID]: cluster }) };
+  };
   try {
-    return await call(nodes, { ...request, swapId: () => (attempts++ === 0 ? id : `${id};retry`) }, options);
+    return await call(nodes, { ...request, identify }, options);
   } finally {
     lanes.push(lane);
   }

@@ -109,7 +109,7 @@ export async function put(nodes, key, value, options, { set } = {}) {
  * @param {unknown} key
  * @param {unknown} version
  * @param {unknown} value
- * @param {Options} options
+ * @param {Options & { cluster?: string }} options
  */
 export function swap(nodes, key, version, value, options) {
   const [{ headers }, path, body] = [condition(version), pathOf(nodes, key), nodes.codec.value(value)];
@@ -138,13 +138,15 @@ class UpdateError extends PaxosError {
 export async function update(nodes, key, change, options) {
   if (typeof change !== "function") throw invalid("update expects a function from the old value to the new one");
   const next = steps(options, "the update timed out without changing the key");
+  const current = await get(nodes, key, options);
+  const cluster = nodes.identity.id;
   /** @type {Parameters<typeof updateFrom>[1]} */
   const writes = {
     change,
     create: (value) => put(nodes, key, value, { ...next(), mutable: true }),
-    swap: (version, value) => swap(nodes, key, version, value, next()),
+    swap: (version, value) => swap(nodes, key, version, value, { ...next(), cluster }),
   };
-  return updateFrom(await get(nodes, key, options), writes, UpdateError);
+  return updateFrom(current, writes, UpdateError);
 }
 
 /**

@@ -125,6 +125,10 @@ export class Nodes {
   async open(request, done, read) {
     const [count, stopped] = [this.#addresses.length, either(request.signal, done)];
     await unlessAborted(this.survey(), stopped);
+    // A conditional write names its cluster, so that must be known first.
+    if (request.identify && !this.identity.id) {
+      await this.open({ method: "GET", path: "/healthz", signal: request.signal }, done, (response) => response.text());
+    }
     // A write cannot move once it is sent, so it must not be what discovers a failed node.
     if (count > 1 && request.method !== "GET" && performance.now() > this.#trustedUntil) {
       await unlessAborted(this.#check(this.#current), stopped);
@@ -245,9 +249,9 @@ export class Nodes {
    * @param {(response: Response) => unknown} [read]
    */
   async #attempt(at, request, read) {
-    const [address, isWrite, swapId] = [String(this.#addresses[at]), request.method !== "GET", request.swapId?.()];
-    const headers = { ...this.#headers, ...request.headers };
-    if (swapId) headers["paxoskv-swap-id"] = swapId;
+    const [address, isWrite] = [String(this.#addresses[at]), request.method !== "GET"];
+    const headers = { ...this.#headers, ...request.headers, ...request.identify?.() };
+    const swapId = headers["paxoskv-swap-id"];
     // A node of another cluster then refuses the write, instead of the client noticing afterwards.
     if (isWrite && this.identity.id && this.#addresses.length > 1 && !this.#older.has(address)) {
       headers[CLUSTER_ID] = this.identity.id;

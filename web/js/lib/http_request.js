@@ -8,7 +8,7 @@
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
  * @property {number} [limit] The time for all attempts, in milliseconds.
- * @property {() => string} [swapId] Returns the header for the next attempt of a conditional write.
+ * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  */
 
 /** Failures to connect, as Node and Bun name them. Browsers do not reveal whether a request was sent. */

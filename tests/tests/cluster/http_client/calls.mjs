@@ -151,6 +151,23 @@ export async function twoClusters() {
   assert.match(warnings.join(), /now answers for a different cluster/);
   target = urls[0];
   await assert.rejects(single.get("k"), refusal);
+
+  // A restored cluster has the key but no receipts, so a call must not continue there.
+  const restored = connect(given.foreign);
+  const restore = () => (target = given.foreign);
+  const lose = (response) => target !== given.foreign && (restore(), hangUp(response));
+  for (const [key, method, call, outcomeUnknown] of [
+    [1, "PUT", (lossy) => lossy.update(1, increment), true],
+    [2, "PUT", (lossy) => lossy.swap(2, "0.0", 1), true],
+    [3, "DELETE", (lossy) => lossy.erase(3, { ifVersion: "0.0" }), true],
+    [4, "PUT", (lossy) => lossy.update(4, () => (restore(), lossy.status())), false],
+  ]) {
+    target = urls[0];
+    await Promise.all([other.set(key, 0), restored.set(key, 0)]);
+    const lossy = connect(await proxy(method, lose, (path) => target + path));
+    await assert.rejects(call(lossy), { code: "Refused", message: /different cluster/, outcomeUnknown });
+    assert.equal((await restored.get(key)).revision, 0);
+  }
 }
 
 export async function lostGrants() {
