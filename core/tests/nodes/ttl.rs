@@ -175,6 +175,10 @@ fn waiting_requests_leave_capacity_for_writes_and_lock_holders() {
     let node = world.slow(Duration::ZERO);
     let lock: Holding = world.run(node.lock("a").ttl(TTL)).unwrap().into();
     (0..64).for_each(|key| drop(world.begin(node.get(&key).wait())));
+    for _ in 0..16 {
+        drop(world.begin(node.lock("a")));
+        world.pass(SECOND);
+    }
     world.pass(2 * TTL);
     assert_eq!(world.run(node.get("more").wait()).unwrap_err().code(), "Overloaded");
     assert!(world.run(node.put("k", "v")).unwrap().won());

@@ -52,12 +52,12 @@ fn is_renewal(op: &Op) -> bool {
     matches!(op, Op::Get { id } | Op::Swap { id, .. } if id.is_in(SESSIONS))
 }
 
-/// How many requests may be in progress when this one starts. Watches must not crowd out reads and writes, and
-/// nothing may crowd out renewals.
+/// How many requests may be in progress when this one starts. Watches and lock waiters must not crowd out reads and
+/// writes, and nothing may crowd out renewals.
 pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
     let limit = cx.settings.max_requests;
     limit.saturating_add(match op {
-        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } => 0,
+        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } | Op::Put { turn: Some(_), .. } => 0,
         op if is_renewal(op) => limit,
         _ => limit / 8,
     })
