@@ -15,7 +15,8 @@ impl Swap {
     /// Repeats the swap that had this [ID](Self::id), at any node. It takes effect at most once, and has won if any of
     /// its tries has.
     ///
-    /// The key, the version and the value must be the same, and the lane must not have been used since.
+    /// The key, the version and the value must be the same, and the lane must not have been used since. A cluster that was
+    /// restored meanwhile has no record of the first try.
     pub fn retry_of(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: true, run: swap }), ..self }
     }

@@ -16,7 +16,8 @@ const RECEIPT_BOOT: u64 = u64::MAX;
 /// Identifies a swap, so that it can be [retried](crate::Swap::retry_of) at any node.
 ///
 /// An ID consists of a *lane*, which is 80 random bits, and a number below 2⁴⁸. A client waits for one swap per lane at
-/// a time, and gives each a higher number. Seats keep one small record per lane for ever, so reuse lanes.
+/// a time, and gives each a higher number. Seats keep one small record per lane for ever, so reuse lanes. Start a new
+/// lane if the last number is lost: a swap whose number is too low can report a wrong result.
 ///
 /// ```
 /// use paxoskv_core::SwapId;

@@ -102,6 +102,9 @@ impl Swap {
                 _ if self.candidate(rules, generation, entry).is_some() => return None,
                 _ if current == self.expected => {}
                 Fate::Chosen => return Some(self.victory(entry)),
+                _ if current == self.expected.next() && entry.writer() == self.request => {
+                    return Some(self.victory(entry));
+                }
                 Fate::Untried | Fate::Unknown | Fate::Lost => {}
             }
         } else if self.fate != Fate::Untried {
@@ -113,5 +116,18 @@ impl Swap {
             Some(entry) if self.value.is_some() && !entry.is_mutable() => failed(Error::WriteOnce),
             Some(entry) => Some(Outcome::Value { entry: entry.clone(), generation, won: false }),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A seat that learns a later revision during the read never settles the fate.
+    #[test]
+    fn an_unmarked_duplicate_that_reads_its_own_revision_has_won() {
+        let own = Entry::of_end().into_mutable().successor(RequestId([1; 16]), Some(Value::yes()));
+        let outcome = Swap::of(Generation(0), &own).outcome(Rules::default(), Generation(0), Some(&own));
+        assert!(matches!(outcome, Some(Outcome::Value { won: true, .. })));
     }
 }
