@@ -2,12 +2,19 @@
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
+use futures::stream::{self, BoxStream};
 use futures::{Stream, StreamExt};
 
 use super::Cluster;
-use super::status::Statuses;
-use crate::types::Error;
+use crate::types::{Error, SeatState};
+
+/// How often a node without a seat asks a seat for its status.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long such a node may get no answer before it counts as having no quorum.
+const POLL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// An item of [`WithQuorum`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,7 +23,7 @@ pub enum Watched<T> {
     Change(T),
     /// This node has no quorum, so the last state may be outdated. The watch continues.
     NoQuorum,
-    /// This node has a quorum again. Changes that it missed follow.
+    /// This node has a quorum again.
     Quorum,
 }
 
@@ -24,7 +31,8 @@ pub enum Watched<T> {
 #[must_use = "a stream does nothing until it is polled"]
 pub struct WithQuorum<W> {
     watch: W,
-    statuses: Statuses,
+    /// Whether there is a quorum, with repeats.
+    samples: BoxStream<'static, bool>,
     /// The last reported state.
     has_quorum: bool,
 }
@@ -32,7 +40,8 @@ pub struct WithQuorum<W> {
 impl Cluster {
     /// Makes a watch of a key, a prefix or an election report when this node has no quorum, and when that is back.
     ///
-    /// A watch alone is silent without a quorum, which looks the same as a key that does not change.
+    /// A watch alone is silent without a quorum, which looks the same as a key that does not change. An observer
+    /// notices within a few seconds.
     ///
     /// ```no_run
     /// # use futures::TryStreamExt;
@@ -50,21 +59,40 @@ impl Cluster {
     /// # }
     /// ```
     pub fn with_quorum<W>(&self, watch: W) -> WithQuorum<W> {
-        WithQuorum { watch, statuses: self.statuses(), has_quorum: true }
+        let cluster = self.clone();
+        let samples = self.statuses().take(1).flat_map(move |status| {
+            match status.seats.iter().any(|seat| seat.state == SeatState::Own) {
+                true => cluster.statuses().map(|status| status.quorum).boxed(),
+                false => poll_seat(cluster.clone()).boxed(),
+            }
+        });
+        WithQuorum { watch, samples: samples.fuse().boxed(), has_quorum: true }
     }
+}
+
+/// An observer's own status counts its links. A watch needs only one, to a seat that reaches the others.
+fn poll_seat(cluster: Cluster) -> impl Stream<Item = bool> {
+    stream::unfold((cluster, Duration::ZERO), |(cluster, mut next)| async move {
+        loop {
+            cluster.shared.sleep_until(next).await.ok()?;
+            let status = cluster.status().timeout(POLL_TIMEOUT).await;
+            next = cluster.shared.published.now().saturating_add(POLL_INTERVAL);
+            match status {
+                Ok(status) => return Some((status.quorum, (cluster, next))),
+                Err(Error::NoQuorum { .. }) => return Some((false, (cluster, next))),
+                Err(_) => {}
+            }
+        }
+    })
 }
 
 impl<T, W: Stream<Item = Result<T, Error>> + Unpin> Stream for WithQuorum<W> {
     type Item = Result<Watched<T>, Error>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        while let Poll::Ready(Some(status)) = self.statuses.poll_next_unpin(cx) {
-            if std::mem::replace(&mut self.has_quorum, status.quorum) != status.quorum {
-                return Poll::Ready(Some(Ok(if status.quorum {
-                    Watched::Quorum
-                } else {
-                    Watched::NoQuorum
-                })));
+        while let Poll::Ready(Some(has_quorum)) = self.samples.poll_next_unpin(cx) {
+            if std::mem::replace(&mut self.has_quorum, has_quorum) != has_quorum {
+                return Poll::Ready(Some(Ok(if has_quorum { Watched::Quorum } else { Watched::NoQuorum })));
             }
         }
         self.watch.poll_next_unpin(cx).map_ok(Watched::Change)
