@@ -80,7 +80,7 @@ const KINDS = {
 };
 
 /**
- * Checks a method's options. `null` counts as missing, except that it is a key, and is no version.
+ * Checks a method's options. `null` counts as missing, except as a key, a bucket or a version.
  *
  * @param {keyof typeof OPTIONS} method
  * @param {any} given
@@ -104,7 +104,8 @@ export function read(method, given) {
   for (const name of known.filter((name) => name in given)) {
     const [value, kind] = [given[name], KINDS[name]];
     if (!kind) options[name] = value;
-    if (!kind || value === undefined || value === null) continue;
+    // Existing programs can have keys in the bucket "null".
+    if (!kind || value === undefined || (value === null && name !== "bucket")) continue;
     const [checked, expected] = [kind[1](value), `options.${name}: expected ${kind[0]}`];
     if (checked === undefined) throw invalid(expected);
     if (checked !== null && checked !== value && name !== "wait") complain(expected);

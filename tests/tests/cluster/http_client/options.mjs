@@ -8,6 +8,12 @@ import { LONG, connect, hangUp, next, proxy, tokenOf, until, urls, warnings } fr
 const [client, other] = urls.map((url) => connect(url));
 const assertWarned = (pattern) => assert.match(warnings.splice(0).join("\n"), pattern);
 
+async function nullBucket() {
+  await client.put("stored", 1, { bucket: "null" });
+  assert.equal((await client.get("stored", { bucket: null })).value, 1);
+  assertWarned(/options.bucket/);
+}
+
 async function leases() {
   await client.put("a", 1, { expiresIn: 3000, session: null, timeout: Infinity });
   await client.put("parent", 1, { erasable: true });
@@ -121,6 +127,7 @@ async function timeouts() {
 }
 
 export async function options() {
+  await nullBucket();
   for (const check of [leases, unknownOptions, names, values, locks, disposal, longWaits, timeouts]) await check();
   assert.deepEqual(warnings, []);
 }
