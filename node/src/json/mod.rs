@@ -59,6 +59,22 @@ pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
     to_cbor(&read(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))?)
 }
 
+/// Lists the numbers in JSON text that do not print back as typed, each with its printed form.
+///
+/// Such a number is often a version or a hash that was meant as a string. Text that is not JSON has no numbers.
+///
+/// ```
+/// let numbers: Vec<_> = paxoskv::json::rewritten_numbers(r#"[1.5, 1.10, "2.0"]"#).collect();
+/// assert_eq!(numbers, [("1.10", "1.1".to_owned())]);
+/// ```
+pub fn rewritten_numbers(text: &str) -> impl Iterator<Item = (&str, String)> {
+    let json = if matches!(read(text), Ok(Ok(_))) { text } else { "" };
+    read::numbers(json).filter_map(|typed| {
+        let printed = display(&from_text(typed).ok()?);
+        (printed != typed).then_some((typed, printed))
+    })
+}
+
 /// Converts a JSON value to CBOR.
 ///
 /// # Errors

@@ -23,7 +23,7 @@ pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error>
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let refused = |why: String| Err(Error::invalid(format!("{why}: quote it to make it a string")));
     match serde_json::from_str(text) {
-        Ok(Exact(json)) => match changed_number(text) {
+        Ok(Exact(json)) => match numbers(text).find(|number| !keeps_its_value(number)) {
             Some(number) => refused(format!("{number} does not fit in 64 bits")),
             None => Ok(Ok(json)),
         },
@@ -91,9 +91,13 @@ impl<'de> Visitor<'de> for ExactVisitor {
     }
 }
 
-/// Finds the first number whose value parsing would change.
-fn changed_number(json: &str) -> Option<&str> {
-    let mut rest = json;
+/// The numbers in valid JSON, as they are written.
+pub(super) fn numbers(json: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(next_number(json), |(_, rest)| next_number(rest)).map(|(number, _)| number)
+}
+
+/// Returns the first number and the text after it.
+fn next_number(mut rest: &str) -> Option<(&str, &str)> {
     while let Some(start) = rest.find(|c: char| c == '"' || c == '-' || c.is_ascii_digit()) {
         rest = &rest[start..];
         if let Some(text) = rest.strip_prefix('"') {
@@ -107,11 +111,7 @@ fn changed_number(json: &str) -> Option<&str> {
             rest = &text[end? + 1..];
         } else {
             let end = rest.find(|c: char| !c.is_ascii_digit() && !"+-.eE".contains(c)).unwrap_or(rest.len());
-            let (number, after) = rest.split_at(end);
-            if !keeps_its_value(number) {
-                return Some(number);
-            }
-            rest = after;
+            return Some(rest.split_at(end));
         }
     }
     None
