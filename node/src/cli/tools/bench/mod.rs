@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use indicatif::{ProgressBar, ProgressStyle};
-use paxoskv::NativeNode;
+use paxoskv::{Error, NativeNode};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
@@ -136,7 +136,14 @@ async fn connect(args: &BenchArgs, limit: Duration) -> Result<Vec<NativeNode>, F
             Err(failure) => Err(failure),
         }
     });
-    try_join_all(nodes).await
+    let nodes = try_join_all(nodes).await?;
+    // Each observer joined at one address, so none of them can notice this.
+    let mut ids = nodes.iter().filter_map(|node| node.cluster().id());
+    if ids.next().is_some_and(|first| ids.any(|id| id != first)) {
+        let why = "the addresses lead to different clusters; give --at the nodes of only one".into();
+        return Err(Error::Refused { why }.into());
+    }
+    Ok(nodes)
 }
 
 /// A progress bar on standard error, if that is a terminal.
