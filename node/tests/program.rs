@@ -265,8 +265,11 @@ fn a_file_does_not_change_what_only_looks_like_its_options() {
     let free = free_address();
     let options = ["--at", &free, "--timeout", "300ms", "--config", file.to_str().unwrap()];
     // A pass for these keys would need no node. A benchmark with this prefix would need --keys.
-    error(&[&["ticket"], options.as_slice()].concat(), 4);
-    error(&[&["bench"], options.as_slice()].concat(), 4);
+    for command in ["ticket", "bench"] {
+        let output = paxoskv(&[&[command], options.as_slice()].concat(), "");
+        assert_eq!((output.status.code(), text(&output.stdout)), (Some(4), String::new()));
+        assert_eq!(text(&output.stderr).matches("is ignored").count(), 2, "{output:?}");
+    }
 }
 
 #[cfg(unix)]

@@ -59,6 +59,11 @@ impl Failure {
         Self::new(Exit::Error, message)
     }
 
+    /// A well-formed request that the cluster's state does not allow. It has the libraries' code, but status 1.
+    pub(crate) fn not_allowed(message: String) -> Self {
+        Self { exit: Exit::Error, ..Self::new(Exit::Usage, message) }
+    }
+
     pub(crate) fn absent(key: &str) -> Self {
         Self::new(Exit::Absent, format!("{key} has no value; set one with `put`"))
     }
@@ -69,8 +74,8 @@ impl Failure {
         Self::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
     }
 
-    /// Formats the line for standard error, or returns `None` if the status is success.
-    pub(crate) fn line(&self, as_json: bool) -> Option<String> {
+    /// Formats the line for standard error, or returns `None` if the status is success. Only JSON has `warnings`.
+    pub(crate) fn line(&self, as_json: bool, warnings: &[String]) -> Option<String> {
         let kind = match self.exit {
             Exit::Done => return None,
             Exit::Absent => "absent",
@@ -79,8 +84,11 @@ impl Failure {
         };
         let message = redact_tickets(&self.message.replace('\n', " "));
         if as_json {
-            let status = self.exit as i32;
-            return Some(json!({ "error": message, "code": self.code, "status": status }).to_string());
+            let mut line = json!({ "error": message, "code": self.code, "status": self.exit as i32 });
+            if !warnings.is_empty() {
+                line["warnings"] = json!(warnings);
+            }
+            return Some(line.to_string());
         }
         Some(format!("{kind}: {message}"))
     }
@@ -113,7 +121,9 @@ impl From<StartError> for Failure {
                 Self::error(format!("{error} (--libp2p-listen MULTIADDR)"))
             }
             StartError::NeedsSecret { .. } => needs_secret(&error),
-            StartError::Links(_) | StartError::Join { .. } => Self::new(Exit::Usage, error.to_string()),
+            StartError::Links(_) | StartError::Tls(_) | StartError::Join { .. } => {
+                Self::new(Exit::Usage, error.to_string())
+            }
             StartError::InUse { .. } => {
                 Self { code: IN_USE, ..Self::error(format!("{error} (--listen HOST:PORT)")) }
             }
@@ -127,7 +137,7 @@ impl From<StartError> for Failure {
 }
 
 /// Redacts every ticket in `text`.
-fn redact_tickets(text: &str) -> String {
+pub(super) fn redact_tickets(text: &str) -> String {
     let (mut shown, mut rest) = (String::new(), text);
     while let Some(start) = rest.to_ascii_lowercase().find(TICKET_PREFIX) {
         let (before, ticket) = rest.split_at(start + TICKET_PREFIX.len());
@@ -170,9 +180,9 @@ mod tests {
     #[test]
     fn formats_one_line_of_text_or_json() {
         let failure = Failure::new(Exit::Absent, "\"k\"\nhas no value");
-        assert_eq!(failure.line(false).as_deref(), Some("absent: \"k\" has no value"));
+        assert_eq!(failure.line(false, &[]).as_deref(), Some("absent: \"k\" has no value"));
         let json = r#"{"error":"\"k\" has no value","code":"Absent","status":3}"#;
-        assert_eq!(failure.line(true).as_deref(), Some(json));
-        assert_eq!(Failure::new(Exit::Done, "").line(true), None);
+        assert_eq!(failure.line(true, &[]).as_deref(), Some(json));
+        assert_eq!(Failure::new(Exit::Done, "").line(true, &[]), None);
     }
 }

@@ -7,7 +7,7 @@
 //! | `client` | Requests to a cluster, and backups |
 //! | `output` | Results, logs and errors |
 //! | `args` | The command line, environment variables and the configuration file |
-//! | `system` | Files and signals |
+//! | `system` | Files, signals and warnings |
 //! | `failure` | Errors and exit statuses |
 
 mod args;
@@ -23,12 +23,14 @@ use std::time::Duration;
 use clap::CommandFactory;
 use clap::error::ErrorKind;
 
+use args::audit::Audit;
 use args::config::{self, Config};
 use args::{BucketCommand, Cli, Command, environment, usage};
 use client::{backup, oneshot};
 use failure::{Exit, Failure};
 use output::logs;
-use server::{bootstrap, demo, node};
+use server::{bootstrap, demo, node, shell};
+use system::warnings;
 use tools::{bench, check, lock, ticket};
 
 /// Runs the CLI and returns its exit status.
@@ -58,7 +60,8 @@ pub(crate) fn main() -> i32 {
             return logs::report(&failure);
         }
     };
-    let status = start(cli, as_json).unwrap_or_else(|mut failure| {
+    let audit = Audit::new(&root, &typed, config.as_ref());
+    let status = start(cli, audit, as_json).unwrap_or_else(|mut failure| {
         // Usage errors found after parsing also start with the option's name.
         if failure.exit == Exit::Usage
             && let Some(source) = config::source_of(config.as_ref(), &root, &typed, &failure.message)
@@ -67,6 +70,7 @@ pub(crate) fn main() -> i32 {
         }
         logs::report(&failure)
     });
+    logs::report_warnings();
     logs::flush();
     status
 }
@@ -78,8 +82,14 @@ fn print_help(help: &clap::Error) -> i32 {
     Exit::Done as i32
 }
 
-fn start(cli: Cli, as_json: bool) -> Result<i32, Failure> {
+fn start(cli: Cli, audit: Option<Audit<'_>>, as_json: bool) -> Result<i32, Failure> {
     logs::init(cli.log.as_deref(), cli.command.log_filter(as_json), cli.log_format)?;
+    warnings::hold(
+        as_json && !matches!(cli.command, Command::Node(_) | Command::Bootstrap(_) | Command::Demo(_)),
+    );
+    if let Some(audit) = audit {
+        audit.check_process(shell::grammar)?;
+    }
     if matches!(cli.command, Command::Node(_) | Command::Bootstrap(_)) {
         raise_open_file_limit();
     }

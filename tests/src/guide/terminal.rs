@@ -100,7 +100,11 @@ if [ "$1" = node ]; then
     done
     case "$*" in *"--cluster-size 1"*) join= ;; esac
     export PAXOSKV_LISTEN="${{PAXOSKV_LISTEN:-$listen}}" PAXOSKV_JOIN="${{PAXOSKV_JOIN:-$join}}"
+    [ -n "$PAXOSKV_JOIN" ] || unset PAXOSKV_JOIN
 fi
+# These commands would report that they ignore the variables.
+case "$1" in node | bootstrap | demo) unset PAXOSKV_AT PAXOSKV_TIMEOUT ;; esac
+case "$*" in demo* | lock*--ttl*) unset PAXOSKV_SESSION_GRACE ;; esac
 exec '{program}' "$@"
 "#,
             ports = used.join(" "),

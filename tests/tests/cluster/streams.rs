@@ -119,7 +119,9 @@ fn a_variable_that_is_empty_is_unset_and_a_switchs_can_be_a_number() {
     };
     let put = |variables: &[&str]| with(variables, &["put", "k", "v", "--at", &at]);
     let empty = ["PAXOSKV_SECRET_FILE=", "PAXOSKV_TIMEOUT=", "PAXOSKV_CLUSTER=", "PAXOSKV_JSON="];
-    assert_eq!(put(&empty).done().line(), "v");
+    let printed = put(&empty);
+    assert_eq!((printed.status, printed.line(), printed.err.len()), (Some(0), "v", empty.len()));
+    assert!(printed.err.iter().all(|line| line.contains("it is empty")), "{printed:?}");
     for yes in ["PAXOSKV_JSON=1", "PAXOSKV_JSON=yes", "PAXOSKV_JSON=true"] {
         assert_eq!(put(&[yes]).done().json()["value"], "v", "{yes}");
     }

@@ -7,7 +7,7 @@ use clap::{ArgAction, Args};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 The new cluster has one seat. Start it with `paxoskv node 1` and the same --cluster and --data. To grow it, start \
-`paxoskv node 2 --spare` and `paxoskv node 3 --spare`, then run `paxoskv resize 3`.")]
+`paxoskv node 2 --spare` and `paxoskv node 3 --spare` with empty data directories, then run `paxoskv resize 3`.")]
 pub(crate) struct RestoreArgs {
     /// Backup file, or `-` for standard input
     #[arg(required_unless_present = "from_stores", conflicts_with = "from_stores")]

@@ -3,19 +3,22 @@
 //! The file is TOML, and its keys are the option names. The command line overrides the environment, which overrides the
 //! file. This also applies to options that conflict, such as `--ticket` and `--cluster`.
 
+use std::any::TypeId;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::error::{ContextKind, ContextValue};
 use clap::parser::ValueSource;
-use clap::{Arg, ArgAction, Command};
+use clap::{Arg, ArgAction, Command, ValueHint};
+use toml::de::DeTable;
 use toml::{Table, Value};
 
-use super::environment;
+use super::{environment, usage};
 use crate::cli::failure::{Exit, Failure};
+use crate::cli::system::text_file;
 
 /// The option that names the file.
-const OPTION: &str = "config";
+pub(super) const OPTION: &str = "config";
 
 /// A parsed configuration file.
 pub(crate) struct Config {
@@ -31,21 +34,73 @@ impl Config {
         let Some(path) = arguments.try_get_one::<OsString>(OPTION).ok().flatten().map(PathBuf::from) else {
             return Ok(None);
         };
+        if path.as_os_str().is_empty() {
+            return Err(Failure::new(Exit::Usage, "--config is empty; give it the name of a file"));
+        }
         let invalid = |what: String| Failure::new(Exit::Usage, format!("{}{what}", path.display()));
-        let text = std::fs::read_to_string(&path).map_err(|error| invalid(format!(": {error}")))?;
+        let text = text_file::read(&path).map_err(|error| invalid(format!(": {error}")))?;
         let settings: Table = text.parse().map_err(|error: toml::de::Error| {
             let line = error.span().map_or(1, |span| 1 + text[..span.start].matches('\n').count());
             invalid(format!(", line {line}: {}", error.message()))
         })?;
         let config = Self { path, text, settings };
-        match config.settings.keys().find(|name| !is_option(root, name)) {
-            Some(name) => {
-                let location = config.location(name);
-                let why = format!("{location}: there is no option --{name} that a file can set");
-                Err(Failure::new(Exit::Usage, why))
+        let known: Vec<&str> = environment::all_arguments(root).into_iter().filter_map(name).collect();
+        if let Some(key) = config.keys().find(|key| !known.contains(key)) {
+            let mut why = format!("{}: there is no option --{key} that a file can set", config.location(key));
+            if let Some(similar) = usage::most_similar(key, known.iter().map(|name| (*name, name))) {
+                why += &format!(" (did you mean `{similar}`?)");
             }
-            None => Ok(Some(config)),
+            return Err(Failure::new(Exit::Usage, why));
         }
+        Ok(Some(config))
+    }
+
+    pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
+        self.settings.keys().map(String::as_str)
+    }
+
+    pub(super) fn is_switched_off(&self, key: &str) -> bool {
+        self.settings.get(key) == Some(&Value::Boolean(false))
+    }
+
+    /// Describes how the value that `option` gets from the file differs from what the user probably meant.
+    pub(super) fn misreading(&self, key: &str, option: &Arg) -> Option<String> {
+        let value = self.settings.get(key)?;
+        let values = match value {
+            Value::Array(all) if matches!(option.get_action(), ArgAction::Append) => all.as_slice(),
+            Value::Array(_) => return Some("takes one value, so its brackets are ignored".into()),
+            one => std::slice::from_ref(one),
+        };
+        let numbers = [TypeId::of::<u8>(), TypeId::of::<u32>(), TypeId::of::<u64>(), TypeId::of::<f64>()];
+        let takes_number = numbers.iter().any(|number| option.get_value_parser().type_id() == *number);
+        values.iter().find_map(|value| match value {
+            Value::Table(_) | Value::Array(_) => {
+                Some("is read as one string: the file has no sections or nested values".into())
+            }
+            Value::String(path) if option.get_value_hint() == ValueHint::AnyPath => self.misplaced(path),
+            Value::String(ticket) if key == "ticket" => self.misplaced(ticket.strip_prefix('@')?),
+            Value::String(_) => None,
+            _ => {
+                let (typed, read) = (self.as_typed(key)?, to_argument(value));
+                (!takes_number && typed != read)
+                    .then(|| format!("is read as {read}; quote it to keep {typed}"))
+            }
+        })
+    }
+
+    fn as_typed(&self, key: &str) -> Option<&str> {
+        let table = DeTable::parse(&self.text).ok()?.into_inner();
+        let (_, value) = table.iter().find(|(name, _)| name.get_ref() == key)?;
+        self.text.get(value.span())
+    }
+
+    /// Explains a relative path that may have been meant to start at the file's directory.
+    fn misplaced(&self, path: &str) -> Option<String> {
+        let used = Path::new(".").canonicalize().ok()?.join(path);
+        let beside = self.path.canonicalize().ok()?.parent()?.join(path);
+        (used != beside && (beside.exists() || !used.exists())).then(|| {
+            format!("is {}: relative paths start at the working directory, not at this file", used.display())
+        })
     }
 
     /// Adds the file's options to `words`, except those that the command line or the environment overrides.
@@ -76,7 +131,7 @@ impl Config {
     }
 
     /// The path and line number of a setting.
-    fn location(&self, name: &str) -> String {
+    pub(super) fn location(&self, name: &str) -> String {
         let has = |line: &str| {
             let name_of = line.trim_start().trim_start_matches(['"', '\'', '[']);
             name_of.split([' ', '\t', '=', '"', '\'', ']', '.']).next() == Some(name)
@@ -123,11 +178,6 @@ pub(crate) fn source_of(
             .filter(|config| config.settings.contains_key(setting))
             .map(|config| config.location(setting)),
     }
-}
-
-fn is_option(command: &Command, setting: &str) -> bool {
-    command.get_arguments().any(|option| name(option) == Some(setting))
-        || command.get_subcommands().any(|inner| is_option(inner, setting))
 }
 
 /// The option's key in the file. An option whose variable has a non-standard name has no key, because it differs in

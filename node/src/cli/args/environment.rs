@@ -13,6 +13,30 @@ use clap::{Arg, ArgAction, ArgMatches, Command, Id, Parser, value_parser};
 /// Values that turn a flag off.
 const OFF: [&str; 6] = ["0", "false", "f", "no", "n", "off"];
 
+pub(super) const PREFIX: &str = "PAXOSKV_";
+
+/// The sorted names of the variables that appear to be meant as options.
+pub(super) fn variables() -> Vec<String> {
+    let names = env::vars_os().filter_map(|(name, value)| {
+        let name = name.to_string_lossy().into_owned();
+        let upper = name.to_ascii_uppercase();
+        let rest = upper.strip_prefix(PREFIX)?;
+        // Kubernetes sets these for a service whose name starts with `paxoskv`.
+        let is_service = ["_SERVICE_HOST", "_SERVICE_PORT", "_PORT_"].iter().any(|part| name.contains(part))
+            || name.ends_with("_PORT") && value.as_encoded_bytes().starts_with(b"tcp://");
+        let is_option = !is_service && rest != "FENCING_TOKEN" && !rest.starts_with("TEST_");
+        is_option.then_some(if cfg!(windows) { upper } else { name })
+    });
+    let mut names: Vec<String> = names.collect();
+    names.sort_unstable();
+    names
+}
+
+/// The arguments of a command and of all its subcommands.
+pub(super) fn all_arguments(command: &Command) -> Vec<&Arg> {
+    command.get_arguments().chain(command.get_subcommands().flat_map(all_arguments)).collect()
+}
+
 /// Parses a command line together with the environment.
 pub(crate) fn parse<T: Parser>(words: impl IntoIterator<Item: Into<OsString>>) -> Result<T, clap::Error> {
     let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
@@ -64,7 +88,7 @@ pub(super) fn tolerant(command: Command) -> Command {
 }
 
 /// Removes the variables that conflict with the command line.
-fn without_conflicts(root: Command, words: &[OsString]) -> Command {
+pub(super) fn without_conflicts(root: Command, words: &[OsString]) -> Command {
     fn without(command: Command, variables: &[Id]) -> Command {
         let ignore =
             |option: Arg| if variables.contains(option.get_id()) { option.env(None) } else { option };
@@ -81,7 +105,7 @@ fn without_conflicts(root: Command, words: &[OsString]) -> Command {
 }
 
 /// The arguments that conflict with any of `given`.
-fn conflicting(command: &Command, given: &[Id]) -> Vec<Id> {
+pub(super) fn conflicting(command: &Command, given: &[Id]) -> Vec<Id> {
     let mut found = Vec::new();
     for option in command.get_arguments() {
         // A conflict is declared on only one of the two arguments.

@@ -5,11 +5,13 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `config`, `environment` | Options from a TOML file and from environment variables |
+//! | `audit` | Warnings about options that have no effect |
 //! | `usage` | One-line usage errors |
 //! | `parse` | Parsers for option values |
 //! | `reference` | The generated reference pages (tests only) |
 //! | the others | The arguments of each command |
 
+pub(super) mod audit;
 mod backup;
 mod bench;
 mod call;
@@ -58,7 +60,8 @@ pub(crate) struct Cli {
     /// Log format
     #[arg(long, global = true, env = "PAXOSKV_LOG_FORMAT", default_value = "text")]
     pub(crate) log_format: LogFormat,
-    /// TOML file of options; the command line and the environment override it
+    /// TOML file of options, which the command line and the environment override; relative paths in it start at the
+    /// working directory
     #[arg(id = "config", long = "config", global = true, env = "PAXOSKV_CONFIG", value_name = "FILE")]
     pub(crate) _config: Option<PathBuf>,
     #[command(subcommand)]
@@ -158,9 +161,9 @@ impl Command {
             | Self::Bootstrap(BootstrapArgs { shell: false, .. }) => "warn,paxoskv=info",
             Self::Node(_) | Self::Bootstrap(_) | Self::Demo(_) => "warn",
             Self::Restore(_) if !as_json => "warn",
-            // The last line reports the error. Text output also includes warnings about secrets and keys.
+            // The last line reports the error. Text output also includes warnings about the input.
             _ if as_json => "error",
-            _ => "error,paxoskv::cli::system::secret=warn,paxoskv::keys=warn",
+            _ => "error,paxoskv::input=warn,paxoskv::keys=warn",
         }
     }
 }
@@ -221,9 +224,9 @@ mod tests {
             assert!(parse(&format!("paxoskv node {invalid}")).is_err(), "{invalid}");
         }
         let Ok(Command::Node(node)) = parse("paxoskv node --spare --memory") else { panic!("a node") };
-        assert_eq!((node.seat, node.auto_replace), (None, Some(Duration::from_secs(10))));
+        assert_eq!((node.seat, node.common.auto_replace), (None, Some(Duration::from_secs(10))));
         let Ok(Command::Node(node)) = parse("paxoskv node 1") else { panic!("a node") };
-        assert_eq!(node.auto_replace, None);
+        assert_eq!(node.common.auto_replace, None);
     }
 
     #[test]

@@ -128,9 +128,9 @@ pub(crate) struct WatchCallArgs {
     /// Stop after this long [default: no limit]
     #[arg(long, env = "PAXOSKV_TIMEOUT", value_name = "TIME", value_parser = time)]
     pub(crate) timeout: Option<Duration>,
-    /// Print errors as JSON too
-    #[arg(long = "json", env = "PAXOSKV_JSON", action = ArgAction::SetTrue)]
-    pub(crate) _json: bool,
+    /// Print errors and quorum changes as JSON too
+    #[arg(long, env = "PAXOSKV_JSON", action = ArgAction::SetTrue)]
+    pub(crate) json: bool,
 }
 
 #[derive(Args, Debug)]

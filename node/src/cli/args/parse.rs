@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use paxoskv::ticket::Ticket;
 use paxoskv::{Generation, KeyVersion, Secret};
-use tracing::warn;
 
 use crate::cli::system::secret;
+use crate::cli::system::text_file::{self, BYTE_ORDER_MARK};
+use crate::cli::system::warnings::warn;
 
 pub(super) fn sizes() -> clap::builder::RangedI64ValueParser<u8> {
     clap::value_parser!(u8).range(1..=i64::from(paxoskv::Seat::MAX))
@@ -69,12 +70,7 @@ impl GivenTicket {
     /// Returns the ticket's secret, and warns if other users can read its file.
     pub(crate) fn secret(&self) -> Option<Secret> {
         if let Some(file) = &self.exposed_file {
-            // Client commands hide most warnings, but show those of this target.
-            let file = file.display();
-            warn!(
-                target: "paxoskv::cli::system::secret",
-                "the ticket in {file} is readable by other users; run chmod 600 on it"
-            );
+            warn(format!("the ticket in {} is readable by other users; run chmod 600 on it", file.display()));
         }
         Secret::new(self.ticket.secret.as_deref()?).ok()
     }
@@ -84,11 +80,11 @@ impl GivenTicket {
 pub(super) fn ticket(text: &str) -> Result<GivenTicket, String> {
     let file = text.strip_prefix('@').map(PathBuf::from);
     let read = match &file {
-        Some(file) => {
-            std::fs::read_to_string(file).map_err(|e| format!("cannot read the ticket file: {e}"))?
-        }
+        Some(file) => text_file::read(file).map_err(|e| format!("cannot read the ticket file: {e}"))?,
         None => text.to_owned(),
     };
+    // Mail programs and terminals wrap long lines, and `$(cat FILE)` keeps a byte order mark.
+    let read: String = read.trim_start_matches(BYTE_ORDER_MARK).split_whitespace().collect();
     let ticket = read.parse().map_err(|e: paxoskv::ticket::BadTicket| e.to_string())?;
     Ok(GivenTicket { ticket, exposed_file: file.filter(|file| secret::others_can_read(file)) })
 }

@@ -47,6 +47,18 @@ fn closest<'a>(all: &'a mut Command, error: &clap::Error) -> Option<&'a mut Comm
     all.filter(is_similar).min_by_key(distance)
 }
 
+/// The candidate that is closest to `typed`, if any is close. Case, separators and the suffix `file` are ignored.
+pub(super) fn most_similar<'a, T>(typed: &str, candidates: impl Iterator<Item = (&'a str, T)>) -> Option<T> {
+    let plain = |name: &str| name.to_lowercase().replace(['-', '_'], "").trim_end_matches("file").to_owned();
+    let typed = plain(typed);
+    let close = candidates.filter_map(|(name, candidate)| {
+        let name = plain(name);
+        let distance = strsim::osa_distance(&name, &typed);
+        (distance <= name.len() / 4).then_some((distance, candidate))
+    });
+    close.min_by_key(|(distance, _)| *distance).map(|(_, candidate)| candidate)
+}
+
 /// The subcommands of `command`, or `command` itself if it has none.
 fn leaves(command: &mut Command) -> Vec<&mut Command> {
     if command.has_subcommands() { command.get_subcommands_mut().collect() } else { vec![command] }
@@ -72,7 +84,7 @@ mod tests {
         let error = environment::parse::<Cli>(line.split(' ')).map(drop).expect_err(line);
         let failure = failure::<Cli>(&error, "paxoskv --help");
         assert!(failure.exit == Exit::Usage && !failure.message.contains('\n'), "{failure:?}");
-        failure.line(false).expect("an error")
+        failure.line(false, &[]).expect("an error")
     }
 
     #[test]

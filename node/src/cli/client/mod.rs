@@ -3,10 +3,12 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `oneshot` | Connecting as an observer for one operation |
-//! | `operation` | Dispatch, and `get`, `watch` and the other small operations |
+//! | `operation` | Dispatch, and `get` and the other small operations |
 //! | `write` | `put`, `set`, `swap` and `erase` |
 //! | `update` | `update` and its command |
 //! | `value` | Reading the value of a write |
+//! | `misread` | Warnings about keys and values |
+//! | `watch` | `watch` and its quorum notices |
 //! | `holders` | `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
 //! | `deadline` | A command's time limit |
@@ -15,9 +17,11 @@
 pub(super) mod backup;
 pub(super) mod deadline;
 mod holders;
+mod misread;
 pub(super) mod oneshot;
 pub(super) mod operation;
 mod unreachable;
 mod update;
 pub(super) mod value;
+mod watch;
 mod write;

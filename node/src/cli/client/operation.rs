@@ -4,15 +4,14 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use paxoskv::json::{self, objects};
-use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, Generation, SeatState, SeatStatus, Value};
+use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, SeatState, SeatStatus, Value};
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Dash, key};
-use super::{backup, holders, update, write};
+use super::{backup, holders, update, watch, write};
 use crate::cli::args::{
     CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, Operation, OwnerArgs, PutArgs, SeatsArgs,
-    SessionArgs, SetArgs, StatusArgs, SwapArgs, WatchArgs,
+    SessionArgs, SetArgs, StatusArgs, SwapArgs,
 };
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
@@ -98,14 +97,14 @@ pub(crate) async fn run(
         Operation::Backup(args) => backup::save(cluster, args, deadline).await,
         // A watch that reaches its time limit has succeeded.
         Operation::Watch(args) => match deadline.left() {
-            Some(left) => tokio::time::timeout(left, watch(cluster, args)).await.unwrap_or(Ok(())),
-            None => watch(cluster, args).await,
+            Some(left) => tokio::time::timeout(left, watch::run(cluster, args)).await.unwrap_or(Ok(())),
+            None => watch::run(cluster, args).await,
         },
     }
 }
 
 async fn get(cluster: &Cluster, args: &GetArgs, deadline: Deadline) -> Result<(), Failure> {
-    let default = args.default.as_deref().map(json::from_argument).transpose()?;
+    let default = args.default.as_deref().map(|text| value::argument("--default", text)).transpose()?;
     let mut get = timed!(cluster.get(key(&args.key)?), deadline).bucket(&args.bucket);
     if args.local {
         get = get.local();
@@ -151,26 +150,6 @@ async fn owner(cluster: &Cluster, args: &OwnerArgs, deadline: Deadline) -> Resul
     }
 }
 
-async fn watch(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failure> {
-    if let Some(text) = &args.key {
-        let mut states = cluster.watch(key(text)?).bucket(&args.bucket);
-        if let Some(from) = args.from {
-            states = states.from(Generation(from));
-        }
-        while let Some(state) = states.next().await {
-            output::line_async(objects::state(None, &state?).to_string()).await?;
-        }
-    } else {
-        let prefix = args.prefix.as_deref().unwrap_or_default();
-        let mut states = cluster.watch_prefix(prefix).bucket(&args.bucket);
-        while let Some(state) = states.next().await {
-            let (key, state) = state?;
-            output::line_async(objects::state(Some(&key), &state).to_string()).await?;
-        }
-    }
-    Ok(())
-}
-
 async fn create_bucket(
     cluster: &Cluster,
     args: &CreateBucketArgs,
@@ -201,7 +180,7 @@ async fn drop_bucket(cluster: &Cluster, args: &DropBucketArgs, deadline: Deadlin
             }
             Err(Failure::new(Exit::Absent, format!("bucket {:?} does not exist", args.name)))
         }
-        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(Error::InvalidArgument { why }) => Err(Failure::not_allowed(why)),
         Err(error) => Err(error.into()),
     }
 }
@@ -267,7 +246,7 @@ async fn change_seats(
     match timed!(change, deadline).await {
         Ok(()) if as_json => output::line(done),
         Ok(()) => Ok(()),
-        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(Error::InvalidArgument { why }) => Err(Failure::not_allowed(why)),
         Err(error) => Err(error.into()),
     }
 }

@@ -21,8 +21,11 @@ const OUTPUT: &str = "the command's output";
 /// This cannot use [`Cluster::update`], whose function can neither wait nor fail.
 pub(super) async fn run(cluster: &Cluster, args: &UpdateArgs, deadline: Deadline) -> Result<(), Failure> {
     let (key, bucket) = (value::key(&args.key)?, &args.write.bucket);
-    let default =
-        args.default.as_deref().map(|text| value::encode_text(text, args.form.form())).transpose()?;
+    let default = args
+        .default
+        .as_deref()
+        .map(|text| value::encode_argument("--default", text, args.form.form()))
+        .transpose()?;
     let mut current = timed!(cluster.get(key.clone()), deadline).bucket(bucket).await?;
     loop {
         let written = match (current, &default) {
@@ -83,7 +86,9 @@ fn render(cbor: &[u8], form: Form) -> Result<Vec<u8>, Failure> {
         Form::Json => Ok(as_json()),
         Form::Auto => {
             let plain = format!("{}\n", json::display(cbor)).into_bytes();
-            let is_exact = value::encode_input(OUTPUT, &plain, form, false).is_ok_and(|read| read == cbor);
+            // An empty line would be rejected as missing output.
+            let is_exact =
+                plain != b"\n" && value::encode_bytes(OUTPUT, &plain, form).is_ok_and(|read| read == cbor);
             Ok(if is_exact { plain } else { as_json() })
         }
         Form::Text | Form::Bytes => json::content(cbor)

@@ -5,6 +5,7 @@ use std::io::Read;
 use paxoskv::json;
 use paxoskv::{Error, Key, Value};
 
+use super::misread::{self, USE_QUOTES, USE_TEXT};
 use crate::cli::args::FormArgs;
 use crate::cli::failure::{Exit, Failure};
 
@@ -45,7 +46,12 @@ impl FormArgs {
 }
 
 pub(super) fn key(text: &str) -> Result<Key, Error> {
-    Key::from_cbor(&json::from_argument(text)?)
+    Key::from_cbor(&argument("the key", text)?)
+}
+
+/// Encodes an argument to which `--text` does not apply. `name` identifies it in warnings.
+pub(super) fn argument(name: &str, text: &str) -> Result<Vec<u8>, Error> {
+    json::from_argument(text).inspect(|_| misread::check(name, text.as_bytes(), USE_QUOTES))
 }
 
 /// Reads the value on a blocking thread, so that the command can be cancelled meanwhile.
@@ -72,12 +78,12 @@ fn read_value(text: &str, dash: Dash, form: Form, allow_empty: bool) -> Result<V
             let name = "standard input";
             (name, read_all(name, || Ok(std::io::stdin().lock()))?)
         }
-        None => return encode_text(text, form),
+        None => return encode_argument("the value", text, form),
     };
     encode_input(name, &bytes, form, allow_empty)
 }
 
-/// Like `encode_bytes`, but rejects empty input, which usually means that its producer failed.
+/// Like `encode_bytes`, but warns, and rejects empty input, which usually means that its producer failed.
 pub(super) fn encode_input(
     name: &str,
     bytes: &[u8],
@@ -89,26 +95,38 @@ pub(super) fn encode_input(
         let message = format!("{name} is empty; check that its producer succeeded, or add --allow-empty");
         return Err(Failure::new(Exit::Usage, message));
     }
-    encode_bytes(name, bytes, form)
+    encode_bytes(name, bytes, form).inspect(|_| check(name, bytes, form))
 }
 
-pub(super) fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
+pub(super) fn encode_argument(name: &str, text: &str, form: Form) -> Result<Vec<u8>, Failure> {
+    encode_text(text, form).inspect(|_| check(name, text.as_bytes(), form))
+}
+
+fn check(name: &str, input: &[u8], form: Form) {
+    if matches!(form, Form::Auto | Form::Json) {
+        misread::check(name, input, USE_TEXT);
+    }
+}
+
+fn encode_text(text: &str, form: Form) -> Result<Vec<u8>, Failure> {
     Ok(match form {
-        Form::Auto => json::from_argument(text)?,
+        Form::Auto => json::from_argument(text)
+            .map_err(|error| Failure { message: format!("{error}, or {USE_TEXT}"), ..error.into() })?,
         Form::Json => json::from_text(text)?,
         Form::Text => json::to_cbor(&text.into())?,
         Form::Bytes => json::byte_string(text.as_bytes()),
     })
 }
 
-/// Encodes `bytes` as CBOR. `name` identifies their source in errors.
-fn encode_bytes(name: &str, bytes: &[u8], form: Form) -> Result<Vec<u8>, Failure> {
+/// Encodes `bytes` as CBOR, without warnings. `name` identifies their source in errors.
+pub(super) fn encode_bytes(name: &str, bytes: &[u8], form: Form) -> Result<Vec<u8>, Failure> {
     let read = if form == Form::Auto { without_newline(bytes) } else { bytes };
     match (form, str::from_utf8(read)) {
         (Form::Bytes, _) | (Form::Auto, Err(_)) => Ok(json::byte_string(bytes)),
         (_, Ok(text)) => encode_text(text, form),
         (_, Err(error)) => {
-            let message = format!("{name} is not valid UTF-8: {error}; use --raw to store bytes");
+            let message =
+                format!("{name} is not valid UTF-8: {error}; save it as UTF-8, or use --raw to store bytes");
             Err(Failure::new(Exit::Usage, message))
         }
     }

@@ -2,10 +2,10 @@
 
 use std::fmt::Display;
 
-use paxoskv::{Bucket, Chosen, Cluster, Error, Found, Put, Value};
+use paxoskv::{Bucket, Chosen, Cluster, Error, Found, Key, Put, Value};
 
 use super::deadline::{Deadline, timed};
-use super::value::key;
+use super::value::{argument, key};
 use crate::cli::args::{CallArgs, Condition, EraseArgs, LeaseArgs, PutArgs, SetArgs, SwapArgs};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
@@ -59,7 +59,7 @@ async fn put_with_leases(
         put = put.expires_in(until);
     }
     if let Some(parent) = &leases.bound_to {
-        put = put.bound_to_key_in(&leases.bound_to_bucket, key(parent)?);
+        put = put.bound_to_key_in(&leases.bound_to_bucket, Key::from_cbor(&argument("--bound-to", parent)?)?);
     }
     if let Some(session) = leases.bound_to_session {
         put = put.bound_to_peer(session);
@@ -148,9 +148,9 @@ pub(super) async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadlin
             {
                 return Err(conflict(&args.key, &current, expected));
             }
-            Err(Failure::absent(&args.key))
+            Err(Failure::new(Exit::Absent, format!("{} has no value, so nothing was erased", args.key)))
         }
-        Err(Error::InvalidArgument { why }) => Err(Failure::error(why)),
+        Err(Error::InvalidArgument { why }) => Err(Failure::not_allowed(why)),
         Err(error) => Err(error.into()),
     }
 }

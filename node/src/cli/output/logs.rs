@@ -5,12 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
 use super::lines::Lines;
 use crate::cli::args::LogFormat;
 use crate::cli::failure::{Exit, Failure};
+use crate::cli::system::warnings;
 
 /// The queue for printing above the prompt, while there is one.
 static PROMPT: Mutex<Option<Arc<Lines>>> = Mutex::new(None);
@@ -22,15 +23,22 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Installs the log subscriber. The filter is `filter`, or else `RUST_LOG`, or else `default`.
 pub(crate) fn init(filter: Option<&str>, default: &str, format: LogFormat) -> Result<(), Failure> {
+    let filter = filter.filter(|filter| !filter.is_empty());
     let from_environment = std::env::var("RUST_LOG").ok().filter(|filter| !filter.is_empty());
     let source = if filter.is_some() { "--log" } else { "RUST_LOG" };
     let filter = filter.map(str::to_owned).or(from_environment).unwrap_or_else(|| default.to_owned());
-    let parsed: Targets = filter.parse().map_err(|e| {
+    let mut parsed: Targets = filter.parse().map_err(|e| {
         Failure::new(
             Exit::Usage,
             format!("{source}: {filter:?} is not a valid log filter ({e}); try info or paxoskv=debug"),
         )
     })?;
+    // A filter that names only other modules, perhaps for another program, must not hide warnings about the input.
+    if parsed.default_level().is_none()
+        && !parsed.iter().any(|(target, _)| warnings::TARGET.starts_with(target))
+    {
+        parsed = parsed.with_target(warnings::TARGET, LevelFilter::WARN);
+    }
     let log = tracing_subscriber::fmt::layer().with_target(false);
     let variable = |name| std::env::var(name).unwrap_or_default();
     let coloured = io::stderr().is_terminal() && has_colours(&variable("NO_COLOR"), &variable("TERM"));
@@ -75,10 +83,20 @@ pub(crate) fn report_as_json(as_json: bool) {
 
 /// Prints a failure, unless its status is success, and returns the exit status.
 pub(crate) fn report(failure: &Failure) -> i32 {
-    if let Some(line) = failure.line(JSON.load(Ordering::Relaxed)) {
+    if failure.exit != Exit::Done
+        && let Some(line) = failure.line(JSON.load(Ordering::Relaxed), &warnings::take())
+    {
         print_now(&line);
     }
     failure.exit as i32
+}
+
+/// Prints the warnings that were held back for a failure in JSON.
+pub(crate) fn report_warnings() {
+    let warnings = warnings::take();
+    if !warnings.is_empty() {
+        print_now(&serde_json::json!({ "warnings": warnings }).to_string());
+    }
 }
 
 /// Prints a line to standard error, bypassing the prompt, and flushes it.

@@ -16,5 +16,5 @@ mod hang_probe;
 mod launch;
 mod leave;
 pub(super) mod node;
-mod shell;
+pub(super) mod shell;
 mod spare;

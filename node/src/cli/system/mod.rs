@@ -1,11 +1,15 @@
-//! Files and signals.
+//! Files, signals and warnings.
 //!
 //! | Module | Purpose |
 //! |---|---|
 //! | `atomic_file` | Private files that are replaced atomically |
 //! | `secret` | Reading the cluster's secret from a file |
 //! | `signals` | Ctrl-C and SIGTERM |
+//! | `text_file` | Reading files in UTF-8 or UTF-16 |
+//! | `warnings` | Warnings about the user's input |
 
 pub(super) mod atomic_file;
 pub(super) mod secret;
 pub(super) mod signals;
+pub(super) mod text_file;
+pub(super) mod warnings;

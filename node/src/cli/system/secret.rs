@@ -3,34 +3,55 @@
 use std::path::Path;
 
 use paxoskv::Secret;
-use tracing::warn;
 
+use super::text_file::{self, BYTE_ORDER_MARK};
+use super::warnings::warn;
 use crate::cli::failure::Failure;
 
 /// A secret with fewer bytes than this causes a warning.
 const MIN_LEN: usize = 16;
 
-/// Reads the secret, if a file is named, and warns if it is weak.
+/// Reads the secret, if a file is named, and warns if it is weak or has stray bytes.
 pub(crate) async fn read(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
     let Some(file) = file else { return Ok(None) };
     let (secret, weakness) = inspect(file).await?;
     if let Some(weakness) = weakness {
-        warn!("the secret in {} {weakness}", file.display());
+        warn(format!("the secret in {} {weakness}", file.display()));
     }
     Ok(Some(secret))
 }
 
-/// Returns the secret and a description of its weakness, if any. Reads on a blocking thread, because the file may be a
+/// Returns the secret and a description of its problems, if any. Reads on a blocking thread, because the file may be a
 /// pipe with no writer yet.
 pub(crate) async fn inspect(file: &Path) -> Result<(Secret, Option<String>), Failure> {
     let (file, shown) = (file.to_path_buf(), file.display().to_string());
     let failed = |e: String| Failure::error(format!("cannot read the secret in {shown}: {e}"));
-    let reading = tokio::task::spawn_blocking(move || Ok((std::fs::read(&file)?, others_can_read(&file))));
+    let reading =
+        tokio::task::spawn_blocking(move || Ok((text_file::read_bytes(&file)?, others_can_read(&file))));
     let read: std::io::Result<_> = reading.await.map_err(|e| failed(e.to_string()))?;
     let (contents, others_can_read) = read.map_err(|e| failed(e.to_string()))?;
     let secret = Secret::new(&contents).map_err(|e| failed(e.to_string()))?;
-    let weakness = weakness(&secret, others_can_read);
-    Ok((secret, weakness))
+    let problems = [stray_bytes(&contents, &secret), weakness(&secret, others_can_read)];
+    Ok((secret, problems.into_iter().flatten().reduce(|first, second| format!("{first}; it {second}"))))
+}
+
+/// Describes what an editor or a shell probably added. Removing it would lock out the peers that have the same file.
+fn stray_bytes(contents: &[u8], secret: &Secret) -> Option<String> {
+    let is_invisible = |c: char| c.is_whitespace() || ['\0', '\u{1a}', '\u{200b}'].contains(&c);
+    let what = match str::from_utf8(secret.reveal()) {
+        _ if text_file::from_utf16(contents).is_some() => "is saved as UTF-16",
+        Ok(text) if text.starts_with(BYTE_ORDER_MARK) => "starts with a byte order mark (BOM)",
+        Ok(text) if text.starts_with("PAXOSKV:") => {
+            return Some("looks like a ticket: use --ticket @FILE".into());
+        }
+        Ok(text) if text.trim_matches(is_invisible) != text => {
+            "starts or ends with a space or an invisible character"
+        }
+        Ok(text) if text.contains('\r') => "has several lines with Windows line endings",
+        // Random bytes can start or end with anything.
+        _ => return None,
+    };
+    Some(format!("{what}, which makes it a different secret: all nodes and clients need the same bytes"))
 }
 
 /// Describes why a secret is weak, and how to fix it.

@@ -123,7 +123,7 @@ pub(crate) fn shareable(mut addresses: Vec<String>) -> Vec<String> {
 pub(crate) fn is_loopback(address: &str) -> bool {
     let host = match address.strip_prefix("/ip4/").or(address.strip_prefix("/ip6/")) {
         Some(rest) => rest.split('/').next(),
-        None => match address.strip_prefix("ws://").unwrap_or(address) {
+        None => match address.strip_prefix("ws://").or(address.strip_prefix("wss://")).unwrap_or(address) {
             rest if rest.starts_with('[') => rest[1..].split(']').next(),
             rest => rest.split([':', '/']).next(),
         },
@@ -142,10 +142,11 @@ mod tests {
             "localhost:1",
             "[::1]:1",
             "ws://localhost/x",
+            "wss://127.0.0.1:1",
             "/ip4/127.0.0.1/tcp/1",
             "/ip6/::1/tcp/1",
         ];
-        assert_eq!(local.map(is_loopback), [true; 6]);
+        assert_eq!(local.map(is_loopback), [true; 7]);
         let remote =
             ["127.example.org:7401", "ws://localhost.example.org", "10.0.0.1:1", "/ip6/::2/tcp/1", ""];
         assert_eq!(remote.map(is_loopback), [false; 5]);

@@ -9,6 +9,7 @@ use futures::channel::mpsc::{UnboundedReceiver, unbounded};
 
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
+use crate::cli::system::text_file::BYTE_ORDER_MARK;
 
 /// A line or a read error, with a channel to signal that it has been handled.
 pub(super) struct InputLine {
@@ -66,7 +67,9 @@ fn text(line: &[u8]) -> Result<String, Failure> {
         let shown = String::from_utf8_lossy(line);
         Failure::new(Exit::Usage, format!("skipped a line that is not valid UTF-8: {}", shown.trim_end()))
     };
-    str::from_utf8(line).map(|text| text.trim_end().to_owned()).map_err(invalid)
+    str::from_utf8(line)
+        .map(|text| text.trim_start_matches(BYTE_ORDER_MARK).trim_end().to_owned())
+        .map_err(invalid)
 }
 
 #[cfg(test)]

@@ -1,7 +1,10 @@
 //! Parses shell commands.
 
-use clap::{Parser, Subcommand};
+use std::ffi::OsString;
 
+use clap::{Command, CommandFactory, Parser, Subcommand};
+
+use crate::cli::args::audit::Audit;
 use crate::cli::args::{
     BackupArgs, CreateBucketArgs, DropBucketArgs, EraseArgs, GetArgs, KeysArgs, LocksArgs, Operation,
     OwnerArgs, PutArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, SetArgs, StatusArgs,
@@ -86,6 +89,10 @@ enum BucketCommand {
     Drop(DropBucketArgs),
 }
 
+pub(crate) fn grammar() -> Command {
+    Grammar::command()
+}
+
 /// The command names, for completion.
 pub(super) const COMMANDS: [&str; 20] = [
     "put", "set", "swap", "update", "get", "erase", "owner", "watch", "keys", "locks", "sessions", "bucket",
@@ -124,7 +131,8 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
     if words.is_empty() {
         return Ok(Line::Nothing);
     }
-    let operation = match environment::parse::<Grammar>(words).map(|line| line.command) {
+    let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+    let operation = match environment::parse::<Grammar>(&words).map(|line| line.command) {
         Ok(Commands::Put(args)) => args.into(),
         Ok(Commands::Set(args)) => args.into(),
         Ok(Commands::Swap(args)) => args.into(),
@@ -148,6 +156,9 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
         Err(error) if !error.use_stderr() => return Ok(Line::Help(error.to_string())),
         Err(error) => return Err(usage::failure::<Grammar>(&error, "help")),
     };
+    if let Some(audit) = Audit::new(&grammar(), &words, None) {
+        audit.check_shell_command();
+    }
     Ok(Line::Operation(Box::new(operation)))
 }
 

@@ -21,8 +21,10 @@ use crate::cli::client::value::Dash;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
 use crate::cli::system::signals::{self, Signal, Signals};
+use crate::cli::system::warnings;
 use input::{Input, InputLine};
 use line::Line;
+pub(crate) use line::grammar;
 
 /// Runs a shell on the first node until the input ends. All the nodes then leave.
 pub(crate) async fn run(nodes: &[NativeNode], banner: &str) -> Result<Exit, Failure> {
@@ -91,8 +93,12 @@ impl Shell<'_> {
     /// Runs every command in `text`. Returns `false` if the shell should exit.
     async fn run_input(&mut self, text: &str) -> Result<bool, Failure> {
         for command in line::commands(text) {
-            logs::report_as_json(line::wants_json(&command));
-            if !self.run_command(&command).await? {
+            let as_json = line::wants_json(&command);
+            logs::report_as_json(as_json);
+            warnings::hold(as_json);
+            let continues = self.run_command(&command).await?;
+            logs::report_warnings();
+            if !continues {
                 return Ok(false);
             }
         }

@@ -17,6 +17,7 @@ use crate::cli::args::{ConnectionArgs, LockArgs};
 use crate::cli::client::deadline::{Deadline, timed};
 use crate::cli::client::oneshot;
 use crate::cli::failure::{Exit, Failure};
+use crate::cli::output::logs;
 use command::Running;
 use signals::Signals;
 
@@ -74,6 +75,7 @@ async fn hold(
         refused = node.cluster().refused() => return Err(refused.into()),
         signal = signals.next() => return Ok(signal.status()),
     };
+    logs::report_warnings();
     let mut command = Running::start(&args.command, (TOKEN_VARIABLE, guard.token().0.to_string()))?;
     let ended = match supervise(&guard, &mut command, signals, time_to_exit(args.session_grace)).await {
         Ok(ended) => ended,
