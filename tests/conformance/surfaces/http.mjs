@@ -102,7 +102,7 @@ class Steps {
   swap = ({ args: [key, ifVersion, value], options }) =>
     this.put({ args: [key, value], options: { ...options, ifVersion } }).then(absentAs(null));
   get = ({ args, options: { wait, timeout, ...options } }) => {
-    const limit = wait ? { wait: timeout ?? LONG } : { timeout };
+    const limit = { timeout, wait: wait ? (timeout ?? LONG) : undefined };
     return this.#ask("GET", keyPath("kv", args[0]), { ...options, ...limit }).then(absentAs(null));
   };
   erase = ({ args, options }) =>
