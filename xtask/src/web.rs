@@ -32,6 +32,17 @@ const BUILDS: [Build; 3] = [
 const GLUE: &[(&str, &str)] =
     &[("paxoskv.js", "glue.js"), ("paxoskv.d.ts", "glue.d.ts"), ("paxoskv_bg.wasm", "paxoskv_bg.wasm")];
 
+/// LLVM options that shrink the download.
+const SMALL_CODE: &[&str] = &[
+    // Move and clear values with one instruction instead of word by word, and keep the counters of loops.
+    "-max-store-memcpy=1 -max-store-memset=1 -disable-lsr",
+    // Moving or sharing a computation costs a local variable, which compresses worse than a repetition.
+    "-disable-machine-licm -disable-machine-cse -disable-licm-promotion",
+    "-enable-pre=false -enable-load-pre=false -instcombine-code-sinking=false",
+    // Thresholds that suit WebAssembly's short calls and branches.
+    "-inline-call-penalty=15 -jump-threading-threshold=6",
+];
+
 /// Files of the project's root.
 const LICENCES: &[&str] = &["LICENSE-MIT", "LICENSE-APACHE"];
 
@@ -96,11 +107,9 @@ pub(crate) fn compile_in(source: &Path, arguments: &[&str], made: &Path) -> Resu
     let build = ["rustc", "-p", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
     let paths = format!("target.{WASM}.rustflags={:?}", shorter_paths());
     let how = ["--target", WASM, "--profile", "web", "--config", &paths];
-    // Values are moved and cleared by one instruction instead of word by word, and loops keep their counters. That takes 6 % off the download.
-    let moves = ["--", "-Cllvm-args=-max-store-memcpy=1 -max-store-memset=1 -disable-lsr"];
     let mut cargo = cargo_command();
     cargo.current_dir(source).args(build).args(how).args(arguments).arg("--target-dir").arg(target());
-    run(cargo.args(moves))?;
+    run(cargo.arg("--").arg(format!("-Cllvm-args={}", SMALL_CODE.join(" "))))?;
     bind(&target().join(WASM).join("web/paxoskv_web.wasm"), made)
 }
 
@@ -111,7 +120,24 @@ fn bind(built: &Path, made: &Path) -> Result<(), String> {
         // With the names of functions the download would be half as large again.
         .args(["--remove-name-section", "--remove-producers-section", "--out-dir"])
         .arg(made)
-        .arg(built))
+        .arg(built))?;
+    ["paxoskv.js", "paxoskv_bg.wasm"].map(|name| made.join(name)).iter().try_for_each(|file| {
+        let mut bytes = fs::read(file).map_err(failed(file))?;
+        shorten_hashes(&mut bytes);
+        fs::write(file, bytes).map_err(failed(file))
+    })
+}
+
+/// Zeroes all but 6 of the 16 digits that end the name of each import, since they do not compress.
+fn shorten_hashes(bytes: &mut [u8]) {
+    for word in bytes.split_mut(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_') {
+        if let Some((name, [b'_', hash @ ..])) = word.split_last_chunk_mut::<17>()
+            && name.windows(6).any(|part| part == b"__wbg_")
+            && hash.iter().all(u8::is_ascii_hexdigit)
+        {
+            hash[6..].fill(b'0');
+        }
+    }
 }
 
 /// Puts bindings into a folder.
