@@ -11,6 +11,9 @@ const [TIMEOUT, PENDING, RETRY] = [45_000, 300, 50];
 /** Steps that act on something that an earlier step opened, and are therefore no features of their own. */
 const AUXILIARY = ["next", "release", "dispose", "lost", "sessionOf", "restoreQuorum"];
 
+/** The exit status with which the CLI refuses a feature. */
+const USAGE_STATUS = 2;
+
 /** Stands in for the results of steps that were skipped after a refusal. */
 const SKIPPED = "skipped";
 
@@ -85,9 +88,11 @@ export class Interpreter {
     const { expected, difference } = step.exceptions.find((one) => this.#differences.get(one.difference)) ?? step;
     for (const name of [difference, ...this.#uses(step)]) this.#checked.add(name);
     this.steps += 1;
+    const warnings = [];
     for (const deadline = performance.now() + TIMEOUT; ; await sleep(RETRY)) {
       const outcome = await within(expected.pending ? PENDING : TIMEOUT, this.#start(step, state));
-      if (satisfies(outcome, expected, state.variables)) return true;
+      warnings.push(...(outcome.warnings ?? []));
+      if (satisfies({ ...outcome, warnings }, expected, state.variables)) return true;
       if (!step.eventually || performance.now() > deadline) return this.#fail(step, expected.text, outcome);
     }
   }
@@ -95,8 +100,10 @@ export class Interpreter {
   /** A clear refusal names what is missing. An adapter reports the surface's name for a method as `spelling`. */
   async #checkRefusal(step, lacking, state) {
     const outcome = await within(TIMEOUT, this.#start(step, state));
-    const isRefusal = ["Unsupported", "InvalidArgument"].includes(outcome.code) || outcome.isUnknownRoute;
+    const { code, status = USAGE_STATUS, isUnknownRoute } = outcome;
+    const isRefusal = (["Unsupported", "InvalidArgument"].includes(code) && status === USAGE_STATUS) || isUnknownRoute;
     const named = lacking.filter((call) => {
+      if (this.#features.get(call) === "warns") return outcome.warnings?.some((warning) => mentions(warning, call));
       const [method, option] = call.split(".");
       return isRefusal && mentions(outcome.message, option ?? outcome.spelling ?? method);
     });

@@ -32,7 +32,7 @@ process.on("exit", () => children.forEach((child) => child.kill("SIGKILL")));
 function failure(status, lines) {
   if (!lines.at(-1)?.startsWith("{")) return { code: "NotJson", message: `status ${status}: ${lines.join("\n")}` };
   const { code, error: message } = JSON.parse(lines.at(-1));
-  return { code: (STATUSES[code] ?? [1]).includes(status) ? code : `${code} with status ${status}`, message };
+  return { code: (STATUSES[code] ?? [1]).includes(status) ? code : `${code} with status ${status}`, message, status };
 }
 
 class Steps {

@@ -90,6 +90,7 @@ class Steps {
   update = ({ args, options }) => this.cluster.update(...args, (old = 0) => old + 1, options);
   keys = ({ args, options }) => collect(this.cluster.keys(...args, options));
   locks = ({ options }) => collect(this.cluster.locks(options));
+  session = async () => this.#keep(await this.cluster.session);
   openSession = async ({ options }) => this.#keep(await this.cluster.openSession(options));
   resumeSession = async ({ args, options }) => this.#keep(await this.cluster.resumeSession(...args, options));
 
@@ -136,14 +137,15 @@ export async function javascript({ surface, cluster, addresses, grace }, client)
   steps.loseQuorum = () => steps.cluster.leave();
 
   return async ({ method, ...data }) => {
-    const call = fromData(data);
+    const [call, earlier] = [fromData(data), warnings.length];
     if (steps.sessions.has(call.options?.session)) call.options.session = steps.sessions.get(call.options.session);
     try {
       const result = steps[method] ? steps[method](call) : steps.cluster[method](...call.args, call.options);
-      return { value: toData(await result), warnings };
+      return { value: toData(await result), warnings: warnings.slice(earlier) };
     } catch (error) {
       const code = error.name === "PaxosError" ? error.code : error.name;
-      return { code, message: error.message, spelling: method === "callLeader" ? "call" : method, warnings };
+      const spelling = method === "callLeader" ? "call" : method;
+      return { code, message: error.message, spelling, warnings: warnings.slice(earlier) };
     }
   };
 }

@@ -288,6 +288,7 @@ async fn request_once(call: &Call<'_>) -> Result<Json, Error> {
             format!("{kind:?}").to_lowercase().into()
         }
         "dropBucket" => timed!(call, cluster.drop_bucket(name())).await?.into(),
+        "session" => cluster.session().await?.id().to_string().into(),
         "renewSession" => json!(timed!(call, cluster.renew_session(session(&args[0])?)).await?.as_millis()),
         "endSession" => cluster.end_session(session(&args[0])?).await.map(Json::from)?,
         "monitor" => timed!(call, cluster.monitor(session(&args[0])?)).await.map(Json::from)?,
