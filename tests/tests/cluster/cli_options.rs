@@ -129,8 +129,7 @@ fn every_command_names_every_setting_that_it_ignores() {
 #[test]
 fn ticket_withholds_the_secret_if_a_pass_may_be_meant() {
     let desk = Desk::new();
-    let variables =
-        "READ_ONLY=true READONLY=1 FOR=1h PASS_PREFIX= PASS_BUCKET= PASS_FOR= PASS_READ_ONLY= PASS_TTL=1h";
+    let variables = "READ_ONLY=true READONLY=1 PREFIX=a FOR=1h PASS_PREFIX= PASS_BUCKET= PASS_FOR= PASS_READ_ONLY= PASS_TTL=1h";
     for variable in variables.split(' ') {
         let printed = desk.run(&format!("PAXOSKV_{variable} ticket"));
         assert!(printed.failed(2).contains(variable.split('=').next().unwrap()), "{printed:?}");

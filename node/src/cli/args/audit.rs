@@ -180,6 +180,9 @@ impl<'a> Audit<'a> {
         for name in environment::variables() {
             let problem = if find_variable(&pass, &name).is_some() && is_empty(&name) {
                 "is empty".into()
+            } else if name == "PAXOSKV_PREFIX" {
+                // Not so for PAXOSKV_BUCKET, which scripts export for all their commands.
+                "applies only to `watch` (did you mean PAXOSKV_PASS_PREFIX?)".into()
             } else if find_variable(self.root, &name).is_none()
                 && (name.starts_with("PAXOSKV_PASS_")
                     || similar_variable(pass.get_arguments(), &name).is_some())
