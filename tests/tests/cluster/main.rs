@@ -47,4 +47,5 @@ mod swaps_upgrade;
 mod three_nodes;
 mod tickets;
 mod tls;
+mod unread_watches;
 mod upgrading;

@@ -10,7 +10,7 @@ use paxoskv_tests::tls::{Authority, Issued};
 
 const LOOPBACK: &str = "IP:127.0.0.1";
 
-fn single(cluster: &Cluster, issued: &Issued) -> Arguments {
+pub(crate) fn single(cluster: &Cluster, issued: &Issued) -> Arguments {
     cluster
         .arguments(1)
         .with("--cluster-size", 1)
@@ -42,6 +42,7 @@ fn assert_explains(options: &[&str], words: &str) {
     });
 }
 
+/// A self-signed certificate marked as an authority, for which clients make an exception that must not skip the dates.
 fn expired(authority: &Authority) -> Issued {
     let issued = authority.self_signed("old", LOOPBACK);
     // Valid only during the second in which it is signed.

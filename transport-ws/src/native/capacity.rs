@@ -8,6 +8,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+pub use super::server::Slot;
+
 /// The minimum time between two log lines about one limit.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -37,7 +39,12 @@ impl ThrottledLog {
 pub struct Eviction(watch::Sender<bool>);
 
 impl Eviction {
-    /// Resolves once any [`Place`] with this signal has been evicted.
+    /// Gives the signal.
+    pub fn trigger(&self) {
+        self.0.send_replace(true);
+    }
+
+    /// Resolves once the signal is given, as it is when a [`Place`] is evicted.
     pub async fn wait(&self) {
         self.0.subscribe().wait_for(|evicted| *evicted).await.ok();
     }
@@ -93,7 +100,7 @@ impl Queue {
         let oldest = entries.by_age.first_entry().filter(|oldest| oldest.get().since.elapsed() >= grace);
         let Some(entry) = oldest.map(|oldest| oldest.remove()) else { return false };
         entries.weight -= entry.weight;
-        entry.eviction.0.send_replace(true);
+        entry.eviction.trigger();
         true
     }
 }

@@ -1,16 +1,19 @@
 //! `/v1/watch`: one watch as server-sent events, for `EventSource` or any client that reads lines.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Response};
 use futures::{StreamExt, stream};
+use paxoskv_transport_ws::capacity::Slot;
 use serde::Deserialize;
+use tokio::task::JoinSet;
 
-use super::HEARTBEAT;
 use super::feed::{Event, Feed, Subject, is_id};
+use super::{HEARTBEAT, LINGER};
 use crate::http::access::Rights;
 use crate::http::problem::Problem;
 use crate::http::warning::warn;
@@ -27,12 +30,13 @@ struct OneQuery {
 pub(in crate::http) async fn one(
     State(served): State<Served>,
     Path(name): Path<String>,
+    Extension(slot): Extension<Arc<Slot>>,
     rights: Rights,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let OneQuery { bucket, from } = body::query(&uri)?;
-    respond(&served, &rights, &bucket, Subject::Key(&name, from), &headers)
+    respond(&served, &slot, &rights, &bucket, Subject::Key(&name, from), &headers)
 }
 
 #[derive(Default, Deserialize)]
@@ -45,17 +49,19 @@ struct ManyQuery {
 /// Watches a prefix.
 pub(in crate::http) async fn many(
     State(served): State<Served>,
+    Extension(slot): Extension<Arc<Slot>>,
     rights: Rights,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let ManyQuery { bucket, prefix } = body::query(&uri)?;
-    respond(&served, &rights, &bucket, Subject::Prefix(&prefix), &headers)
+    respond(&served, &slot, &rights, &bucket, Subject::Prefix(&prefix), &headers)
 }
 
 /// Streams events until the pass expires.
 fn respond(
     served: &Served,
+    slot: &Slot,
     rights: &Rights,
     bucket: &str,
     subject: Subject<'_>,
@@ -66,12 +72,15 @@ fn respond(
         warn("last-event-id", "not an event's ID, so the watch starts with the current state");
     }
     let Feed { has_quorum, events } = Feed::open(served, rights, bucket, subject, last)?;
-    let texts = stream::unfold((events, served.room.for_socket()?), |(mut events, permit)| async move {
-        let text = match tokio::time::timeout(HEARTBEAT, events.next()).await {
+    let held = (served.room.for_socket()?, close_after_expiry(slot, rights));
+    let texts = stream::unfold((events, held), |(mut events, held)| async move {
+        let mut text = match tokio::time::timeout(HEARTBEAT, events.next()).await {
             Ok(event) => text(event?),
             Err(_) => ":\n\n".to_owned(),
         };
-        Some((Ok::<_, Infallible>(text), (events, permit)))
+        // Only the length counts towards the limit on unread responses.
+        text.shrink_to_fit();
+        Some((Ok::<_, Infallible>(text), (events, held)))
     });
     let headers = [
         ("content-type", "text/event-stream"),
@@ -81,6 +90,19 @@ fn respond(
         ("paxoskv-quorum", if has_quorum { "true" } else { "false" }),
     ];
     Ok((headers, Body::from_stream(texts.take_until(rights.expiry()))).into_response())
+}
+
+/// Closes the connection soon after the pass expires, unless the result is dropped first.
+///
+/// The server does not poll a stream whose client has stopped reading, so such a stream cannot end by itself.
+fn close_after_expiry(slot: &Slot, rights: &Rights) -> JoinSet<()> {
+    let (eviction, expiry, mut task) = (slot.eviction.clone(), rights.expiry(), JoinSet::new());
+    task.spawn(async move {
+        expiry.await;
+        tokio::time::sleep(LINGER).await;
+        eviction.trigger();
+    });
+    task
 }
 
 fn text(event: Event) -> String {

@@ -1,63 +1,70 @@
 //! `/v1/watches`: many watches over one WebSocket, which does not count towards a browser's six connections per host.
 
 use std::collections::HashMap;
-use std::pin::pin;
-use std::time::Duration;
+use std::sync::Arc;
 
-use axum::body::Bytes;
-use axum::extract::State;
-use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::body::Body;
+use axum::extract::{Extension, Request, State};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use futures::StreamExt;
 use futures::stream::{self, AbortHandle, BoxStream, SelectAll};
-use futures::{SinkExt, StreamExt};
 use paxoskv_core::codec::Hex;
+use paxoskv_transport_ws::capacity::Slot;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval_at};
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
 
-use super::HEARTBEAT;
 use super::feed::{Event, Feed, Subject, is_id};
+use super::wire::Wire;
+use super::{HEARTBEAT, SILENCE};
 use crate::http::Served;
 use crate::http::access::Rights;
 use crate::http::problem::Problem;
 
 const PROTOCOL: &str = "paxoskv.watch";
 
-/// The size limit of a client's message, in bytes. A request's URL has the same.
-const MAX_MESSAGE: usize = 64 << 10;
-
-/// The initial size of the read buffer, in bytes. The default would cost 128 KiB per client.
-const READ_BUFFER: usize = 1 << 10;
-
-/// How long a client may leave a message unread, or pings unanswered.
-const SILENCE: Duration = Duration::from_secs(60);
-
 /// Upgrades the connection. Browsers cannot set `Authorization` here, so the pass may come as a second subprotocol.
 pub(in crate::http) async fn socket(
     State(served): State<Served>,
-    headers: HeaderMap,
-    upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
+    Extension(slot): Extension<Arc<Slot>>,
+    request: Request,
 ) -> Result<Response, Problem> {
+    let headers = request.headers();
     let lines = headers.get_all(header::SEC_WEBSOCKET_PROTOCOL).iter().filter_map(|line| line.to_str().ok());
-    let rights = match lines.flat_map(|line| line.split(',')).find(|name| name.trim() != PROTOCOL) {
+    let offered: Vec<_> = lines.flat_map(|line| line.split(',')).map(str::trim).collect();
+    let rights = match offered.iter().find(|name| **name != PROTOCOL) {
         Some(pass) => served.access.rights(Some(pass))?,
-        None => served.access.of_request(&headers)?,
+        None => served.access.of_request(headers)?,
     };
-    let Ok(upgrade) = upgrade else {
+    let Ok(mut response) = create_response_with_body(&request, Body::empty) else {
         let why = "this route needs a WebSocket: use /v1/watch, or make the proxy forward the Upgrade header";
         let problem = Problem::new(StatusCode::UPGRADE_REQUIRED, "InvalidArgument", why);
         return Ok(([(header::UPGRADE, "websocket")], problem).into_response());
     };
     let permit = served.room.for_socket()?;
-    let upgrade = upgrade.protocols([PROTOCOL]).read_buffer_size(READ_BUFFER);
-    let upgrade = upgrade.max_message_size(MAX_MESSAGE).max_frame_size(MAX_MESSAGE);
-    Ok(upgrade.on_upgrade(|mut socket| async move {
-        Watches { served, rights, events: SelectAll::new(), open: HashMap::new() }.serve(&mut socket).await;
-        timeout(HEARTBEAT, socket.close()).await.ok();
+    if offered.contains(&PROTOCOL) {
+        response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
+    }
+    let upgrade = hyper::upgrade::on(request);
+    tokio::spawn(async move {
+        let Ok(upgraded) = upgrade.await else { return };
+        let (expiry, eviction) = (rights.expiry(), slot.eviction.clone());
+        let mut socket = Wire::new(upgraded, slot).await;
+        let watches = Watches { served, rights, events: SelectAll::new(), open: HashMap::new() };
+        // These also interrupt a send that waits for the client.
+        tokio::select! {
+            biased;
+            () = eviction.wait() => return,
+            () = expiry => {}
+            _ = watches.serve(&mut socket) => {}
+        }
+        socket.close().await;
         drop(permit);
-    }))
+    });
+    Ok(response)
 }
 
 /// A client's message, which opens or cancels the watch with the number `watch`.
@@ -82,23 +89,21 @@ struct Watches {
 }
 
 impl Watches {
-    /// Serves the client until it leaves or falls silent, its pass expires, or the node stops.
-    async fn serve(mut self, socket: &mut WebSocket) -> Option<()> {
-        let mut expiry = pin!(self.rights.expiry());
+    /// Serves the client until it leaves or falls silent, or the node stops.
+    async fn serve(mut self, socket: &mut Wire) -> Option<()> {
         let mut stopped = self.served.cluster.statuses().count();
         let mut heard = Instant::now();
         let mut heartbeats = interval_at(heard + HEARTBEAT, HEARTBEAT);
         heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let cluster = self.served.cluster.id().map(|id| Hex(&id.0).to_string());
-        send(socket, json!({ "event": "ready", "cluster": cluster }).to_string().into()).await?;
+        socket.send(json!({ "event": "ready", "cluster": cluster })).await?;
         loop {
             let reply = tokio::select! {
-                () = &mut expiry => return None,
                 _ = &mut stopped => return None,
                 Some((watch, event)) = self.events.next() => Some(self.describe(watch, event)),
-                message = socket.recv() => {
+                message = socket.receive() => {
                     heard = Instant::now();
-                    match message?.ok()? {
+                    match message? {
                         Message::Close(_) => return None,
                         Message::Ping(_) | Message::Pong(_) => None,
                         message => self.receive(&message.into_data()),
@@ -109,12 +114,12 @@ impl Watches {
                         return None;
                     }
                     // Browsers answer pings, but hide them from scripts.
-                    send(socket, Message::Ping(Bytes::new())).await?;
+                    socket.ping().await?;
                     Some(json!({ "event": "heartbeat" }))
                 }
             };
             if let Some(reply) = reply {
-                send(socket, reply.to_string().into()).await?;
+                socket.send(reply).await?;
             }
         }
     }
@@ -169,8 +174,4 @@ impl Watches {
 
 fn failure(watch: Option<u64>, problem: &Problem) -> Json {
     json!({ "watch": watch, "event": "error", "data": problem.to_json() })
-}
-
-async fn send(socket: &mut WebSocket, message: Message) -> Option<()> {
-    timeout(SILENCE, socket.send(message)).await.ok()?.ok()
 }

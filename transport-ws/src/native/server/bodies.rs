@@ -46,14 +46,15 @@ pub(super) struct Download {
     body: axum::body::Body,
     /// Set for a stream, such as server-sent events, which may last for hours. Its handler applies its own limit.
     _busy: Option<Mark>,
-    /// Set for a complete response.
+    slot: Arc<Slot>,
+    /// Set for a complete response. A stream is accounted for frame by frame.
     unread: Option<Arc<Place>>,
 }
 
 impl Download {
     pub(super) fn new(body: axum::body::Body, slot: &Arc<Slot>) -> Self {
         let unread = body.size_hint().exact().map(|bytes| Arc::new(slot.unread(bytes)));
-        Self { body, _busy: unread.is_none().then(|| slot.busy()), unread }
+        Self { body, _busy: unread.is_none().then(|| slot.busy()), slot: Arc::clone(slot), unread }
     }
 }
 
@@ -75,8 +76,10 @@ impl Body for Download {
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Polled<Self::Error> {
         let polled = Pin::new(&mut self.body).poll_frame(cx);
-        let Some(place) = &self.unread else { return polled };
-        let track = |bytes| Bytes::from_owner(Unread { bytes, _place: Arc::clone(place) });
+        let track = |bytes: Bytes| {
+            let place = self.unread.clone().unwrap_or_else(|| Arc::new(self.slot.unread_part(bytes.len())));
+            Bytes::from_owner(Unread { bytes, _place: place })
+        };
         polled.map_ok(|frame| frame.map_data(track))
     }
 

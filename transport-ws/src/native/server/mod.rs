@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use super::capacity::ThrottledLog;
 use super::tls::Tls;
 use client::Client;
-pub(super) use slots::Slot;
+pub use slots::Slot;
 use slots::Slots;
 
 /// The delay after `accept` fails, for example because file descriptors have run out.
@@ -45,7 +45,7 @@ pub async fn serve(listener: TcpListener, router: Router) {
 /// The configuration of an HTTP server.
 ///
 /// At either connection limit, a new connection replaces the one that has kept the server waiting for longest. Running
-/// handlers, streaming responses and WebSockets are never interrupted, so the routes should limit those.
+/// handlers, streaming responses and WebSockets never give way to it, so the routes should limit those.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Server {

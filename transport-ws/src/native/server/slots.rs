@@ -24,7 +24,11 @@ const MAX_UNREAD: usize = 512 << 20;
 /// The bytes charged for a response besides its body, which limits the number of stalled HTTP/2 streams.
 const RESPONSE_OVERHEAD: usize = 16 << 10;
 
+/// The bytes charged for a part of a stream besides its data.
+const PART_OVERHEAD: usize = 512;
+
 /// The connections of one listener.
+#[derive(Debug)]
 pub(super) struct Slots {
     free: Arc<Semaphore>,
     max_idle: usize,
@@ -83,13 +87,16 @@ impl Slots {
 }
 
 /// One connection's share of the capacity. The socket holds it, also after an upgrade.
-pub(in crate::native) struct Slot {
+#[derive(Debug)]
+pub struct Slot {
     slots: Arc<Slots>,
     _permit: OwnedSemaphorePermit,
-    pub(in crate::native) eviction: Eviction,
+    /// Closes the connection. After an upgrade, the handler has to wait for it.
+    pub eviction: Eviction,
     state: watch::Sender<State>,
 }
 
+#[derive(Debug)]
 struct State {
     /// The number of reasons for being busy. Briefly negative if a request's body outlives its handler.
     busy: isize,
@@ -127,13 +134,21 @@ impl Slot {
 
     /// Accounts for a response until it is sent. At the limit, the connections with the oldest ones are closed.
     pub(super) fn unread(&self, bytes: u64) -> Place {
+        // A body larger than any of the node's own is probably streamed from a file.
+        self.charge(bytes.min(MAX_UNREAD as u64 / 8) as usize + RESPONSE_OVERHEAD)
+    }
+
+    /// Accounts for a part of a streaming response, or a WebSocket message, under the same limit as whole responses.
+    pub fn unread_part(&self, bytes: usize) -> Place {
+        self.charge(bytes + PART_OVERHEAD)
+    }
+
+    fn charge(&self, bytes: usize) -> Place {
         let Slots { unread, unread_log, .. } = &*self.slots;
         while unread.weight() > MAX_UNREAD && unread.evict(Duration::ZERO) {
             unread_log.warn("overloaded: closed a connection that does not read its responses");
         }
-        // A body larger than any of the node's own is probably streamed from a file.
-        let bytes = bytes.min(MAX_UNREAD as u64 / 8) as usize;
-        unread.enter(bytes + RESPONSE_OVERHEAD, &self.eviction)
+        unread.enter(bytes, &self.eviction)
     }
 
     /// Resolves once the connection has been idle for `time` without interruption.
