@@ -14,6 +14,12 @@
 /** Failures to connect, as Node and Bun name them. Browsers do not reveal whether a request was sent. */
 const NOT_SENT = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT", "ConnectionRefused"];
 
+/** The codes and messages for an unusable address or a failed TLS handshake, which also precede the request. */
+const MISCONFIGURED = /CERT|UNABLE_TO_VERIFY|WRONG_VERSION_NUMBER|INVALID_URL|^unknown scheme$|^bad port$/;
+
+/** The most characters of another program's text in an error. */
+const EXCERPT = 200;
+
 export class PaxosError extends Error {
   name = "PaxosError";
 
@@ -123,6 +129,25 @@ export function sleep(milliseconds, signal) {
   return unlessAborted(elapsed, signal).finally(() => clearTimeout(timer));
 }
 
+/** @param {unknown} text */
+const excerpt = (text) => (text ? `: ${String(text).slice(0, EXCERPT).replace(/\p{Cc}+/gu, " ").trim()}` : "");
+
+/**
+ * @param {string} address
+ * @param {any} error What `fetch` threw.
+ * @param {boolean} isWrite
+ */
+function unreachable(address, { cause, code }, isWrite) {
+  const kind = cause?.code ?? code ?? cause?.message;
+  const isUnknown = isWrite && !NOT_SENT.includes(kind) && !MISCONFIGURED.test(kind);
+  // The message of an OpenSSL error is cryptic, and so is the numeric code of an aborted request.
+  const why = excerpt((cause?.library && cause.reason) || cause?.message || (typeof kind === "string" && kind));
+  const advice = /^(https?:|[./]|$)/i.test(address) ? "" : "; start the address with http:// or https://";
+  const detail = `${address} is unreachable${why || " or blocks this origin"}${advice}`;
+  const outcome = isUnknown ? "; the outcome is unknown" : "";
+  return new PaxosError({ code: "Closed", detail: detail + outcome }, undefined, isUnknown);
+}
+
 /**
  * Sends a request once. Resolves to what `read` makes of a success, or the current entry of a lost conditional write.
  *
@@ -139,27 +164,25 @@ export async function attempt(address, { path, method, headers, body, signal }, 
   if (body !== undefined) headers = { "content-type": "application/json", ...headers };
   // Older nodes do not forbid caching. Some server runtimes refuse this option.
   const uncached = globalThis.location ? { cache: /** @type {const} */ ("no-store") } : {};
-  let response, problem;
+  let response, problem, text;
   try {
     response = await fetch(address + path, { method, headers, body, signal, ...uncached });
     check(response);
     response.headers.get("paxoskv-warning")?.match(/"[^"]*"/g)?.forEach((text) => warn(text.slice(1, -1)));
     if (response.ok && read) return await read(response);
     if (response.status === 204) return undefined;
-    const parsed = response.text().then(parse);
+    const parsed = response.text().then((received) => parse((text = received)));
     if (response.ok) return await parsed;
     problem = Object(await (response.status === 412 ? parsed : parsed.catch(() => {})));
   } catch (error) {
     if (error instanceof PaxosError && error !== signal?.reason) throw error;
-    const { cause, code } = Object(error);
-    const isUnknown = isWrite && !NOT_SENT.includes(cause?.code ?? code);
-    const detail = `${address} is unreachable or blocks this origin${isUnknown ? "; the outcome is unknown" : ""}`;
-    throw new PaxosError({ code: "Closed", detail }, undefined, isUnknown);
+    throw unreachable(address, Object(error), isWrite);
   }
   const { status, statusText } = response;
   if (status === 412 && "generation" in problem) return problem;
   // Only a node's own 503 means that nothing happened. A proxy may send one after it has forwarded the request.
   const isFromNode = problem.status === status && typeof problem.code === "string";
-  if (!isFromNode) problem = { detail: `${address} answered ${status} ${statusText}`.trim(), ...problem };
+  const why = (response.headers.get("content-type") ?? "text/plain").startsWith("text/plain") ? excerpt(text) : "";
+  if (!isFromNode) problem = { detail: `${address} answered ${status} ${statusText}`.trim() + why, ...problem };
   throw new PaxosError(problem, status, isWrite && status >= 500 && !(isFromNode && status === 503));
 }

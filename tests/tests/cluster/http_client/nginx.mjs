@@ -56,6 +56,19 @@ export async function plainNginx() {
   for (const path of ["", "/kv/"]) await roundTrips(connect(`http://${host}${path}`), connect(urls[1]), path);
 }
 
+/** Errors name their cause, and know whether a write was sent. */
+async function wrongAddresses(secure) {
+  const { host, port } = new URL(urls[0]);
+  for (const [address, message] of [
+    [secure.replace("127.0.0.1", "localhost"), /certificate/],
+    [`https://${host}`, /wrong version number/],
+    [host, /start the address with http/],
+    [`localhost:${port}`, /start the address with http/],
+  ]) {
+    await assert.rejects(connect(address).put("k", 1), { code: "Closed", message, outcomeUnknown: false });
+  }
+}
+
 export async function subPath() {
   const [{ url, log }, pass] = [await shipped("/kv"), issue("--for", "1h")];
   const [client, direct] = [url, urls[0]].map((address) => connect(address, { pass }));
@@ -64,6 +77,7 @@ export async function subPath() {
   assert.match(await (await fetch(`${url}/`)).text(), /<!doctype html>/i);
   await until(() => log().includes('/kv/v1/watches HTTP/1.1" 101'));
   assert(!log().includes(pass));
+  await wrongAddresses(url);
 
   // A write that has reached a node is not repeated.
   const lossy = await proxy("PUT", hangUp);
@@ -76,7 +90,7 @@ export async function subPath() {
   const large = new Uint8Array(700_000).fill(7);
   for (const key of [1, 2, 3]) assert.deepEqual((await client.put(key, large)).value, large);
   for (const seat of [1, 2]) await order("kill", seat);
-  await assert.rejects(client.get(1), { status: 502 });
+  await assert.rejects(client.get(1), { status: 502, message: /no node answered$/ });
 }
 
 export async function rollingRestart() {
