@@ -6,10 +6,11 @@ import { erase, get, keys, put, swap, update } from "./lib/http_keys.js";
 import { election, lock } from "./lib/http_locks.js";
 import { Nodes } from "./lib/http_nodes.js";
 import { lacking, read, readPrefix } from "./lib/http_options.js";
-import { PaxosError, invalid } from "./lib/http_request.js";
+import { PaxosError, invalid, warn } from "./lib/http_request.js";
 import { end, idOf, open, renew, resume } from "./lib/http_session.js";
 import { SharedSocket } from "./lib/http_socket.js";
 import { Watch, iteration } from "./lib/http_watch.js";
+import { warnAllIgnored } from "./lib/ignored.js";
 
 export { PaxosError };
 
@@ -26,6 +27,10 @@ class Client {
   constructor(addresses, options) {
     this.#nodes = new Nodes(addresses, read("connect", options));
     this.#socket = new SharedSocket(this.#nodes);
+  }
+
+  get session() {
+    return void warn("paxoskv/http has no cluster.session, so nothing is attached to it: use openSession");
   }
 
   async put(key, value, options) {
@@ -65,11 +70,13 @@ class Client {
   }
 
   async lock(name, options, task) {
+    warnAllIgnored(task, "lock takes its options before the function");
     if (typeof options === "function") [options, task] = [{}, options];
     return lock(this.#nodes, name, read("lock", options), task);
   }
 
-  election(name) {
+  election(name, options) {
+    warnAllIgnored(options, "pass it to campaign");
     return election(this.#nodes, name);
   }
 

@@ -5,7 +5,12 @@ use paxoskv_tests::processes::{Cluster, run, write_secret};
 use serde_json::json;
 use tempfile::TempDir;
 
-in_both_browsers!(back_does_not_show_an_erased_value, many_watches_leave_room_for_writes_and_renewals);
+in_both_browsers!(
+    back_does_not_show_an_erased_value,
+    many_watches_leave_room_for_writes_and_renewals,
+    waiting_calls_of_several_tabs_leave_room_for_writes_and_renewals,
+    waiting_calls_leave_room_without_web_locks,
+);
 
 /// Browsers prefer their cache for requests that a page makes while it loads after Back.
 fn back_does_not_show_an_erased_value(kind: Kind) {
@@ -57,4 +62,56 @@ fn many_watches_leave_room_for_writes_and_renewals(kind: Kind) {
         json!({ "url": format!("http://{}", cluster.address(1)), "pass": pass.line() }),
     );
     assert_eq!(seen, json!([(0..20).collect::<Vec<_>>(), true, 60_000]));
+}
+
+fn waiting_calls_of_several_tabs_leave_room_for_writes_and_renewals(kind: Kind) {
+    waiting_calls_leave_room(kind, 3, 2, "");
+}
+
+fn waiting_calls_leave_room_without_web_locks(kind: Kind) {
+    waiting_calls_leave_room(kind, 1, 6, "delete Navigator.prototype.locks");
+}
+
+/// Each of `tabs` tabs runs `prelude`, and then waits `calls` times for each of a lock, a leadership and a value.
+fn waiting_calls_leave_room(kind: Kind, tabs: usize, calls: usize, prelude: &str) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let cluster = Cluster::up(&["--allow-origin", &site.origin()]);
+    let tabs: Vec<_> = (0..tabs).map(|_| browser.tab(&site)).collect();
+    for tab in &tabs {
+        tab.run(prelude);
+        tab.run_with(
+            "window.client = (await import('/pkg/http.js')).connect(given)",
+            json!(format!("http://{}", cluster.address(1))),
+        );
+    }
+    tabs[0].run(
+        "window.holder = await client.openSession({ ttl: 600000 });
+         await client.lock('door', { session: holder }, (held) => held.detach());
+         await client.election('chair').campaign(0, { session: holder });",
+    );
+    for tab in &tabs {
+        tab.run_with(
+            "window.waiting = Array.from({ length: given }, () => Promise.all([
+                 client.lock('door', (held) => held.name),
+                 client.election('chair').campaign(1).then((held) => held.release()).then(() => 'led'),
+                 client.get('news', { wait: true }).then((found) => found.value),
+             ]));",
+            json!(calls),
+        );
+    }
+    let seen = tabs[0].run(
+        "const impatient = await Promise.all([
+             client.lock('door', { wait: 2000, timeout: 20000 }, () => {}).catch((error) => error.code),
+             client.lock('door', { signal: AbortSignal.timeout(1000) }, () => {}).catch((error) => error.name),
+             client.get('news', { wait: true, timeout: 2000 }).catch((error) => error.code),
+         ]);
+         const ttl = await client.renewSession(holder);
+         const { won } = await client.lock('free', () => client.put('news', 'out'));
+         await holder.close();
+         return [impatient, ttl, won];",
+    );
+    assert_eq!(seen, json!([["Taken", "TimeoutError", "Timeout"], 600_000, true]));
+    for tab in &tabs {
+        assert_eq!(tab.run("return Promise.all(waiting)"), json!(vec![["door", "led", "out"]; calls]));
+    }
 }

@@ -2,8 +2,10 @@
 
 import { GRACE, PATIENCE, call, callOnce } from "./http_call.js";
 import { RETRY } from "./http_nodes.js";
+import { ignore } from "./http_options.js";
 import { PaxosError, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
 import { idOf } from "./http_session.js";
+import { POLL_PAUSE, waitOrPoll } from "./http_waiting.js";
 import { updateFrom } from "./update.js";
 import { EXPECTED_VERSION, parseVersion } from "./versions.js";
 
@@ -13,7 +15,7 @@ import { EXPECTED_VERSION, parseVersion } from "./versions.js";
  */
 
 /** The longest wait for a value in one request, in milliseconds. Proxies commonly give up after 60 s. */
-const POLL = 50_000;
+const LONGEST_WAIT = 50_000;
 
 /** A duration of over 30 years, in milliseconds, was probably meant as a moment. */
 const MOMENT = 1e12;
@@ -57,12 +59,19 @@ export async function get(nodes, key, options) {
   // With a duration as `wait`, the timeout applies only to the first read.
   const next = steps(wait === Infinity ? options : {}, "the key got no value in time");
   let found = await call(nodes, request, options).catch(ignoreAbsent);
-  for (const end = performance.now() + wait; !found && performance.now() < end; ) {
-    const { timeout = Infinity } = next();
-    const share = Math.max(0, Math.min(end - performance.now(), timeout, POLL));
-    const path = request.path + query({ bucket, local, wait: time(share) });
+  const end = performance.now() + wait;
+  const left = () => Math.max(0, Math.min(end - performance.now(), next().timeout ?? Infinity));
+  let isPolling = false;
+  while (!found && performance.now() < end) {
+    if (isPolling) await sleep(Math.min(POLL_PAUSE, left()), signal);
+    const [share, deadline] = [Math.min(left(), LONGEST_WAIT), performance.now() + (next().timeout ?? Infinity)];
+    const send = (/** @type {number} */ allowed) => {
+      isPolling = allowed === 0;
+      const path = request.path + query({ bucket, local, wait: !isPolling && time(allowed) });
+      return nodes.send({ ...request, path, limit: Math.min(deadline - performance.now(), PATIENCE) + GRACE });
+    };
     try {
-      found = nodes.codec.entry(await nodes.send({ ...request, path, limit: Math.min(timeout, PATIENCE) + GRACE }));
+      found = nodes.codec.entry(await waitOrPoll("keys", share, signal, send));
     } catch (error) {
       if (isTransient(error) && (await nodes.canRecover(error, signal))) await sleep(RETRY, signal);
       else ignoreAbsent(error);
@@ -96,9 +105,10 @@ async function leases(nodes, { bucket = "", until = Infinity, expiresIn = Infini
  * @param {{ set?: boolean }} mode
  */
 export async function put(nodes, key, value, options, { set } = {}) {
-  const { bucket, erasable, mutable } = options;
+  const { bucket, erasable } = options;
+  let { mutable } = options;
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
-  if (mutable && erasable === false) throw invalid("options.erasable: a mutable key is always erasable");
+  if (mutable && erasable === false) mutable = ignore("mutable", "it cannot be used with erasable: false");
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
   const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
   return call(nodes, { ...request, parameters }, options);

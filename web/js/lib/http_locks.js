@@ -4,9 +4,10 @@ import { DISPOSE } from "./dispose.js";
 import { isBroken } from "./encode.js";
 import { GRACE, LONGEST, PATIENCE, call } from "./http_call.js";
 import { RETRY } from "./http_nodes.js";
-import { lacking, read } from "./http_options.js";
+import { ignore, lacking, read } from "./http_options.js";
 import { PaxosError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./http_session.js";
+import { POLL_PAUSE, waitOrPoll } from "./http_waiting.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
@@ -21,6 +22,9 @@ const QUEUES = 1000;
 
 /** The longest single wait for a claim that the same session may already hold, in milliseconds. */
 const DOUBTFUL_WAIT = 10_000;
+
+/** The ID of a session that the cluster holds. No other can acquire a lock over HTTP. */
+const TTL_SESSION = /^[\da-f]{32}\.0\.\d+$/i;
 
 /**
  * @param {"locks" | "elections"} kind
@@ -77,12 +81,17 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
   const end = started + (ifAvailable ? 0 : (wait ?? (timeout === undefined ? WAIT : Infinity)));
   const left = (now = performance.now()) => Math.min(end, deadline) - now;
   const parameters = { ...claim.parameters, ttl: time(ttl), session, by, shared: mode === "shared", steal };
+  let pause = RETRY;
+  const send = (/** @type {number} */ allowed) => {
+    pause = allowed === 0 && left() >= QUEUES ? POLL_PAUSE : RETRY;
+    const path = claim.path + query({ ...parameters, wait: time(allowed) });
+    const limit = Math.min(deadline - performance.now(), allowed + PATIENCE) + GRACE;
+    return nodes.send({ method: "POST", path, body: claim.body, signal, limit });
+  };
   for (let [isDoubtful, now] = [false, started]; ; now = performance.now()) {
     try {
       const share = Math.round(Math.min(left(now), isDoubtful ? DOUBTFUL_WAIT : LONGEST));
-      const path = claim.path + query({ ...parameters, wait: time(share < QUEUES ? 0 : share) });
-      const limit = Math.min(deadline - now, share + PATIENCE) + GRACE;
-      return await nodes.send({ method: "POST", path, body: claim.body, signal, limit });
+      return await waitOrPoll(claim.kind, share < QUEUES ? 0 : share, signal, send);
     } catch (error) {
       if (signal?.aborted && claimsOf.has(String(session))) releaseUnanswered(nodes, claim, String(session));
       if (signal?.aborted || !(error instanceof PaxosError) || error.code === "LeaseEnded") throw error;
@@ -95,7 +104,7 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
         const isLate = code === "Taken" && deadline < end;
         throw new PaxosError({ code: isLate ? "Timeout" : code, detail }, status, isDoubtful || outcomeUnknown);
       }
-      await sleep(RETRY, signal);
+      await sleep(pause, signal);
     }
   }
 }
@@ -107,15 +116,16 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
  * @returns {Promise<{ held: Holding, isOver: () => boolean }>} `isOver`: whether it was released or detached.
  */
 async function acquire(nodes, claim, options) {
-  const isOwn = options.session === undefined;
-  if (!isOwn && options.ttl !== undefined) throw invalid("give either ttl or session, not both");
+  if (options.session !== undefined && options.ttl !== undefined) throw invalid("give either ttl or session, not both");
   const through = await options.session;
   let signal = through instanceof Session ? through.signal : undefined;
   const claims = claimsOf.get(idOf(through))?.add(claim);
-  const id = isOwn ? undefined : idOf(through);
+  const id = options.session === undefined ? undefined : idOf(through);
   const granted = request(nodes, claim, { ...options, session: id, signal: either(options.signal, signal) });
   granted.catch(() => claims?.delete(claim));
   const { token, session, ttl_ms: ttl } = await granted;
+  const isOwn = session !== id?.toLowerCase();
+  if (isOwn && id) signal = ignore("session", "the node is too old, so the lock has a session of its own");
   /** @type {Renewals | undefined} */
   let renewals;
   const over = new AbortController();
@@ -153,6 +163,23 @@ async function acquire(nodes, claim, options) {
 }
 
 /**
+ * Drops the options of a lock that cannot take effect. Existing programs may pass them.
+ *
+ * @param {LockOptions} options
+ * @returns {Promise<LockOptions>}
+ */
+async function reconcile({ steal, session, ttl, ...rest }) {
+  if (steal && rest.ifAvailable) steal = ignore("steal", "it cannot be used with ifAvailable");
+  if (steal && rest.mode === "shared") steal = ignore("steal", 'it cannot be used with mode: "shared"');
+  if (rest.ifAvailable && rest.wait) warn("options.wait: has no effect with ifAvailable");
+  if (session !== undefined && !TTL_SESSION.test(idOf(await session))) {
+    session = ignore("session", "expected a session with a TTL, from a cluster whose seats are all upgraded");
+  }
+  if (session !== undefined && ttl !== undefined) ttl = ignore("ttl", "the session has its own");
+  return { ...rest, steal, session, ttl };
+}
+
+/**
  * @param {Nodes} nodes
  * @param {string} name
  * @param {LockOptions} options
@@ -160,10 +187,8 @@ async function acquire(nodes, claim, options) {
  */
 export async function lock(nodes, name, options, task) {
   if (typeof task !== "function") throw invalid("lock expects a function to call while the lock is held");
-  const { mode = "exclusive", ifAvailable, steal, wait } = options;
-  if (steal && ifAvailable) throw invalid("lock: steal cannot be used with ifAvailable");
-  if (steal && mode === "shared") throw invalid('lock: steal cannot be used with mode: "shared"');
-  if (ifAvailable && wait) warn("options.wait: has no effect with ifAvailable");
+  options = await reconcile(options);
+  const { mode = "exclusive", ifAvailable } = options;
   const claim = claimOf("locks", name);
   const acquired = await acquire(nodes, claim, options).catch((error) => {
     if (!ifAvailable || error?.code !== "Taken") throw error;

@@ -41,8 +41,29 @@ const OPTIONS = {
   status: TIMED,
 };
 
-/** Existing programs may pass unknown options to these methods, and numbers or flags as strings. */
-const LENIENT = ["connect", "put", "get", "erase", "keys", "watch", "watchPrefix", "lock", "status"];
+/**
+ * Existing programs may pass unknown options to these methods, and numbers or flags as strings. They may also pass any
+ * value for the listed options. A wrong one is never converted: `expiresIn: false` must not end a key at once.
+ *
+ * @type {Record<string, string[]>}
+ */
+const LENIENT = {
+  connect: ["typed"],
+  put: ["expiresIn", "boundToBucket", "mutable"],
+  get: ["local"],
+  erase: [],
+  keys: ["timeout"],
+  watch: ["from", "onQuorum"],
+  watchPrefix: ["onQuorum"],
+  lock: ["mode", "ifAvailable", "steal", "timeout"],
+  status: ["timeout"],
+};
+
+/**
+ * @param {string} name
+ * @param {string} why
+ */
+export const ignore = (name, why) => void warn(`options.${name} is ignored: ${why}`);
 
 /** @param {unknown} value */
 const wellFormed = (value) => String(value).replace(/\p{Surrogate}/gu, "\ufffd");
@@ -88,7 +109,7 @@ const KINDS = {
  */
 export function read(method, given) {
   const complain = (/** @type {string} */ text) => {
-    if (!LENIENT.includes(method)) throw invalid(text);
+    if (!LENIENT[method]) throw invalid(text);
     warn(text);
   };
   if (typeof (given ??= {}) !== "object") {
@@ -107,6 +128,11 @@ export function read(method, given) {
     // Existing programs can have keys in the bucket "null".
     if (!kind || value === undefined || (value === null && name !== "bucket")) continue;
     const [checked, expected] = [kind[1](value), `options.${name}: expected ${kind[0]}`];
+    const isUnsetSignal = name === "signal" && !value && method.startsWith("watch");
+    if (checked !== value && (LENIENT[method]?.includes(name) || isUnsetSignal)) {
+      ignore(name, `expected ${kind[0]}`);
+      continue;
+    }
     if (checked === undefined) throw invalid(expected);
     if (checked !== null && checked !== value && name !== "wait") complain(expected);
     options[name] = checked ?? undefined;

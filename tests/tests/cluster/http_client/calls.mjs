@@ -58,7 +58,7 @@ export async function sessions() {
   await client.lock("a", { session }, () => client.lock("b", { session: session.id }, () => assertTaken("a")));
   assert.deepEqual([await other.lock("a", tokenOf), await other.lock("b", tokenOf)], [1, 1]);
   assert.deepEqual(await other.election("e").leader(), { value: "anna", generation: leading.fencingToken });
-  await assert.rejects(client.lock("a", { session, ttl: LONG }, tokenOf), { code: "InvalidArgument" });
+  await assert.rejects(client.election("f").campaign(1, { session, ttl: LONG }), { code: "InvalidArgument" });
   assert.deepEqual([session.state, await other.renewSession(session)], ["active", LONG]);
   await session.close();
   assert.deepEqual([session.state, leading.signal.aborted, await other.get("k")], ["ended", true, undefined]);
@@ -226,6 +226,13 @@ export async function heldByNode() {
     return session;
   });
   await assert.rejects(client.renewSession(id), { code: "LeaseEnded" });
+
+  // These nodes cannot acquire through a session, so the lock gets its own, and is released.
+  for (const [node, session] of [[other, id], [other, `${"a".repeat(32)}.0.1`], [connect(urls[0]), id]]) {
+    const own = await node.lock("own", { session }, (held) => held.session);
+    await assert.rejects(node.renewSession(own), { code: "LeaseEnded" });
+  }
+  assert.match(warnings.join(), /options.session is ignored.*options.session is ignored: the node is too old/);
 
   // Without receipts, a repeated erase cannot know that it has won.
   for (const url of [urls[0], urls[2]]) {

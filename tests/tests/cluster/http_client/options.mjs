@@ -46,6 +46,46 @@ async function unknownOptions() {
   assertWarned(/ttl: lowered/);
 }
 
+/** The previous release ignores these options, so the calls must succeed. */
+async function invalidOptions() {
+  const session = await client.openSession({ ttl: LONG });
+  const entry = { value: 1, generation: 0 };
+  const put = async (options) => {
+    await client.put(options, 1, options);
+    assert.deepEqual(await client.get(options), entry);
+  };
+  const lock = async (options) => assert(await client.lock(JSON.stringify(options), options, Boolean));
+  const first = (method) => async (options) => {
+    const iterator = client[method]("k", options);
+    assert.equal((await next(iterator)).value, 1);
+    await iterator.return();
+  };
+  for (const [call, ...cases] of [
+    [put, { expiresIn: "10s" }, { mutable: "perhaps" }, { mutable: true, erasable: false }, { boundToBucket: 7 }],
+    [lock, { timeout: "5s" }, { mode: "readwrite" }, { ifAvailable: "yes" }, { steal: "" }, { session: "mine" }],
+    [lock, { ttl: LONG, session }, { steal: true, ifAvailable: true }, { steal: true, mode: "shared" }],
+    [(options) => client.get("k", options), { local: "yes" }],
+    [(options) => connect(urls[0], options), { typed: "yes" }],
+    [first("watch"), { from: -1 }, { onQuorum: true }, { signal: false }],
+  ]) {
+    for (const options of cases) {
+      await call(options);
+      assertWarned(new RegExp(`options.${Object.keys(options)[0]} is ignored`));
+    }
+  }
+  // Warnings are not repeated.
+  await Promise.all([put({ expiresIn: false }), first("keys")({ timeout: "5s" }), client.status({ timeout: -1 })]);
+  await assert.rejects(client.set("s", 1, { expiresIn: "10s" }), { code: "InvalidArgument", message: /expiresIn/ });
+  await session.close();
+}
+
+async function misplacedOptions() {
+  await client.lock("l", tokenOf, { by: "me" });
+  client.election("e", { ttl: LONG });
+  assert.equal(client.session, undefined);
+  assertWarned(/options.by is ignored[^]*options.ttl is ignored[^]*cluster.session/);
+}
+
 async function names() {
   for (const name of ["", ".", "..", "a/../b", "a//b", "a?b#c%", "7", "\u2028"]) {
     assert.equal((await client.put(name, name, { bucket: "names" })).won, true);
@@ -129,5 +169,6 @@ async function timeouts() {
 export async function options() {
   await nullBucket();
   for (const check of [leases, unknownOptions, names, values, locks, disposal, longWaits, timeouts]) await check();
+  for (const check of [invalidOptions, misplacedOptions]) await check();
   assert.deepEqual(warnings, []);
 }
