@@ -8,7 +8,7 @@ import { Hold } from "./lite_lock.js";
 import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./lite_mutable.js";
 import { UNSUPPORTED, known, warn } from "./lite_options.js";
 import { Store } from "./lite_store.js";
-import { PaxosError, Tab, aborted, copied, invalid, iterate, sleep, tabOf } from "./lite_tab.js";
+import { PaxosError, Tab, aborted, copied, invalid, iterate, restored, sleep, tabOf } from "./lite_tab.js";
 
 export { PaxosError };
 
@@ -250,6 +250,7 @@ class Cluster {
       return result;
     } finally {
       await held.release();
+      await restored;
     }
   }
 

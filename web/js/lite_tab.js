@@ -6,6 +6,9 @@ import { withoutProxies } from "./lite_values.js";
 /** So many messages wait in a mailbox. */
 const MAILBOX = 1_000;
 
+/** Pending from when the page is left until it is restored. Errors wait for it, or they would be logged as uncaught. */
+export let restored;
+
 export class PaxosError extends Error {
   name = "PaxosError";
 
@@ -53,8 +56,14 @@ export class Tab {
       this.#notify(data);
     };
     // A browser may keep a page that was left, and its locks with it.
-    if (globalThis.window) addEventListener("pagehide", () => this.leave(), { signal: this.over });
+    if (globalThis.window) addEventListener("pagehide", (event) => this.#hide(event), { signal: this.over });
     globalThis.document?.addEventListener("freeze", () => this.#freeze(), { signal: this.over });
+  }
+
+  #hide(event) {
+    // After an event that a script has dispatched, the page goes on running.
+    if (event.isTrusted) restored = new Promise((resolve) => addEventListener("pageshow", resolve, { once: true }));
+    this.leave();
   }
 
   async #freeze() {
@@ -112,6 +121,7 @@ export class Tab {
       return await Promise.race([work(over), aborted(over, done.signal).then(() => over.throwIfAborted())]);
     } finally {
       done.abort();
+      await restored;
     }
   }
 
@@ -232,7 +242,7 @@ export function iterate(signal, generate) {
   const items = generate(AbortSignal.any([signal, left.signal]));
   return {
     async next() {
-      const item = await items.next();
+      const item = await items.next().finally(() => restored);
       if (item.done && !left.signal.aborted) signal.throwIfAborted();
       return item;
     },

@@ -6,7 +6,11 @@ use serde_json::json;
 use crate::entries::expect;
 use crate::lite::{HOLD, tabs};
 
-in_all_browsers!(keys_end_with_their_lock, reconnects_unless_the_data_is_gone);
+in_all_browsers!(
+    keys_end_with_their_lock,
+    reconnects_unless_the_data_is_gone,
+    a_page_that_ends_leaves_no_uncaught_error
+);
 
 const LEAD: &str = "window.held = await cluster.election('chair').campaign('first');
     await cluster.put('address', 1, { session: held.session })";
@@ -48,6 +52,25 @@ fn keys_end_with_their_lock(kind: Kind) {
     let next = one.start(LEAD);
     two.go(&site.ws_url());
     next.end();
+}
+
+fn a_page_that_ends_leaves_no_uncaught_error(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [tab] = tabs(&browser, &site);
+    tab.run(
+        "const note = (error) => (sessionStorage.failure = error);
+         const untilLost = ({ signal }) => new Promise((lost) => (signal.onabort = lost));
+         await new Promise((got) => cluster.lock('door', (held) => (got(), untilLost(held))).catch(note));
+         const states = cluster.watch('never');
+         await states.next();
+         states.next().catch(note);
+         cluster.messages().next().catch(note);
+         cluster.lock('door', Boolean).catch(note);
+         cluster.get('never', { wait: true }).catch(note)",
+    );
+    tab.reload();
+    assert_eq!(tab.run("return sessionStorage.failure"), json!(null));
+    tab.run("await (await (await import('/pkg/lite.js')).join('demo')).lock('door', Boolean)");
 }
 
 #[test]
