@@ -6,6 +6,10 @@ import { fingerprint, known, warnIfDifferent } from "./react_options.js";
 
 // By the cluster's name: components share one membership, since a second one would take another seat.
 const memberships = new Map();
+// By cluster: resolves once its unmounted leaders with a TTL have resigned. Leaving earlier would keep them in office.
+const resignations = new WeakMap();
+// How long leaving waits for that, in milliseconds. Without a quorum it would be for ever.
+const RESIGN_TIMEOUT = 10_000;
 
 export function useCluster(join, name, options) {
   let membership = memberships.get(name);
@@ -29,11 +33,12 @@ export function useLeader(cluster, name, value = null, options) {
   const observe = (setLeader) => follow(cluster.election(name).observe({ onQuorum: notify }), setLeader);
   const lead = (setHeld) => {
     const unmounted = new AbortController();
-    campaign(cluster.election(name), latest, ttl, unmounted.signal, setHeld).catch((error) => {
+    const ended = campaign(cluster.election(name), latest, ttl, unmounted.signal, setHeld).catch((error) => {
       if (!unmounted.signal.aborted) show(error, setHeld);
     });
     return () => {
       unmounted.abort();
+      if (ttl) resignations.set(cluster, Promise.resolve(resignations.get(cluster)).then(() => ended));
       setHeld(undefined);
     };
   };
@@ -123,7 +128,7 @@ class Membership {
     this.#stay = undefined;
     // Whoever comes next may have other options.
     if (memberships.get(this.#name) === this) memberships.delete(this.#name);
-    this.#state.cluster?.leave();
+    if (this.#state.cluster) leave(this.#state.cluster);
     this.#set(NOWHERE);
   }
 
@@ -131,6 +136,13 @@ class Membership {
     this.#state = state;
     for (const reader of this.#readers) reader();
   }
+}
+
+async function leave(cluster) {
+  if (resignations.has(cluster)) {
+    await Promise.race([resignations.get(cluster), aborted(AbortSignal.timeout(RESIGN_TIMEOUT))]);
+  }
+  cluster.leave();
 }
 
 // Passes each state on, until the function that it returns is called.

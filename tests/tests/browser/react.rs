@@ -41,6 +41,7 @@ const HOOKS: &str = "
     export function render(hook) {
         flushSync(() => root.render(createElement(StrictMode, {}, createElement(Probe, { hook }))));
     }
+    export const unmount = () => root.unmount();
     export async function settle(hook, wanted) {
         renders.length = 0;
         render(hook);
@@ -90,6 +91,28 @@ fn use_leader_never_renders_the_previous_election() {
             tab.run("return settle(() => void useLeader(cluster, 'c', () => {}), 'InvalidArgument')");
         assert_eq!(failed, json!([null, "InvalidArgument"]), "errors reach the boundary");
     });
+}
+
+#[test]
+fn the_last_component_resigns_a_leadership_with_a_ttl() {
+    let (tab, _site) = crate::bundlers::tab_with(&Browser::start(Kind::Chromium), HOOKS);
+    let leader = tab.run(
+        "const other = await full.join('demo');
+         await settle(() => {
+             window.cluster = useCluster(full.join, 'demo');
+             return Boolean(useLeader(cluster, 'chair', 1, { ttl: 600_000 }).held);
+         }, true);
+         // The release outlasts the turn of the event loop in which the membership ends.
+         render(() => {
+             const { held } = useLeader(useCluster(full.join, 'demo'), 'chair', 1, { ttl: 600_000 });
+             const { release } = held;
+             held.release = () => new Promise((later) => setTimeout(later, 50)).then(release);
+         });
+         unmount();
+         await cluster.closed;
+         return other.election('chair').leader()",
+    );
+    assert_eq!(leader, json!(null));
 }
 
 #[test]
