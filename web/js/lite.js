@@ -1,14 +1,15 @@
 // The module "paxoskv/lite": the tabs of one browser agree without WebAssembly. They share one disk, on which the browser orders
 // their transactions. So IndexedDB decides, and Web Locks say who holds what, and which tabs are alive.
 
-import { warnIfAmbiguous } from "./lib/ambiguous_keys.js";
+import { AMBIGUOUS, isAmbiguousNumber } from "./lib/ambiguous_keys.js";
 import { DISPOSE } from "./lib/dispose.js";
 import { updateFrom } from "./lib/update.js";
 import { Hold } from "./lite_lock.js";
 import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./lite_mutable.js";
-import { UNSUPPORTED, known, warn } from "./lite_options.js";
+import { known } from "./lite_options.js";
 import { Store } from "./lite_store.js";
 import { PaxosError, Tab, aborted, copied, invalid, iterate, restored, sleep, tabOf } from "./lite_tab.js";
+import { UNSUPPORTED, noOptions, warn } from "./lite_warnings.js";
 
 export { PaxosError };
 
@@ -47,7 +48,7 @@ function idOf(key) {
   } catch {
     throw invalid("key: expected a string, number, Date, bytes, or an array of these");
   }
-  warnIfAmbiguous(key);
+  if ([key].flat(Infinity).some(isAmbiguousNumber)) warn(AMBIGUOUS);
   return ["key", key];
 }
 
@@ -77,7 +78,8 @@ class Cluster {
     this.session = Promise.resolve({ id: tab.id, toString: () => tab.id });
   }
 
-  async leave() {
+  async leave(options) {
+    noOptions(options);
     this.#tab.leave();
   }
 
@@ -293,7 +295,10 @@ class Cluster {
       detach() {
         throw invalid(`detach: ${UNSUPPORTED}`);
       },
-      release,
+      release(options) {
+        noOptions(options);
+        return release();
+      },
       [DISPOSE]: release,
     };
   }
@@ -312,14 +317,15 @@ class Cluster {
     }
   }
 
-  election(name) {
+  election(name, options) {
+    noOptions(options);
     const id = ["election", text(name, "name")];
     let office;
     return {
       campaign: async (value, options) => {
         return (office = await this.#take(id, copied(value), known(options, "timeout steal")));
       },
-      resign: async () => office?.release(),
+      resign: async (options) => office?.release(options),
       leader: async (options) => {
         const record = await this.#tab.call(known(options, "timeout", warn), () => this.#read(id));
         return record.vacant ? undefined : shown(record);

@@ -2,16 +2,7 @@
 
 import { tagOf } from "./lib/realms.js";
 import { invalid } from "./lite_tab.js";
-
-export const UNSUPPORTED = 'not supported by "paxoskv/lite"; import "paxoskv"';
-
-const warned = new Set();
-
-/** @param {string} message */
-export function warn(message) {
-  if (!warned.has(message)) console.warn(`paxoskv: ${message}`);
-  warned.add(message);
-}
+import { UNSUPPORTED, warn } from "./lite_warnings.js";
 
 /** @param {string} message */
 function refuse(message) {

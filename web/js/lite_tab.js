@@ -2,6 +2,7 @@
 
 import { DISPOSE } from "./lib/dispose.js";
 import { withoutProxies } from "./lite_values.js";
+import { noOptions } from "./lite_warnings.js";
 
 /** So many messages wait in a mailbox. */
 const MAILBOX = 1_000;
@@ -178,7 +179,11 @@ export class Tab {
       if (mailbox.length === 0) continue;
       const { id, from, data } = mailbox.shift();
       this.say({ took: id });
-      yield { from, data, answer: async (value) => this.say({ re: id, value: copied(value) }) };
+      const answer = async (value, options) => {
+        noOptions(options);
+        return this.say({ re: id, value: copied(value) });
+      };
+      yield { from, data, answer };
     }
   }
 

@@ -76,6 +76,8 @@ fn nothing_is_ignored_silently() {
         ("lock('l', { ifAvailable: 1, steal: 0 }, Boolean)", &["options.ifAvailable", "options.steal"]),
         ("election('e').leader({ local: true, timeout: '1s' })", &["options.local", "options.timeout"]),
         ("watch('k', { onQuorum() {} }).next()", &[]),
+        ("election('e', { ttl: 1 })", &["options.ttl"]),
+        ("lock('l', (held) => held.release({ force: true })).catch(Boolean)", &["options.force"]),
     ] {
         assert_eq!(
             tab.run(&format!("await cluster.{call}; return warnings.splice(0)")),

@@ -8,19 +8,21 @@ const DEPTH = 64;
 
 let hasWarned = false;
 
+export const AMBIGUOUS = "ambiguous key: other clients may encode an equal key differently; use a string instead";
+
+/** @param {unknown} value */
+export const isAmbiguousNumber = (value) =>
+  Object.is(value, -0) || (Number.isInteger(value) && !Number.isSafeInteger(value));
+
 /**
  * Whether a value, apart from its members, is encoded differently from an equal value elsewhere.
  * @param {unknown} value
  * @returns {boolean}
  */
 function differs(value) {
-  if (typeof value === "number" || typeof value === "bigint") {
-    const number = Number(value);
-    const isLarge = Number.isInteger(number) && !Number.isSafeInteger(number);
-    return Object.is(value, -0) || (isLarge && BigInt(number) === BigInt(value));
-  }
+  if (typeof value === "bigint") return isAmbiguousNumber(Number(value)) && BigInt(Number(value)) === value;
   if (isA(value, Map)) return [...value.keys()].every((key) => typeof key === "string");
-  return value === undefined || isA(value, Set);
+  return value === undefined || isA(value, Set) || isAmbiguousNumber(value);
 }
 
 /**
@@ -56,5 +58,5 @@ export function isAmbiguous(key, test = differs, depth = DEPTH) {
 export function warnIfAmbiguous(key, test) {
   if (hasWarned || !isAmbiguous(key, test)) return;
   hasWarned = true;
-  console.warn("paxoskv: ambiguous key: other clients may encode an equal key differently; use a string instead");
+  console.warn(`paxoskv: ${AMBIGUOUS}`);
 }
