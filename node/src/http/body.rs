@@ -97,7 +97,10 @@ fn content_type(headers: &HeaderMap) -> String {
 /// Reads a body without a type, and warns if it looks like JSON with a mistake.
 fn untyped(text: &str) -> Result<Vec<u8>, Problem> {
     let cbor = json_or_text("body", text)?;
-    if text.trim_start().starts_with(['{', '['])
+    let starts_like_json =
+        ["{", "[", "//", "/*", "#"].iter().any(|start| text.trim_start().starts_with(start));
+    if starts_like_json
+        && text.contains(['{', '['])
         && let Err(error) = serde_json::from_str::<IgnoredAny>(text)
     {
         warn(

@@ -120,7 +120,7 @@ impl Claim<'_> {
             warn("wait", format_args!("below {NO_WAIT:?}, so the request tries once and does not queue"));
         }
         let room = &self.served.room;
-        if self.query.steal {
+        if self.query.steal.0 {
             self.rights.require(Need::Steal)?;
             let _room = room.for_write()?;
             return self.request().await;
@@ -208,13 +208,13 @@ impl Claim<'_> {
 
     async fn lock(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
         let lock = self.served.cluster.lock(&self.name).held_by(self.value.clone());
-        let lock = if self.query.shared { lock.shared() } else { lock }.timeout(self.deadline().left());
+        let lock = if self.query.shared.0 { lock.shared() } else { lock }.timeout(self.deadline().left());
         let lock = match through {
             Through::Own(label) => lock.ttl(self.query.ttl()).label(label),
             Through::Given(session) => lock.bound_to(session),
             Through::Node => lock,
         };
-        if self.query.steal {
+        if self.query.steal.0 {
             Ok(Some(lock.steal().await?.into()))
         } else if self.queues() {
             unless_timed_out(lock.await)
@@ -225,7 +225,7 @@ impl Claim<'_> {
 
     async fn campaign(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
         let election = self.served.cluster.election(&self.name);
-        let tries_once = !self.queues() && !self.query.steal;
+        let tries_once = !self.queues() && !self.query.steal.0;
         if tries_once && election.leader().timeout(self.deadline().left()).await?.is_some() {
             return Ok(None);
         }
@@ -235,7 +235,7 @@ impl Claim<'_> {
             Through::Given(session) => campaign.bound_to(session),
             Through::Node => campaign,
         };
-        if self.query.steal {
+        if self.query.steal.0 {
             Ok(Some(campaign.steal().await?.into()))
         } else {
             unless_timed_out(campaign.await)

@@ -17,7 +17,7 @@ use super::held::{What, falls_back};
 use super::label::{Label, authorise};
 use super::problem::Problem;
 use super::warning::clamp;
-use super::{Deadline, Served, Time, body};
+use super::{Deadline, Flag, Served, Time, body};
 
 /// The default, minimum and maximum TTL.
 const USUAL: Duration = Duration::from_secs(10);
@@ -36,9 +36,9 @@ pub(super) struct HoldQuery {
     /// A label for the holder, shown in listings.
     pub(super) by: Option<String>,
     /// Whether to take the lock in shared mode.
-    pub(super) shared: bool,
+    pub(super) shared: Flag,
     /// Whether to end the holder's session instead of waiting.
-    pub(super) steal: bool,
+    pub(super) steal: Flag,
     /// The fencing token of the acquisition to release.
     pub(super) token: Option<u64>,
     pub(super) timeout: Option<Time>,

@@ -61,7 +61,7 @@ fn adjusted_input_gets_a_warning_and_exact_input_none() {
         ("POST /v1/locks/c?wait=500ms", "", "wait"),
         ("POST /v1/locks/d?name=e", "", "name"),
         ("POST /v1/locks/f?by=%FF", "", "by"),
-        ("POST /v1/locks/g?wait=0s&ttl=1h&by=me&shared=true", "", ""),
+        ("POST /v1/locks/g?wait=0s&ttl=1h&by=me&shared", "", ""),
         ("POST /v1/elections/a?shared=true&by=me", "1", "shared by"),
         ("GET /v1/keys?limit=0", "", "limit"),
         ("GET /v1/keys?limit=1001&timeout=2h", "", "limit timeout"),
@@ -69,6 +69,7 @@ fn adjusted_input_gets_a_warning_and_exact_input_none() {
         ("PUT /v1/kv/b?erasable=false&wait=1m", "1.5\n", ""),
         ("PUT /v1/kv/c", "1.10", "body"),
         ("PUT /v1/kv/d", r#"{"a":1,}"#, "body"),
+        ("PUT /v1/kv/e", "// comment\n[1]", "body"),
         ("PUT /v1/kv/12345e6", "1", "key"),
     ] {
         let answer = ask(&cluster.address(1), request, &[], body.as_bytes());
