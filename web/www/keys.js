@@ -20,6 +20,8 @@ export class Keys {
   #rows = new Map();
   #live = 0;
   #calling = null;
+  /** The key last picked from the table, with its text. Some keys, such as bytes, cannot be typed. */
+  #picked = null;
   #ownerless = [];
   /** The leases of this tab’s own puts. A state shows only the owner. */
   #madeHere = new Map();
@@ -52,6 +54,7 @@ export class Keys {
       const row = this.#rows.get(button?.closest("tr").dataset.key);
       if (!row) return;
       $("key").value = asTyped(row.state.key);
+      this.#picked = { text: $("key").value, key: row.state.key };
       if (button.dataset.action === "watch") watch(row.state.key, this.#bucket());
       else $("value").focus();
     });
@@ -72,6 +75,10 @@ export class Keys {
   /** Some names of tabs have changed. */
   redraw() {
     for (const row of this.#rows.values()) this.#draw(row);
+  }
+
+  #key() {
+    return this.#picked?.text === $("key").value ? this.#picked.key : parse($("key").value).value;
   }
 
   #bucket() {
@@ -287,7 +294,7 @@ export class Keys {
 
   async #put(method) {
     if (ifVersion()) return ["wrong", "Put takes no version. Use Set, or clear “if version”."];
-    const key = parse($("key").value).value;
+    const key = this.#key();
     const { value, kind } = parse($("value").value);
     const seconds = Number($("until").value);
     const options = { bucket: this.#bucket(), signal: this.#calling.signal };
@@ -308,7 +315,7 @@ export class Keys {
 
   async #swap() {
     if ($("bound").checked || $("until").value) return ["wrong", "A swap cannot add leases. Clear those options."];
-    const [key, value] = [parse($("key").value).value, parse($("value").value).value];
+    const [key, value] = [this.#key(), parse($("value").value).value];
     const options = { bucket: this.#bucket(), signal: this.#calling.signal };
     const chosen = await this.#cluster.swap(key, ifVersion(), value, options);
     if (!chosen) return ["absent", "No value for ", code(show(key, 60))];
@@ -324,7 +331,7 @@ export class Keys {
   }
 
   async #get() {
-    const key = parse($("key").value).value;
+    const key = this.#key();
     const began = performance.now();
     const found = await this.#cluster.get(key, { bucket: this.#bucket(), signal: this.#calling.signal });
     const took = duration(performance.now() - began);
@@ -333,7 +340,7 @@ export class Keys {
   }
 
   async #erase() {
-    const key = parse($("key").value).value;
+    const key = this.#key();
     const options = { bucket: this.#bucket(), signal: this.#calling.signal };
     if (ifVersion()) options.ifVersion = ifVersion();
     const erased = await this.#cluster.erase(key, options);

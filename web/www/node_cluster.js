@@ -67,17 +67,18 @@ export class NodeCluster {
    * @param {(client: Client, entry: unknown[]) => Promise<{ won: boolean } | undefined>} write
    */
   async #write(entry, write) {
-    let hasLong = false;
+    let [hasLong, isJson] = [false, true];
     /** @type {(item: unknown) => unknown} */
     const exact = (item) => {
       hasLong ||= typeof item === "bigint";
       if (typeof item === "bigint") return Object(JSON).rawJSON(String(item));
       if (Array.isArray(item)) return item.map(exact);
       if (typeof item !== "object" || item === null) return item;
+      isJson &&= Object.getPrototypeOf(item) === Object.prototype;
       return Object.fromEntries(Object.entries(item).map(([name, member]) => [name, exact(member)]));
     };
     const json = entry.map(exact);
-    const chosen = await write(hasLong ? this.#untyped : this.#client, json);
+    const chosen = await (hasLong && isJson ? write(this.#untyped, json) : write(this.#client, entry));
     return chosen?.won ? { ...chosen, value: entry[1] } : chosen;
   }
 

@@ -64,6 +64,7 @@ async function refresh() {
     const { status: code, message } = Object(error);
     if (code === 401) askForPass(message);
     else if (code === 403) draw("joined", "limited pass", "The seats are shown only with a pass for all keys.");
+    else if (code) draw("failed", `error ${code}`, `The status is not available: ${message}`);
     else draw("failed", "no response", "This node is not responding. Start it, or open the page of another node.");
   }
 }

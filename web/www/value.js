@@ -36,11 +36,11 @@ export const version = ({ generation, revision }) => `${generation}${revision ==
 export const versionLabel = ({ revision }) => (revision === undefined ? "generation" : "version");
 
 /** A text that is different for different keys. */
-export const identity = (key) => literal(key, 0);
+export const identity = (key) => literal(key, 0, true);
 
-function literal(value, depth) {
-  if (depth > 6) return "…";
-  const inner = (item) => literal(item, depth + 1);
+function literal(value, depth, isWhole = false) {
+  if (depth > 6 && !isWhole) return "…";
+  const inner = (item) => literal(item, depth + 1, isWhole);
   const list = (items, map) => Array.from(items, map).join(", ");
   switch (typeof value) {
     case "string":
@@ -56,14 +56,15 @@ function literal(value, depth) {
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? "no date" : value.toISOString();
   if (value instanceof Map) return `Map {${list(value, ([k, v]) => `${inner(k)} → ${inner(v)}`)}}`;
   if (value instanceof Set) return `Set {${list(value, inner)}}`;
-  if (value instanceof ArrayBuffer) return bytes(new Uint8Array(value));
-  if (value instanceof Uint8Array) return bytes(value);
+  if (value instanceof ArrayBuffer) return bytes(new Uint8Array(value), isWhole);
+  if (value instanceof Uint8Array) return bytes(value, isWhole);
   if (ArrayBuffer.isView(value)) return `${value.constructor.name} [${list(value, inner)}]`;
   if (Array.isArray(value)) return `[${list(value, inner)}]`;
   return `{${list(Object.entries(value), ([k, v]) => `${JSON.stringify(k)}: ${inner(v)}`)}}`;
 }
 
-function bytes(value) {
-  const shown = Array.from(value.subarray(0, 32), (byte) => byte.toString(16).padStart(2, "0")).join("");
-  return `h'${shown}${value.length > 32 ? "…" : ""}' (${value.length} bytes)`;
+function bytes(value, isWhole) {
+  const most = isWhole ? value.length : 32;
+  const shown = Array.from(value.subarray(0, most), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return `h'${shown}${value.length > most ? "…" : ""}' (${value.length} bytes)`;
 }

@@ -43,6 +43,12 @@ fn keys_locks_and_elections_work(kind: Kind) {
         cluster.run(3, &["put", key, value]).done();
         one.shows(&cell(key, ".shown"), value);
     }
+    // A key of bytes cannot be typed, only picked from the table.
+    cluster.run(3, &["put", r#"{"$cbor":"4101"}"#, "1", "--erasable"]).done();
+    one.shows("[data-key^=h] .link", "h'01'");
+    one.click("[data-key^=h] .link");
+    one.click("#erase");
+    one.shows("#result", "h'01' (1 bytes) is erased");
     one.click("#bound");
     put(&one, "large", "9007199254740993");
     one.shows(&cell("large", ".lease"), "with this tab");
