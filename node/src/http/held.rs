@@ -199,7 +199,7 @@ fn gone() -> Problem {
 mod tests {
     use std::cell::Cell;
 
-    use paxoskv_core::MemoryStorage;
+    use paxoskv_core::memory::MemoryStorage;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 
