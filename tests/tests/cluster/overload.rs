@@ -6,8 +6,13 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use paxoskv_core::transport::{Event, Transport};
+use paxoskv_links::testing::{Observed, PATIENCE, quick_retries};
+use paxoskv_links::{LinkSettings, Preface};
 use paxoskv_tests::http::{ask, send};
 use paxoskv_tests::processes::{Arguments, Cluster, Process, until};
+use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport};
+use tokio_tungstenite::tungstenite;
 
 const UPGRADE: &str = "GET /ws HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
                        sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
@@ -190,4 +195,44 @@ fn a_seat_joins_a_node_that_observers_have_filled() {
         ask(&cluster.address(1), "PUT /v1/kv/k", &[], b"1").is(200);
         runtime.block_on(futures::future::join_all(observers.iter().map(paxoskv::NativeNode::leave)));
     }
+}
+
+#[test]
+fn a_seat_joins_a_node_filled_by_peers_that_never_send_hello() {
+    let mut cluster = Cluster::new(&["--peer-timeout", "1h"]);
+    let by_ws = |seat, join| {
+        let arguments = cluster.arguments(seat).with("--transport", "ws").without("--libp2p-listen");
+        arguments.with("--join", cluster.address(join))
+    };
+    let (node, second) = (limited(256, &by_ws(1, 3)), by_ws(2, 1));
+    node.logs("listening on");
+    let greet = |nonce| {
+        let tcp = TcpStream::connect(cluster.address(1)).unwrap();
+        let (mut socket, _) = tungstenite::client("ws://localhost/ws", tcp).ok()?;
+        socket.send(Preface::new(false, false, [nonce; 32]).encode().to_vec().into()).ok()?;
+        // The node's preface and its Hello.
+        socket.read().and_then(|_| socket.read()).ok()?;
+        Some(socket)
+    };
+    let silent: Vec<_> = (0..60).filter_map(greet).collect();
+    assert!(silent.len() >= 39, "256 files allow 39 links, but only {} came up", silent.len());
+    cluster.start_by(&second);
+    node.seats(true, 2);
+}
+
+#[tokio::test]
+async fn a_node_dials_out_while_stalled_handshakes_fill_its_libp2p_listener() {
+    let cluster = Cluster::default();
+    let start = async |seat| {
+        let mut config =
+            Libp2pConfig { listen: vec![cluster.multiaddr(seat)], mdns: false, ..Default::default() };
+        config.link = LinkSettings { max_handshakes: 4, handshake_timeout: 10 * PATIENCE, ..quick_retries() };
+        Observed { transport: Libp2pTransport::new(config).await.unwrap() }
+    };
+    let (mut full, mut seat) = (start(1).await, start(2).await);
+    let _stalled = stalled(&cluster.multiaddr(1).replace("/ip4/127.0.0.1/tcp/", "127.0.0.1:"), 8, b"");
+    seat.transport.dial(&[cluster.multiaddr(1)]);
+    assert!(matches!(seat.event().await, Event::Unreachable { .. }));
+    full.transport.dial(&[cluster.multiaddr(2)]);
+    tokio::join!(full.up(), seat.up());
 }

@@ -27,6 +27,10 @@ pub(crate) use addresses::SeatAddresses;
 pub(crate) use electorate::Electorate;
 use voting::Voting;
 
+/// The time that a peer has for its `Hello` while there are more than `max_links` links. The places beyond that limit
+/// must free up quickly, because a seat needs one to introduce itself.
+const CROWDED_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// The timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that stays
 /// unresponsive must not block the others.
 const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
@@ -397,6 +401,9 @@ impl Peers {
             // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout.
             let timeout = match link.attested {
                 true => ATTESTED_TIMEOUT_FACTOR * peer_timeout,
+                false if link.hello.is_none() && self.links.len() > cx.settings.max_links => {
+                    peer_timeout.min(CROWDED_TIMEOUT)
+                }
                 false => peer_timeout + (2 * link.round_trip).min(2 * peer_timeout),
             };
             if cx.now >= link.heard.saturating_add(timeout) {
