@@ -96,3 +96,27 @@ fn watches_report_the_loss_and_return_of_the_quorum() {
     );
     assert_eq!(tab.run("await cluster.put('key', 1); return (await watch.next()).value.value"), 1);
 }
+
+/// The watch starts without a quorum. Counting the tab's single link would never report one.
+#[test]
+fn a_watch_that_reaches_one_seat_reports_the_quorum_of_that_seat() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let mut nodes = native_cluster(&site);
+    nodes.kill(2);
+    nodes.kill(3);
+    let tab = browser.open(&site.ws_url());
+    tab.run_with(
+        "window.WebSocket = new Proxy(WebSocket, { construct(Socket, [url]) {
+             if (!url.includes(given)) throw new DOMException('blocked', 'SecurityError');
+             return new Socket(url);
+         } })",
+        json!(nodes.address(1)),
+    );
+    tab.join(nodes.name(), json!({ "ws": format!("ws://{}", nodes.address(1)) }));
+    tab.run(
+        "await new Promise((lost) => (window.back = new Promise((back) =>
+             cluster.watch('key', { onQuorum: (hasQuorum) => (hasQuorum ? back() : lost()) }))))",
+    );
+    nodes.start(2);
+    assert_eq!(tab.run("await back; return (await cluster.statuses().next()).value.quorum"), false);
+}
