@@ -91,7 +91,9 @@ export class Seats {
 
   /** The node in the first seat. One that waits for a seat knows the cluster no better than a node without. */
   get first() {
-    return this.#held.find(({ seat }) => seat <= this.#there);
+    // A tab that names its seats may name one that the cluster does not have.
+    const sizeFor = (status) => (!this.#plan.anySeat && status?.clusterSize) || this.#there;
+    return this.#held.find(({ seat, status }) => seat <= sizeFor(status));
   }
 
   /** This tab takes seats up to this number, which the cluster is about to get. */
