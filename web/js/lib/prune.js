@@ -7,10 +7,14 @@ import { Database, result } from "./database.js";
 import { concat } from "./decode.js";
 import { ignore } from "./errors.js";
 import { VERSION } from "./indexed_db.js";
+import { afterHide, onFreeze } from "./page.js";
 
 /** How many bytes one transaction may write to shorten entries. */
 const BUDGET = 32 << 10;
+/** How many entries are read at a time. */
+const CHUNK = 16;
 
+/** @typedef {{ log: IDBObjectStore, turn: IDBObjectStore }} Stores */
 /** @typedef {ReturnType<typeof import("./seal.js").sealsBy>} Seals */
 
 /**
@@ -31,25 +35,49 @@ function changesOf(entry) {
 }
 
 /**
- * @param {IDBObjectStore} log
- * @param {Seals} seals
- * @param {number} budget
+ * Commits without waiting for the results, so that a tab that hangs does not block the seat.
+ *
+ * @param {Database} database
+ * @param {(stores: Stores) => IDBRequest[]} request
+ * @returns {Promise<any[]>}
  */
-async function sweep(log, seals, budget) {
-  const [later, request] = [new Set(), log.openCursor(null, "prev")];
-  for (let cursor; (cursor = await result(request)); cursor.continue()) {
-    const entry = seals.unseal(cursor.key, cursor.value);
-    if (!entry) return;
-    const changes = changesOf(entry);
-    const live = concat(changes.filter(({ key }) => !later.has(key)).map(({ bytes }) => bytes));
-    changes.forEach(({ key }) => later.add(key));
-    if (live.length === 0) {
-      cursor.delete();
-    } else if (live.length <= Math.min(budget, entry.length / 4)) {
-      budget -= live.length;
-      cursor.update(seals.seal(cursor.key, live));
+function read(database, request) {
+  return database.transact("readonly", (/** @type {Stores} */ stores, /** @type {() => void} */ commit) => {
+    const results = Promise.all(request(stores).map(result));
+    commit();
+    return results;
+  });
+}
+
+/**
+ * Finds the entries to delete, and those to replace with shorter ones.
+ *
+ * @param {Database} database
+ * @param {number[]} numbers Of all entries.
+ * @param {Seals} seals
+ */
+async function survey(database, numbers, seals) {
+  /** @type {{ dead: number[], shortened: Map<number, Uint8Array> }} */
+  const found = { dead: [], shortened: new Map() };
+  const later = new Set();
+  for (let end = numbers.length, budget = BUDGET; end > 0; end -= CHUNK) {
+    const range = IDBKeyRange.bound(numbers[Math.max(end - CHUNK, 0)], numbers[end - 1]);
+    const [keys, values] = await read(database, ({ log }) => [log.getAllKeys(range), log.getAll(range)]);
+    for (const number of keys.reverse()) {
+      const entry = seals.unseal(number, values.pop());
+      if (!entry) return found;
+      const changes = changesOf(entry);
+      const live = concat(changes.filter(({ key }) => !later.has(key)).map(({ bytes }) => bytes));
+      changes.forEach(({ key }) => later.add(key));
+      if (live.length === 0) {
+        found.dead.push(number);
+      } else if (live.length <= Math.min(budget, entry.length / 4)) {
+        budget -= live.length;
+        found.shortened.set(number, seals.seal(number, live));
+      }
     }
   }
+  return found;
 }
 
 /**
@@ -63,18 +91,30 @@ async function sweep(log, seals, budget) {
 export async function prune(name, seals, pruned) {
   const all = await indexedDB.databases();
   if (!all.some((found) => found.name === name && found.version === VERSION)) return undefined;
-  const database = new Database();
-  /** @type {(mode: string, work: (stores: { log: IDBObjectStore }) => unknown) => Promise<any>} */
-  const transact = (mode, work) => database.transact(mode, work);
+  const [database, over] = [new Database(), new AbortController()];
+  [onFreeze, afterHide].forEach((listen) => listen(() => database.close(), over.signal));
   try {
     // Without a version, since only a seat may create or upgrade the object stores.
     await database.open(name, undefined, ignore);
-    const last = (await transact("readonly", ({ log }) => result(log.openKeyCursor(null, "prev"))))?.key;
+    const [opening, numbers] = await read(database, ({ log, turn }) => [turn.get("now"), log.getAllKeys()]);
+    const last = numbers.at(-1);
     if (last === pruned) return last;
+    const { dead, shortened } = await survey(database, numbers, seals);
+    /** @param {(log: IDBObjectStore) => void} change */
+    const apply = (change) =>
+      database.transact("readwrite", async (/** @type {Stores} */ { log, turn }, /** @type {() => void} */ commit) => {
+        // Within one opening numbers only rise, and a rewrite removes the last entry.
+        const [now, hasLast] = await Promise.all([turn.get("now"), log.count(last)].map(result));
+        if (now !== opening || !hasLast) throw new Error("the log was reopened or rewritten");
+        change(log);
+        commit();
+      });
     // Deletions go first and alone, because a write that does not fit would undo them.
-    for (const budget of [0, BUDGET]) await transact("readwrite", ({ log }) => sweep(log, seals, budget));
+    if (dead.length > 0) await apply((log) => dead.forEach((number) => log.delete(number)));
+    if (shortened.size > 0) await apply((log) => shortened.forEach((entry, number) => log.put(entry, number)));
     return last;
   } finally {
+    over.abort();
     database.close();
   }
 }
