@@ -53,8 +53,8 @@ mod native;
 pub use browser::WebSockets;
 pub use deprecated::*;
 #[cfg(not(target_family = "wasm"))]
-#[doc(hidden)]
-pub use native::capacity;
-#[cfg(not(target_family = "wasm"))]
 pub use native::{Connection, Guard, Server, SetupError, Tls, TlsError, WsConfig, WsTransport, serve};
+#[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub use native::{Slot, capacity};
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};

@@ -8,8 +8,6 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-pub use super::server::Slot;
-
 /// The minimum time between two log lines about one limit.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 

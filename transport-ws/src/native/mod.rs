@@ -33,6 +33,6 @@ mod waiting;
 
 pub use config::{SetupError, WsConfig};
 pub use guard::Guard;
-pub use server::{Connection, Server, serve};
+pub use server::{Connection, Server, Slot, serve};
 pub use tls::{Tls, TlsError};
 pub use transport::WsTransport;

@@ -8,7 +8,7 @@ use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Response};
 use futures::{StreamExt, stream};
-use paxoskv_transport_ws::capacity::Slot;
+use paxoskv_transport_ws::Slot;
 use serde::Deserialize;
 use tokio::task::JoinSet;
 

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use futures::stream::{self, AbortHandle, BoxStream, SelectAll};
 use paxoskv_core::codec::Hex;
-use paxoskv_transport_ws::capacity::Slot;
+use paxoskv_transport_ws::Slot;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use tokio::time::{Instant, MissedTickBehavior, interval_at};

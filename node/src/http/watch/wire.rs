@@ -8,7 +8,7 @@ use axum::body::Bytes;
 use futures::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use paxoskv_transport_ws::capacity::Slot;
+use paxoskv_transport_ws::Slot;
 use serde_json::Value as Json;
 use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
