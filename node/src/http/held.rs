@@ -223,7 +223,7 @@ mod tests {
         }
         for node in &nodes {
             let key = format!("{}/{:?}", stores.len(), node.seat());
-            node.cluster().put(key, true).timeout(Duration::from_secs(60)).await.unwrap();
+            node.cluster().put(&key, &true).timeout(Duration::from_secs(60)).await.unwrap();
         }
         nodes
     }
