@@ -89,7 +89,11 @@ fn erasing_frees_a_full_store(tabs: &[Tab; 2]) {
             true
         );
     }
-    tabs[0].run("while ((await outcome(cluster.put('again', noise(40_000)))) === 'Storage');");
+    // Firefox shrinks a database only while it is idle, and each refused put reads the logs.
+    tabs[0].run(
+        "while ((await outcome(cluster.put('again', noise(40_000)))) === 'Storage')
+             await new Promise((idle) => setTimeout(idle, 5000))",
+    );
     assert_eq!(tabs[1].run("return (await cluster.get('again')).value.length"), 40_000);
 }
 
