@@ -199,7 +199,9 @@ fn gone() -> Problem {
 mod tests {
     use std::cell::Cell;
 
+    use paxoskv_core::Storage;
     use paxoskv_core::memory::MemoryStorage;
+    use paxoskv_core::storage::Batch;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 
@@ -246,6 +248,12 @@ mod tests {
         for node in start(&stores).await {
             node.leave().await;
             node.stopped().await.unwrap();
+        }
+        // Stores of the previous release have no record of which seats are upgraded.
+        for mut store in stores.clone() {
+            let opening = store.open().await.unwrap().opening;
+            let removes = vec![paxoskv_core::Key::new("upgraded").unwrap().cbor().to_vec()];
+            store.apply(Batch { opening, puts: Vec::new(), removes }).await.unwrap();
         }
         let nodes = start(&stores[..2]).await;
         for (is_enabled, expected) in [(false, r#""code":"Unsupported""#), (true, r#""ttl_ms":10000"#)] {
