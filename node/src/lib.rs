@@ -70,12 +70,13 @@ pub use folder::data_folder;
 #[cfg(feature = "ws")]
 pub use native::{NativeBuilder, native};
 pub use paxoskv_core::{
-    Backup, Bucket, BucketKind, Builder, ChangeSeats, Chosen, Cluster, CreateBucket, DropBucket, Effect,
-    Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key, KeyVersion,
-    Keys, Lease, Listed, Loss, Monitor, NodeId, OpenSession, Opening, Owner, Put, RequestId, SavedKey, Seat,
-    SeatState, SeatStatus, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings, Stamp,
-    State, Status, StatusCall, Statuses, Storage, Swap, Timer, Transport, Update, Value, WallClock, Watch,
-    WatchPrefix, codec, memory, recipes, replica::Contents, transport,
+    Backup, Bucket, BucketKind, Builder, ChangeSeats, Chosen, Cluster, ClusterId, CreateBucket, DropBucket,
+    Effect, Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key,
+    KeyVersion, Keys, Lease, Listed, Loss, Monitor, NodeId, OpenSession, Opening, Owner, Put, RequestId,
+    SavedKey, Seat, SeatState, SeatStatus, Session, SessionCall, SessionId, SessionInfo, SessionState,
+    Settings, Stamp, State, Status, StatusCall, Statuses, Storage, Swap, SwapId, Timer, Transport, Update,
+    Value, WallClock, Watch, WatchPrefix, Watched, WithQuorum, codec, memory, recipes, replica::Contents,
+    transport,
 };
 #[cfg(feature = "ws")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};
