@@ -1,11 +1,8 @@
 //! `watch`.
 
-use std::convert::Infallible;
-use std::time::Duration;
-
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use paxoskv::json::objects;
-use paxoskv::{Cluster, Error, Generation};
+use paxoskv::{Cluster, Generation, Watched};
 use serde_json::json;
 
 use super::value::key;
@@ -13,57 +10,47 @@ use crate::cli::args::WatchArgs;
 use crate::cli::failure::Failure;
 use crate::cli::output::{self, logs};
 
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
-
-/// How long a watch can be without a seat before that counts as having no quorum.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
-
 pub(super) async fn run(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failure> {
+    let states = match &args.key {
+        Some(text) => {
+            let states =
+                cluster.watch(key(text)?).bucket(&args.bucket).from(Generation(args.from.unwrap_or(0)));
+            states.map_ok(|state| objects::state(None, &state)).boxed()
+        }
+        None => {
+            let states =
+                cluster.watch_prefix(args.prefix.as_deref().unwrap_or_default()).bucket(&args.bucket);
+            states.map_ok(|(key, state)| objects::state(Some(&key), &state)).boxed()
+        }
+    };
+    let mut items = cluster.with_quorum(states);
+    // A watch may never end or report anything, so its warnings cannot wait for that.
+    let warn = async {
+        cluster.status().await.ok();
+        logs::report_warnings();
+        std::future::pending().await
+    };
+    let print = async {
+        while let Some(item) = items.try_next().await? {
+            logs::report_warnings();
+            match item {
+                Watched::Change(state) => output::line_async(state.to_string()).await?,
+                quorum => logs::print(notice(quorum == Watched::Quorum, args.call.json)),
+            }
+        }
+        Ok(())
+    };
     tokio::select! {
         biased;
-        done = print_changes(cluster, args) => done,
-        never = report_quorum(cluster, args.call.json) => match never {},
+        done = print => done,
+        never = warn => never,
     }
 }
 
-async fn print_changes(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failure> {
-    if let Some(text) = &args.key {
-        let mut states = cluster.watch(key(text)?).bucket(&args.bucket);
-        if let Some(from) = args.from {
-            states = states.from(Generation(from));
-        }
-        while let Some(state) = states.next().await {
-            output::line_async(objects::state(None, &state?).to_string()).await?;
-        }
-    } else {
-        let prefix = args.prefix.as_deref().unwrap_or_default();
-        let mut states = cluster.watch_prefix(prefix).bucket(&args.bucket);
-        while let Some(state) = states.next().await {
-            let (key, state) = state?;
-            output::line_async(objects::state(Some(&key), &state).to_string()).await?;
-        }
-    }
-    Ok(())
-}
-
-/// Polls a seat's status. An observer's own status counts its links, although a watch needs only one.
-async fn report_quorum(cluster: &Cluster, as_json: bool) -> Infallible {
-    let mut had_quorum = true;
-    loop {
-        let has_quorum = match cluster.status().timeout(STATUS_TIMEOUT).await {
-            Ok(status) => status.quorum,
-            Err(Error::NoQuorum { .. }) => false,
-            Err(_) => had_quorum,
-        };
-        // A watch may never end, so its warnings cannot wait for that.
-        logs::report_warnings();
-        if std::mem::replace(&mut had_quorum, has_quorum) != has_quorum {
-            logs::print(match (as_json, has_quorum) {
-                (true, quorum) => format!("{}\n", json!({ "quorum": quorum })),
-                (_, true) => "quorum restored: the watch continues\n".into(),
-                (_, false) => "no quorum: the watch is waiting, and its output may be outdated\n".into(),
-            });
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
+fn notice(has_quorum: bool, as_json: bool) -> String {
+    match (as_json, has_quorum) {
+        (true, quorum) => format!("{}\n", json!({ "quorum": quorum })),
+        (_, true) => "quorum restored: the watch continues\n".into(),
+        (_, false) => "no quorum: the watch is waiting, and its output may be outdated\n".into(),
     }
 }
