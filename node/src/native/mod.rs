@@ -113,7 +113,7 @@ impl NativeBuilder {
 
     /// Sets the number of seats at bootstrap. Defaults to 3.
     ///
-    /// All seats must use the same size. An observer does not need to set it.
+    /// Seats that bootstrap together must use the same size. An observer does not need to set it.
     pub fn cluster_size(mut self, size: u8) -> Self {
         self.cluster_size = Some(size);
         self
