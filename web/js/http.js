@@ -100,7 +100,8 @@ class Client {
     return call(this.#nodes, { method: "GET", path: "/v1/status" }, read("status", options));
   }
 
-  leave() {
+  leave(options) {
+    warnAllIgnored(options, "leave takes no options");
     return this.#nodes.leave();
   }
 

@@ -8,6 +8,7 @@ import { ignore, lacking, read } from "./http_options.js";
 import { PaxosError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./http_session.js";
 import { POLL_PAUSE, waitOrPoll } from "./http_waiting.js";
+import { warnAllIgnored } from "./ignored.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
@@ -134,7 +135,9 @@ async function acquire(nodes, claim, options) {
     renewals?.stop();
     return session;
   };
-  const release = async () => {
+  /** @param {unknown} [unused] */
+  const release = async (unused) => {
+    warnAllIgnored(unused, "release takes no options");
     claims?.delete(claim);
     // A session of its own acquires only once, so it needs no token, which older nodes would refuse.
     const path = claim.path + query({ ...claim.parameters, session: detach(), token: isOwn ? undefined : token });
@@ -230,7 +233,11 @@ export function election(nodes, name) {
       const { path, parameters } = claim;
       return call(nodes, { method: "GET", path, parameters }, read("leader", options)).catch(ignoreAbsent);
     },
-    resign: async () => won?.release(),
+    /** @param {unknown} [options] */
+    async resign(options) {
+      warnAllIgnored(options, "resign takes no options");
+      await won?.release();
+    },
   };
   return lacking(methods, { calls: ["call"], iterations: ["observe"] });
 }

@@ -5,6 +5,7 @@ import { Expiry } from "./expiry.js";
 import { GRACE, LONGEST, PATIENCE } from "./http_call.js";
 import { lacking } from "./http_options.js";
 import { PaxosError, ignoreAbsent, isAbsent, query, time } from "./http_request.js";
+import { warnAllIgnored } from "./ignored.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
@@ -172,7 +173,9 @@ export class Session {
     return this.signal.aborted ? "ended" : "active";
   }
 
-  close() {
+  /** @param {unknown} [options] */
+  close(options) {
+    warnAllIgnored(options, "close takes no options");
     return end(this.#nodes, this.detach(), { ttl: this.ttl });
   }
 

@@ -84,6 +84,12 @@ async function misplacedOptions() {
   client.election("e", { ttl: LONG });
   assert.equal(client.session, undefined);
   assertWarned(/options.by is ignored[^]*options.ttl is ignored[^]*cluster.session/);
+  const timed = { timeout: 1 };
+  await (await client.election("misplaced").campaign(1)).release(timed);
+  await client.election("misplaced").resign(timed);
+  await (await client.openSession()).close(timed);
+  await connect(urls).leave(timed);
+  assertWarned(/options.timeout is ignored: release[^]*resign[^]*close[^]*leave/);
 }
 
 async function names() {
