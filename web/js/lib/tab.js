@@ -215,6 +215,8 @@ export class Tab {
   /**
    * Runs a write of an encoded key and value once there is space for them. `run` gets the time that is left.
    *
+   * @param {{ length: number }} key
+   * @param {{ length: number }} value
    * @param {(timeout: number) => Promise<any>} run
    * @param {{ timeout: number, signal?: AbortSignal }} options
    */
