@@ -43,6 +43,7 @@ pages! {
     operations_tls: "operations/tls",
     operations_upgrades: "operations/upgrades",
     reference_http: "reference/http",
+    reference_http_client: "reference/http-client",
     reference_javascript: "reference/javascript",
     reference_keys: "reference/keys",
 }
