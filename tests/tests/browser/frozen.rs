@@ -16,12 +16,13 @@ const PAGE: &str = r#"import { join } from "paxoskv";
     document.querySelector("output").textContent = "ready";"#;
 
 /// Joins tabs alone, and returns how many downloads so far are WebAssembly, and how many have the WebSocket bindings.
+/// Only those set `binaryType`: the HTTP client, which `join` uses for a pass, has a socket for text.
 const DOWNLOADS: &str = r"
     await (await paxos.join('tabs')).put('key', 1);
     const urls = performance.getEntriesByType('resource').map(({ name }) => name)
         .filter((url) => !url.includes('@vite'));
     const texts = await Promise.all([...new Set(urls)].map(async (url) => (await fetch(url)).text()));
-    return [/^\0asm/, /new WebSocket\(/].map((pattern) => texts.filter((text) => pattern.test(text)).length)";
+    return [/^\0asm/, /binaryType/].map((pattern) => texts.filter((text) => pattern.test(text)).length)";
 
 const PUT_OVER_WS: &str = "
     const cluster = await paxos.join(given.name, { ws: [given.ws] });
