@@ -122,8 +122,11 @@ fn pages_that_stand_still_for_a_minute_keep_their_locks() {
 #[test]
 fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
-    let [one, two] = [(); 2].map(|()| browser.open(&site.page_url("by-hand")));
     let how = "#seats [data-seat='1'] .how";
+    // Seat 1 goes to whichever tab joins first.
+    let one = browser.open(&site.page_url("by-hand"));
+    one.shows(how, "this tab");
+    let two = browser.open(&site.page_url("by-hand"));
     // Only a tab with a seat knows the roster. To any other tab, a silent seat looks free.
     two.shows("#seats [data-seat='1'][title^='Store'] .how", "connected");
     two.shows("#seats [data-state=self][title^='Store'] .how", "this tab");

@@ -161,7 +161,8 @@ fn a_tab_that_hangs_loses_its_lock(kind: Kind) {
     let waiting = two.start("return cluster.lock('job', (held) => [held.fencingToken, Date.now()])");
     // It answers as long as it runs.
     std::thread::sleep(std::time::Duration::from_secs(3));
-    let hung = one.start("const end = Date.now() + 8000; while (Date.now() < end); return end");
+    // Firefox fires the timers of a background tab once a second, so the takeover takes over 8 s.
+    let hung = one.start("const end = Date.now() + 16000; while (Date.now() < end); return end");
     let taken = waiting.end();
     assert_eq!(taken[0], 1);
     assert!(taken[1].as_u64() < hung.end().as_u64(), "before it ran again");
