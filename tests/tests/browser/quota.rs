@@ -146,3 +146,32 @@ fn the_reserve_keeps_locks_working_when_the_application_fills_storage() {
     tabs.iter().for_each(assert_usable);
     expect(&tabs[1], &[("cluster.put('large', noise(10_000))", json!("Storage"))]);
 }
+
+/// An acceptor whose log replayed differently after pruning could break its promises.
+#[test]
+fn pruning_never_changes_the_records() {
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let [tab] = browser.tabs(&site);
+    let logs = tab.run(
+        "const { IndexedDb } = await import('/pkg/lib/indexed_db.js');
+         const { prune } = await import('/pkg/lib/prune.js');
+         const { sealsBy } = await import('/pkg/lib/seal.js');
+         const checksum = () => new Uint8Array(8);
+         const put = (key, length) => [1, 1, 0, 0, 0, key, length, 0, 0, 0, ...new Uint8Array(length)];
+         const entries = [put(1, 1), [...put(2, 2), ...put(1, 100)], put(1, 3), put(3, 4), [0, 1, 0, 0, 0, 3]];
+         return Promise.all([false, true].map(async (isRewritten, at) => {
+             const [store, seals] = [new IndexedDb('log', at + 1, checksum), sealsBy(checksum)];
+             await store.open();
+             await store.write(entries.map((entry) => Uint8Array.from(entry)), false);
+             let rewrite;
+             const unseal = (...given) => {
+                 if (isRewritten) rewrite ??= store.write([Uint8Array.from(put(1, 5))], true);
+                 return seals.unseal(...given);
+             };
+             await prune(`paxoskv/log/${at + 1}`, { ...seals, unseal }).catch(() => {});
+             await rewrite;
+             return (await store.read()).map((entry) => [entry[5], entry[0] ? entry.length - 10 : 'removed']);
+         }))",
+    );
+    assert_eq!(logs, json!([[[2, 2], [1, 3], [3, "removed"]], [[1, 5]]]));
+}
