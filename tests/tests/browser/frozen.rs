@@ -22,7 +22,7 @@ const DOWNLOADS: &str = r"
     const urls = performance.getEntriesByType('resource').map(({ name }) => name)
         .filter((url) => !url.includes('@vite'));
     const texts = await Promise.all([...new Set(urls)].map(async (url) => (await fetch(url)).text()));
-    return [/^\0asm/, /binaryType/].map((pattern) => texts.filter((text) => pattern.test(text)).length)";
+    return [/^\0asm/, /\.binaryType/].map((pattern) => texts.filter((text) => pattern.test(text)).length)";
 
 const PUT_OVER_WS: &str = "
     const cluster = await paxos.join(given.name, { ws: [given.ws] });
