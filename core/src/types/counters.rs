@@ -33,6 +33,9 @@ pub struct Counters {
     pub proposed_at_home: u64,
     /// Proposals forwarded to the key's home seat.
     pub forwarded: u64,
+    /// Times that this node stopped waiting for a slow seat, and executed a request itself or sent it to another seat.
+    /// Requests that avoid a slow seat from the start do not count.
+    pub hedged: u64,
     /// Ballots started with phase 1.
     pub ballots: u64,
     /// Ballots abandoned because acceptors had promised higher ones. A high rate indicates contention.

@@ -59,6 +59,7 @@ struct Core {
     ended: Counter,
     requests: Counter,
     proposals: Family<Labels, Counter>,
+    hedged: Counter,
     outbid: Counter,
     gets: Counter,
     local_gets: Counter,
@@ -81,6 +82,7 @@ impl Core {
             counter
         };
         let requests = counter("requests", "Requests received by this node");
+        let hedged = counter("hedged_requests", "Requests that stopped waiting for a slow seat");
         let outbid = counter("outbid_ballots", "Ballots pre-empted by higher ones, a sign of contention");
         let gets = counter("gets", "Gets received by this node");
         let local_gets = counter("local_gets", "Local gets, which read only this node's learned state");
@@ -102,6 +104,7 @@ impl Core {
             ended,
             requests,
             proposals,
+            hedged,
             outbid,
             gets,
             local_gets,
@@ -119,6 +122,7 @@ impl Core {
         self.missed.set(now.missed as i64);
         set(&self.ended, now.ended);
         set(&self.requests, now.requests);
+        set(&self.hedged, now.hedged);
         set(&self.outbid, now.outbid);
         set(&self.gets, now.gets);
         set(&self.local_gets, now.local_gets);

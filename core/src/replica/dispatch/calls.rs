@@ -26,6 +26,7 @@ impl Replica {
             self.handle_request(request);
             early.into_iter().for_each(|op| self.requests.record_early(&self.cx, call, op, timeout));
         } else if let Some(request) = self.handle_mail(request) {
+            self.cx.counters.requests += 1;
             self.remote.call(&mut self.cx, self.peers.electorate(), call, request.op, timeout);
         }
     }
