@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use paxoskv_core::Rules;
 use paxoskv_tests::by_tier;
 use paxoskv_tests::sim::paths::Taken;
+use paxoskv_tests::sim::stall::{self, Client, Scenario};
 use paxoskv_tests::sim::{self, plan};
 
 #[global_allocator]
@@ -50,4 +51,31 @@ fn a_seed_is_the_same_run_every_time() {
         let [one, two] = [(); 2].map(|()| sim::run(seed, Rules::default()).map(|report| report.digest));
         assert_eq!(one, two, "seed {seed}");
     }
+}
+
+fn assert_within_bounds(scenarios: &[Scenario]) {
+    let failures: Vec<String> = scenarios.iter().filter_map(|scenario| stall::run(scenario).err()).collect();
+    assert!(failures.is_empty(), "{} of {} fail:\n{}", failures.len(), scenarios.len(), failures.join("\n"));
+}
+
+#[test]
+fn faulty_seats_stall_no_other_seat() {
+    assert_within_bounds(&Scenario::with_faults(Client::Embedded, by_tier(1, 10)));
+}
+
+#[test]
+fn faulty_seats_stall_no_observer() {
+    assert_within_bounds(&Scenario::with_faults(Client::Observer, by_tier(1, 10)));
+}
+
+#[test]
+fn faulty_seats_stall_no_one_shot_command() {
+    assert_within_bounds(&Scenario::with_faults(Client::OneShot, by_tier(1, 10)));
+}
+
+#[test]
+fn a_healthy_cluster_rarely_hedges() {
+    assert_within_bounds(
+        &[Client::Embedded, Client::Observer, Client::OneShot].map(Scenario::healthy).concat(),
+    );
 }

@@ -14,15 +14,18 @@
 //! | [`disk`] | a disk and its decoded rows |
 //! | `world` | hosts, links, faults, clients, and the queue of events |
 //! | [`recipes`] | whole nodes that take, share and steal a lock, and increment a counter |
+//! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
+mod clock;
 pub mod dice;
 pub mod disk;
 pub mod oracle;
 pub mod paths;
 pub mod plan;
 pub mod recipes;
+pub mod stall;
 mod world;
 
 use std::panic::catch_unwind;

@@ -9,7 +9,6 @@
 //!
 //! From [`TTL_RECIPES`] on, most requests use TTL sessions, and other clients increment a counter.
 
-mod clock;
 mod counter;
 mod holders;
 mod network;
@@ -30,9 +29,9 @@ use paxoskv_core::recipes::{Lock, LockGuard};
 use paxoskv_core::{Cluster, Error, Session, Timer};
 
 use super::Report;
+use super::clock::Clock;
 use super::dice::Dice;
 use super::plan::TTL_RECIPES;
-use clock::Clock;
 use counter::Counter;
 use holders::{Holders, Mode};
 use network::{Network, Port};
