@@ -65,7 +65,7 @@ impl Rules {
         Self { without: Some(rule), max_waiting: None }
     }
 
-    /// Returns whether `test` panics when the code outside replicas follows these rules on this thread.
+    /// Returns whether `test` panics when the nodes and restores of this thread follow these rules.
     pub fn fail(self, test: fn()) -> bool {
         let before = OF_THREAD.replace(self);
         let result = std::panic::catch_unwind(test);
@@ -80,7 +80,7 @@ impl Rules {
 }
 
 impl Rules {
-    /// The rules for code that has no replica: handles and restores.
+    /// All rules, unless a mutation test has set others for this thread.
     pub(crate) fn of_thread() -> Self {
         #[cfg(feature = "broken-rules")]
         return OF_THREAD.get();
@@ -218,6 +218,8 @@ rules! {
     roster_needs_quorum: RosterNeedsQuorum,
     /// A store is sent the rosters that it has missed before it is refused.
     rosters_before_refusals: RostersBeforeRefusals,
+    /// A node that meets a seat of another cluster stops announcing the addresses of absent seats.
+    rivals_void_addresses: RivalsVoidAddresses,
     /// A backup is copied while a quorum is paused.
     pause_for_backup: PauseForBackup,
     /// A seat that is frozen for compaction accepts nothing in its epoch but the next roster.

@@ -39,6 +39,7 @@ const BY_STEPS: &[&str] = &[
     "fill_seats_by_epoch",
     "roster_needs_quorum",
     "rosters_before_refusals",
+    "rivals_void_addresses",
     "no_bootstrap_after_meeting",
     "current_holder_only",
     "persist_bound",

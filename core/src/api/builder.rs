@@ -160,7 +160,8 @@ impl<S, T, C> Builder<S, T, C> {
     /// Adds addresses of other nodes, in the format of any of the transports. One reachable address is enough.
     ///
     /// When it starts, an observer or spare waits up to 500 ms for all of them to answer. If they lead to different
-    /// clusters, it stops, and all calls fail with [`Error::Refused`].
+    /// clusters, it stops, and all calls fail with [`Error::Refused`]. An observer waits at most 20 ms for an address
+    /// that the cluster announces as its own. A conflict that appears later is logged as a warning.
     pub fn dial(mut self, addresses: impl IntoIterator<Item = String>) -> Self {
         self.plan.dial.extend(addresses);
         self.plan.survey = Some(survey::start);

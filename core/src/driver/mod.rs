@@ -79,7 +79,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             log_role(self.is_spare, &replica);
         }
         if let Some(survey) = &mut self.survey {
-            survey.set_stored(replica.cluster_id());
+            survey.begin(self.timer.now(), replica.cluster_id());
         }
         self.transport.dial(&self.dial);
         let mut commands = self.commands.fuse();

@@ -39,6 +39,7 @@ pub(super) struct Running<'a, T, C> {
     pending: Pending,
     /// `None` once the survey is over.
     survey: Option<Box<dyn Gate>>,
+    finished_survey: Option<Box<dyn Gate>>,
     tasks: FuturesUnordered<Task>,
     /// Dropped sessions, to be unpublished at the end of this turn.
     unused: Vec<u64>,
@@ -71,6 +72,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             published,
             pending: Pending::default(),
             survey,
+            finished_survey: None,
             tasks: FuturesUnordered::new(),
             unused: Vec::new(),
             leaving: Vec::new(),
@@ -110,8 +112,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     fn finish_survey(&mut self) {
-        if let Some(survey) = self.survey.take() {
+        if let Some(mut survey) = self.survey.take() {
             survey.finish(&mut self.replica).into_iter().for_each(|event| self.take_event(event));
+            self.finished_survey = Some(survey);
         }
     }
 
@@ -154,6 +157,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     fn take_event(&mut self, event: Event) {
+        if let Some(survey) = &mut self.finished_survey {
+            survey.check_late(&event);
+        }
         let admitted = match &mut self.survey {
             Some(survey) => survey.admit(self.timer.now(), event),
             None => Some(event),

@@ -112,7 +112,7 @@ impl Replica {
     /// [`Error::Storage`] if the records are corrupt or belong to another seat or cluster, and
     /// [`Error::InvalidArgument`] if the setup is invalid.
     pub fn new(setup: Setup, loaded: Loaded) -> Result<Self, Error> {
-        Self::start(setup, loaded, Rules::default())
+        Self::start(setup, loaded, Rules::of_thread())
     }
 
     /// Like [`new`](Self::new), but with a protocol rule disabled, for mutation tests.

@@ -23,6 +23,7 @@ mod numbers;
 mod recipes;
 mod restore;
 mod sleep;
+mod survey;
 mod swaps;
 mod timeouts;
 mod ttl;

@@ -18,12 +18,18 @@ fn observer() -> Plan {
     Cluster::builder("test")
 }
 
-fn seat(seat: u8) -> Plan {
+pub(crate) fn seat(seat: u8) -> Plan {
     observer().seat(seat)
 }
 
 /// Starts a node at the address `seat {number}`.
-fn start_on(world: &mut World, plan: Plan, number: u8, dial: &[u8], store: MemoryStorage) -> Cluster {
+pub(crate) fn start_on(
+    world: &mut World,
+    plan: Plan,
+    number: u8,
+    dial: &[u8],
+    store: MemoryStorage,
+) -> Cluster {
     let built = plan
         .storage(store)
         .transport(world.network.endpoint(&format!("seat {number}")))
@@ -38,21 +44,21 @@ fn start(world: &mut World, plan: Plan, number: u8, dial: &[u8]) -> Cluster {
     start_on(world, plan, number, dial, MemoryStorage::new())
 }
 
-fn three(world: &mut World) -> [Cluster; 3] {
+pub(crate) fn three(world: &mut World) -> [Cluster; 3] {
     let seats = [1, 2, 3].map(|n| world.seat(n));
     world.run(seats[0].put("key", &1)).unwrap();
     world.pass(SECOND);
     seats
 }
 
-fn single(world: &mut World, name: &str, number: u8) -> Cluster {
+pub(crate) fn single(world: &mut World, name: &str, number: u8) -> Cluster {
     let cluster = start(world, Cluster::builder(name).seat(1).cluster_size(1), number, &[]);
     world.run(cluster.put("key", &number)).unwrap();
     cluster
 }
 
 #[track_caller]
-fn assert_fails<T>(result: Result<T, Error>, code: &str, words: &str) {
+pub(crate) fn assert_fails<T>(result: Result<T, Error>, code: &str, words: &str) {
     let error = result.err().unwrap();
     assert!(error.code() == code && error.to_string().contains(words), "{error:?}");
 }

@@ -2,7 +2,15 @@
 
 use paxoskv_core::{Rule, Rules};
 
-use crate::{restore, ttl};
+use crate::{restore, survey, ttl};
+
+#[test]
+fn rivals_void_addresses() {
+    assert!(
+        Rules::without(Rule::RivalsVoidAddresses)
+            .fail(survey::refuses_a_slow_cluster_at_the_address_of_a_former_seat)
+    );
+}
 
 #[test]
 fn ttl_from_sending() {

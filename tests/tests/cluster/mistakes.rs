@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_tests::http::ask;
-use paxoskv_tests::processes::{Cluster, Process, Signal, run, write_secret};
+use paxoskv_tests::processes::{Cluster, Process, Signal, run, until, write_secret};
 
 /// Longer than a bootstrap, or a command that does not wait, takes.
 const A_WHILE: Duration = Duration::from_secs(2);
@@ -61,6 +61,38 @@ fn clients_refuse_addresses_of_different_clusters() {
     for seat in 1..=2 {
         cluster.run(seat, &["get", "other"]).failed(3);
     }
+}
+
+#[test]
+fn a_client_warns_of_a_cluster_that_answers_late() {
+    let mut cluster = restored();
+    cluster.start(2);
+    cluster.start(3).seats(true, 2);
+    cluster.node(1).signal(Signal::SIGSTOP);
+    let watch = Process::start(&["watch", "key", "--at", &cluster.joins(1, 1..=3)], b"");
+    assert!(watch.prints(0).contains("old"));
+    cluster.node(1).signal(Signal::SIGCONT);
+    assert!(watch.logs("different clusters with the same name").contains("WARN"));
+    cluster.run(2, &["put", "other", "1"]).done();
+    assert!(watch.is_running());
+}
+
+/// The simulation checks the times. This checks that the real transports' addresses are recognised.
+#[test]
+fn commands_do_not_wait_for_a_frozen_first_address() {
+    let cluster = Cluster::up(&[]);
+    cluster.run(2, &["set", "counter", "0"]).done();
+    cluster.node(1).signal(Signal::SIGSTOP);
+    let at = cluster.joins(1, 1..=3);
+    let short = |command: &[&str]| {
+        let printed = run(&[command, &["--at", &at, "--log=paxoskv_core::driver=debug"]].concat()).done();
+        printed.err.contains("the silent addresses belong to this cluster")
+    };
+    // On a busy machine, the announcements can come after the longest wait.
+    for command in [&["put", "key", "1"][..], &["set", "counter", "1"], &["get", "counter"]] {
+        until("a command that skips the frozen seat", || short(command).then_some(()));
+    }
+    assert_eq!(cluster.run(3, &["get", "counter"]).done().line(), "1");
 }
 
 #[test]

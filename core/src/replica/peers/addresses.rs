@@ -10,7 +10,7 @@ use crate::replica::runtime::{Context, Output};
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
 use crate::types::{Opening, StoreId};
-use crate::wire::{Claim, Message};
+use crate::wire::{Claim, Hello, Message};
 
 /// The maximum number of addresses kept for one store.
 const MAX_ADDRESSES: usize = 32;
@@ -114,6 +114,18 @@ impl Peers {
         let links: Vec<LinkId> = self.greeted_links().into_iter().filter(|link| Some(*link) != from).gather();
         cx.outbox.send(&links, &latest.message());
         self.addresses.0.insert(latest.claim.store, latest);
+    }
+
+    /// Forgets the addresses of absent seats if `hello` is from another cluster, which may have taken one over. New
+    /// clients then wait for those addresses, and notice the conflict. The transport still dials them.
+    pub(super) fn doubt_addresses(&mut self, cx: &Context, membership: &Membership, hello: &Hello) {
+        if hello.cluster_id != membership.cluster_id() && cx.rules.rivals_void_addresses() {
+            let mut known = std::mem::take(&mut self.addresses.0);
+            known.retain(|store, _| {
+                *store == cx.me.store || self.claims(membership).any(|claim| claim.store == *store)
+            });
+            self.addresses.0 = known;
+        }
     }
 
     /// The addresses that a store last announced.

@@ -240,6 +240,7 @@ impl Peers {
             }
             info!(peer = %hello.node, reason = refusal.reason, "refused a peer");
             if hello.claim.is_some() {
+                self.doubt_addresses(cx, membership, &hello);
                 self.refused_by(cx, membership, refusal.reason.clone(), membership.is_left_out());
             }
             return self.refuse_in(cx, membership, link, hello.newest, refusal);

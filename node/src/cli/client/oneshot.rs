@@ -26,7 +26,8 @@ const NOTICE_AFTER: Duration = Duration::from_secs(10);
 /// How long to wait for a refusal to become final. Until then, another node might accept this one.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
-const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
+/// The goodbye is sent at once. A command holds no session, so it need not wait for a frozen seat to confirm it.
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// Connects, runs the operation and prints its result.
 pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Result<Exit, Failure> {
