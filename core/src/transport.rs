@@ -79,6 +79,14 @@ pub enum CloseReason {
     Faulty(String),
 }
 
+impl CloseReason {
+    /// The reason for closing a link whose peer has since restarted. Nobody will confirm the close, so a transport need
+    /// not wait before it dials again.
+    pub fn restarted() -> Self {
+        Self::Faulty("the node has restarted".into())
+    }
+}
+
 /// Carries frames between nodes.
 ///
 /// No method may block. Frames that cannot be sent immediately wait in a bounded queue, and are dropped if it is full.
@@ -131,6 +139,13 @@ pub trait Transport {
     /// Starts to maintain links to the nodes at these addresses. Known addresses, and those in another transport's
     /// format, are ignored.
     fn dial(&mut self, addresses: &[String]);
+
+    /// Dials now the addresses that are waiting for their next attempt, and restarts their backoff.
+    ///
+    /// It is called when a seat has started, and covers all addresses because the seat may be known by a host name or
+    /// through a proxy. Without it, a rolling restart can take this node's last link while it is still backing off from
+    /// the others. A transport that wraps another should forward this call.
+    fn redial(&mut self) {}
 
     /// Sends a frame, or drops it if the link is down.
     fn send(&mut self, link: LinkId, frame: Vec<u8>);
@@ -208,6 +223,11 @@ impl<A: Transport, B: Transport> Transport for Joined<A, B> {
     fn dial(&mut self, addresses: &[String]) {
         self.even.dial(addresses);
         self.odd.dial(addresses);
+    }
+
+    fn redial(&mut self) {
+        self.even.redial();
+        self.odd.redial();
     }
 
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {

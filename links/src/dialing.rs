@@ -16,6 +16,20 @@ pub fn backoff(start: Duration, cap: Duration, failures: u32) -> Duration {
     jittered(grown.min(cap))
 }
 
+/// The failures of an address since the last [`redial`](paxoskv_core::Transport::redial). Only these lengthen its
+/// backoff, whereas all consecutive failures count towards its eviction.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RecentFailures(u32);
+
+impl RecentFailures {
+    /// Counts a failure that follows `consecutive` others, and returns how many of those are recent.
+    pub fn count(&mut self, consecutive: u32) -> u32 {
+        let earlier = self.0.min(consecutive);
+        self.0 = earlier.saturating_add(1);
+        earlier
+    }
+}
+
 /// Shortens `pause` by a random amount of up to half, so that nodes that disconnect together do not redial together.
 #[must_use]
 pub fn jittered(pause: Duration) -> Duration {
@@ -49,6 +63,12 @@ mod tests {
             let longest = Duration::from_millis(longest);
             assert!(pause <= longest && pause >= longest / 2, "{failures}: {pause:?}");
         }
+    }
+
+    #[test]
+    fn backoff_restarts_after_a_redial_and_after_a_success() {
+        let mut recent = RecentFailures::default();
+        assert_eq!([20, 21, 22, 0, 1].map(|consecutive| recent.count(consecutive)), [0, 1, 2, 0, 1]);
     }
 
     #[test]

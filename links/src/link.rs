@@ -114,6 +114,7 @@ async fn transfer<T>(
         tokio::select! {
             ended = &mut reading => ended,
             written = &mut writing => match written {
+                Ok(()) if outbox.closing() == Some(CloseReason::restarted()) => (LinkEnd::Broken("closed".into()), None),
                 // The goodbye is out; see `FrameReader::drain`.
                 Ok(()) => {
                     let since = outbox.closed().await;

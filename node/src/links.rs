@@ -105,6 +105,10 @@ impl Transport for Links {
         self.joined.dial(addresses);
     }
 
+    fn redial(&mut self) {
+        self.joined.redial();
+    }
+
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {
         self.joined.send(link, frame);
     }
@@ -150,6 +154,12 @@ impl<T: Transport> Transport for Part<T> {
     fn dial(&mut self, addresses: &[String]) {
         if let Some(transport) = self.transport.as_mut().filter(|_| self.dials) {
             transport.dial(addresses);
+        }
+    }
+
+    fn redial(&mut self) {
+        if let Some(transport) = &mut self.transport {
+            transport.redial();
         }
     }
 

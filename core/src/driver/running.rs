@@ -270,6 +270,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Output::Persist(_) => {}
             Output::Send { link, frame } => self.transport.send(link, frame),
             Output::Close { link, reason } => self.transport.close(link, reason),
+            Output::Dial(addresses) if addresses.is_empty() => self.transport.redial(),
             Output::Dial(addresses) => self.transport.dial(&addresses),
             Output::Reply { call, outcome } => {
                 if let Some(Reply::Outcome(reply)) = self.pending.remove(call) {

@@ -33,6 +33,13 @@ const THROUGH: usize = 8;
 /// The interval between checks for connections that have not authenticated in time.
 const CHECK: Duration = Duration::from_millis(500);
 
+/// A request from the transport's handle.
+pub(super) enum Dial {
+    Address(Address),
+    /// End the backoff of the known addresses.
+    Again,
+}
+
 /// An established connection, direct or relayed.
 struct Connection {
     peer: PeerId,
@@ -85,7 +92,7 @@ impl Driver {
     /// Runs until the transport is dropped.
     pub(super) async fn run(
         mut self,
-        mut dial: mpsc::Receiver<Address>,
+        mut dial: mpsc::Receiver<Dial>,
         mut reports: mpsc::UnboundedReceiver<Report>,
     ) {
         let mut check = interval(CHECK);
@@ -94,8 +101,9 @@ impl Driver {
             tokio::select! {
                 event = self.swarm.select_next_some() => self.handle_swarm(event),
                 Some(report) = reports.recv() => self.handle_report(report),
-                address = dial.recv() => match address {
-                    Some(address) => self.targets.add(address, true, &self.hub.config),
+                request = dial.recv() => match request {
+                    Some(Dial::Address(address)) => self.targets.add(address, true, &self.hub.config),
+                    Some(Dial::Again) => self.targets.redial(),
                     None => return,
                 },
                 _ = check.tick() => self.check(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use libp2p::swarm::ConnectionId;
 use libp2p::{Multiaddr, PeerId};
 use paxoskv_links::Redial;
-use paxoskv_links::dialing::to_evict;
+use paxoskv_links::dialing::{RecentFailures, to_evict};
 use paxoskv_links::runtime::Instant;
 
 use super::config::Libp2pConfig;
@@ -43,6 +43,7 @@ pub(super) struct Target {
     since: Instant,
     /// Consecutive failed attempts.
     pub(super) failures: u32,
+    recent: RecentFailures,
 }
 
 /// All nodes to keep a link to.
@@ -83,8 +84,20 @@ impl Targets {
             state: State::Waits(Instant::now()),
             since: Instant::now(),
             failures: 0,
+            recent: RecentFailures::default(),
         };
         self.targets.insert(key, target);
+    }
+
+    /// Makes the trusted targets due now. A retry in progress is not awaited: over QUIC, one that began while the peer
+    /// was down gets no error, and stalls until its next retransmission.
+    pub(super) fn redial(&mut self) {
+        for target in self.targets.values_mut().filter(|target| target.trusted) {
+            target.recent = RecentFailures::default();
+            if target.failures > 0 && !matches!(target.state, State::Connected(_)) {
+                target.state = State::Waits(Instant::now());
+            }
+        }
     }
 
     /// Returns whether another target fits, evicting a persistently failing one if necessary. Targets from mDNS go
@@ -194,7 +207,7 @@ impl Targets {
                 continue;
             }
             let pause = match redial {
-                Redial::Backoff => config.link.backoff(target.failures),
+                Redial::Backoff => config.link.backoff(target.recent.count(target.failures)),
                 Redial::Refused if target.trusted => config.link.refused_pause,
                 Redial::Refused => config.unauthenticated_pause,
                 Redial::Duplicate | Redial::Itself => Duration::ZERO,
@@ -269,6 +282,23 @@ mod tests {
         assert!(targets.due(no_link).is_empty() && targets.next_due(no_link).is_some(), "it waits");
         targets.settle(connection, Some(peer), Redial::Duplicate, &config);
         assert_eq!(targets.due(no_link).len(), 1);
+    }
+
+    #[test]
+    fn redial_ends_a_backoff_and_overtakes_a_retry() {
+        let (config, mut targets) = (config(), Targets::default());
+        let (key, connection) = (Key::Way(address(1, None).way), ConnectionId::new_unchecked(1));
+        targets.add(address(1, None), true, &config);
+        targets.dialing(&key, connection);
+        targets.redial();
+        assert!(targets.due(no_link).is_empty(), "the first attempt is left alone");
+        targets.settle(connection, None, Redial::Backoff, &config);
+        for _ in 0..2 {
+            assert!(targets.due(no_link).is_empty());
+            targets.redial();
+            assert_eq!(targets.due(no_link).len(), 1);
+            targets.dialing(&key, connection);
+        }
     }
 
     #[test]

@@ -16,7 +16,7 @@ use paxoskv_links::runtime::{Runtime, timeout};
 use tokio::sync::mpsc;
 
 use super::config::{Libp2pConfig, SetupError};
-use super::driver::Driver;
+use super::driver::{Dial, Driver};
 use super::hub::{About, Hub};
 use super::platform::swarm;
 use crate::address::Address;
@@ -35,7 +35,7 @@ const LISTENING: Duration = Duration::from_secs(1);
 pub struct Libp2pTransport {
     hub: Arc<Hub>,
     port: Port<About>,
-    dial: mpsc::Sender<Address>,
+    dial: mpsc::Sender<Dial>,
 }
 
 impl fmt::Debug for Libp2pTransport {
@@ -106,8 +106,12 @@ impl Transport for Libp2pTransport {
     fn dial(&mut self, addresses: &[String]) {
         for address in addresses.iter().filter_map(|text| text.parse::<Address>().ok()) {
             // The driver drains the queue promptly. If it is full, the core dials again when it gets its next link.
-            let _ = self.dial.try_send(address);
+            let _ = self.dial.try_send(Dial::Address(address));
         }
+    }
+
+    fn redial(&mut self) {
+        let _ = self.dial.try_send(Dial::Again);
     }
 
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_core::transport::LinkId;
-use paxoskv_links::dialing::{backoff, jittered};
+use paxoskv_links::dialing::{RecentFailures, backoff, jittered};
 use paxoskv_links::{Handshake, LinkSettings, Nonce};
 
 use super::socket::Socket;
@@ -39,6 +39,7 @@ pub(super) struct Connection {
     pub(super) since: Duration,
     /// Consecutive failed attempts.
     pub(super) failures: u32,
+    pub(super) recent: RecentFailures,
     pub(super) state: State,
 }
 
@@ -88,7 +89,14 @@ pub(super) enum Next {
 
 impl Connection {
     pub(super) fn new(now: Duration) -> Self {
-        Self { since: now, failures: 0, state: State::Pausing(now) }
+        Self { since: now, failures: 0, recent: RecentFailures::default(), state: State::Pausing(now) }
+    }
+
+    pub(super) fn redial(&mut self) {
+        self.recent = RecentFailures::default();
+        if let State::Pausing(until) = &mut self.state {
+            *until = Duration::ZERO;
+        }
     }
 
     /// The time of the next dial attempt or timeout.
@@ -129,7 +137,7 @@ impl Connection {
             Next::AtOnce => State::Pausing(now),
             Next::Backoff => {
                 let cap = if target.is_relayed() { RELAYED_CAP } else { settings.backoff_cap };
-                let pause = backoff(settings.backoff_start, cap, self.failures);
+                let pause = backoff(settings.backoff_start, cap, self.recent.count(self.failures));
                 self.failures = self.failures.saturating_add(1);
                 State::Pausing(now + pause)
             }

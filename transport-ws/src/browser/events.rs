@@ -105,7 +105,7 @@ impl<C: Timer> WebSockets<C> {
                 let target = Target::Came(socket.number());
                 let until = now + self.settings.handshake_timeout;
                 let state = State::Handshake { socket, handshake: Some(handshake), until };
-                self.connections.insert(target, Connection { since: now, failures: 0, state });
+                self.connections.insert(target, Connection { state, ..Connection::new(now) });
             }
             SocketEvent::Message(_) | SocketEvent::Invalid(_) | SocketEvent::Closed { .. } => {
                 connection.end(target, now, &Next::Backoff, &self.settings);

@@ -240,6 +240,16 @@ impl<C: Timer + Clone + 'static> Transport for WebSockets<C> {
         }
     }
 
+    fn redial(&mut self) {
+        for (target, connection) in &mut self.connections {
+            // A seat behind a relay has a new address after each start, and the browser logs every failed attempt.
+            if !matches!(target, Target::At(address) if is_relayed(address)) {
+                connection.redial();
+            }
+        }
+        self.inbox.borrow_mut().wake();
+    }
+
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {
         let up = self.connections.values_mut().filter_map(Connection::up_mut).find(|up| up.link == link);
         let Some(up) = up else { return };

@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use paxoskv_core::transport::{Event, LinkId};
-use paxoskv_links::dialing::jittered;
+use paxoskv_links::dialing::{RecentFailures, jittered};
 use paxoskv_links::runtime::Runtime;
 use paxoskv_links::{Failure, LinkEnd, Redial};
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::connect::connect;
 use super::hub::{Hub, Path};
 use super::link::run;
-use super::wait::wait;
+use super::wait::{dropped, wait};
 use crate::address::Address;
 use crate::relay::{is_relayed, may_vary};
 
@@ -22,8 +22,8 @@ pub(super) struct Dialed {
     pub(super) since: Instant,
     /// Consecutive failed attempts.
     failures: Arc<AtomicU32>,
-    /// Dropping this ends the task at its next delay.
-    _keep: watch::Sender<()>,
+    /// Sending cuts the task's current or next delay short. Dropping ends the task at that delay.
+    keep: watch::Sender<()>,
 }
 
 impl Dialed {
@@ -36,7 +36,11 @@ impl Dialed {
         }
         let dialer = Dialer { hub: Arc::clone(hub), address, failures: Arc::clone(&failures), kept };
         runtime.spawn(dialer.run());
-        Self { since: Instant::now(), failures, _keep: keep }
+        Self { since: Instant::now(), failures, keep }
+    }
+
+    pub(super) fn redial(&self) {
+        self.keep.send_replace(());
     }
 
     pub(super) fn failures(&self) -> u32 {
@@ -64,30 +68,30 @@ enum Next {
 
 impl Dialer {
     async fn run(mut self) {
+        let mut recent = RecentFailures::default();
         loop {
             if self.hub.links.is_leaving() || self.hub.is_own(&self.address) {
                 return;
             }
             let next = self.once().await;
-            let hub = Arc::clone(&self.hub);
-            let pause = async {
-                match next {
-                    Next::Backoff => {
-                        let failures = self.failures.fetch_add(1, Ordering::Relaxed);
-                        tokio::time::sleep(hub.settings().backoff(failures)).await;
-                    }
-                    Next::Refused => {
-                        self.failures.fetch_add(1, Ordering::Relaxed);
-                        tokio::time::sleep(jittered(hub.settings().refused_pause)).await;
-                    }
-                    Next::After(link) => hub.links.until_down(link).await,
-                    Next::Never => std::future::pending().await,
+            let count_failure = || self.failures.fetch_add(1, Ordering::Relaxed);
+            let delay = match next {
+                Next::Backoff => self.hub.settings().backoff(recent.count(count_failure())),
+                Next::Refused => {
+                    count_failure();
+                    jittered(self.hub.settings().refused_pause)
                 }
+                Next::After(link) => tokio::select! {
+                    () = self.hub.links.until_down(link) => continue,
+                    () = dropped(&mut self.kept) => return,
+                },
+                Next::Never => return,
             };
-            tokio::select! {
-                () = pause => {}
+            match timeout(delay, self.kept.changed()).await {
+                Ok(Ok(())) => recent = RecentFailures::default(),
                 // The address was evicted, or the transport was dropped.
-                _ = self.kept.changed() => return,
+                Ok(Err(_)) => return,
+                Err(_) => {}
             }
         }
     }

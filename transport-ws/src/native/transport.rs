@@ -117,6 +117,10 @@ impl Transport for WsTransport {
         }
     }
 
+    fn redial(&mut self) {
+        self.dialed.values().for_each(Dialed::redial);
+    }
+
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {
         self.port.send(link, frame);
     }

@@ -30,7 +30,7 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
         };
         let came = tokio::select! {
             came = once => came,
-            _ = kept.changed() => return,
+            () = dropped(&mut kept) => return,
             () = hub.links.stopped() => return,
         };
         match came {
@@ -48,9 +48,17 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
         failures = failures.saturating_add(1);
         tokio::select! {
             () = pause => {}
-            _ = kept.changed() => return,
+            redial = kept.changed() => match redial {
+                Ok(()) => failures = 0,
+                Err(_) => return,
+            },
         }
     }
+}
+
+/// Waits until the address is evicted or the transport is dropped, and ignores requests to redial.
+pub(super) async fn dropped(kept: &mut watch::Receiver<()>) {
+    while kept.changed().await.is_ok() {}
 }
 
 /// Returns the socket once a peer has connected, or `None` if the relay disconnects or is silent for `patience`.

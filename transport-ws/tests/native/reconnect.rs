@@ -171,3 +171,16 @@ async fn an_address_that_is_linked_makes_no_room() {
     a.transport.dial(&[other.address()]);
     other.nothing_for(LONGEST_PAUSE * 4).await;
 }
+
+#[tokio::test]
+async fn redial_ends_the_backoff() {
+    let at = Node::listening(quick()).await.stop().await;
+    let mut a = Node::dialing(limited(|link| {
+        (link.backoff_start, link.backoff_cap) = (10 * PATIENCE, 10 * PATIENCE)
+    }));
+    a.transport.dial(&[at.to_string()]);
+    a.unreachable().await;
+    let _listener = Node::listening_at(at, quick()).await;
+    a.transport.redial();
+    a.up().await;
+}

@@ -131,6 +131,12 @@ impl<T: Transport> Transport for Maybe<T> {
         }
     }
 
+    fn redial(&mut self) {
+        if let Some(transport) = &mut self.0 {
+            transport.redial();
+        }
+    }
+
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {
         if let Some(transport) = &mut self.0 {
             transport.send(link, frame);

@@ -106,7 +106,8 @@ pub enum Output {
         /// The reason, from which the transport decides whether to dial again.
         reason: CloseReason,
     },
-    /// Maintain links to these addresses. Some may have appeared in an earlier `Dial`.
+    /// Maintain links to these addresses. Some may have appeared in an earlier `Dial`. An empty list is a request to
+    /// [redial](crate::Transport::redial) the known addresses.
     Dial(Vec<String>),
     /// Deliver the outcome of an [`Input::Call`].
     Reply {
