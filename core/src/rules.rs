@@ -361,6 +361,20 @@ rules! {
     erase_what_was_seen: EraseWhatWasSeen,
     /// A heartbeat's age is measured from when it was sent, not from when it was acknowledged.
     heartbeats_from_sending: HeartbeatsFromSending,
+    /// A seat's new announcement ends the backoff of the nodes that dial it.
+    redial_announced: RedialAnnounced,
+    /// It also closes the links to that seat's previous run.
+    close_restarted: CloseRestarted,
+    /// An owner sends a heartbeat whenever it gains or loses a link to a seat.
+    heartbeats_follow_links: HeartbeatsFollowLinks,
+    /// Heartbeats are relayed to a seat until it acknowledges one directly.
+    relay_until_direct: RelayUntilDirect,
+    /// When a link times out, its peer's silence counts from the last frame.
+    silence_from_last_frame: SilenceFromLastFrame,
+    /// Silence never counts from before a relayed heartbeat, on whose acknowledgement the owner may rely.
+    latest_contact_counts: LatestContactCounts,
+    /// An unconfirmed suspicion query is sent again at each check.
+    resend_suspicion_queries: ResendSuspicionQueries,
     /// An acceptor votes for a revision only after it has learned the one before.
     ///
     /// Counterexample: a quorum skips a revision, and so lacks its receipt. The retry of that swap is told that it

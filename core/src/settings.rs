@@ -46,12 +46,15 @@ pub struct Settings {
     ///
     /// Default: 500 ms. Range: 10 ms to 1 hour.
     pub heartbeat: Duration,
-    /// How long a link may be silent before it is closed. The timeout is up to tripled on links with slow round trips.
+    /// How long a link may be silent before it is closed. The timeout is up to tripled on links with slow round trips,
+    /// and is at least one and a half [`heartbeat`](Self::heartbeat) intervals.
     ///
-    /// Default: 3 s. Range: 10 ms to 1 day.
+    /// Default: 2 s. Range: 10 ms to 1 day.
     pub peer_timeout: Duration,
-    /// How long a quorum of seats must suspect a node before ending its sessions, which vacates the keys attached to
-    /// them. With 0, sessions end as soon as a link breaks. Use the same value on all seats.
+    /// How long a quorum of seats must be out of contact with a node before ending its sessions, which vacates the keys
+    /// attached to them. It counts from when a link breaks, or from the last frame of one that reaches
+    /// [`peer_timeout`](Self::peer_timeout). With 0, sessions end as soon as a link is down. Use the same value on all
+    /// seats.
     ///
     /// Default: 1 s. Range: 0 to 1 day.
     pub session_grace: Duration,
@@ -137,7 +140,7 @@ impl Default for Settings {
             max_requests: 16_384,
             max_links: 1_024,
             heartbeat: Duration::from_millis(500),
-            peer_timeout: Duration::from_secs(3),
+            peer_timeout: Duration::from_secs(2),
             session_grace: Duration::from_secs(1),
             suspend_after: Duration::from_millis(500),
             forward_timeout: Duration::from_millis(500),

@@ -24,6 +24,13 @@ const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 const BY_STEPS: &[&str] = &[
     "heartbeats_from_sending",
     "suspicion_is_fresh",
+    "redial_announced",
+    "close_restarted",
+    "heartbeats_follow_links",
+    "relay_until_direct",
+    "silence_from_last_frame",
+    "latest_contact_counts",
+    "resend_suspicion_queries",
     "keep_fences",
     "fence_what_is_decided",
     "catch_up_with_fence",

@@ -15,6 +15,8 @@ mod fairness;
 #[cfg(not(target_family = "wasm"))]
 mod keys;
 mod leases;
+#[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
+mod locks;
 mod membership;
 mod messages;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]

@@ -168,9 +168,10 @@ fn a_seat_pings_seats_and_of_observers_those_that_are_silent() {
 
 #[test]
 fn silence_closes_links_and_later_also_those_that_the_transport_attests_to() {
-    assert!(closes_in_silence(3, false));
-    assert!(!closes_in_silence(20, true));
-    assert!(closes_in_silence(21, true));
+    assert!(closes_in_silence(2, false));
+    assert!(!closes_in_silence(1, false));
+    assert!(!closes_in_silence(13, true));
+    assert!(closes_in_silence(14, true));
 }
 
 /// What a node says of itself once a peer speaks another version.

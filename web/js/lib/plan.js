@@ -101,7 +101,9 @@ export function makePlan(wasm, name, options) {
   if (beyond) throw invalid(`options.seat: ${beyond} is not in a cluster of ${size}`);
   checkFolder(options, tabs, seats);
   checkSpare(options, tabs, dials);
-  const { memory = false, spare = false, autoReplace, data, peerTimeout, heartbeat, maxKey, maxValue } = options;
+  const { memory = false, spare = false, autoReplace, data, heartbeat, maxKey, maxValue } = options;
+  // Links between tabs close after seven times this, and a busy tab then loses its seats.
+  const { peerTimeout = tabs ? 3000 : undefined } = options;
   const anySeat = tabs && !options.seat;
   // What a seat in memory has promised would be lost when it is given up.
   const fills = anySeat && !dials && !memory;

@@ -76,7 +76,7 @@ export interface JoinOptions extends CallOptions {
   suspendAfter?: Milliseconds | undefined;
   /**
    * A link to a native node is closed after this much silence, or up to three times as much if round trips are slow.
-   * A link between tabs is closed after seven times as much. At least 10 ms. 3 s unless set.
+   * A link between tabs is closed after seven times as much. At least 10 ms. 2 s unless set, or 3 s among tabs.
    */
   peerTimeout?: Milliseconds | undefined;
   /** The time between heartbeats on such links. At least 10 ms. 500 ms unless set. */

@@ -1,5 +1,7 @@
 //! Events that components emit for one another.
 
+use std::time::Duration;
+
 use crate::replica::Replica;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
@@ -28,13 +30,13 @@ impl Replica {
                 self.detector.check_owners(cx, electorate, &mut self.registers, &self.watches, &leases);
             }
             Event::Linked(link, hello) => self.handle_linked(link, &hello),
-            Event::LinkLost(link, hello) => self.handle_link_lost(link, hello.as_ref()),
+            Event::LinkLost(link, hello, since) => self.handle_link_lost(link, hello.as_ref(), since),
             Event::PeerLacksRoster(link) => {
                 if let Some(hello) = self.peers.hello(link) {
                     bootstrap::send_rosters(cx, &self.membership, self.registers.records(), link, hello);
                 }
                 // Until it was in a cluster, that seat ignored the heartbeats of sessions that are being opened.
-                self.sessions.seat_linked(cx, electorate);
+                self.sessions.seats_changed(cx, electorate);
             }
             Event::Left(incarnation) if cx.me.seat.is_some() => {
                 // Other seats may have had no link to that node. They must know before the suspicion query arrives.
@@ -138,13 +140,13 @@ impl Replica {
             self.registers.attempts.resend_to(cx, records, link);
         }
         self.round_zero.request_fences(cx, electorate);
-        self.sessions.seat_linked(cx, electorate);
+        self.sessions.seats_changed(cx, electorate);
     }
 
-    fn handle_link_lost(&mut self, link: LinkId, hello: Option<&Hello>) {
+    fn handle_link_lost(&mut self, link: LinkId, hello: Option<&Hello>, silent_since: Duration) {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         if let Some(hello) = hello {
-            self.detector.unlinked(cx, hello.incarnation());
+            self.detector.unlinked(cx, hello.incarnation(), silent_since);
         }
         cx.without_swaps.retain(|other| *other != link);
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
@@ -155,6 +157,7 @@ impl Replica {
         self.snapshots.forget(link);
         let Some(hello) = hello else { return };
         let Some(claim) = hello.claim else { return };
+        self.sessions.seats_changed(cx, electorate);
         // The same incarnation may have another link. A later one knows nothing of what was forwarded to this one.
         let current = electorate.voter(claim.seat).and_then(|link| self.peers.hello(link));
         if current.is_none_or(|current| current.incarnation() != hello.incarnation()) {

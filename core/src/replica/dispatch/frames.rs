@@ -124,6 +124,7 @@ impl Replica {
             }
             Message::HeartbeatAck { number, seat, terms } => {
                 if self.peers.is_trusted_seat(cx, &self.membership, link) {
+                    self.sessions.record_route(cx, self.peers.electorate(), link, number, seat);
                     self.sessions.handle_ack(cx, number, seat, terms);
                 }
             }

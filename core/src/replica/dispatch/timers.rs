@@ -23,7 +23,7 @@ impl Replica {
             // Peers only seemed silent, because this process was not listening.
             self.detector.restart_grace(cx);
             self.expiry.resume(cx, self.registers.records());
-            self.peers.restart_silence(cx);
+            self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
             self.spare.restart();
         }
         self.sessions.check_suspension(cx);

@@ -8,7 +8,7 @@ use super::Peers;
 use super::membership::Membership;
 use crate::replica::runtime::{Context, Output};
 use crate::sorted::{Gather, Map};
-use crate::transport::LinkId;
+use crate::transport::{CloseReason, LinkId};
 use crate::types::{Opening, StoreId};
 use crate::wire::{Claim, Hello, Message};
 
@@ -103,10 +103,30 @@ impl Peers {
                 return;
             }
         }
+        let is_new = known != Some(latest.version());
+        if is_new {
+            self.reconnect(cx, membership, claim);
+        }
         // Known addresses are dialled too, because the transport may have given up on them.
         cx.outbox.output(Output::Dial(latest.addresses.clone()));
-        if known != Some(latest.version()) {
+        if is_new {
             self.record_and_forward(cx, Some(from), latest);
+        }
+    }
+
+    /// A seat has started, or has a new address. A link to its previous run may still look alive, as it does over QUIC or
+    /// after a power cut, and would keep the transport from dialling.
+    fn reconnect(&mut self, cx: &mut Context, membership: &Membership, claim: Claim) {
+        let is_older = |old: Claim| old.store == claim.store && old.opening < claim.opening;
+        for link in self.seat_links() {
+            if self.hello(link).and_then(|hello| hello.claim).is_some_and(is_older)
+                && cx.rules.close_restarted()
+            {
+                self.close(cx, membership, link, CloseReason::restarted());
+            }
+        }
+        if cx.rules.redial_announced() {
+            cx.outbox.output(Output::Dial(Vec::new()));
         }
     }
 

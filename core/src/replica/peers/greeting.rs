@@ -330,7 +330,7 @@ impl Peers {
             };
             match same_store.or((theirs.node == hello.node).then_some(hello.boot > theirs.boot)) {
                 None => {}
-                Some(true) => outdated.push((other, CloseReason::Faulty("the node has restarted".into()))),
+                Some(true) => outdated.push((other, CloseReason::restarted())),
                 Some(false) => {
                     return Err(CloseReason::Refused(
                         "a newer instance of this node is already connected".into(),

@@ -202,15 +202,18 @@ impl Peers {
     /// `left` is whether the peer is known to have exited.
     pub(crate) fn link_down(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, left: bool) {
         let Some(old) = self.links.remove(&link) else { return };
-        self.lost(cx, membership, link, old.hello.clone());
+        self.lost(cx, membership, link, &old);
         if let Some(hello) = old.hello.filter(|_| left) {
             cx.emit(Event::Left(hello.incarnation()));
         }
     }
 
-    fn lost(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, hello: Option<Hello>) {
+    fn lost(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, old: &Link) {
         cx.outbox.forget(link);
-        cx.emit(Event::LinkLost(link, hello));
+        // A peer whose link broke gets the whole grace period to reconnect, and so does one that is known to be alive.
+        let timed_out = !old.attested && cx.now >= old.heard.saturating_add(cx.settings.peer_timeout);
+        let silent_since = if timed_out && cx.rules.silence_from_last_frame() { old.heard } else { cx.now };
+        cx.emit(Event::LinkLost(link, old.hello.clone(), silent_since));
         self.review(cx, membership);
     }
 
@@ -224,7 +227,7 @@ impl Peers {
         let Some(old) = self.links.remove(&link) else { return };
         debug!(link = link.0, ?reason, "closing a link");
         cx.outbox.close(link, reason);
-        self.lost(cx, membership, link, old.hello);
+        self.lost(cx, membership, link, &old);
     }
 
     /// Closes all links when this node has stopped. Sends no message and emits no event.
@@ -404,7 +407,7 @@ impl Peers {
                 false if link.hello.is_none() && self.links.len() > cx.settings.max_links => {
                     peer_timeout.min(CROWDED_TIMEOUT)
                 }
-                false => peer_timeout + (2 * link.round_trip).min(2 * peer_timeout),
+                false => peer_timeout.max(heartbeat * 3 / 2) + (2 * link.round_trip).min(2 * peer_timeout),
             };
             if cx.now >= link.heard.saturating_add(timeout) {
                 let silence = format!("received nothing for {} ms", millis(timeout));
@@ -416,9 +419,9 @@ impl Peers {
                 continue;
             };
             // Observers ping the seats, so a seat pings one only when it falls silent. A hidden tab, whose timers are
-            // throttled, still replies.
-            let silent = cx.after(heartbeat) >= link.heard.saturating_add(peer_timeout / 2);
-            if hello.claim.is_some() || cx.me.seat.is_none() || silent {
+            // throttled, still replies. Only pongs shorten a timeout that one slow round trip has extended.
+            let silent = cx.after(heartbeat) >= link.heard.saturating_add(peer_timeout * 3 / 5);
+            if hello.claim.is_some() || cx.me.seat.is_none() || silent || link.round_trip > heartbeat / 4 {
                 pinged.push(name);
             }
             // The peer replies with its roster decisions and a `Hello`, in case the one with the cluster ID was lost.
@@ -440,9 +443,12 @@ impl Peers {
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });
     }
 
-    /// Restarts the timeouts of attested links after this process was paused and could not receive anything.
-    pub(crate) fn restart_silence(&mut self, cx: &Context) {
-        self.links.values_mut().filter(|link| link.attested).for_each(|link| link.heard = cx.now);
+    /// Extends the timeouts after a pause of this process. Half of it counts as silence on links that are not attested,
+    /// so that a node whose timers are always late still closes dead ones.
+    pub(crate) fn discount_pause(&mut self, cx: &Context, pause: Duration) {
+        for link in self.links.values_mut() {
+            link.heard = if link.attested { cx.now } else { link.heard + pause / 2 };
+        }
     }
 
     /// `sent` is when this node sent the ping.

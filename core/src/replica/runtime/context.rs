@@ -53,8 +53,8 @@ pub(crate) enum Event {
     Learned(Slot, Generation),
     /// An entry with these leases was accepted here.
     Accepted(Vec<Lease>),
-    /// A link is down or was closed. Carries the peer's Hello, if there was one.
-    LinkLost(LinkId, Option<Hello>),
+    /// A link is down or was closed. Carries the peer's Hello, if there was one, and the start of its silence.
+    LinkLost(LinkId, Option<Hello>, Duration),
     /// A peer's Hello was accepted.
     Linked(LinkId, Hello),
     /// A seat may lack the roster.

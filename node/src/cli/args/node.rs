@@ -133,9 +133,9 @@ pub(crate) struct CommonArgs {
     #[arg(long, env = "PAXOSKV_ALLOW_HOST", value_name = "NAME", value_delimiter = ',')]
     pub(crate) allow_host: Vec<String>,
     /// Suspect a peer after this much silence; at least 60ms
-    #[arg(long, env = "PAXOSKV_PEER_TIMEOUT", value_name = "TIME", default_value = "3s", value_parser = time)]
+    #[arg(long, env = "PAXOSKV_PEER_TIMEOUT", value_name = "TIME", default_value = "2s", value_parser = time)]
     pub(crate) peer_timeout: Duration,
-    /// End a node's sessions once a quorum has suspected it this long; at least 20ms; use one value on all seats
+    /// End a node's sessions once a quorum has lost contact for this long; at least 20ms; use one value on all seats
     #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", default_value = "1s", value_parser = time)]
     pub(crate) session_grace: Duration,
     /// Minimum time before compaction removes vacant keys; at least 10ms

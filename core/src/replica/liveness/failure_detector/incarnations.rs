@@ -1,8 +1,8 @@
 //! The incarnations that a seat knows, and which of them it suspects (`docs/internals/protocol.md#leases`).
 //!
 //! An incarnation is one run of a node. It has *left*, permanently, once it announces that or a later run of the same
-//! node sends a `Hello`. This seat *suspects* it after `session_grace` without a link to it or a relayed heartbeat from
-//! it. Both are local, volatile views. Only their consequence, the end of a session, is decided by consensus.
+//! node sends a `Hello`. This seat *suspects* it once it has no link and has been silent for `session_grace`. Both are
+//! local, volatile views. Only their consequence, the end of a session, is decided by consensus.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub(super) struct Incarnations {
 #[derive(Clone)]
 pub(super) struct Known {
     pub(super) links: usize,
-    /// When it last lost a link or had a heartbeat relayed.
+    /// The latest contact: a relayed heartbeat, the break of a link, or the last frame of a link that timed out.
     heard: Duration,
     pub(super) left: bool,
 }
@@ -64,10 +64,10 @@ impl Incarnations {
         self.known.range(earlier).filter(|(_, known)| !known.left).map(|(earlier, _)| *earlier).gather()
     }
 
-    pub(super) fn unlinked(&mut self, cx: &Context, incarnation: Incarnation) {
+    pub(super) fn unlinked(&mut self, cx: &Context, incarnation: Incarnation, since: Duration) {
         let known = self.get_or_insert(incarnation, cx.now);
         known.links = known.links.saturating_sub(1);
-        known.heard = cx.now;
+        known.heard = if cx.rules.latest_contact_counts() { known.heard.max(since) } else { since };
     }
 
     /// Records a heartbeat that another seat has relayed.

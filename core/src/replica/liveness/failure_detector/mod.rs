@@ -26,6 +26,9 @@ use crate::wire::{Message, Terms};
 use clocks::Clocks;
 use incarnations::Incarnations;
 
+/// Checks are brought forward to the end of a grace period. This limits their rate when many nodes fail.
+const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
 /// One seat's suspicions, and its queries to confirm them.
 #[derive(Clone, Default)]
 pub(crate) struct FailureDetector {
@@ -41,7 +44,10 @@ pub(crate) struct FailureDetector {
 #[derive(Clone)]
 struct SuspicionQuery {
     number: u64,
+    /// When it was first sent.
     at: Duration,
+    /// When it was last sent.
+    sent: Duration,
     /// The sessions known when the query was sent, by which time their owner was suspended. Sessions that it opens
     /// after returning must not be ended.
     leases: Vec<Lease>,
@@ -84,8 +90,13 @@ impl FailureDetector {
         }
     }
 
-    pub(crate) fn unlinked(&mut self, cx: &Context, incarnation: Incarnation) {
-        self.incarnations.unlinked(cx, incarnation);
+    /// Records the loss of a link, whose peer counts as silent from `since`.
+    pub(crate) fn unlinked(&mut self, cx: &mut Context, incarnation: Incarnation, since: Duration) {
+        self.incarnations.unlinked(cx, incarnation, since);
+        if since < cx.now && cx.me.seat.is_some() {
+            // The grace period may already be over.
+            cx.timers.set(cx.now, Timer::CheckLeases);
+        }
     }
 
     /// Records that an incarnation has certainly stopped, and starts ending its sessions.
@@ -111,7 +122,8 @@ impl FailureDetector {
         registers: &mut Registers,
         watches: &Watches,
     ) {
-        cx.timers.set(cx.after(cx.settings.look_every()), Timer::CheckLeases);
+        let mut next = cx.settings.look_every();
+        cx.timers.set(cx.after(next), Timer::CheckLeases);
         if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
@@ -127,8 +139,28 @@ impl FailureDetector {
         }
         for owner in owners {
             self.check(cx, electorate, registers, watches, owner);
+            let Some(silent) = self.incarnations.silent_for(cx, &owner) else { continue };
+            match cx.settings.session_grace.saturating_sub(silent) {
+                Duration::ZERO => self.resend_query(cx, electorate, owner),
+                left => next = next.min(left),
+            }
         }
+        cx.timers.set(cx.after(next.max(MIN_CHECK_INTERVAL)), Timer::CheckLeases);
         self.clocks.check(cx, electorate, registers);
+    }
+
+    /// Sends an open query again: it may have been lost, or have arrived before the others suspected the node. It keeps
+    /// its number, so that replies on slow links still count. Those received so far must be given again.
+    fn resend_query(&mut self, cx: &mut Context, electorate: &Electorate, incarnation: Incarnation) {
+        let Some(asked) = self.queries.get_mut(&incarnation) else { return };
+        if cx.now >= asked.sent.saturating_add(cx.settings.look_every())
+            && cx.rules.resend_suspicion_queries()
+        {
+            asked.sent = cx.now;
+            asked.replies.clear();
+            let query = QueryId { opening: cx.me.opening, number: asked.number };
+            cx.outbox.send(electorate.voter_links(), &Message::SuspicionQuery { query, incarnation });
+        }
     }
 
     /// Queries the other seats if this seat suspects an incarnation whose sessions have attached keys or are monitored.
@@ -158,7 +190,7 @@ impl FailureDetector {
         let query = cx.next_query();
         let mut leases = registers.table.leases.sessions_of(&incarnation);
         leases.extend(watches.monitored_sessions(&incarnation));
-        let asked = SuspicionQuery { number: query.number, at: cx.now, leases, replies };
+        let asked = SuspicionQuery { number: query.number, at: cx.now, sent: cx.now, leases, replies };
         self.queries.insert(incarnation, asked);
         self.by_number.insert(query.number, incarnation);
         cx.outbox.send(electorate.voter_links(), &Message::SuspicionQuery { query, incarnation });

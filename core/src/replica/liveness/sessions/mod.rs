@@ -15,6 +15,7 @@ use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
+use crate::transport::LinkId;
 use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
 use crate::wire::{Message, Terms};
 
@@ -63,6 +64,8 @@ struct Heartbeat {
     /// rosters do not form a quorum.
     seats: Seats,
     epoch: Epoch,
+    /// The seats that acknowledged it on their own links.
+    direct: Seats,
 }
 
 impl Sessions {
@@ -219,12 +222,12 @@ impl Sessions {
             false => oldest.saturating_sub(LATE_ACK_RETENTION),
         };
         self.heartbeats.retain(|(_, heartbeat)| heartbeat.sent.steady >= kept);
-        self.heartbeats
-            .push((number, Heartbeat { sent: moment(cx), seats: Seats::default(), epoch: Epoch(0) }));
+        let (seats, direct) = Default::default();
+        self.heartbeats.push((number, Heartbeat { sent: moment(cx), seats, epoch: Epoch(0), direct }));
         // Request relaying to seats that have no link, or that missed the previous heartbeat: their link may be dead
         // without having closed.
         let before =
-            self.heartbeats.iter().find(|(of, _)| *of == number - 1).map(|(_, heartbeat)| heartbeat.seats);
+            self.heartbeats.iter().find(|(of, _)| *of == number - 1).map(|(_, heartbeat)| heartbeat.direct);
         let silent = |seat: &Seat| {
             electorate.claimant(*seat).is_none() || before.is_some_and(|heard| !heard.contains(*seat))
         };
@@ -249,10 +252,26 @@ impl Sessions {
         }
     }
 
-    /// Sends a heartbeat at once if the sessions are suspended, because the new seat may complete a quorum.
-    pub(crate) fn seat_linked(&mut self, cx: &mut Context, electorate: &Electorate) {
-        if !self.open.is_empty() && self.suspended {
+    /// Sends a heartbeat at once. The last one may have been lost with a link, and a new seat may complete a quorum.
+    pub(crate) fn seats_changed(&mut self, cx: &mut Context, electorate: &Electorate) {
+        if !self.open.is_empty() && (self.suspended || cx.rules.heartbeats_follow_links()) {
             self.send_heartbeat(cx, electorate);
+        }
+    }
+
+    /// Records on which link a seat's acknowledgement arrived. A relayed one does not show that the seat's link works.
+    pub(crate) fn record_route(
+        &mut self,
+        cx: &Context,
+        electorate: &Electorate,
+        link: LinkId,
+        number: u64,
+        seat: Seat,
+    ) {
+        if let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number)
+            && (electorate.claimant(seat) == Some(link) || !cx.rules.relay_until_direct())
+        {
+            heartbeat.direct.insert(seat);
         }
     }
 
@@ -260,7 +279,11 @@ impl Sessions {
         let Terms { epoch, quorum, suspend_after } = terms;
         // Adopt a seat's shorter timeout, or it could end a session that is not yet suspended here.
         let theirs = Duration::from_millis(suspend_after.max(10));
-        self.suspend_after = self.suspend_after.min(theirs);
+        if theirs < self.suspend_after {
+            self.suspend_after = theirs;
+            // The next heartbeat was scheduled for the longer timeout.
+            cx.timers.set(cx.now, Timer::Heartbeat);
+        }
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else { return };
         if epoch != heartbeat.epoch && cx.rules.heartbeats_of_one_roster() {
             if epoch < heartbeat.epoch {
@@ -362,126 +385,4 @@ fn moment(cx: &Context) -> Moment {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::replica::registers::Registers;
-    use crate::rules::Rules;
-
-    fn seat(n: u8) -> Seat {
-        Seat::new(n).unwrap()
-    }
-
-    fn of_three(epoch: u64) -> Terms {
-        Terms { epoch: Epoch(epoch), quorum: 2, suspend_after: 500 }
-    }
-
-    fn states(cx: &mut Context) -> Vec<SessionState> {
-        let outputs = std::iter::from_fn(|| cx.outbox.next());
-        outputs
-            .filter_map(|output| match output {
-                Output::Session { state, .. } => Some(state),
-                _ => None,
-            })
-            .collect()
-    }
-
-    #[test]
-    fn session_opens_on_quorum_and_suspension_counts_from_send_time() {
-        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
-        let registers = Registers::new("test".into(), 3);
-        let mut sessions = Sessions::new(cx.settings.suspend_after);
-        sessions.open(&mut cx, &electorate, registers.records(), CallId(1), None);
-        let sent = cx.now;
-        sessions.handle_ack(&mut cx, 1, seat(2), of_three(0));
-        assert_eq!(states(&mut cx), [], "one seat is no quorum");
-        cx.now += Duration::from_millis(100);
-        sessions.handle_ack(&mut cx, 1, seat(3), of_three(0));
-        assert!(matches!(states(&mut cx)[..], [SessionState { suspended: false, .. }]));
-
-        cx.now = sent + Duration::from_millis(499);
-        sessions.check_suspension(&mut cx);
-        assert_eq!(states(&mut cx), []);
-        cx.now = sent + Duration::from_millis(500);
-        sessions.check_suspension(&mut cx);
-        assert!(matches!(states(&mut cx)[..], [SessionState { suspended: true, suspensions: 1, .. }]));
-    }
-
-    /// Whether a session opens after seats 2 and 3 acknowledge with these terms.
-    fn opens(rules: Rules, terms: [Terms; 2]) -> bool {
-        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
-        cx.rules = rules;
-        let registers = Registers::new("test".into(), 3);
-        let mut sessions = Sessions::new(cx.settings.suspend_after);
-        sessions.open(&mut cx, &electorate, registers.records(), CallId(1), None);
-        for (n, terms) in [2, 3].into_iter().zip(terms) {
-            sessions.handle_ack(&mut cx, 1, seat(n), terms);
-        }
-        !sessions.suspended
-    }
-
-    #[test]
-    fn acks_from_different_epochs_form_no_quorum() {
-        let two_epochs = [of_three(0), of_three(1)];
-        assert!(!opens(Rules::default(), two_epochs));
-        #[cfg(feature = "broken-rules")]
-        assert!(opens(Rules::without(crate::rules::Rule::HeartbeatsOfOneRoster), two_epochs));
-    }
-
-    #[test]
-    fn quorum_size_comes_from_the_acks() {
-        assert!(opens(Rules::default(), [of_three(1); 2]));
-        // The cluster has grown to five seats, which this node does not know yet.
-        assert!(!opens(Rules::default(), [Terms { quorum: 3, ..of_three(1) }; 2]));
-    }
-
-    #[test]
-    fn session_opens_at_once_after_a_recent_ack() {
-        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
-        let registers = Registers::new("test".into(), 3);
-        let mut sessions = Sessions::new(cx.settings.suspend_after);
-        let open = |sessions: &mut Sessions, cx: &mut Context, call| {
-            sessions.check_suspension(cx);
-            states(cx);
-            sessions.open(cx, &electorate, registers.records(), CallId(call), None);
-            let is_open = states(cx).len() == 1;
-            [2, 3].into_iter().for_each(|n| sessions.handle_ack(cx, sessions.number, seat(n), of_three(0)));
-            sessions.close(cx, sessions.next - 1);
-            (is_open, sessions.number)
-        };
-        assert_eq!(open(&mut sessions, &mut cx, 1), (false, 1));
-        cx.now += Duration::from_millis(166);
-        assert_eq!(open(&mut sessions, &mut cx, 2), (true, 1));
-        cx.now += Duration::from_millis(1);
-        assert_eq!(open(&mut sessions, &mut cx, 3), (false, 2), "that was too long ago");
-    }
-
-    /// A tab sends no heartbeats while its page computes or shows a dialog.
-    #[test]
-    fn an_owner_may_be_busy_for_a_minute_at_any_time() {
-        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
-        let suspend_after = Duration::from_secs(75);
-        let terms = Terms { suspend_after: 75_000, ..of_three(0) };
-        let mut sessions = Sessions::new(suspend_after);
-        sessions.open(&mut cx, &electorate, Registers::new("test".into(), 3).records(), CallId(1), None);
-        for _ in 0..100 {
-            [2, 3].into_iter().for_each(|n| sessions.handle_ack(&mut cx, sessions.number, seat(n), terms));
-            let next = cx.timers.next().unwrap();
-            let answered_until = sessions.answered_until().unwrap();
-            assert!(answered_until >= next + Duration::from_secs(60), "it is busy just before {next:?}");
-            cx.now = next;
-            sessions.heartbeat_due(&mut cx, &electorate);
-        }
-    }
-
-    #[test]
-    fn a_closed_session_leaves_no_timer_behind() {
-        let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
-        let registers = Registers::new("test".into(), 3);
-        let mut sessions = Sessions::new(cx.settings.suspend_after);
-        sessions.open(&mut cx, &electorate, registers.records(), CallId(1), Some(Duration::MAX));
-        assert!(cx.timers.next().is_some());
-        sessions.cancel(&mut cx, CallId(1));
-        assert_eq!(cx.timers.next(), None);
-        assert!(cx.events.iter().any(|event| matches!(event, Event::SessionClosed(_))));
-    }
-}
+mod tests;

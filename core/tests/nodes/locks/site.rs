@@ -1,0 +1,154 @@
+//! Three seats and two observers on that network.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::future::RemoteHandle;
+use futures::task::LocalSpawnExt;
+use paxoskv_core::memory::MemoryStorage;
+use paxoskv_core::recipes::LockGuard;
+use paxoskv_core::{Cluster, Error, Settings, Timer};
+
+use super::network::{Endpoint, Network};
+use crate::virtual_time::{Begun, SlowStorage, World};
+
+pub(super) const OBSERVER: u8 = 4;
+pub(super) const OTHER_OBSERVER: u8 = 5;
+
+/// The resolution of all times, and the default delay of the network and the disks.
+const STEP: Duration = Duration::from_millis(2);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stop {
+    Leave,
+    Kill,
+    PowerOff,
+}
+
+pub(super) struct Site {
+    pub(super) network: Rc<RefCell<Network>>,
+    /// The time that a write takes at nodes started from now on.
+    pub(super) sync: Duration,
+    world: World,
+    nodes: BTreeMap<u8, (Cluster, RemoteHandle<Result<(), Error>>)>,
+    stores: BTreeMap<u8, MemoryStorage>,
+    starts: u8,
+}
+
+/// A lock with a holder and a waiter.
+pub(super) struct Contest {
+    pub(super) held: LockGuard,
+    next: Begun<Result<LockGuard, Error>>,
+}
+
+impl Contest {
+    pub(super) fn is_unchanged(&self) -> bool {
+        self.held.is_held() && !self.next.is_done()
+    }
+}
+
+impl Site {
+    pub(super) fn new() -> Self {
+        Self::with(|_| {}, |_| Settings::default())
+    }
+
+    pub(super) fn with(configure: impl FnOnce(&mut Network), settings: impl Fn(u8) -> Settings) -> Self {
+        let (network, nodes, stores) = Default::default();
+        let mut site = Self { network, sync: STEP, world: World::new(), nodes, stores, starts: 0 };
+        site.network.borrow_mut().delay = STEP;
+        configure(&mut site.network.borrow_mut());
+        (1..=OTHER_OBSERVER).for_each(|host| site.start(host, settings(host)));
+        site.pass(1_000);
+        site
+    }
+
+    fn start(&mut self, host: u8, settings: Settings) {
+        self.starts += 1;
+        let (inner, timer) = (self.stores.entry(host).or_default().clone(), self.world.timer.clone());
+        let builder = Cluster::builder("test")
+            .storage(SlowStorage { inner, timer: timer.clone(), write: self.sync })
+            .transport(Endpoint::new(&self.network, host))
+            .timer(timer)
+            .entropy([self.starts; 32])
+            .settings(settings);
+        let (node, driver) = if host < OBSERVER { builder.seat(host) } else { builder }.build().unwrap();
+        self.nodes.insert(host, (node, self.world.spawner().spawn_local_with_handle(driver).unwrap()));
+        self.world.settle();
+    }
+
+    pub(super) fn stop(&mut self, host: u8, how: Stop) {
+        let (node, driver) = self.nodes.remove(&host).unwrap();
+        if how == Stop::Leave {
+            self.run(async move { node.leave().await });
+        }
+        drop(driver);
+        self.world.settle();
+        if how != Stop::PowerOff {
+            self.network.borrow_mut().reset_links(host);
+        }
+        self.network.borrow_mut().power_off(host);
+    }
+
+    /// Returns as soon as the seat reports a quorum again.
+    pub(super) fn restart(&mut self, seat: u8, how: Stop, down_ms: u64) {
+        self.stop(seat, how);
+        self.pass(down_ms);
+        self.start(seat, Settings::default());
+        let node = self.nodes[&seat].0.clone();
+        let ready = (0..1_000).any(|_| {
+            self.step();
+            self.run(node.status()).unwrap().quorum
+        });
+        assert!(ready, "seat {seat} found no quorum");
+    }
+
+    /// To its peers, the host now looks frozen.
+    pub(super) fn isolate(&self, host: u8) {
+        self.network.borrow_mut().stalled = (1..=OTHER_OBSERVER).map(|other| [host, other]).collect();
+    }
+
+    pub(super) fn contest(&mut self, name: &str, holder: u8, waiter: u8) -> Contest {
+        let held = self.run(self.nodes[&holder].0.lock(name)).unwrap();
+        let next = self.world.begin(self.nodes[&waiter].0.lock(name));
+        self.pass(500);
+        Contest { held, next }
+    }
+
+    /// The milliseconds until the waiter has the lock. The holder must have given up before that.
+    pub(super) fn failover(&mut self, contest: &Contest) -> u128 {
+        let start = self.world.timer.now();
+        self.until(|| !contest.is_unchanged());
+        assert!(!contest.next.is_done(), "the lock has two holders");
+        self.until(|| contest.next.is_done());
+        assert!(contest.next.take().unwrap().token() > contest.held.token());
+        (self.world.timer.now() - start).as_millis()
+    }
+
+    pub(super) fn pass(&mut self, ms: u64) {
+        let timer = self.world.timer.clone();
+        let end = timer.now() + Duration::from_millis(ms);
+        self.until(|| timer.now() >= end);
+    }
+
+    fn run<T: 'static>(&mut self, call: impl IntoFuture<Output = T> + 'static) -> T {
+        let call = self.world.begin(call);
+        self.until(|| call.is_done());
+        call.take()
+    }
+
+    fn until(&mut self, is_done: impl Fn() -> bool) {
+        let end = self.world.timer.now() + Duration::from_secs(120);
+        while !is_done() {
+            assert!(self.world.timer.now() < end, "timed out");
+            self.step();
+        }
+    }
+
+    fn step(&mut self) {
+        self.world.pass(STEP);
+        self.network.borrow_mut().advance(self.world.timer.now());
+        self.world.settle();
+    }
+}
