@@ -232,6 +232,13 @@ impl Cluster {
         assert_eq!(self.stop(seat, Signal::SIGKILL).status, Some(-9), "seat {seat} ran until it was killed");
     }
 
+    /// Restarts a seat, and returns as soon as it reports a quorum, which is when `/readyz` starts to succeed.
+    #[track_caller]
+    pub fn restart(&mut self, arguments: &Arguments, signal: Signal) {
+        self.stop(arguments.seat, signal);
+        self.start_by(arguments).logs("[quorum:yes]");
+    }
+
     /// Starts a command at a seat, and does not wait for it.
     pub fn command(&self, seat: u8, arguments: &[&str]) -> Process {
         let at = self.address(seat);

@@ -19,8 +19,8 @@ impl Holder {
         Self(holder)
     }
 
-    /// Restarts a seat, and waits until this client is linked to it again. A client redials after a backoff, so
-    /// without the wait the next restart could take its last links.
+    /// Restarts a seat, and waits until this client is linked to it again. A client of the previous release redials
+    /// only after a backoff, so without the wait the next restart could take its last links.
     pub fn restart(&self, cluster: &mut Cluster, seat: u8, signal: Signal, program: &Path) {
         cluster.stop(seat, signal);
         self.0.seats(true, 2);

@@ -6,6 +6,7 @@
 
 mod cluster;
 mod holder;
+pub mod rolling;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use paxoskv_browsers::Process;
-use paxoskv_tests::processes::Cluster;
+use paxoskv_tests::processes::{Cluster, Shell, instead, rolling};
 
 /// The programs and their arguments. Before version 22 Node has WebSockets only if it is told to.
 const RUNTIMES: [&[&str]; 3] = [
@@ -69,6 +69,20 @@ fn members_need_no_browser() {
         );
         assert!(output.status.success(), "{runtime:?}: {output:?}");
     }
+}
+
+#[test]
+fn a_member_keeps_its_lock_through_rolling_restarts() {
+    let mut cluster = Cluster::default();
+    let seats = [1, 2, 3].map(|seat| cluster.arguments(seat));
+    let (name, at) = (cluster.name().to_owned(), cluster.address(1));
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/holder.mjs");
+    rolling::roll(&mut cluster, seats, |grace| {
+        let arguments = ["--experimental-websocket", script, &name, &at, &grace.to_string()];
+        let holder = Shell::start_by(&instead(Path::new("node")), &arguments);
+        assert_eq!(holder.prints(0), "held");
+        holder
+    });
 }
 
 /// Each runtime goes on with the folder of the one before, which was killed in the middle of a write.

@@ -39,6 +39,7 @@ mod relays;
 mod released;
 mod replacing;
 mod resizing;
+mod rolling;
 mod shell;
 mod streams;
 mod swaps_cli;

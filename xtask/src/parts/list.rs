@@ -61,6 +61,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("cluster/processes", Binaries::One(CLUSTER), native::cluster),
     Part::new("cluster/transports", Binaries::One(CLUSTER), native::transports),
     Part::new("cluster/more-transports", Binaries::One(CLUSTER), native::more_transports).long(),
+    Part::new("cluster/rolling", Binaries::One(CLUSTER), native::long_rolling).long(),
     Part::new("cluster/integrations", Binaries::One(CLUSTER), native::integrations).needs(&[Tools(&[
         CURL,
         NGINX,

@@ -28,6 +28,8 @@ const MORE_TRANSPORTS: &[&str] = &["ephemeral", "kill", "leases_cli", "locks", "
 /// How many cluster subjects run at once. Their processes mostly wait for one another.
 const CLUSTERS_AT_A_TIME: usize = 2;
 
+/// Filter for the rolling restarts, which are more numerous in the long tier.
+const ROLLING: &str = "rolling::";
 /// Filter for the network test that needs the previous release.
 const NEMESIS: &str = "nemesis::";
 /// Filter for the network test that needs nginx and the npm package.
@@ -98,6 +100,10 @@ pub(super) fn transports(binaries: &[Binary]) -> Result<(), String> {
 
 pub(super) fn more_transports(binaries: &[Binary]) -> Result<(), String> {
     clusters(binaries, MORE_TRANSPORTS, &["libp2p", "mix"])
+}
+
+pub(super) fn long_rolling(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, CLUSTER)?.env("PAXOSKV_TEST_LONG", "1").args([ROLLING, "--test-threads=1"]))
 }
 
 pub(super) fn integrations(binaries: &[Binary]) -> Result<(), String> {
@@ -221,9 +227,13 @@ mod tests {
         for subject in [INTEGRATIONS, UPGRADE, TRANSPORTS, MORE_TRANSPORTS].concat() {
             assert!(source("cluster/main.rs").contains(&format!("\nmod {subject};")), "{subject}");
         }
-        for (test, filter) in
-            [(NETWORK, NEMESIS), (NETWORK, COUNTERS), (BROWSER, HANGING), (BROWSER, VERSIONS)]
-        {
+        for (test, filter) in [
+            (CLUSTER, ROLLING),
+            (NETWORK, NEMESIS),
+            (NETWORK, COUNTERS),
+            (BROWSER, HANGING),
+            (BROWSER, VERSIONS),
+        ] {
             let module = format!("\nmod {};", filter.trim_end_matches(':'));
             assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
         }
