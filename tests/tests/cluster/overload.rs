@@ -1,6 +1,8 @@
 //! Clients cannot starve a node of the capacity for its store, its seats, health checks, renewals and writes.
 #![cfg(target_os = "linux")]
 
+use std::collections::HashSet;
+use std::fs::read_dir;
 use std::io::{BufRead, Write};
 use std::net::TcpStream;
 use std::time::Duration;
@@ -114,7 +116,37 @@ fn stalled_connections_give_way_to_new_ones() {
 }
 
 #[test]
-fn watchers_and_waiting_gets_leave_files_for_the_store() {
+fn the_store_opens_files_while_clients_hold_all_that_they_can() {
+    let node = Node::start(1024, "5m");
+    // The writer connects first, so that it needs no descriptor later and frees none.
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let writer = runtime.block_on(paxoskv::native(node.cluster.name()).join(&node.address).start()).unwrap();
+    let put = |key: u32, value: &str| {
+        runtime.block_on(writer.cluster().put(&key, value).timeout(PATIENCE).into_future())
+    };
+    put(0, "connected").unwrap();
+    let clients =
+        [(256, "GET /v1/watch?prefix=p"), (512, "GET /v1/watch/k"), (300, "GET /v1/kv/absent?wait=5m")];
+    let _clients = clients.map(|(count, request)| node.waiting(count, request));
+    let log = || node.process.printed().err.join("\n");
+    let mut idle = Vec::new();
+    until("the node has no connection left", || {
+        idle.extend(stalled(&node.address, 20, b""));
+        let open = read_dir(format!("/proc/{}/fd", node.process.id())).unwrap().count();
+        (open == 1024 || log().contains("closed an idle or slow connection")).then_some(())
+    });
+    let files = || read_dir(node.cluster.data(1)).unwrap().map(|file| file.unwrap().file_name());
+    let (before, value): (HashSet<_>, _) = (files().collect(), "x".repeat(500_000));
+    // One new file could have been opened before the clients came.
+    let has_new_files = (1..200).any(|n| {
+        put(n, &value).unwrap_or_else(|error| panic!("{error}: {}", log()));
+        files().filter(|file| !before.contains(file)).count() >= 2
+    });
+    assert!(has_new_files && !log().contains("Too many open files"), "{}", log());
+}
+
+#[test]
+fn watchers_and_waiting_gets_beyond_their_shares_are_refused() {
     let node = Node::start(1024, "5m");
     let watchers = [(256, "GET /v1/watch?prefix=p"), (512, "GET /v1/watch/k")];
     let watchers = watchers.map(|(count, request)| node.waiting(count, request));
