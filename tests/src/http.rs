@@ -57,6 +57,9 @@ pub fn send(address: &str, request: &str, headers: &[(&str, &str)], body: &[u8])
     if headers.iter().all(|(name, _)| *name != "host") {
         head += &format!("host: {address}\r\n");
     }
+    if headers.iter().all(|(name, _)| *name != "connection") {
+        head += "connection: close\r\n";
+    }
     headers.iter().for_each(|(name, value)| head += &format!("{name}: {value}\r\n"));
     let sent = stream.write_all(&[head.as_bytes(), b"\r\n", body].concat());
     sent.unwrap_or_else(|e| panic!("{request}: {e}"));

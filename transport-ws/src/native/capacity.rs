@@ -103,6 +103,13 @@ impl Queue {
     }
 }
 
+impl Place {
+    /// Returns how long the entry has waited, or zero if it was evicted.
+    pub(super) fn age(&self) -> Duration {
+        lock(&self.queue.0).by_age.get(&self.id).map_or(Duration::ZERO, |entry| entry.since.elapsed())
+    }
+}
+
 impl Drop for Place {
     fn drop(&mut self) {
         let entries = &mut *lock(&self.queue.0);

@@ -67,7 +67,8 @@ export async function relay() {
       const link = { line, cut: () => near.destroy(), mute: () => far.unpipe(near) };
       state.links.add(link);
       near.on("end", link.cut).on("close", () => (state.links.delete(link), far.destroy()));
-      far.write(head);
+      // A second request on this connection would escape `refuses`.
+      far.write(head.toString("latin1").replace(/^connection: keep-alive\r/im, "connection: close\r"), "latin1");
       near.pipe(far).pipe(near);
     });
   });

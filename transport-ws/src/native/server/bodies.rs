@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use hyper::body::{Body, Bytes, Frame, Incoming, SizeHint};
@@ -16,6 +17,8 @@ pub(super) struct Upload {
     pub(super) body: Incoming,
     pub(super) slot: Arc<Slot>,
     pub(super) stalled: Option<Mark>,
+    /// Set once the handler has read the whole body.
+    pub(super) is_read: Arc<AtomicBool>,
 }
 
 impl Body for Upload {
@@ -26,7 +29,10 @@ impl Body for Upload {
         let polled = Pin::new(&mut self.body).poll_frame(cx);
         match polled {
             Poll::Pending if self.stalled.is_none() => self.stalled = Some(self.slot.stalled()),
-            Poll::Ready(None) => self.stalled = None,
+            Poll::Ready(None) => {
+                self.stalled = None;
+                self.is_read.store(true, Ordering::Relaxed);
+            }
             _ => {}
         }
         polled

@@ -8,7 +8,6 @@ mod slots;
 mod stall;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -68,7 +67,7 @@ impl Server {
     ///
     /// Dropping the future closes the listener and its HTTP connections, but established links stay up.
     ///
-    /// An HTTP/1.1 connection serves one request and is then closed or upgraded. Handlers can extract axum's
+    /// HTTP/1.1 connections are kept alive while the server is well within its limits. Handlers can extract axum's
     /// [`ConnectInfo<SocketAddr>`](axum::extract::ConnectInfo).
     pub async fn serve(self, listener: TcpListener, router: Router) {
         let slots = Slots::new(self.max_connections, self.max_idle);
@@ -88,8 +87,7 @@ impl Server {
             // These fail only if the client has already disconnected.
             let Ok(local) = tcp.set_nodelay(true).and_then(|()| tcp.local_addr()) else { continue };
             let Some(slot) = slots.admit().await else { continue };
-            let connection = Connection { local, peer };
-            let client = Client { connection, router: router.clone(), slot, is_upgraded: Arc::default() };
+            let client = Client::new(Connection { local, peer }, router.clone(), slot);
             connections.spawn(client.run(tcp, self.tls.acceptor()));
         }
     }

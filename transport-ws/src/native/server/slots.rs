@@ -4,13 +4,13 @@
 //! The handlers limit those. At all other times it is *idle*: the node is waiting for the client to send or to read.
 //! Idle connections give way to new ones, because a health check looks like any other client until its request arrives.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 
-use crate::native::capacity::{Eviction, Place, Queue, ThrottledLog};
+use crate::native::capacity::{Eviction, Place, Queue, ThrottledLog, lock};
 
 /// How long an idle connection is safe from eviction, so that a burst of clients cannot evict each other unheard.
 const GRACE: Duration = Duration::from_millis(100);
@@ -31,6 +31,8 @@ const PART_OVERHEAD: usize = 512;
 #[derive(Debug)]
 pub(super) struct Slots {
     free: Arc<Semaphore>,
+    /// The number of free connections below which none is kept alive.
+    headroom: usize,
     max_idle: usize,
     idle: Queue,
     unread: Queue,
@@ -41,8 +43,10 @@ pub(super) struct Slots {
 
 impl Slots {
     pub(super) fn new(max_connections: usize, max_idle: usize) -> Arc<Self> {
+        let max_connections = max_connections.min(Semaphore::MAX_PERMITS);
         Arc::new(Self {
-            free: Arc::new(Semaphore::new(max_connections.min(Semaphore::MAX_PERMITS))),
+            free: Arc::new(Semaphore::new(max_connections)),
+            headroom: max_connections.div_ceil(4),
             max_idle,
             idle: Queue::default(),
             unread: Queue::default(),
@@ -72,7 +76,7 @@ impl Slots {
             }
         };
         let eviction = Eviction::default();
-        let state = watch::Sender::new(State { busy: 0, idle: Some(self.idle.enter(1, &eviction)) });
+        let state = Mutex::new(State { busy: 0, idle: Some(self.idle.enter(1, &eviction)) });
         Some(Arc::new(Slot { slots: Arc::clone(self), _permit: permit, eviction, state }))
     }
 
@@ -93,7 +97,7 @@ pub struct Slot {
     _permit: OwnedSemaphorePermit,
     /// Closes the connection. After an upgrade, the handler has to wait for it.
     pub eviction: Eviction,
-    state: watch::Sender<State>,
+    state: Mutex<State>,
 }
 
 #[derive(Debug)]
@@ -105,14 +109,21 @@ struct State {
 
 impl Slot {
     fn add(&self, change: isize) {
-        self.state.send_modify(|state| {
-            state.busy += change;
-            if state.busy > 0 {
-                state.idle = None;
-            } else if state.idle.is_none() {
-                state.idle = Some(self.slots.idle.enter(1, &self.eviction));
-            }
-        });
+        let mut state = lock(&self.state);
+        state.busy += change;
+        if state.busy > 0 {
+            state.idle = None;
+        } else if state.idle.is_none() {
+            state.idle = Some(self.slots.idle.enter(1, &self.eviction));
+        }
+    }
+
+    /// Whether there is room to wait for another request.
+    ///
+    /// Eviction alone would not do: clients that send a request within each `GRACE` could keep all others out.
+    pub(super) fn may_stay_open(&self) -> bool {
+        let Slots { free, headroom, idle, max_idle, .. } = &*self.slots;
+        free.available_permits() >= *headroom && idle.weight() < max_idle / 2
     }
 
     /// Marks the connection as busy for the rest of its life.
@@ -153,12 +164,10 @@ impl Slot {
 
     /// Resolves once the connection has been idle for `time` without interruption.
     pub(super) async fn idle_for(&self, time: Duration) {
-        let mut state = self.state.subscribe();
-        loop {
-            state.wait_for(|state| state.idle.is_some()).await.ok();
-            if timeout(time, state.changed()).await.is_err() {
-                return;
-            }
+        let mut idle = Duration::ZERO;
+        while idle < time {
+            sleep(time.saturating_sub(idle)).await;
+            idle = lock(&self.state).idle.as_ref().map_or(Duration::ZERO, Place::age);
         }
     }
 }
