@@ -9,6 +9,11 @@ use super::warning::warn;
 
 /// The offered media type that the client prefers, if it accepts any. Without a preference, that is the first.
 pub(super) fn choose<'a>(headers: &HeaderMap, offered: &[&'a str]) -> Option<&'a str> {
+    // Most clients send one of these, which need no parsing.
+    let first = *offered.first()?;
+    if headers.get_all(header::ACCEPT).iter().all(|line| line == "*/*" || line == first) {
+        return Some(first);
+    }
     // No offer has variants, so parameters such as `charset` must not prevent a match.
     negotiate(headers, offered, |range| match range.get_param(names::Q) {
         Some(weight) => format!("{};q={weight}", range.essence()),

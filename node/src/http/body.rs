@@ -1,5 +1,6 @@
 //! Request and response bodies: JSON, CBOR or raw bytes.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
@@ -14,7 +15,8 @@ use super::accept;
 use super::condition::tagged;
 use super::problem::Problem;
 use super::warning::warn;
-use crate::json::{self, objects};
+use crate::json;
+use crate::json::objects::Entry;
 
 /// The time limit for receiving a request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -28,6 +30,8 @@ pub(super) const GENERATION: HeaderName = HeaderName::from_static("paxoskv-gener
 const JSON: &str = "application/json";
 const CBOR: &str = "application/cbor";
 const BYTES: &str = "application/octet-stream";
+const TEXT: &str = "text/plain";
+const FORM: &str = "application/x-www-form-urlencoded";
 
 const NOT_BYTES: &str = "the value is neither bytes nor text: accept application/json or application/cbor";
 
@@ -55,14 +59,14 @@ pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Resu
     let text = || {
         str::from_utf8(&bytes).map_err(|error| Problem::invalid(format!("the value is not UTF-8: {error}")))
     };
-    let cbor = match content_type(headers).as_str() {
+    let cbor = match &*content_type(headers) {
         JSON => json::from_text(text()?)?,
         CBOR => bytes.to_vec(),
         BYTES => json::byte_string(&bytes),
-        "text/plain" => json::to_cbor(&text()?.into())?,
+        TEXT => json::to_cbor(&text()?.into())?,
         // `curl -d` sends the form type by default. Other clients send no type.
-        "" | "application/x-www-form-urlencoded" if !bytes.is_empty() => untyped(text()?)?,
-        "" | "application/x-www-form-urlencoded" => {
+        "" | FORM if !bytes.is_empty() => untyped(text()?)?,
+        "" | FORM => {
             return Err(Problem::invalid("the request has no value: send one as its body"));
         }
         other => {
@@ -74,12 +78,15 @@ pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Resu
 }
 
 /// The request's media type in lower case, without parameters. Empty if there is none.
-fn content_type(headers: &HeaderMap) -> String {
-    let Some(line) = headers.get(header::CONTENT_TYPE) else { return String::new() };
+fn content_type(headers: &HeaderMap) -> Cow<'static, str> {
+    let Some(line) = headers.get(header::CONTENT_TYPE) else { return "".into() };
+    if let Some(plain) = [JSON, CBOR, BYTES, TEXT, FORM].into_iter().find(|plain| line == plain) {
+        return plain.into();
+    }
     let line = line.to_str().unwrap_or_default();
     let Ok(kind) = MediaType::parse(line) else {
         warn("content-type", "malformed, so only the part before any semicolon is used");
-        return line.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+        return line.split(';').next().unwrap_or_default().trim().to_ascii_lowercase().into();
     };
     for (name, value) in kind.params() {
         let is_utf8 =
@@ -91,7 +98,7 @@ fn content_type(headers: &HeaderMap) -> String {
             );
         }
     }
-    kind.essence().to_string().to_ascii_lowercase()
+    kind.essence().to_string().to_ascii_lowercase().into()
 }
 
 /// Reads a body without a type, and warns if it looks like JSON with a mistake.
@@ -122,7 +129,7 @@ pub(super) fn json_or_text(name: &str, text: &str) -> Result<Vec<u8>, Problem> {
 
 /// The response to a get.
 pub(super) fn found(found: &Found, request: &HeaderMap) -> Result<Response, Problem> {
-    let response = bare(found, request)?.unwrap_or_else(|| Json(objects::found(found)).into_response());
+    let response = bare(found, request)?.unwrap_or_else(|| Json(Entry::new(found, None)).into_response());
     Ok(tagged(response, found))
 }
 
@@ -130,11 +137,7 @@ pub(super) fn found(found: &Found, request: &HeaderMap) -> Result<Response, Prob
 pub(super) fn written(found: &Found, won: bool, request: &HeaderMap) -> Response {
     // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
     let bare = bare(found, request).inspect_err(|_| warn("accept", NOT_BYTES)).unwrap_or_default();
-    let mut response = bare.unwrap_or_else(|| {
-        let mut object = objects::found(found);
-        object["won"] = won.into();
-        Json(object).into_response()
-    });
+    let mut response = bare.unwrap_or_else(|| Json(Entry::new(found, Some(won))).into_response());
     response.headers_mut().insert(WON, HeaderValue::from_static(if won { "true" } else { "false" }));
     tagged(response, found)
 }

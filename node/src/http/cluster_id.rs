@@ -1,21 +1,21 @@
 //! Lets a client with several addresses notice that they lead to different clusters, as can happen after a restore.
 
-use axum::extract::{Request, State};
-use axum::http::{HeaderName, StatusCode};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use data_encoding::HEXLOWER;
 use paxoskv_core::Cluster;
-use paxoskv_core::codec::Hex;
 
 use super::problem::Problem;
 
 /// The header that names the cluster that responds, or that a request is meant for.
 pub(super) const CLUSTER_ID: HeaderName = HeaderName::from_static("paxoskv-cluster-id");
 
-/// Refuses a request that is meant for another cluster, and names this one in the response.
-pub(super) async fn check(State(cluster): State<Cluster>, request: Request, next: Next) -> Response {
-    let own = || cluster.id().map(|id| Hex(&id.0).to_string());
-    let refusal = request.headers().get_all(CLUSTER_ID).iter().find_map(|meant| match own() {
+fn own(cluster: &Cluster) -> Option<String> {
+    cluster.id().map(|id| HEXLOWER.encode(&id.0))
+}
+
+/// Refuses a request that is meant for another cluster.
+pub(super) fn check(cluster: &Cluster, request: &HeaderMap) -> Result<(), Problem> {
+    let refusal = request.get_all(CLUSTER_ID).iter().find_map(|meant| match own(cluster) {
         Some(own) if *meant == own => None,
         Some(own) => {
             let why = format!(
@@ -29,9 +29,12 @@ pub(super) async fn check(State(cluster): State<Cluster>, request: Request, next
             Some(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "NoQuorum", why))
         }
     });
-    let response = match refusal {
-        Some(problem) => problem.into_response(),
-        None => next.run(request).await,
-    };
-    (own().map(|id| [(CLUSTER_ID, id)]), response).into_response()
+    refusal.map_or(Ok(()), Err)
+}
+
+/// Names this cluster in a response.
+pub(super) fn add(cluster: &Cluster, response: &mut HeaderMap) {
+    if let Some(Ok(id)) = own(cluster).map(HeaderValue::try_from) {
+        response.insert(CLUSTER_ID, id);
+    }
 }

@@ -16,7 +16,7 @@ use super::label::{Label, authorise};
 use super::problem::Problem;
 use super::sessions::{HoldQuery, gone, millis};
 use super::warning::warn;
-use super::{Deadline, Served, TIMEOUT, Time, body};
+use super::{Deadline, Served, Shared, TIMEOUT, Time, body};
 use crate::pass::Action;
 
 /// A request with a shorter `wait` than this tries once and does not queue.
@@ -104,7 +104,7 @@ enum Through<'a> {
 /// If the client disconnects, dropping the request releases what it acquired. A repeated request must therefore never
 /// adopt a claim that its session already holds.
 struct Claim<'a> {
-    served: &'a Served,
+    served: &'a Shared,
     kind: Kind,
     name: String,
     /// The holder's description, or the leader's value.
@@ -147,7 +147,7 @@ impl Claim<'_> {
     }
 
     async fn with_new_session(&self) -> Result<Response, Problem> {
-        let (Served { cluster, quota, held, .. }, ttl) = (self.served, self.query.ttl());
+        let (Shared { cluster, quota, held, .. }, ttl) = (self.served, self.query.ttl());
         quota.check(cluster, self.deadline()).await?;
         match self.acquire(Through::Own(&Label::new(self.kind.noun(), &self.rights))).await {
             Err(error) if falls_back(&error) => {

@@ -1,13 +1,12 @@
 //! `/metrics`, for Prometheus.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
-use axum::extract::{MatchedPath, Request, State};
-use axum::http::{Method, header};
-use axum::middleware::Next;
+use axum::extract::State;
+use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use paxoskv_core::Counters;
 use paxoskv_links::outstanding::Outstanding;
@@ -17,7 +16,6 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
-use tracing::{Instrument, debug, debug_span};
 
 use super::Served;
 use super::access::{Need, Rights};
@@ -31,6 +29,7 @@ pub(super) struct Metrics {
     registry: Registry,
     requests: Family<Labels, Counter>,
     seconds: Family<Labels, Histogram, fn() -> Histogram>,
+    series: Mutex<Vec<Series>>,
     quorum: Gauge,
     cluster_size: Gauge,
     seats_up: Gauge,
@@ -40,6 +39,15 @@ pub(super) struct Metrics {
     core: Core,
     links: Links,
     memory: Gauge,
+}
+
+/// The metrics of one kind of request. A node sees few kinds, so a search is cheaper than building and hashing labels.
+struct Series {
+    status: StatusCode,
+    method: &'static str,
+    route: String,
+    requests: Counter,
+    seconds: Histogram,
 }
 
 /// Link metrics, summed over all transports.
@@ -185,6 +193,7 @@ impl Metrics {
             registry,
             requests,
             seconds,
+            series: Mutex::default(),
             quorum,
             cluster_size,
             seats_up,
@@ -196,6 +205,23 @@ impl Metrics {
             memory,
         }
     }
+
+    /// Records a request's status and latency, labelled by route pattern rather than by path.
+    pub(super) fn count(&self, method: &'static str, route: &str, status: StatusCode, latency: Duration) {
+        let mut all = self.series.lock().unwrap_or_else(PoisonError::into_inner);
+        let known =
+            all.iter().position(|one| one.status == status && one.method == method && one.route == route);
+        let index = known.unwrap_or_else(|| {
+            let mut labels = vec![("method", method.to_owned()), ("route", route.to_owned())];
+            let seconds = self.seconds.get_or_create(&labels).clone();
+            labels.push(("status", status.as_str().to_owned()));
+            let requests = self.requests.get_or_create(&labels).clone();
+            all.push(Series { status, method, route: route.to_owned(), requests, seconds });
+            all.len() - 1
+        });
+        all[index].seconds.observe(latency.as_secs_f64());
+        all[index].requests.inc();
+    }
 }
 
 /// From half a millisecond to eight seconds.
@@ -203,21 +229,9 @@ fn histogram() -> Histogram {
     Histogram::new(exponential_buckets(0.0005, 2.0, 15))
 }
 
-/// Records a request's status and latency, labelled by route pattern rather than by path.
-pub(super) async fn count(State(served): State<Served>, request: Request, next: Next) -> Response {
-    let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str).to_owned();
-    // Clients can invent methods, and each new label value would stay in memory for ever.
-    let known = [Method::GET, Method::HEAD, Method::PUT, Method::POST, Method::DELETE, Method::OPTIONS];
-    let method = known.iter().find(|known| *known == request.method()).map_or("other", Method::as_str);
-    let (method, began) = (method.to_owned(), Instant::now());
-    let span = debug_span!("http", method, route);
-    let response = next.run(request).instrument(span.clone()).await;
-    span.in_scope(|| debug!(status = response.status().as_u16(), "answered"));
-    let labels = vec![("method", method), ("route", route)];
-    served.metrics.seconds.get_or_create(&labels).observe(began.elapsed().as_secs_f64());
-    let status = ("status", response.status().as_u16().to_string());
-    served.metrics.requests.get_or_create(&[labels, vec![status]].concat()).inc();
-    response
+/// Clients can invent methods, and each new label value would stay in memory for ever.
+pub(super) fn label(method: &Method) -> &'static str {
+    ["GET", "PUT", "POST", "DELETE", "HEAD"].into_iter().find(|known| method == known).unwrap_or("other")
 }
 
 /// Returns all metrics in the OpenMetrics text format.

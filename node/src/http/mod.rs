@@ -22,12 +22,14 @@ mod access;
 mod body;
 mod cluster_id;
 mod condition;
+mod cors;
 mod held;
 mod holders;
 mod kv;
 mod label;
 mod locks;
 mod metrics;
+mod middleware;
 mod openapi;
 mod page;
 mod problem;
@@ -44,9 +46,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::extract::DefaultBodyLimit;
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
-use axum::middleware::{from_fn, from_fn_with_state, map_response};
+use axum::http::{HeaderName, StatusCode};
+use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use paxoskv_core::Cluster;
@@ -54,12 +55,11 @@ use paxoskv_links::Secret;
 use paxoskv_links::outstanding::Outstanding;
 use serde::{Deserialize, Deserializer};
 use tokio::time::Instant;
-use tower_http::cors::{AllowOrigin, CorsLayer};
 
 use access::Access;
-use cluster_id::CLUSTER_ID;
 use held::Held;
 use metrics::Metrics;
+use middleware::Routes;
 use problem::Problem;
 use quota::Quota;
 use room::Room;
@@ -75,14 +75,15 @@ const LONGEST: Duration = Duration::from_secs(3600);
 const MOST_BYTES: usize = 4 << 20;
 
 /// State shared by all handlers.
-#[derive(Clone)]
-struct Served {
+type Served = Arc<Shared>;
+
+struct Shared {
     cluster: Cluster,
     access: Access,
     held: Held,
-    quota: Arc<Quota>,
-    room: Arc<Room>,
-    metrics: Arc<Metrics>,
+    quota: Quota,
+    room: Room,
+    metrics: Metrics,
     /// The maximum value size in bytes.
     max_value: usize,
 }
@@ -95,10 +96,10 @@ pub(crate) fn routes(
     outstanding: Vec<Arc<Outstanding>>,
     budget: crate::budget::HttpBudget,
 ) -> Router {
-    let (access, room) = (Access(secret), Arc::new(Room::new(budget)));
-    let metrics = Arc::new(Metrics::new(outstanding));
-    let served =
-        Served { cluster, access, held: Held::default(), quota: Arc::default(), room, metrics, max_value };
+    let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding));
+    let (held, quota) = (Held::default(), Quota::default());
+    let served = Arc::new(Shared { cluster, access, held, quota, room, metrics, max_value });
+    let layer = |routes| from_fn_with_state((Arc::clone(&served), routes), middleware::serve);
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))
         .route("/v1/keys", get(kv::keys))
@@ -116,65 +117,9 @@ pub(crate) fn routes(
         .route("/readyz", get(status::ready))
         .route("/metrics", get(metrics::show))
         .route("/openapi.json", get(openapi::show))
-        .route_layer(from_fn_with_state(served.clone(), openapi::enforce))
-        .route_layer(from_fn(warning::collect))
-        .route_layer(from_fn_with_state(served.cluster.clone(), cluster_id::check))
-        .merge(page::routes())
-        .layer(map_response(explain))
-        .layer(map_response(forbid_caching))
-        .layer(from_fn_with_state(served.clone(), metrics::count))
-        .layer(DefaultBodyLimit::disable())
-        .layer(cors())
-        .with_state(served)
-}
-
-/// The origin has already been checked, so CORS can mirror it.
-fn cors() -> CorsLayer {
-    CorsLayer::new()
-        .allow_origin(AllowOrigin::mirror_request())
-        .allow_methods([Method::GET, Method::PUT, Method::POST, Method::DELETE])
-        .allow_headers([
-            header::AUTHORIZATION,
-            header::CONTENT_TYPE,
-            header::ACCEPT,
-            header::IF_MATCH,
-            condition::SWAP_ID,
-            LAST_EVENT,
-            CLUSTER_ID,
-        ])
-        .expose_headers([
-            body::GENERATION,
-            body::WON,
-            header::ETAG,
-            header::RETRY_AFTER,
-            header::WWW_AUTHENTICATE,
-            HeaderName::from_static("paxoskv-quorum"),
-            warning::WARNING,
-            CLUSTER_ID,
-        ])
-}
-
-/// Adds a problem body to the router's own 404 and 405 responses, which have none.
-async fn explain(method: Method, uri: Uri, mut response: Response) -> Response {
-    let status = response.status();
-    let (code, why) = match status {
-        _ if response.headers().contains_key(header::CONTENT_TYPE) => return response,
-        StatusCode::NOT_FOUND => ("Absent", "no such path"),
-        StatusCode::METHOD_NOT_ALLOWED => ("InvalidArgument", "method not allowed for this path"),
-        _ => return response,
-    };
-    let why = format!("{why} ({method} {}): see /openapi.json for the routes", uri.path());
-    let mut explained = problem(status, code, why);
-    if let Some(methods) = response.headers_mut().remove(header::ALLOW) {
-        explained.headers_mut().insert(header::ALLOW, methods);
-    }
-    explained
-}
-
-/// A cache would otherwise be free to serve an outdated value, or an outdated 404.
-async fn forbid_caching(mut response: Response) -> Response {
-    response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
-    response
+        .with_state(Arc::clone(&served))
+        .route_layer(layer(Routes::Api))
+        .merge(page::routes().layer(layer(Routes::Page)))
 }
 
 /// Builds an error response in the API's format.

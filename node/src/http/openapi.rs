@@ -7,20 +7,29 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::body::{Body, HttpBody, to_bytes};
-use axum::extract::{MatchedPath, Request, State};
-use axum::http::{HeaderMap, HeaderName, Method, StatusCode, Uri, header};
-use axum::middleware::Next;
+use axum::extract::Request;
+use axum::http::{HeaderMap, HeaderName, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value as Json, json};
 
+use super::access::Access;
 use super::cluster_id::CLUSTER_ID;
 use super::problem::Problem;
 use super::warning::warn;
-use super::{Served, accept, body};
+use super::{accept, body};
 
 const TEXT: &str = include_str!("openapi.json");
 
 static DESCRIPTION: LazyLock<Json> = LazyLock::new(|| serde_json::from_str(TEXT).unwrap_or_default());
+
+static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| {
+    let members = |object: &'static Json| object.as_object().into_iter().flatten();
+    members(&DESCRIPTION["paths"])
+        .flat_map(|(path, item)| {
+            members(item).filter_map(|(method, json)| Operation::new(path, method, json))
+        })
+        .collect()
+});
 
 /// The starts of the names of headers that change what a request means. Browsers and proxies add many others.
 const SIGNIFICANT: [&str; 9] = [
@@ -43,61 +52,67 @@ pub(super) async fn show() -> Response {
     ([(header::CONTENT_TYPE, "application/json")], TEXT).into_response()
 }
 
-/// Authenticates and checks a request before its handler runs.
-pub(super) async fn enforce(
-    State(served): State<Served>,
-    route: MatchedPath,
-    mut request: Request,
-    next: Next,
-) -> Result<Response, Problem> {
-    let Some(operation) = Operation::find(request.method(), route.as_str()) else {
-        return Ok(StatusCode::METHOD_NOT_ALLOWED.into_response());
-    };
-    // A WebSocket can carry its pass in another header, so its handler authenticates it.
-    if !operation.is_public() && operation.0["responses"]["101"].is_null() {
-        let rights = served.access.of_request(request.headers())?;
-        request.extensions_mut().insert(rights);
-    }
-    accept::check(request.headers(), &operation.response_types())?;
-    operation.check_query(request.uri())?;
-    operation.check_headers(request.headers());
-    if operation.0.get("requestBody").is_none() && !request.body().is_end_stream() {
-        warn_of_body(std::mem::take(request.body_mut())).await;
-    }
-    Ok(next.run(request).await)
+/// The description of one method of one path.
+pub(super) struct Operation {
+    method: Method,
+    path: &'static str,
+    needs_pass: bool,
+    takes_body: bool,
+    response_types: Vec<&'static str>,
+    /// The names of the query parameters and of the headers.
+    query: Vec<&'static str>,
+    headers: Vec<&'static str>,
 }
 
-/// The description of one method of one path.
-struct Operation(&'static Json);
-
 impl Operation {
-    fn find(method: &Method, route: &str) -> Option<Self> {
-        let method = if method == Method::HEAD { "get".into() } else { method.as_str().to_ascii_lowercase() };
-        DESCRIPTION["paths"][route.replace('*', "")].get(method).map(Self)
+    fn new(path: &'static str, method: &str, json: &'static Json) -> Option<Self> {
+        let contents = ["200", "201"].map(|status| json["responses"][status]["content"].as_object());
+        let parameters = |place: &str| {
+            let all = json["parameters"].as_array().into_iter().flatten();
+            all.filter(|parameter| parameter["in"] == place)
+                .flat_map(|parameter| [&parameter["name"], &parameter["x-alias"]])
+                .filter_map(Json::as_str)
+                .collect()
+        };
+        Some(Self {
+            method: method.to_ascii_uppercase().parse().ok()?,
+            path,
+            // A WebSocket can carry its pass in another header, so its handler authenticates it.
+            needs_pass: json["security"] != json!([{}]) && json["responses"]["101"].is_null(),
+            takes_body: json.get("requestBody").is_some(),
+            response_types: contents.into_iter().flatten().flat_map(Map::keys).map(String::as_str).collect(),
+            query: parameters("query"),
+            headers: parameters("header"),
+        })
     }
 
-    fn is_public(&self) -> bool {
-        self.0["security"] == json!([{}])
+    /// `route` is the router's pattern, which has `{*key}` where the description has `{key}`.
+    pub(super) fn find(method: &Method, route: &str) -> Option<&'static Self> {
+        let method = if method == Method::HEAD { &Method::GET } else { method };
+        let (start, end) = route.split_once('*').unwrap_or((route, ""));
+        OPERATIONS.iter().find(|known| known.method == method && known.path.strip_prefix(start) == Some(end))
     }
 
-    fn response_types(&self) -> Vec<&'static str> {
-        let contents = ["200", "201"].map(|status| self.0["responses"][status]["content"].as_object());
-        contents.into_iter().flatten().flat_map(Map::keys).map(String::as_str).collect()
-    }
-
-    /// The names of the parameters in `query` or `header`.
-    fn parameters(&self, place: &'static str) -> impl Iterator<Item = &'static str> {
-        let all = self.0["parameters"].as_array().into_iter().flatten();
-        all.filter(move |parameter| parameter["in"] == place)
-            .flat_map(|parameter| [&parameter["name"], &parameter["x-alias"]])
-            .filter_map(Json::as_str)
+    /// Authenticates and checks a request before its handler runs.
+    pub(super) async fn enforce(&self, access: &Access, request: &mut Request) -> Result<(), Problem> {
+        if self.needs_pass {
+            let rights = access.of_request(request.headers())?;
+            request.extensions_mut().insert(rights);
+        }
+        accept::check(request.headers(), &self.response_types)?;
+        self.check_query(request.uri())?;
+        self.check_headers(request.headers());
+        if !self.takes_body && !request.body().is_end_stream() {
+            warn_of_body(std::mem::take(request.body_mut())).await;
+        }
+        Ok(())
     }
 
     fn check_query(&self, uri: &Uri) -> Result<(), Problem> {
         let Some(query) = uri.query() else { return Ok(()) };
         let sends_replacement = query.to_ascii_uppercase().contains("%EF%BF%BD");
         for (name, value) in body::query::<Vec<(String, String)>>(uri)? {
-            if !self.parameters("query").any(|known| known == name) {
+            if !self.query.contains(&name.as_str()) {
                 warn(&name, "this parameter has no effect on this route");
             } else if value.contains(char::REPLACEMENT_CHARACTER) && !sends_replacement {
                 warn(&name, "bytes that are not UTF-8 were replaced with U+FFFD");
@@ -109,7 +124,7 @@ impl Operation {
     fn check_headers(&self, headers: &HeaderMap) {
         for name in headers.keys().filter(|name| **name != CLUSTER_ID).map(HeaderName::as_str) {
             if SIGNIFICANT.iter().any(|start| name.starts_with(start))
-                && !self.parameters("header").any(|known| known.eq_ignore_ascii_case(name))
+                && !self.headers.iter().any(|known| known.eq_ignore_ascii_case(name))
             {
                 warn(name, "this header has no effect on this route");
             }

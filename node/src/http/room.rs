@@ -3,7 +3,10 @@
 //! Each kind of request has its own permits, so that watchers and waiters cannot starve reads, reads cannot starve
 //! writes, and nothing can starve renewals. Health checks need no permit.
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use axum::http::StatusCode;
@@ -128,6 +131,11 @@ impl Room {
         &self,
         body: impl Future<Output = Result<T, Problem>>,
     ) -> Result<T, Problem> {
+        let mut body = pin!(body);
+        // A small body usually arrives with its headers.
+        if let Poll::Ready(received) = poll_fn(|cx| Poll::Ready(body.as_mut().poll(cx))).await {
+            return received;
+        }
         let eviction = Eviction::default();
         let _place = self.uploads.enter(1, &eviction);
         if self.uploads.weight() > UPLOADS {

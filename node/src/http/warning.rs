@@ -3,13 +3,11 @@
 use std::cell::RefCell;
 use std::fmt::{Debug, Display};
 
-use axum::extract::Request;
 use axum::http::{HeaderName, HeaderValue};
-use axum::middleware::Next;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 
 /// Each line is a quoted string that starts with the name of the input.
-pub(super) const WARNING: HeaderName = HeaderName::from_static("paxoskv-warning");
+const WARNING: HeaderName = HeaderName::from_static("paxoskv-warning");
 
 /// Limits on the number of warnings and the characters in each. By default, nginx rejects over 4 KiB of headers.
 const MOST: usize = 12;
@@ -51,9 +49,9 @@ pub(super) fn clamp<T: Ord + Debug>(name: &str, value: T, least: T, most: T) -> 
 }
 
 /// Serves a request and attaches its warnings.
-pub(super) async fn collect(request: Request, next: Next) -> Response {
+pub(super) async fn collect(handle: impl Future<Output = impl IntoResponse>) -> Response {
     let serve = async {
-        let mut response = next.run(request).await;
+        let mut response = handle.await.into_response();
         for line in WARNINGS.with(RefCell::take) {
             response.headers_mut().append(WARNING, line);
         }

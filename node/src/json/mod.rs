@@ -27,7 +27,7 @@ use paxoskv_core::codec::{Head, Hex, MAX_DEPTH, Reader, Writer};
 use paxoskv_core::{Error, Malformed, Value};
 use serde_json::{Map, Number, Value as Json};
 
-use read::read;
+use read::{may_be_json, read};
 
 /// The member name of the escape for CBOR that JSON cannot represent.
 const MARK: &str = "$cbor";
@@ -45,10 +45,14 @@ const TWO_64: f64 = 18_446_744_073_709_551_616.0;
 /// Returns [`Error::InvalidArgument`] if the input is JSON that cannot be stored exactly, or contains a `{"$cbor":…}`
 /// escape that is not one CBOR item in hexadecimal.
 pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
-    match read(text)? {
-        Ok(json) => to_cbor(&json),
-        Err(_) => to_cbor(&Json::String(text.to_owned())),
+    if may_be_json(text)
+        && let Ok(json) = read(text)?
+    {
+        return to_cbor(&json);
     }
+    let mut w = Writer::new();
+    w.text(text);
+    Ok(w.finish())
 }
 
 /// Converts JSON text to CBOR.
@@ -68,7 +72,7 @@ pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
 /// assert_eq!(numbers, [("1.10", "1.1".to_owned())]);
 /// ```
 pub fn rewritten_numbers(text: &str) -> impl Iterator<Item = (&str, String)> {
-    let json = if matches!(read(text), Ok(Ok(_))) { text } else { "" };
+    let json = if may_be_json(text) && matches!(read(text), Ok(Ok(_))) { text } else { "" };
     read::numbers(json).filter_map(|typed| {
         let printed = display(&from_text(typed).ok()?);
         (printed != typed).then_some((typed, printed))

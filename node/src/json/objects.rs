@@ -8,24 +8,43 @@ use std::time::UNIX_EPOCH;
 #[cfg(feature = "http")]
 use paxoskv_core::SessionId;
 use paxoskv_core::{Chosen, Found, Key, Listed, State, Status};
+use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::from_cbor;
 
+/// The result of a get, put or swap, which can be serialised without building a map.
+#[derive(Serialize)]
+pub(crate) struct Entry {
+    value: Json,
+    generation: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    revision: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    won: Option<bool>,
+}
+
+impl Entry {
+    pub(crate) fn new(found: &Found, won: Option<bool>) -> Self {
+        Self {
+            value: from_cbor(found.cbor()),
+            generation: found.generation().0,
+            revision: found.revision(),
+            won,
+        }
+    }
+}
+
 /// Formats the result of a put or a swap: the members of [`found`], and `won`.
 #[must_use]
 pub fn chosen(chosen: &Chosen) -> Json {
-    let mut object = found(chosen.found());
-    object["won"] = chosen.won().into();
-    object
+    json!(Entry::new(chosen.found(), Some(chosen.won())))
 }
 
 /// Formats the result of a get: `value`, `generation` and, for a mutable key, `revision`.
 #[must_use]
 pub fn found(found: &Found) -> Json {
-    let mut object = json!({ "value": from_cbor(found.cbor()), "generation": found.generation() });
-    add_revision(&mut object, found);
-    object
+    json!(Entry::new(found, None))
 }
 
 fn add_revision(object: &mut Json, found: &Found) {

@@ -18,6 +18,12 @@ const FLOAT_DIGITS: usize = 17;
 /// The maximum number of significant digits in the exact decimal expansion of an `f64`.
 const MAX_DIGITS: usize = 767;
 
+/// Rules out most plain strings, for which [`read`] would build two errors.
+pub(super) fn may_be_json(text: &str) -> bool {
+    !text.starts_with(|c: char| c.is_ascii_alphabetic())
+        || matches!(text.trim_end(), "true" | "false" | "null")
+}
+
 /// Parses JSON. The inner error means that the text is not JSON, and the outer error that it cannot be stored exactly.
 pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error> {
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
