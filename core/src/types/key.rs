@@ -2,16 +2,21 @@
 
 use std::borrow::{Borrow, Cow};
 use std::fmt;
-use std::sync::Arc;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+#[cfg(not(target_family = "wasm"))]
+use super::key_bytes::KeyBytes;
 use super::{Error, Generation};
 use crate::codec::{
     Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, deserialize, encode, is_canonical,
     wire_struct,
 };
+
+/// In browsers, less code matters more than fewer allocations.
+#[cfg(target_family = "wasm")]
+type KeyBytes = std::sync::Arc<[u8]>;
 
 /// A key: any CBOR data item, held in core deterministic encoding (RFC 8949 §4.2.1).
 ///
@@ -27,7 +32,7 @@ use crate::codec::{
 /// # Ok::<(), paxoskv_core::Error>(())
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key(Arc<[u8]>);
+pub struct Key(KeyBytes);
 
 impl Key {
     /// Creates a key from any serialisable value.
@@ -175,12 +180,12 @@ fn read_bucket<'a>(r: &mut Reader<'a>) -> Result<&'a str, Malformed> {
     if name.len() > Bucket::MAX { Err(r.malformed("a bucket name of at most 255 bytes")) } else { Ok(name) }
 }
 
-/// A key together with its bucket. Clones share the same allocation.
+/// A key together with its bucket. Cloning it does not allocate.
 ///
 /// It is stored as the length of the bucket's name (one byte), the name, and the key's encoding. Listings follow the
 /// order of these bytes: by bucket, and then by encoded key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct KeyId(Arc<[u8]>);
+pub struct KeyId(KeyBytes);
 
 impl KeyId {
     /// Creates the ID of `key` in `bucket`.

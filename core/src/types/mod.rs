@@ -7,6 +7,8 @@ mod ended;
 mod error;
 mod identity;
 mod key;
+#[cfg(not(target_family = "wasm"))]
+mod key_bytes;
 mod lease;
 mod receipt;
 mod revision;
