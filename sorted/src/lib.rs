@@ -116,6 +116,9 @@ mod tests {
             if !backwards {
                 prop_assert!(ours.range((start, end)).eq(theirs.range((start, end))));
             }
+            if let Bound::Included(start) = &start {
+                prop_assert!(ours.range_mut(start..).eq(theirs.range_mut(start..)));
+            }
             prop_assert!(ours.into_iter().eq(theirs));
         }
 

@@ -9,7 +9,7 @@ use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::ops::{Bound, RangeBounds};
+use std::ops::{Bound, RangeBounds, RangeFrom};
 use std::{slice, vec};
 
 /// Binary search over `items` positions: the index of the match, or the insertion point. `compare` orders the item at
@@ -195,6 +195,11 @@ impl<K: Ord, V> Map<K, V> {
             Bound::Excluded(key) => self.find(key).unwrap_or_else(|at| at),
         };
         Iter(self.items.get(start..end).unwrap_or_default().iter())
+    }
+
+    pub fn range_mut(&mut self, range: RangeFrom<&K>) -> IterMut<'_, K, V> {
+        let start = self.find(range.start).unwrap_or_else(|at| at);
+        IterMut(self.items[start..].iter_mut())
     }
 }
 

@@ -42,11 +42,13 @@ pub(super) fn list(
     let first = after.clone().unwrap_or_else(|| Key::from_canonical(Vec::new()));
     let from = KeyId::new(bucket.clone(), first);
     let mut items = Vec::new();
-    for (id, slot) in records.keys_from(&from) {
+    // A key of another bucket ends the listing.
+    let is_wanted = |id: &KeyId| has_prefix(id.key(), prefix) || !id.is_in(bucket.name());
+    for (id, slot) in records.keys_from(from, &is_wanted) {
         if !id.is_in(bucket.name()) {
             break;
         }
-        if after.as_ref().is_some_and(|after| after.cbor() == id.key()) || !has_prefix(id.key(), prefix) {
+        if after.as_ref().is_some_and(|after| after.cbor() == id.key()) {
             continue;
         }
         let Some((entry, generation)) = known_entry(records, slot) else { continue };

@@ -239,7 +239,7 @@ fn page(
     watcher: &BucketWatcher,
 ) -> (Vec<Change>, u64, bool) {
     let (mut items, mut page, mut upto) = (Vec::new(), Page::new(&cx.settings), watcher.after);
-    for record in registers.table.journal.changed_after(registers.records(), watcher.after) {
+    for record in registers.records().changed_after(watcher.after) {
         let id = record.id();
         if !id.is_in(bucket.name()) || !has_prefix(id.key(), &watcher.prefix) {
             continue;

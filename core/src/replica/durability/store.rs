@@ -128,7 +128,6 @@ impl Store {
         let mut store = Self::new(meta, loaded.opening);
         store.meta_is_dirty = true;
         let mut registers = Registers::new(cluster.to_owned(), cluster_size.unwrap_or(1));
-        registers.table.records.reserve(loaded.records.len());
         for record in loaded.records {
             match record.key.first() {
                 Some(&KEY_ID) => {

@@ -120,7 +120,7 @@ impl LearnerHandler<'_> {
     /// The leases in a range that have attached keys, or whose end registers have a record.
     fn leases_in_use(&self, leases: &RangeInclusive<Lease>) -> Vec<Lease> {
         let first = KeyId::new(Bucket::system(ENDS), Key::from_canonical(Vec::new()));
-        let ends = self.table.records.keys_from(&first).take_while(|(id, _)| id.is_in(ENDS));
+        let ends = self.table.records.keys_from(first, &|_| true).take_while(|(id, _)| id.is_in(ENDS));
         let ends = ends.filter_map(|(id, _)| Lease::of_end(id)).filter(|lease| leases.contains(lease));
         self.table.leases.among(leases).cloned().chain(ends).gather()
     }

@@ -1,86 +1,70 @@
-//! A log of key changes, numbered in the order in which this store learned of them. It serves seats that missed
-//! changes, and watches of many keys.
-//!
-//! Only a key's latest change counts, and the key's record holds its number. Superseded changes stay in the log until
-//! they make up half of it.
+//! The keys in the order of their latest changes. This serves seats that missed changes, and watches of many keys.
 
+use super::groups::{GROUP, Groups};
 use crate::replica::runtime::Slot;
-use crate::sorted::sort_by;
 
 #[derive(Clone, Default)]
 pub(super) struct Changes {
-    /// Sorted by number. Includes superseded changes.
-    all: Vec<(u64, Slot)>,
-    /// The highest number assigned so far.
-    last: u64,
-    /// The number of items in `all` that are not superseded.
-    current: usize,
+    /// By change number, also within each group.
+    groups: Groups<u64>,
+    /// The number that was pushed last.
+    highest: u64,
 }
 
-/// This many superseded changes are never worth a cleanup.
-const CLEANUP_SLACK: usize = 64;
-
 impl Changes {
-    /// The number of the last change.
-    pub(super) fn last(&self) -> u64 {
-        self.last
-    }
-
-    /// Loads changes that already have numbers, in any order.
-    pub(super) fn load(&mut self, mut all: Vec<(u64, Slot)>) {
-        sort_by(&mut all, Ord::cmp);
-        self.last = self.last.max(all.last().map_or(0, |(number, _)| *number));
-        self.current = all.len();
-        self.all = all;
-    }
-
-    /// Ensures that new numbers exceed `last`, even if the changes up to it have been compacted.
-    pub(super) fn begin_after(&mut self, last: u64) {
-        self.last = self.last.max(last);
-    }
-
-    /// Accounts for the removal of a key and its latest change.
-    pub(super) fn forget(&mut self) {
-        self.current = self.current.saturating_sub(1);
-    }
-
-    /// Appends a change and returns its number. `before` is the number of the key's previous change, or 0. `is_current`
-    /// returns whether a change is its key's latest.
-    pub(super) fn add(&mut self, slot: Slot, before: u64, is_current: impl Fn(&(u64, Slot)) -> bool) -> u64 {
-        self.current += usize::from(before == 0);
-        if self.all.len() > 2 * self.current + CLEANUP_SLACK {
-            self.all.retain(|change| change.0 != before && is_current(change));
+    /// Appends a key that is not in the list. Numbers must not decrease.
+    pub(super) fn push(&mut self, number: u64, slot: Slot) {
+        // A damaged store can repeat a number, and one number must not span two groups.
+        if self.groups.last.len() >= GROUP && number > self.highest {
+            let full = std::mem::replace(&mut self.groups.last, Vec::with_capacity(GROUP));
+            self.groups.add(self.highest, full);
         }
-        self.last = self.last.saturating_add(1);
-        self.all.push((self.last, slot));
-        self.last
+        self.groups.last.push(slot);
+        self.highest = number;
     }
 
-    /// The changes after `number`, including superseded ones.
-    pub(super) fn after(&self, number: u64) -> &[(u64, Slot)] {
-        let start = self.all.partition_point(|(at, _)| *at <= number);
-        self.all.get(start..).unwrap_or_default()
+    /// Removes a key's change. Number 0 means that it has none.
+    pub(super) fn remove(&mut self, number: u64, slot: Slot) {
+        if number > 0 {
+            self.groups.remove(&number, slot);
+        }
+    }
+
+    /// The keys whose latest change is after `number`.
+    pub(super) fn after(&self, number: u64, change_of: impl Fn(Slot) -> u64) -> impl Iterator<Item = Slot> {
+        let groups = self.groups.from(number);
+        groups
+            .flat_map(move |group| &group[group.partition_point(|slot| change_of(*slot) <= number)..])
+            .copied()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sorted::Map;
 
     #[test]
-    fn keeps_the_latest_change_of_each_key_in_bounded_space() {
-        let (mut changes, mut numbers) = (Changes::default(), Map::new());
-        for n in 0..10_000 {
-            let slot = Slot::new(n * n % 100);
-            let before = numbers.get(&slot).copied().unwrap_or(0);
-            let number = changes.add(slot, before, |(at, slot)| numbers.get(slot) == Some(at));
-            numbers.insert(slot, number);
-            assert!(changes.all.len() <= 2 * numbers.len() + CLEANUP_SLACK + 1);
+    fn lists_the_latest_change_of_each_key_in_bounded_space() {
+        let (mut changes, mut numbers) = (Changes::default(), [0; 2_003]);
+        for number in 1..=10_000 {
+            let at = (number * number) as usize % numbers.len();
+            changes.remove(std::mem::replace(&mut numbers[at], number), Slot::new(at));
+            changes.push(number, Slot::new(at));
         }
-        let current = changes.after(0).iter().filter(|(at, slot)| numbers.get(slot) == Some(at));
-        assert_eq!(current.count(), numbers.len());
-        assert_eq!(changes.after(9_998).len(), 2);
-        assert!(changes.after(changes.last()).is_empty());
+        assert!(changes.groups.from(0).map(Vec::capacity).sum::<usize>() < 2 * numbers.len());
+        let change_of = |slot: Slot| numbers[slot.place()];
+        let mut sorted = numbers;
+        sorted.sort_unstable();
+        for after in (9_400..=10_001).chain([0]) {
+            let expected = sorted.iter().copied().filter(|number| *number > after);
+            assert!(changes.after(after, change_of).map(change_of).eq(expected), "after {after}");
+        }
+    }
+
+    #[test]
+    fn keeps_keys_with_the_same_number() {
+        let (mut changes, slots) = (Changes::default(), (0..3 * GROUP).map(Slot::new));
+        slots.clone().for_each(|slot| changes.push(7, slot));
+        assert!(changes.after(6, |_| 7).eq(slots));
     }
 }

@@ -5,8 +5,7 @@
 
 use std::time::Duration;
 
-use super::changes::Changes;
-use super::records::{Dirty, KeyRecord, Records};
+use super::records::{Dirty, Records};
 use crate::replica::runtime::{Context, Page, Slot, take_list};
 use crate::types::{Entry, Generation, Register, is_page};
 use crate::wire::{Decision, EndedLeases, Message};
@@ -20,7 +19,8 @@ const PER_REVISION: usize = 9;
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Journal {
-    pub(super) changes: Changes,
+    /// The highest change number assigned so far.
+    last: u64,
     /// The last change that is in a batch. After a crash, later numbers may be given to other changes.
     batched: u64,
     /// The records that are not clean, each once.
@@ -31,26 +31,16 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// Continues the numbering after changes whose rows may have been deleted.
+    /// Continues the numbering after a change that is on disk. Its row may have been deleted.
     pub(crate) fn load_last_change(&mut self, last: u64) {
-        self.changes.begin_after(last);
-    }
-
-    /// Restores the list from the change numbers of all loaded rows.
-    pub(super) fn load(&mut self, changes: Vec<(u64, Slot)>) {
-        self.changes.load(changes);
-        self.batched = self.changes.last();
+        self.last = self.last.max(last);
+        self.batched = self.last;
     }
 
     /// Gives a change of a key's state the next number.
     pub(super) fn record_change(&mut self, records: &mut Records, slot: Slot) {
-        let Some(before) = records.opened(slot).map(|record| record.change) else { return };
-        let number = self.changes.add(slot, before, |(number, slot)| {
-            records.get(*slot).is_some_and(|record| record.change == *number)
-        });
-        if let Some(record) = records.opened_mut(slot) {
-            record.change = number;
-        }
+        self.last = self.last.saturating_add(1);
+        records.set_change(slot, self.last);
         records.changed.push(slot);
         self.mark(records, slot, Dirty::Lazy);
     }
@@ -79,18 +69,18 @@ impl Journal {
     /// Requests a batch with all changes so far, and returns the last one's number. A message that names this number
     /// must wait for that batch.
     pub(crate) fn flush_changes(&mut self) -> u64 {
-        self.is_urgent |= self.changes.last() > self.batched;
-        self.changes.last()
+        self.is_urgent |= self.last > self.batched;
+        self.last
     }
 
     /// Takes the dirty records for the batch that starts now.
     pub(super) fn start_batch(&mut self) -> Vec<Slot> {
-        (self.is_urgent, self.lazy_since, self.batched) = (false, None, self.changes.last());
+        (self.is_urgent, self.lazy_since, self.batched) = (false, None, self.last);
         take_list(&mut self.dirty)
     }
 
     pub(crate) fn last_change(&self) -> u64 {
-        self.changes.last()
+        self.last
     }
 
     /// The number of the last change that is in a batch.
@@ -110,16 +100,6 @@ impl Journal {
         self.dirty.is_empty()
     }
 
-    /// The records whose last change is after `number`, in the order of these changes.
-    pub(crate) fn changed_after<'a>(
-        &'a self,
-        records: &'a Records,
-        number: u64,
-    ) -> impl Iterator<Item = &'a KeyRecord> {
-        let changes = self.changes.after(number).iter();
-        changes.filter_map(|(number, slot)| records.get(*slot).filter(|record| record.change == *number))
-    }
-
     /// One page of the decisions after change number `after`, for a seat that catches up.
     ///
     /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages
@@ -129,7 +109,7 @@ impl Journal {
         let per_item = PER_DECISION + if cx.has_swaps { PER_REVISION } else { 0 };
         let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
-        for record in self.changed_after(records, after) {
+        for record in records.changed_after(after) {
             let generation = record.held.generation();
             // If nothing is learned in the newest generation, the news is that the previous one is over.
             let (generation, value) = match (record.held.learned(generation), generation.0.checked_sub(1)) {
@@ -143,7 +123,7 @@ impl Journal {
             if more {
                 break;
             }
-            upto = record.change;
+            upto = record.last_change();
             let id = record.id.clone();
             match places {
                 Some(places) => ended.push(EndedLeases { page: id, places: places.clone() }),
@@ -154,7 +134,7 @@ impl Journal {
                 }
             }
         }
-        let upto = if more { upto } else { self.changes.last().max(after) };
+        let upto = if more { upto } else { self.last.max(after) };
         match cx.has_swaps {
             true => Message::RevisedPage { after, upto, more, items, ended, revisions },
             false => Message::LearnedPage { after, upto, more, items, ended },

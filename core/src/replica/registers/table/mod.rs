@@ -8,11 +8,14 @@
 //! Pages are rows that are local to this store, and catch-up merges them. The same goes for the receipts of swaps.
 
 mod changes;
+mod groups;
 mod held;
 mod index;
 mod journal;
 mod leases;
+mod order;
 mod records;
+mod slab;
 
 use crate::codec::{Wire, Writer, encode, wire_struct};
 use crate::paxos::Acceptor;
@@ -71,25 +74,19 @@ impl Table {
     /// Adds a row from disk.
     pub(crate) fn load(&mut self, id: KeyId, mut row: Row) {
         normalise_end(&id, &mut row.acceptor.state);
-        let slot = self.records.open_unsorted(id);
-        if let Some(record) = self.records.opened_mut(slot) {
-            (record.held, record.change) = (row.acceptor.into(), row.change);
-        }
+        self.records.load(&id, row.acceptor.into(), row.change);
     }
 
     /// Builds the indexes of all loaded rows. Returns the keys that have an undecided vote or a tombstone.
     pub(super) fn finish_loading(&mut self) -> Vec<Slot> {
-        self.records.sort();
-        let mut changes = Vec::with_capacity(self.records.capacity());
+        self.journal.load_last_change(self.records.sort_changes());
         let (mut leased, mut ends, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
-        for slot in (0..self.records.capacity()).map(Slot::new) {
+        for slot in self.records.slots() {
             let Some(record) = self.records.get(slot) else { continue };
-            changes.extend((record.change > 0).then_some((record.change, slot)));
             leased.extend((!record.leases().is_empty()).then_some(slot));
             ends.extend(record.is_end_learned().then_some(slot));
             undecided.extend(record.held.unfinished().map(|_| slot));
         }
-        self.journal.load(changes);
         leased.iter().for_each(|slot| self.reindex_leases(*slot, &[]));
         // Older formats kept a row for each ended lease, and the values of vacant keys.
         for slot in ends {
@@ -275,7 +272,7 @@ impl Table {
             return;
         }
         self.records.floor = floor;
-        for slot in (0..self.records.capacity()).map(Slot::new) {
+        for slot in self.records.slots() {
             let is_below =
                 |record: &&KeyRecord| record.held.generation() < floor && record.id.is_forgettable();
             let Some(record) = self.records.get(slot).filter(is_below) else { continue };
@@ -296,11 +293,8 @@ impl Table {
 
     /// Frees the record of a vacant key whose row is being deleted.
     pub(super) fn delete(&mut self, slot: Slot, is_below_floor: bool) {
-        let Some(record) = self.records.opened_mut(slot) else { return };
-        if std::mem::take(&mut record.change) > 0 {
-            self.journal.changes.forget();
-        }
-        if !is_below_floor {
+        self.records.set_change(slot, 0);
+        if !is_below_floor && let Some(record) = self.records.opened_mut(slot) {
             record.held = Held::Nothing;
         }
         self.records.close(slot);
@@ -328,12 +322,12 @@ impl Table {
 }
 
 /// Encodes a record as a [`Row`], into a buffer of the right size.
-fn encode_row(record: &KeyRecord) -> Record {
+fn encode_row(record: &mut KeyRecord) -> Record {
     let value = record.held.entry().map_or(0, |entry| entry.value.cbor().len());
     let mut row = Writer::with_room(value + 64);
     row.array(2);
-    record.held.to_acceptor().write(&mut row);
-    row.uint(record.change);
+    record.held.change(|acceptor| acceptor.write(&mut row)); // Unlike `to_acceptor`, this clones no entry.
+    row.uint(record.last_change());
     Record { key: encode(&record.id), value: row.finish() }
 }
 

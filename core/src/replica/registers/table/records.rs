@@ -1,15 +1,18 @@
 //! The in-memory record of each key, and all questions that can be answered from records alone.
 
 use super::super::expected;
+use super::changes::Changes;
 use super::held::Held;
 use super::index::Index;
+use super::order::Order;
+use super::slab::Slab;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
-use crate::sorted::{Gather, Set};
+use crate::sorted::{Gather, Set, sort_by};
 use crate::types::{
-    Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Register, SavedKey, Seat, SwapId, home_of,
-    page_of,
+    Bootstrap, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, SavedKey, Seat, SwapId,
+    home_of, page_of,
 };
 use crate::wire::Version;
 
@@ -21,7 +24,7 @@ pub(crate) struct KeyRecord {
     pub(super) home: Seat,
     pub(super) held: Held,
     /// The number of the key's last change, or 0 if it has none.
-    pub(super) change: u64,
+    change: u64,
     pub(super) dirty: Dirty,
     /// The number of components that refer to this record's slot. The slot is not reused while there are any.
     pins: u8,
@@ -91,9 +94,10 @@ impl KeyRecord {
 /// The records of all keys, by slot.
 #[derive(Clone)]
 pub(crate) struct Records {
-    slots: Vec<Option<Box<KeyRecord>>>,
-    free: Vec<Slot>,
+    slots: Slab<KeyRecord>,
     index: Index,
+    order: Order,
+    changes: Changes,
     /// The cluster's size, which determines each key's home seat.
     seats: u8,
     /// While this store votes, no key is vacant in a generation below this.
@@ -104,57 +108,69 @@ pub(crate) struct Records {
 
 impl Records {
     pub(super) fn new(seats: u8) -> Self {
-        let (slots, free, changed) = (Vec::new(), Vec::new(), Vec::new());
-        Self { slots, free, index: Index::default(), seats, floor: Generation(0), changed }
+        let (slots, index, order, changes) =
+            (Slab::new(), Index::new(), Order::default(), Changes::default());
+        Self { slots, index, order, changes, seats, floor: Generation(0), changed: Vec::new() }
     }
 
-    /// Reserves memory for rows that are about to be loaded.
-    pub(crate) fn reserve(&mut self, rows: usize) {
-        self.slots.reserve_exact(rows);
-        self.index.reserve(rows);
+    /// Adds a row from disk. Its change is not listed until [`sort_changes`](Self::sort_changes).
+    pub(super) fn load(&mut self, id: &KeyId, held: Held, change: u64) {
+        let slot = self.open(id);
+        if let Some(record) = self.opened_mut(slot) {
+            (record.held, record.change) = (held, change);
+        }
     }
 
-    /// Like [`open`](Self::open), but faster: the key is in no listing until [`sort`](Self::sort).
-    pub(super) fn open_unsorted(&mut self, id: KeyId) -> Slot {
-        let hash = id.fnv();
-        self.find_hashed(hash, &id).unwrap_or_else(|| {
-            let slot = self.add(id, hash, Held::Nothing);
-            self.index.load(hash, slot);
-            slot
-        })
+    /// Lists the changes of all loaded rows, and returns the highest number.
+    pub(super) fn sort_changes(&mut self) -> u64 {
+        let mut all =
+            self.slots().map(|slot| (self.change_of(slot), slot)).filter(|(number, _)| *number > 0).gather();
+        sort_by(&mut all, Ord::cmp);
+        all.iter().for_each(|(number, slot)| self.changes.push(*number, *slot));
+        all.last().map_or(0, |(number, _)| *number)
     }
 
-    pub(super) fn sort(&mut self) {
-        let slots = self.slots.iter().enumerate();
-        self.index.order(slots.filter_map(|(at, record)| Some((&record.as_deref()?.id, Slot::new(at)))));
+    fn change_of(&self, slot: Slot) -> u64 {
+        self.get(slot).map_or(0, |record| record.change)
+    }
+
+    /// Moves a key to the end of the list of changes. Number 0 takes it off the list.
+    pub(super) fn set_change(&mut self, slot: Slot, number: u64) {
+        let Some(record) = self.opened_mut(slot) else { return };
+        let before = std::mem::replace(&mut record.change, number);
+        self.changes.remove(before, slot);
+        if number > 0 {
+            self.changes.push(number, slot);
+        }
+    }
+
+    /// The records whose last change is after `number`, in the order of these changes.
+    pub(crate) fn changed_after(&self, number: u64) -> impl Iterator<Item = &KeyRecord> {
+        self.changes.after(number, |slot| self.change_of(slot)).filter_map(|slot| self.opened(slot))
     }
 
     /// Sets the cluster's size, and with it each key's home seat.
     pub(crate) fn resize(&mut self, seats: u8) {
         if std::mem::replace(&mut self.seats, seats) != seats {
-            for record in self.slots.iter_mut().flatten() {
+            for slot in self.slots() {
+                let Some(record) = self.slots.get_mut(slot) else { continue };
                 record.home = home_of(record.id.fnv(), seats);
             }
         }
     }
 
     pub(crate) fn find(&self, id: &KeyId) -> Option<Slot> {
-        self.find_hashed(id.fnv(), id)
+        self.find_hashed(self.index.hash(id), id)
     }
 
-    fn find_hashed(&self, hash: u64, id: &KeyId) -> Option<Slot> {
+    fn find_hashed(&self, hash: u32, id: &KeyId) -> Option<Slot> {
         self.index.find(hash, |slot| self.id(slot) == Some(id))
     }
 
     /// Returns a key's slot, and creates its record if there is none. The caller must [close](Self::close) it.
     pub(crate) fn open(&mut self, id: &KeyId) -> Slot {
-        let hash = id.fnv();
-        if let Some(slot) = self.find_hashed(hash, id) {
-            return slot;
-        }
-        let slot = self.add(id.clone(), hash, self.implicit_state(id));
-        self.index.insert(hash, id, slot);
-        slot
+        let hash = self.index.hash(id);
+        self.find_hashed(hash, id).unwrap_or_else(|| self.add(id, hash))
     }
 
     /// The acceptor's state for a key that has no record.
@@ -168,15 +184,19 @@ impl Records {
         }
     }
 
-    fn add(&mut self, id: KeyId, hash: u64, held: Held) -> Slot {
-        let home = home_of(hash, self.seats);
-        let record = Some(Box::new(KeyRecord { id, home, held, change: 0, dirty: Dirty::Clean, pins: 0 }));
-        if let Some(slot) = self.free.pop() {
-            self.slots[slot.place()] = record;
-            return slot;
-        }
-        self.slots.push(record);
-        Slot::new(self.slots.len() - 1)
+    fn add(&mut self, id: &KeyId, hash: u32) -> Slot {
+        let (home, held) = (home_of(id.fnv(), self.seats), self.implicit_state(id));
+        let slot = self.slots.insert(KeyRecord {
+            id: id.clone(),
+            home,
+            held,
+            change: 0,
+            dirty: Dirty::Clean,
+            pins: 0,
+        });
+        self.index.insert(hash, slot);
+        self.order.insert(id, slot, |slot| self.slots.get(slot).map(KeyRecord::id));
+        slot
     }
 
     /// Frees a record that is unused and holds only the implicit state. Reading an absent key so takes no memory.
@@ -186,9 +206,10 @@ impl Records {
             true => !self.changed.contains(&slot), // Watchers are notified first.
             false => record.change == 0 && record.held.is_vacant_at(self.floor_of(&record.id)),
         };
-        if let Some(record) = self.slots[slot.place()].take_if(|_| is_implicit) {
-            self.index.remove(record.id.fnv(), &record.id, slot);
-            self.free.push(slot);
+        if is_implicit && let Some(record) = self.slots.remove(slot) {
+            self.index.remove(self.index.hash(&record.id), slot);
+            self.order.remove(&record.id, slot);
+            self.changes.remove(record.change, slot);
         }
     }
 
@@ -207,7 +228,7 @@ impl Records {
     }
 
     pub(crate) fn get(&self, slot: Slot) -> Option<&KeyRecord> {
-        self.slots.get(slot.place())?.as_deref()
+        self.slots.get(slot)
     }
 
     #[track_caller]
@@ -217,7 +238,7 @@ impl Records {
 
     #[track_caller]
     pub(super) fn opened_mut(&mut self, slot: Slot) -> Option<&mut KeyRecord> {
-        expected(self.slots.get_mut(slot.place()).and_then(Option::as_deref_mut))
+        expected(self.slots.get_mut(slot))
     }
 
     pub(crate) fn by_id(&self, id: &KeyId) -> Option<&KeyRecord> {
@@ -230,21 +251,31 @@ impl Records {
 
     /// All records, in listing order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Slot, &KeyRecord)> {
-        self.index.iter().filter_map(|(_, slot)| Some((slot, self.get(slot)?)))
+        let first = KeyId::new(Bucket::default(), Key::from_canonical(Vec::new()));
+        self.keys_from(first, &|_| true).filter_map(|(_, slot)| Some((slot, self.get(slot)?)))
     }
 
-    /// The keys from this one on, in listing order.
-    pub(crate) fn keys_from(&self, from: &KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
-        self.index.from(from)
+    /// The wanted keys from `first` onwards, in listing order. Filtering them here saves sorting the others.
+    pub(crate) fn keys_from<'a>(
+        &'a self,
+        first: KeyId,
+        is_wanted: &'a dyn Fn(&KeyId) -> bool,
+    ) -> impl Iterator<Item = (&'a KeyId, Slot)> {
+        self.order.from(first, |slot| self.id(slot).filter(|id| is_wanted(id)))
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.slots.len() - self.free.len()
+        self.slots.len()
     }
 
     /// The number of slots, including free ones.
     pub(crate) fn capacity(&self) -> usize {
-        self.slots.len()
+        self.slots.capacity()
+    }
+
+    /// All slots, including free ones.
+    pub(super) fn slots(&self) -> impl Iterator<Item = Slot> + use<> {
+        (0..self.capacity()).map(Slot::new)
     }
 
     /// Takes the keys whose state may have changed since the last call.
@@ -365,7 +396,7 @@ impl Records {
 
     /// All keys for a backup, in listing order.
     pub(crate) fn saved_keys(&self, rules: Rules) -> impl Iterator<Item = SavedKey> {
-        let learned = self.slots.iter().flatten().filter_map(|record| record.held.newest_learned());
+        let learned = self.slots().filter_map(|slot| self.get(slot)?.held.newest_learned());
         let erased: Set<Lease> = learned.filter_map(Entry::erased_lease).collect();
         self.iter().filter_map(move |(_, record)| {
             if record.id == SavedKey::floor_id() {
@@ -382,5 +413,37 @@ impl Records {
             let (version, entry) = self.state_of(record);
             SavedKey::new(&record.id, version.generation, entry)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sorted::Map;
+
+    #[test]
+    fn finds_and_lists_keys_while_the_table_grows_and_shrinks() {
+        let id = |n: usize| {
+            let key = (n * 7_919 % 20_011, "x".repeat(n % 30));
+            KeyId::new(Bucket::default(), Key::new(&key).unwrap())
+        };
+        let (mut records, mut model) = (Records::new(3), Map::new());
+        for (added, kept_one_in) in [(20_000, 2), (0, 1_000), (5_000, 3)] {
+            model.extend((0..added).map(|n| (id(n), records.open(&id(n)))));
+            model.retain(|_, slot: &mut Slot| {
+                let is_kept = slot.place().is_multiple_of(kept_one_in);
+                if !is_kept {
+                    records.close(*slot);
+                }
+                is_kept
+            });
+            assert_eq!((records.len(), records.capacity()), (model.len(), 20_000));
+            assert!((0..20_000).map(id).all(|id| records.find(&id) == model.get(&id).copied()));
+            assert!(records.iter().map(|(_, record)| record.id()).eq(model.keys()));
+            for first in (0..100).map(id) {
+                let listed = records.keys_from(first.clone(), &|_| true).map(|(id, _)| id);
+                assert!(listed.take(200).eq(model.range(first..).map(|(id, _)| id).take(200)));
+            }
+        }
     }
 }
