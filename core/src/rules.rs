@@ -454,6 +454,30 @@ rules! {
     gone_sessions_stay_gone: GoneSessionsStayGone,
     /// A node renews a TTL session for as long as it holds or waits for anything with it.
     renew_while_waiting: RenewWhileWaiting,
+    /// Requests that wait for a slow seat move to another.
+    hedge_at_slow_seats: HedgeAtSlowSeats,
+    /// New requests avoid a slow seat.
+    skip_slow_seats: SkipSlowSeats,
+    /// A silent seat is slow only if a quorum has answered, so that general overload causes no hedging.
+    slow_needs_witnesses: SlowNeedsWitnesses,
+    /// A seat's silence counts only from its usual round-trip time.
+    distant_is_not_slow: DistantIsNotSlow,
+    /// A pause of the probing node uses up only one step of a silent seat's grace period.
+    own_pause_is_one_step: OwnPauseIsOneStep,
+    /// A seat stays slow for a minimum time, which limits how often requests are hedged.
+    slow_seats_stay_slow: SlowSeatsStaySlow,
+    /// An observer's probe makes the seats probe too, so that they do not forward its request to the slow seat.
+    seats_probe_with_observers: SeatsProbeWithObservers,
+    /// A seat that cannot reach a quorum notifies the peers that can still reach it.
+    report_isolation: ReportIsolation,
+    /// A call is hedged at most once for each other seat.
+    hedges_are_limited: HedgesAreLimited,
+    /// A put that has been waiting in a queue is not hedged.
+    waiters_keep_their_place: WaitersKeepTheirPlace,
+    /// After a quorum's inconclusive replies, the other acceptors get only a short time.
+    no_wait_for_stragglers: NoWaitForStragglers,
+    /// An outbid proposer waits until its rival's Accept can have arrived.
+    rivals_get_a_round_trip: RivalsGetARoundTrip,
     /// A restore from several stores takes the latest revision.
     restore_latest_revision: RestoreLatestRevision,
     /// A restore moves revisions ahead, so that no version from after the backup matches a new value.

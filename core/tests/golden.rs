@@ -247,6 +247,8 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("response write once", fail(Error::WriteOnce)),
         ("response unsupported", fail(Error::Unsupported { why: "no".into() })),
         ("contended", Message::Contended { id: register().id, revision: 9 }),
+        ("probe", Message::Probe {}),
+        ("isolated", Message::Isolated {}),
     ]
 }
 

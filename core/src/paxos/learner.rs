@@ -25,6 +25,10 @@ pub enum Tally {
 }
 
 impl Learner {
+    pub(super) fn votes(self) -> usize {
+        self.seats.count()
+    }
+
     /// Counts a vote, once per seat. `flagged` is whether a lease of the entry had ended at the voter.
     pub fn vote(&mut self, quorum: usize, seat: Seat, flagged: bool) -> Tally {
         self.seats.insert(seat);

@@ -122,6 +122,15 @@ impl Proposer {
         self.refused.count() > 0
     }
 
+    /// Whether a quorum has replied in this phase, but rejections make the ballot depend on the remaining acceptors.
+    pub(crate) fn is_split(&self) -> bool {
+        let granted = match &self.phase {
+            Phase::Preparing { promised, .. } => promised.count(),
+            Phase::Accepting { learner, .. } => learner.votes(),
+        };
+        granted < self.quorum && granted + self.refused.count() >= self.quorum
+    }
+
     /// Counts a vote. `flagged` is whether a lease of the entry had ended at the voter.
     pub fn vote(&mut self, seat: Seat, flagged: bool) -> Tally {
         match &mut self.phase {

@@ -19,6 +19,9 @@ pub(crate) const HAS_PAGED_STATE: u32 = 8;
 /// The first protocol version with `Message::Voting`.
 pub(crate) const HAS_VOTING: u32 = 8;
 
+/// The first protocol version with `Message::Probe` and `Message::Isolated`.
+pub(crate) const HAS_PROBES: u32 = 8;
+
 /// The first protocol version with mutable keys and TTL sessions. An older seat would return outdated revisions.
 pub(crate) const HAS_SWAPS: u32 = 8;
 

@@ -71,7 +71,7 @@ use peers::{Membership, Peers};
 use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
 pub(crate) use runtime::Liveness;
-use runtime::{Context, Event, Outbox, Timers};
+use runtime::{Context, Event, Outbox, Probes, Timers};
 pub use runtime::{Input, Output, Setup};
 
 /// The state machine of one node. See the [module documentation](self) for how to drive it.
@@ -157,6 +157,7 @@ impl Replica {
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
+            probes: Probes::new(rules),
             has_swaps: store.has_swaps(),
             without_swaps: Vec::new(),
             settings,
@@ -275,7 +276,7 @@ impl Replica {
             self.store.lazy_since(&self.registers.table.journal).filter(|_| !self.cx.outbox.is_persisting());
         let lazy = lazy.map(|since| since.saturating_add(self.cx.settings.lazy_write));
         let registers = [self.registers.attempts.next_timer(), self.registers.undecided.next_deadline()];
-        registers.into_iter().chain([self.cx.timers.next(), lazy]).flatten().min()
+        registers.into_iter().chain([self.cx.timers.next(), self.cx.probes.due(), lazy]).flatten().min()
     }
 
     /// Returns whether the node has stopped and all its state is durable.

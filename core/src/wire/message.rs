@@ -379,6 +379,10 @@ pub enum Message {
         /// The revision against which the swap lost.
         revision: u64,
     },
+    /// A request of the sender is late, so the receiver should look for slow seats. Since version 8.
+    Probe {},
+    /// The sender's seat cannot reach a quorum, so requests should avoid it. Since version 8.
+    Isolated {},
 }
 
 impl Message {
@@ -476,4 +480,6 @@ wire_enum!(Message, "a message" {
     62 => DecidedRevision { register, revision, ballot, in_force },
     63 => RevisedPage { after, upto, more, items, ended, revisions },
     64 => Contended { id, revision },
+    70 => Probe {},
+    71 => Isolated {},
 });

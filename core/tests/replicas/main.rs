@@ -16,6 +16,7 @@ mod catch_up;
 mod duplicate_links;
 mod forgetting;
 mod full;
+mod hedging;
 mod hostile;
 mod large_transfers;
 mod late_events;

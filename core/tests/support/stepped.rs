@@ -50,6 +50,8 @@ pub struct World {
     pub arrives: Option<fn(u8, u8, &Message) -> bool>,
     /// The node with slow links, and how many bytes a millisecond each of them carries in each direction.
     pub slow: Option<(u8, u64)>,
+    /// A node, and the one-way delay of its links in milliseconds.
+    pub distant: Option<(u8, u64)>,
     /// Until when the slow links carry what was put on them, by link and sender.
     busy: BTreeMap<(LinkId, u8), Duration>,
     /// Frames on slow links: when each arrives, and where.
@@ -248,6 +250,10 @@ impl World {
             messages.retain(|message| arrives(from, to, message));
         }
         let bytes = write_frame(&messages);
+        if let Some((_, delay)) = self.distant.filter(|(node, _)| [from, to].contains(node)) {
+            self.under_way.push_back((self.now + Duration::from_millis(delay), link, to, bytes));
+            return None;
+        }
         match self.slow {
             Some((slow, speed)) if slow == from || slow == to => {
                 let busy = self.busy.entry((link, from)).or_default();
@@ -282,6 +288,17 @@ impl World {
             let names: Vec<u8> = self.nodes.keys().copied().collect();
             self.run(names.into_iter().map(|name| (name, Input::Tick)));
         }
+    }
+
+    /// Pauses all nodes. The timers of `first` fire before any frame arrives.
+    pub fn pause(&mut self, milliseconds: u64, first: u8) {
+        self.now += Duration::from_millis(milliseconds);
+        self.run([(first, Input::Tick)]);
+    }
+
+    /// The number of requests that all nodes have hedged.
+    pub fn hedged(&self) -> u64 {
+        self.nodes.values().map(|node| node.counters().hedged).sum()
     }
 
     /// Has a node asked for something, for so many seconds at most.

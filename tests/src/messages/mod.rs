@@ -55,6 +55,8 @@ fn links() -> impl Strategy<Value = Message> {
         text().prop_map(|reason| Message::Removed { reason }),
         Just(Message::Goodbye {}),
         Just(Message::Copying {}),
+        Just(Message::Probe {}),
+        Just(Message::Isolated {}),
         any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `requests` | Requests that this seat executes: validation, timeouts, cancellation |
 //! | `remote` | Requests that this node sends to a seat, because it has no vote itself |
+//! | `routing` | Which seat gets such a request, and for how long |
 //! | `listing` | Reads that one seat answers without a quorum |
 //! | `watches` | Requests that wait for a key or a bucket to change |
 //! | `status` | The cluster's status as this node sees it |
@@ -11,9 +12,11 @@
 mod listing;
 mod remote;
 mod requests;
+mod routing;
 pub(crate) mod status;
 mod watches;
 
-pub(crate) use remote::{Remote, Response, is_local};
+pub(crate) use remote::{Remote, Response};
 pub(crate) use requests::{Request, Requests, respond, timer_of};
+pub(crate) use routing::is_local;
 pub(crate) use watches::Watches;

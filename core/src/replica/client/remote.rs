@@ -6,51 +6,18 @@
 
 use std::time::Duration;
 
+use super::routing::{first_seat, is_hedgeable, is_local, is_renewal, seat_timeout};
 use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
-use crate::replica::runtime::{Context, Event, Output, Timer, own_session, slow_link_time};
+use crate::replica::runtime::{Context, Event, Output, Timer, own_session};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
-use crate::types::{CallId, Effect, Error, Generation, Lease, NodeId, SESSIONS};
+use crate::types::{CallId, Effect, Error, Generation, Lease, SESSIONS};
 use crate::wire::{Message, Op, Outcome};
-
-/// The timeout of the first seat. It doubles with each seat that times out, up to [`MAX_SEAT_TIMEOUT`]: the reply of an
-/// abandoned seat is discarded, so on a slow link a fixed timeout could expire every time.
-const SEAT_TIMEOUT: Duration = Duration::from_secs(2);
-const MAX_SEAT_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The timeouts of requests that wait by design. They are finite because the seat may be cut off from the others.
-const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
-const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Call IDs from this one up are internal: the node makes these calls for itself.
 const FIRST_INTERNAL: u64 = 1 << 63;
-
-/// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
-fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
-    match op {
-        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } => WATCH_TIMEOUT,
-        // No other seat has this backup.
-        Op::Backup { .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
-        // At another seat the put goes to the back of the queue, so the timeout has to grow for long queues.
-        Op::Put { turn: Some(_), .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
-        op => {
-            // A large value takes time on a slow link, and a retry would send it twice.
-            let length = match op {
-                Op::Put { entry, .. } => entry.value.cbor().len(),
-                Op::Swap { value: Some(value), .. } => value.cbor().len(),
-                _ => 0,
-            };
-            let first = SEAT_TIMEOUT + slow_link_time(length);
-            first.saturating_mul(2u32.saturating_pow(timeouts)).min(MAX_SEAT_TIMEOUT.max(first))
-        }
-    }
-}
-
-fn is_renewal(op: &Op) -> bool {
-    matches!(op, Op::Get { id } | Op::Swap { id, .. } if id.is_in(SESSIONS))
-}
 
 /// How many requests may be in progress when this one starts. Watches and lock waiters must not crowd out reads and
 /// writes, and nothing may crowd out renewals.
@@ -61,31 +28,6 @@ pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
         op if is_renewal(op) => limit,
         _ => limit / 8,
     })
-}
-
-/// Whether a seat answers the operation from its own state, without a quorum.
-pub(crate) fn is_local(op: &Op) -> bool {
-    matches!(op, Op::Status {} | Op::Peek { .. } | Op::Keys { .. } | Op::Backup { .. })
-}
-
-/// The index of the seat to try first, modulo the number of connected seats.
-///
-/// - A local read goes to the seat that connected first: a user who gives one address wants that seat's view, even if
-///   the node has since discovered the others.
-/// - A write goes to the key's home seat, to which any other seat would forward it.
-/// - A bucket watcher stays at one seat: any other cannot use its cursor, and would resend everything at once.
-/// - All other calls are spread over the seats.
-fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
-    let home = match op {
-        op if is_local(op) => return 0,
-        Op::Put { id, .. } | Op::Swap { id, .. } => electorate.home_index(id),
-        // A client that steals a lock must have its put queued before it learns which holder to end.
-        Op::Get { id } if id.is_in("$lock") => electorate.home_index(id),
-        Op::End { lease } => electorate.home_index(&lease.end()),
-        Op::Changes { .. } => Some(me.0[0].into()),
-        _ => None,
-    };
-    home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
 }
 
 /// See the [module](self).
@@ -116,9 +58,19 @@ struct Call {
     refused: usize,
     /// The number of requests sent that a seat may have executed.
     sent: u32,
+    /// When the latest request was sent.
+    since: Duration,
+    /// The number of slow seats that it has left.
+    hedges: usize,
 }
 
 impl Call {
+    fn schedule_probe(&self, cx: &mut Context) {
+        if self.link.is_some() && is_hedgeable(cx, &self.op, self.since) {
+            cx.probes.review(self.since);
+        }
+    }
+
     /// Replaces an error that says that nothing happened, if that only holds for the last try of a swap.
     fn overall(&self, outcome: Outcome) -> Outcome {
         let is_misleading = match (&self.op, &outcome) {
@@ -209,7 +161,18 @@ impl Remote {
         let next_seat = first_seat(electorate, cx.me.incarnation().node, call, &op);
         self.calls.insert(
             call,
-            Call { op, deadline, link: None, number: 0, next_seat, timeouts: 0, refused: 0, sent: 0 },
+            Call {
+                op,
+                deadline,
+                link: None,
+                number: 0,
+                next_seat,
+                timeouts: 0,
+                refused: 0,
+                sent: 0,
+                since: cx.now,
+                hedges: 0,
+            },
         );
         self.send_to_next_seat(cx, electorate, call);
     }
@@ -248,10 +211,13 @@ impl Remote {
             matches!(call.op, Op::Backup { number: Some(wanted), .. } if wanted == *number)
                 && seats.iter().any(|(_, other)| other == link)
         };
-        if !uses_first_link && cx.is_catching_up(seats[call.next_seat % seats.len()].1) {
+        // Another seat would send a bucket watcher everything again.
+        let is_tied = matches!(call.op, Op::Changes { .. });
+        let avoids = |link| if is_tied { cx.is_catching_up(link) } else { cx.avoids(link) };
+        if !uses_first_link && avoids(seats[call.next_seat % seats.len()].1) {
             let in_turn = seats.iter().cycle().skip(call.next_seat % seats.len()).take(seats.len());
             call.next_seat =
-                call.next_seat.wrapping_add(in_turn.take_while(|(_, link)| cx.is_catching_up(*link)).count());
+                call.next_seat.wrapping_add(in_turn.take_while(|(_, link)| avoids(*link)).count());
         }
         let link = match self.backup.filter(has_backup) {
             Some((_, link)) => link,
@@ -273,7 +239,8 @@ impl Remote {
             return;
         };
         call.next_seat = call.next_seat.wrapping_add(1);
-        call.link = Some(link);
+        (call.link, call.since) = (Some(link), cx.now);
+        call.schedule_probe(cx);
         let left = call.deadline.map(|at| at.saturating_sub(cx.now));
         let mut timeout = seat_timeout(&call.op, call.timeouts);
         if let Some(left) = left.filter(|_| call.timeouts == 0 && is_renewal(&call.op)) {
@@ -327,6 +294,31 @@ impl Remote {
         }
         for call in calls {
             self.send_to_next_seat(cx, electorate, call);
+        }
+    }
+
+    /// Schedules the next probe for the calls that wait for a seat.
+    pub(crate) fn schedule_probe(&self, cx: &mut Context) {
+        self.calls.values().for_each(|call| call.schedule_probe(cx));
+    }
+
+    /// Moves calls from slow seats to others. Each move discards a seat's work, so their number is limited.
+    pub(crate) fn hedge(&mut self, cx: &mut Context, electorate: &Electorate) {
+        let seats = electorate.claimant_links();
+        if seats.iter().all(|link| cx.avoids(*link)) {
+            return;
+        }
+        let ids: Vec<CallId> = self.calls.keys().copied().gather();
+        for id in ids {
+            if let Some(call) = self.calls.get_mut(&id)
+                && call.link.is_some_and(|link| cx.probes.is_slow(link))
+                && is_hedgeable(cx, &call.op, call.since)
+                && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
+            {
+                call.hedges += 1;
+                cx.counters.hedged += 1;
+                self.send_to_next_seat(cx, electorate, id);
+            }
         }
     }
 
@@ -456,19 +448,5 @@ impl Remote {
             self.remove_call(cx, call);
             self.finish(cx, call, Outcome::Failed { error: error.clone() });
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::types::Bucket;
-
-    #[test]
-    fn a_bucket_watcher_stays_at_one_seat() {
-        let (electorate, me) = (Electorate::of_three(), NodeId([7; 16]));
-        let op = Op::Changes { bucket: Bucket::default(), prefix: String::new(), after: None };
-        let indices = [1, 2, 3].map(|call| first_seat(&electorate, me, CallId(call), &op));
-        assert_eq!(indices, [indices[0]; 3]);
     }
 }

@@ -45,6 +45,7 @@ impl Replica {
             }
             Event::Left(_) => {}
             Event::ElectorateChanged => {
+                self.update_probed_seats();
                 self.propose_seats();
                 self.remote.ask_seats(&mut self.cx, self.peers.electorate());
             }

@@ -129,15 +129,13 @@ impl Replica {
                 }
             }
             Message::Ping { number, learned } => {
-                cx.outbox.send(&[link], &Message::Pong { number });
-                self.peers.send_catching_up(cx, &self.membership, link);
+                self.send_pong(link, number);
+                self.peers.send_catching_up(&mut self.cx, &self.membership, link);
                 self.consider_catch_up(link, learned);
             }
-            // A peer that returns a wrong number harms only its own link.
-            Message::Pong { number } => {
-                self.peers.record_pong(cx, link, Duration::from_millis(number));
-                self.mailboxes.pacing.handle_pong(cx, link);
-            }
+            Message::Pong { number } => self.handle_pong(link, number),
+            Message::Probe {} if self.peers.electorate().may_vote() => cx.probes.request(),
+            Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {
                 self.peers.record_addresses(
                     cx,
@@ -210,6 +208,8 @@ impl Replica {
 
     /// Adds a part to a long message, and handles the message once it is complete.
     fn handle_part(&mut self, link: LinkId, header: PartHeader, bytes: &[u8]) {
+        // The answer to a probe may be queued behind this message.
+        self.cx.probes.record_answer(self.cx.now, link);
         let why = match self.peers.record_part(&self.cx, link, header, bytes) {
             Ok(None) => return,
             Ok(Some(whole)) => match decode(&whole) {

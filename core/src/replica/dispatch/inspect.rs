@@ -70,6 +70,7 @@ impl Replica {
             events: _,
             // Only attempts have timers that fire in a model, and they store their own.
             timers: _,
+            probes: _,
             // Reseeded for each input.
             random: _,
             // They do not affect behaviour.

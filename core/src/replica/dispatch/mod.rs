@@ -9,6 +9,7 @@
 //! | `seats` | The messages that only a seat may send |
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
+//! | `hedging` | Probes, and the requests that wait for slow seats |
 //! | `events` | Events that components emit for one another |
 //! | `progress` | The checks after each input, and what is published |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
@@ -17,6 +18,7 @@
 mod calls;
 mod events;
 mod frames;
+mod hedging;
 mod inspect;
 mod progress;
 mod seats;

@@ -284,7 +284,7 @@ impl Replica {
                 }
             }
             // That seat drops what is forwarded to it, so this one proposes it itself.
-            Message::Copying {} => registers.attempts.home_lost(&registers.table.records, seat),
+            Message::Copying {} => _ = registers.attempts.home_lost(&registers.table.records, seat),
             Message::Fence { query } if electorate.may_vote() => {
                 registers.acceptor(cx).handle_fence(from, query)
             }

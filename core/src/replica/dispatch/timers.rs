@@ -33,6 +33,7 @@ impl Replica {
         while let Some(timer) = self.cx.timers.take_due(self.cx.now) {
             self.handle_timer(timer);
         }
+        self.advance_probes();
         self.registers.proposer(&mut self.cx, self.peers.electorate()).retry_due();
         self.registers.finish_undecided(&self.cx, self.peers.electorate());
     }

@@ -164,6 +164,15 @@ impl Electorate {
         &self.claimant_links
     }
 
+    /// The links to probe, and how many of them answer as long as a quorum is healthy.
+    pub(crate) fn probed(&self) -> (&[LinkId], usize) {
+        if self.may_vote {
+            return (&self.voter_links, self.quorum.saturating_sub(1));
+        }
+        let tolerated = usize::from(self.seats).saturating_sub(self.quorum);
+        (&self.claimant_links, self.claimants.len().saturating_sub(tolerated).max(1))
+    }
+
     /// The links to the peers that vote on a key. Before there is a roster, stores vote for the seats that they claim,
     /// and only on the bootstrap.
     pub(crate) fn others(&self, id: &KeyId) -> &[LinkId] {

@@ -100,7 +100,7 @@ fn redundant(known: &Link, new: &Link, has_higher_id: bool) -> Option<Redundant>
 
 impl Peers {
     /// Whether a peer supports this protocol version or a later one.
-    pub(super) fn speaks(&self, link: LinkId, version: u32) -> bool {
+    pub(crate) fn speaks(&self, link: LinkId, version: u32) -> bool {
         self.hello(link).is_some_and(|hello| hello.newest >= version)
     }
 

@@ -454,8 +454,10 @@ impl Peers {
     /// `sent` is when this node sent the ping.
     pub(crate) fn record_pong(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
         cx.outbox.record_arrival(link, sent);
+        // Probes can be frequent, and would make the peak decay too soon.
+        let eighths = 7 + u32::from(cx.probes.record_pong(cx.now, link, sent));
         if let Some(link) = self.links.get_mut(&link) {
-            link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * 7 / 8);
+            link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * eighths / 8);
         }
     }
 

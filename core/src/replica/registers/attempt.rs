@@ -171,6 +171,12 @@ pub(super) enum Stage {
     Waiting,
 }
 
+impl Stage {
+    pub(super) fn awaits_seats(&self) -> bool {
+        matches!(self, Self::Forwarded { .. } | Self::Reading { .. } | Self::Proposing { .. })
+    }
+}
+
 impl Hash for Attempt {
     /// For the model checker. The awaited end registers are hashed with their keys, as dependents.
     fn hash<H: Hasher>(&self, hasher: &mut H) {

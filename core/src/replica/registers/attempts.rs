@@ -216,7 +216,10 @@ impl Attempts {
     }
 
     /// Moves an attempt to a stage, which times out after `timeout`.
-    pub(super) fn start(&mut self, cx: &Context, slot: Slot, stage: Stage, timeout: Duration) {
+    pub(super) fn start(&mut self, cx: &mut Context, slot: Slot, stage: Stage, timeout: Duration) {
+        if stage.awaits_seats() {
+            cx.probes.review(cx.now);
+        }
         if let Some(attempt) = self.running_mut(slot) {
             (attempt.stage, attempt.since, attempt.resent) = (stage, cx.now, Seats::default());
             self.set_timer(slot, cx.after(timeout));
@@ -300,8 +303,19 @@ impl Attempts {
         }
     }
 
-    /// Stops waiting for a home seat that is down, or has dropped what was forwarded to it.
-    pub(crate) fn home_lost(&mut self, records: &Records, home: Seat) {
+    /// Schedules the next probe for the attempts that wait for other seats.
+    pub(crate) fn schedule_probe(&self, cx: &mut Context) {
+        for attempt in self.slots.iter().filter_map(|slot| self.get(*slot)) {
+            if attempt.stage.awaits_seats() {
+                cx.probes.review(attempt.since);
+            }
+        }
+    }
+
+    /// Stops waiting for a home seat that is down or slow, or has dropped what was forwarded to it. Returns how many
+    /// attempts were waiting.
+    pub(crate) fn home_lost(&mut self, records: &Records, home: Seat) -> u64 {
+        let mut waiting = 0;
         for slot in self.sorted_slots(records) {
             if records.opened(slot).is_some_and(|record| record.home() == home)
                 && let Some(attempt) = self.running_mut(slot)
@@ -309,8 +323,10 @@ impl Attempts {
             {
                 attempt.stage = Stage::Idle;
                 self.wake(slot);
+                waiting += 1;
             }
         }
+        waiting
     }
 
     /// Abandons all queries in progress, so that each attempt starts a new one.

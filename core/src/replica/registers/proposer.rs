@@ -175,7 +175,7 @@ impl ProposerHandler<'_> {
         !attempt.forwarded
             && (attempt.generation.0 == 0 || own.revision() > 0 || !needs_flags && !is_queued())
             && own.value.cbor().len() <= MAX_FORWARDED
-            && !self.cx.is_catching_up(home)
+            && !self.cx.avoids(home)
     }
 
     fn wait_for_end(&mut self, slot: Slot, entry: &Entry) {

@@ -1,5 +1,7 @@
 //! Counting the acceptors' replies to an attempt's query.
 
+use std::time::Duration;
+
 use super::answers::{answer_absent, answer_from_quorum};
 use super::attempt::{Attempt, Pending, Stage, retain};
 use super::attempts::Attempts;
@@ -15,6 +17,9 @@ use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Slot};
 use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat};
 use crate::wire::Message;
+
+/// How long the remaining acceptors have, at least, once a quorum's replies are inconclusive.
+const STRAGGLER_TIMEOUT: Duration = Duration::from_millis(5);
 
 /// What all replies have in common.
 #[derive(Clone, Copy)]
@@ -55,6 +60,7 @@ impl ReplyHandler<'_> {
         let Stage::Proposing { proposer, base, .. } = &mut attempt.stage else { return };
         let (ballot, base) = (proposer.ballot(), base.clone());
         match proposer.promise(rules, reply.from, state, ended) {
+            Step::Wait if proposer.is_split() => self.limit_wait(slot),
             Step::Wait => {}
             Step::Accept(entry) => {
                 let query = QueryId { number, ..reply.query };
@@ -90,7 +96,12 @@ impl ReplyHandler<'_> {
         let Some(attempt) = reply.attempt(self.attempts, self.cx.rules.count_by_ballot()) else { return };
         let generation = attempt.generation;
         let Stage::Proposing { proposer, .. } = &mut attempt.stage else { return };
-        let Tally::Chosen { in_force } = proposer.vote(reply.from, flagged) else { return };
+        let Tally::Chosen { in_force } = proposer.vote(reply.from, flagged) else {
+            if proposer.is_split() {
+                self.limit_wait(reply.slot);
+            }
+            return;
+        };
         let ballot = proposer.ballot();
         let Some(entry) = expected(proposer.proposed().cloned()) else { return };
         let Some(id) = self.table.records.opened(reply.slot).map(|record| record.id()) else { return };
@@ -119,6 +130,8 @@ impl ReplyHandler<'_> {
             self.cx.counters.outbid += 1;
             self.back_off(reply.slot);
             self.attempts.wake(reply.slot);
+        } else if proposer.is_split() {
+            self.limit_wait(reply.slot);
         }
     }
 
@@ -138,7 +151,7 @@ impl ReplyHandler<'_> {
                 // A request to finish a vote knows that there is one, and goes straight to a ballot.
                 attempt.unsure = if attempt.pending.iter().any(Pending::finishes) { 2 } else { 0 };
             }
-            Verdict::Unsure if reader.answered() < acceptors => {}
+            Verdict::Unsure if reader.answered() < acceptors => self.limit_wait(slot),
             Verdict::Unsure => self.handle_unsure(slot),
         }
     }
@@ -179,19 +192,41 @@ impl ReplyHandler<'_> {
         }
     }
 
-    /// Waits for a random time that grows with each try, so that duelling proposers separate.
+    /// A quorum's replies are inconclusive. The remaining acceptors could settle the query, but may have failed, so the
+    /// attempt waits for them only a little longer than it would back off.
+    fn limit_wait(&mut self, slot: Slot) {
+        let delay = self.backoff(slot).saturating_add(STRAGGLER_TIMEOUT);
+        let at = self.cx.after(delay);
+        if let Some(attempt) = self.attempts.running_mut(slot).filter(|attempt| attempt.due > Some(at))
+            && self.cx.rules.no_wait_for_stragglers()
+        {
+            attempt.tries += u32::from(matches!(attempt.stage, Stage::Proposing { .. }));
+            self.attempts.set_timer(slot, at);
+        }
+    }
+
     fn back_off(&mut self, slot: Slot) {
-        let cx = &mut *self.cx;
+        let delay = self.backoff(slot);
         let Some(attempt) = self.attempts.running_mut(slot) else { return };
+        attempt.tries += 1;
+        self.attempts.start(self.cx, slot, Stage::BackingOff, delay);
+    }
+
+    /// A random time that grows with each try, so that duelling proposers separate.
+    fn backoff(&mut self, slot: Slot) -> Duration {
+        let cx = &mut *self.cx;
+        let Some(attempt) = self.attempts.running(slot) else { return Duration::ZERO };
         let mut limit = cx.settings.backoff.saturating_mul(2u32.pow(attempt.tries.min(6)));
         if weight(&self.table.records, slot) > 1 {
             // The rival's ballot takes about as long as this one did, which on a slow link is seconds.
             let took = cx.now.saturating_sub(attempt.since);
             limit = limit.max(took.min(cx.settings.retry_after.saturating_mul(8)).saturating_mul(4));
         }
-        attempt.tries += 1;
-        let delay = cx.jitter(limit);
-        self.attempts.start(cx, slot, Stage::BackingOff, delay);
+        // An earlier Prepare would overtake the rival's Accept.
+        let is_outbid =
+            matches!(attempt.stage, Stage::Proposing { .. }) && cx.rules.rivals_get_a_round_trip();
+        let rival = if is_outbid { cx.probes.round_trip().saturating_mul(3) / 2 } else { Duration::ZERO };
+        cx.jitter(limit).saturating_add(rival.min(cx.settings.retry_after))
     }
 
     /// The number of reachable acceptors of a key, including this seat's.

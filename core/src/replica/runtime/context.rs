@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::ids::{Origin, Slot};
 use super::outbox::Outbox;
+use super::probes::Probes;
 use super::timers::Timers;
 use crate::paxos::QueryId;
 use crate::random::Random;
@@ -99,6 +100,7 @@ pub(crate) struct Context {
     pub(crate) counters: Counters,
     /// The links to seats that have reported that they are catching up, and when each report expires.
     pub(crate) copying: Vec<(LinkId, Duration)>,
+    pub(crate) probes: Probes,
     /// Whether this store has enabled swaps. That is permanent, and precedes any state that concerns revisions.
     pub(crate) has_swaps: bool,
     /// The links to peers whose release has no swaps.
@@ -114,6 +116,11 @@ impl Context {
     pub(crate) fn record_catching_up(&mut self, link: LinkId) {
         self.copying.retain(|(other, until)| *other != link && self.now < *until);
         self.copying.push((link, self.after(self.settings.heartbeat.saturating_mul(2))));
+    }
+
+    /// Whether new requests should go around the seat on a link.
+    pub(crate) fn avoids(&self, link: LinkId) -> bool {
+        self.is_catching_up(link) || self.probes.is_slow(link) && self.rules.skip_slow_seats()
     }
 
     /// Whether the seat on a link is catching up. Such a seat is busy, so even a reply that redirects to other seats
@@ -208,6 +215,7 @@ impl Context {
             query: 0,
             counters: Counters::default(),
             copying: Vec::new(),
+            probes: Probes::new(rules),
             has_swaps: false,
             without_swaps: Vec::new(),
             settings,

@@ -8,6 +8,7 @@ mod lists;
 mod outbox;
 mod page;
 mod parts;
+mod probes;
 mod sender;
 mod timers;
 
@@ -21,5 +22,6 @@ pub(crate) use outbox::{FRAME, LONG_MESSAGE, MAX_WAITING, Outbox, slow_link_time
 pub(crate) use page::PAGE_BYTES;
 pub(crate) use page::{Page, leases_per_query};
 pub(crate) use parts::{PartHeader, Parts};
+pub(crate) use probes::{ProbeTask, Probes};
 pub(crate) use sender::Sender;
 pub(crate) use timers::{Timer, Timers};

@@ -185,6 +185,8 @@ impl Outbox {
             | Message::Goodbye {}
             | Message::Ping { .. }
             | Message::Pong { .. }
+            | Message::Probe {}
+            | Message::Isolated {}
             | Message::Addresses { .. }
             | Message::Part { .. }
             | Message::Prepare { .. }

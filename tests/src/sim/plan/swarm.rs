@@ -61,7 +61,12 @@ impl Class {
         use Message as M;
         match message {
             M::Hello { .. } | M::Refuse { .. } | M::Goodbye {} | M::Addresses { .. } => Self::Link,
-            M::Ping { .. } | M::Pong { .. } | M::Voting { .. } | M::Part { .. } => Self::Link,
+            M::Ping { .. }
+            | M::Pong { .. }
+            | M::Probe {}
+            | M::Isolated {}
+            | M::Voting { .. }
+            | M::Part { .. } => Self::Link,
             M::Prepare { .. } | M::PrepareRevision { .. } | M::Read { .. } => Self::Query,
             M::Promise { .. } | M::Rejected { .. } => Self::Promise,
             M::ReadReply { .. } => Self::ReadReply,

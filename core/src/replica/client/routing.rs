@@ -1,0 +1,101 @@
+//! Which seat gets a forwarded call, and how long the call waits there.
+
+use std::time::Duration;
+
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, slow_link_time};
+use crate::types::{CallId, NodeId, SESSIONS};
+use crate::wire::Op;
+
+/// The timeout of the first seat. It doubles with each seat that times out, up to [`MAX_SEAT_TIMEOUT`]: the reply of an
+/// abandoned seat is discarded, so on a slow link a fixed timeout could expire every time.
+const SEAT_TIMEOUT: Duration = Duration::from_secs(2);
+const MAX_SEAT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The timeouts of requests that wait by design. They are finite because the seat may be cut off from the others.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest value that is hedged, in bytes. On a slow link a longer one would itself make its seat look slow.
+const MAX_HEDGED: usize = 32 << 10;
+
+/// The age from which a waiting put keeps its place in a slow seat's queue.
+const QUEUED_AFTER: Duration = Duration::from_secs(1);
+
+/// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
+pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
+    match op {
+        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } => WATCH_TIMEOUT,
+        // No other seat has this backup.
+        Op::Backup { .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
+        // At another seat the put goes to the back of the queue, so the timeout has to grow for long queues.
+        Op::Put { turn: Some(_), .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
+        op => {
+            // A large value takes time on a slow link, and a retry would send it twice.
+            let first = SEAT_TIMEOUT + slow_link_time(value_length(op));
+            first.saturating_mul(2u32.saturating_pow(timeouts)).min(MAX_SEAT_TIMEOUT.max(first))
+        }
+    }
+}
+
+pub(super) fn is_renewal(op: &Op) -> bool {
+    matches!(op, Op::Get { id } | Op::Swap { id, .. } if id.is_in(SESSIONS))
+}
+
+/// Whether a seat answers the operation from its own state, without a quorum.
+pub(crate) fn is_local(op: &Op) -> bool {
+    matches!(op, Op::Status {} | Op::Peek { .. } | Op::Keys { .. } | Op::Backup { .. })
+}
+
+/// The index of the seat to try first, modulo the number of connected seats.
+///
+/// - A local read goes to the seat that connected first: a user who gives one address wants that seat's view, even if
+///   the node has since discovered the others.
+/// - A write goes to the key's home seat, to which any other seat would forward it.
+/// - A bucket watcher stays at one seat: any other cannot use its cursor, and would resend everything at once.
+/// - All other calls are spread over the seats.
+pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
+    let home = match op {
+        op if is_local(op) => return 0,
+        Op::Put { id, .. } | Op::Swap { id, .. } => electorate.home_index(id),
+        // A client that steals a lock must have its put queued before it learns which holder to end.
+        Op::Get { id } if id.is_in("$lock") => electorate.home_index(id),
+        Op::End { lease } => electorate.home_index(&lease.end()),
+        Op::Changes { .. } => Some(me.0[0].into()),
+        _ => None,
+    };
+    home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
+}
+
+fn value_length(op: &Op) -> usize {
+    match op {
+        Op::Put { entry, .. } => entry.value.cbor().len(),
+        Op::Swap { value: Some(value), .. } => value.cbor().len(),
+        _ => 0,
+    }
+}
+
+/// Whether a request that was sent at `since` should leave its seat if that is slow.
+pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
+    match op {
+        Op::Put { turn: Some(_), .. } if cx.now.saturating_sub(since) >= QUEUED_AFTER => {
+            !cx.rules.waiters_keep_their_place()
+        }
+        Op::Put { .. } | Op::Swap { .. } => value_length(op) <= MAX_HEDGED,
+        op => matches!(op, Op::Get { .. } | Op::End { .. } | Op::Clock {}),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::Bucket;
+
+    #[test]
+    fn a_bucket_watcher_stays_at_one_seat() {
+        let (electorate, me) = (Electorate::of_three(), NodeId([7; 16]));
+        let op = Op::Changes { bucket: Bucket::default(), prefix: String::new(), after: None };
+        let indices = [1, 2, 3].map(|call| first_seat(&electorate, me, CallId(call), &op));
+        assert_eq!(indices, [indices[0]; 3]);
+    }
+}

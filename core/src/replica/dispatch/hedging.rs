@@ -1,0 +1,85 @@
+//! Pings and probes, and moving requests away from the seats that they find slow.
+
+use std::time::Duration;
+
+use crate::replica::Replica;
+use crate::replica::compat::HAS_PROBES;
+use crate::replica::peers::Peers;
+use crate::replica::runtime::{Context, ProbeTask};
+use crate::settings::millis;
+use crate::transport::LinkId;
+use crate::wire::Message;
+
+impl Replica {
+    /// Call this whenever the electorate has changed.
+    pub(super) fn update_probed_seats(&mut self) {
+        let electorate = self.peers.electorate();
+        let (links, witnesses) = electorate.probed();
+        self.cx.probes.set_seats(self.cx.now, links, witnesses, electorate.may_vote());
+    }
+
+    pub(super) fn advance_probes(&mut self) {
+        while let Some(task) = self.cx.probes.take_due(self.cx.now) {
+            match task {
+                ProbeTask::Review => self.probe_if_late(),
+                ProbeTask::Hedge => self.hedge(),
+                ProbeTask::ReportIsolation => {
+                    notify(&mut self.cx, &self.peers, &self.peers.greeted_links(), &Message::Isolated {});
+                }
+            }
+        }
+    }
+
+    fn probe_if_late(&mut self) {
+        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
+        self.registers.attempts.schedule_probe(cx);
+        self.remote.schedule_probe(cx);
+        if cx.probes.start_if_due(cx.now) {
+            let (links, _) = electorate.probed();
+            // Change number 0 starts no catch-up.
+            cx.outbox.send(links, &Message::Ping { number: millis(cx.now), learned: 0 });
+            if !electorate.may_vote() && cx.rules.seats_probe_with_observers() {
+                notify(cx, &self.peers, links, &Message::Probe {});
+            }
+        }
+    }
+
+    fn hedge(&mut self) {
+        let (cx, electorate, registers) = (&mut self.cx, self.peers.electorate(), &mut self.registers);
+        if !cx.rules.hedge_at_slow_seats() {
+            return;
+        }
+        self.remote.hedge(cx, electorate);
+        for (seat, link) in electorate.voters() {
+            if cx.probes.is_slow(*link) {
+                cx.counters.hedged += registers.attempts.home_lost(&registers.table.records, *seat);
+            }
+        }
+    }
+
+    pub(super) fn send_pong(&mut self, link: LinkId, number: u64) {
+        self.cx.outbox.send(&[link], &Message::Pong { number });
+        if self.cx.probes.is_isolated() {
+            notify(&mut self.cx, &self.peers, &[link], &Message::Isolated {});
+        }
+    }
+
+    /// A peer that returns a wrong number harms only its own link.
+    pub(super) fn handle_pong(&mut self, link: LinkId, number: u64) {
+        self.peers.record_pong(&mut self.cx, link, Duration::from_millis(number));
+        self.mailboxes.pacing.handle_pong(&mut self.cx, link);
+    }
+
+    pub(super) fn handle_isolated(&mut self, link: LinkId) {
+        if self.cx.probes.record_isolated(self.cx.now, link) {
+            self.hedge();
+        }
+    }
+}
+
+/// Sends a message about probes to the peers that can decode it.
+fn notify(cx: &mut Context, peers: &Peers, links: &[LinkId], message: &Message) {
+    for link in links.iter().filter(|link| peers.speaks(**link, HAS_PROBES)) {
+        cx.outbox.send(&[*link], message);
+    }
+}

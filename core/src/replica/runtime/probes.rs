@@ -1,0 +1,256 @@
+//! Which seats are too slow to wait for (`docs/internals/protocol.md#slow-seats`).
+//!
+//! A late request proves nothing about its seat: the disks may be busy, or the key contended. So it only starts a
+//! *probe*, a ping to every seat. A seat is slow if it stays silent well after a quorum has answered.
+//!
+//! This affects only where requests are executed. Neither agreement nor sessions depend on it.
+
+use std::time::Duration;
+
+use crate::rules::Rules;
+use crate::transport::LinkId;
+
+/// How long a request waits, beyond its round trips, before it starts a probe.
+const PROBE_AFTER: Micros = 20_000;
+
+/// The shortest time from one probe to the next.
+const MIN_INTERVAL: Micros = 10_000;
+
+/// A silent seat's grace period is this many timer steps, so that a pause of this node uses up only one of them.
+const STEPS: u32 = 3;
+const MIN_STEP: Micros = 8_000;
+const MAX_STEP: Micros = 50_000;
+
+/// The shortest time for which a seat stays slow. It limits how often requests are moved.
+const HOLD: Micros = 250_000;
+
+/// How long a seat waits for a quorum whose round-trip times it does not know yet.
+const UNKNOWN_ROUND_TRIP: Micros = 500_000;
+
+/// Arithmetic on `Duration` compiles to much more wasm.
+type Micros = u64;
+
+/// Saturates far enough below the maximum that the sums in this module cannot overflow.
+fn micros(time: Duration) -> Micros {
+    time.as_secs().min(1 << 40) * 1_000_000 + u64::from(time.subsec_micros())
+}
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Probes {
+    rules: Rules,
+    seats: Vec<Probed>,
+    /// How many seats must answer before the others count as slow.
+    witnesses: usize,
+    /// Whether this node executes requests itself.
+    is_voter: bool,
+    /// When the last probe started.
+    started: Micros,
+    /// The grace period of the probe in progress. A probe lasts until enough seats have answered.
+    grace: Option<Grace>,
+    /// The end of the current step or, between probes, when to look for late requests.
+    due: Option<Micros>,
+    /// Whether to probe even without a late request.
+    is_requested: bool,
+    /// Whether a grace period has passed without enough answers, and they have not arrived since.
+    lacks_answers: bool,
+}
+
+/// A linked seat.
+#[derive(Clone, Copy)]
+struct Probed {
+    link: LinkId,
+    /// The usual round-trip time. It falls at once but rises slowly, so that a stall does not pass for distance.
+    round_trip: Option<Micros>,
+    /// Whether it has yet to answer the last probe.
+    is_silent: bool,
+    /// When it was last found to be slow, for as long as it is.
+    slow_since: Option<Micros>,
+}
+
+#[derive(Clone, Copy)]
+struct Grace {
+    step: Micros,
+    steps_left: u32,
+}
+
+/// What the node has to do about probes.
+pub(crate) enum ProbeTask {
+    /// Call [`Probes::review`] for each waiting request, and then [`Probes::start_if_due`].
+    Review,
+    /// Move the requests that wait for slow seats.
+    Hedge,
+    /// Notify the peers that this seat cannot reach a quorum.
+    ReportIsolation,
+}
+
+impl Probes {
+    pub(crate) fn new(rules: Rules) -> Self {
+        Self { rules, ..Self::default() }
+    }
+
+    /// Sets the seats to probe. If they have changed, the probe in progress starts again.
+    pub(crate) fn set_seats(&mut self, now: Duration, links: &[LinkId], witnesses: usize, is_voter: bool) {
+        let mut has_changed = (links.len(), witnesses) != (self.seats.len(), self.witnesses);
+        let mut seats = Vec::new();
+        for &link in links {
+            let known = self.seat(link).copied();
+            has_changed |= known.is_none();
+            seats.push(known.unwrap_or(Probed {
+                link,
+                round_trip: None,
+                is_silent: false,
+                slow_since: None,
+            }));
+        }
+        (self.seats, self.witnesses, self.is_voter) = (seats, witnesses, is_voter);
+        if has_changed {
+            // A seat needs the round-trip times to notice its own isolation.
+            self.is_requested |= self.grace.take().is_some() || is_voter;
+            self.lacks_answers &= witnesses > 0;
+            self.due = None;
+            self.schedule(micros(now) + MIN_INTERVAL);
+        }
+    }
+
+    fn seat(&mut self, link: LinkId) -> Option<&mut Probed> {
+        self.seats.iter_mut().find(|seat| seat.link == link)
+    }
+
+    pub(crate) fn is_slow(&self, link: LinkId) -> bool {
+        self.seats.iter().any(|seat| seat.link == link && seat.slow_since.is_some())
+    }
+
+    /// Whether this is a seat that cannot reach a quorum.
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.is_voter
+            && (self.lacks_answers || self.seats.len() < self.witnesses)
+            && self.rules.report_isolation()
+    }
+
+    /// The usual round-trip time to the farthest seat that is not slow.
+    pub(crate) fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.farthest())
+    }
+
+    fn farthest(&self) -> Micros {
+        let usable = self.seats.iter().filter(|seat| seat.slow_since.is_none());
+        usable.fold(0, |longest, seat| longest.max(seat.round_trip.unwrap_or(0)))
+    }
+
+    pub(crate) fn due(&self) -> Option<Duration> {
+        self.due.map(Duration::from_micros)
+    }
+
+    fn schedule(&mut self, at: Micros) {
+        // An observer with one seat has no alternative to it.
+        if self.grace.is_none() && self.seats.len() + usize::from(self.is_voter) > 1 {
+            self.due = Some(at.max(self.started + MIN_INTERVAL).min(self.due.unwrap_or(Micros::MAX)));
+        }
+    }
+
+    /// Schedules a probe for a request that has waited for other seats since `since`: when it becomes late, and each
+    /// time that its age has doubled.
+    pub(crate) fn review(&mut self, since: Duration) {
+        // There can be many observers, so they wait for as long as a request normally takes.
+        let network = if self.is_voter { self.farthest() / 2 } else { self.farthest() * 2 };
+        let since = micros(since);
+        self.schedule(since + (PROBE_AFTER + network).max(self.started.saturating_sub(since) * 2));
+    }
+
+    /// Schedules a probe as soon as possible.
+    pub(crate) fn request(&mut self) {
+        self.is_requested = true;
+        self.schedule(0);
+    }
+
+    /// Advances the timer, if it has expired.
+    pub(crate) fn take_due(&mut self, now: Duration) -> Option<ProbeTask> {
+        let now = micros(now);
+        let due = self.due.take_if(|due| *due <= now)?;
+        let Some(grace) = &mut self.grace else {
+            if self.is_requested {
+                self.schedule(0);
+            }
+            return Some(ProbeTask::Review);
+        };
+        if grace.steps_left > 1 && (self.rules.own_pause_is_one_step() || now < due + grace.step * 2) {
+            grace.steps_left -= 1;
+            self.due = Some(now + grace.step);
+            return None;
+        }
+        if !self.has_witnesses() && self.rules.slow_needs_witnesses() {
+            self.lacks_answers = true;
+            return self.is_isolated().then_some(ProbeTask::ReportIsolation);
+        }
+        for seat in self.seats.iter_mut().filter(|seat| seat.is_silent) {
+            seat.slow_since = Some(now);
+        }
+        self.finish(now);
+        Some(ProbeTask::Hedge)
+    }
+
+    /// Starts a probe if one is due. The caller must then ping the seats.
+    pub(crate) fn start_if_due(&mut self, now: Duration) -> bool {
+        let now = micros(now);
+        let is_due = self.due.is_some_and(|due| due <= now);
+        if is_due {
+            (self.started, self.is_requested) = (now, false);
+            self.seats.iter_mut().for_each(|seat| seat.is_silent = true);
+            self.restart_grace(now);
+        }
+        is_due
+    }
+
+    fn has_witnesses(&self) -> bool {
+        self.seats.iter().filter(|seat| !seat.is_silent).count() >= self.witnesses
+    }
+
+    /// Gives the silent seats a full grace period, from now or from when their answers normally arrive.
+    fn restart_grace(&mut self, now: Micros) {
+        let has_witnesses = self.has_witnesses();
+        self.lacks_answers &= !has_witnesses;
+        let unknown = if has_witnesses { 0 } else { UNKNOWN_ROUND_TRIP };
+        let awaited = self.seats.iter().filter(|seat| seat.is_silent && seat.slow_since.is_none());
+        let usual = awaited.map(|seat| seat.round_trip.unwrap_or(unknown)).max();
+        if usual.is_none() && has_witnesses {
+            return self.finish(now);
+        }
+        let took = usual.filter(|_| self.rules.distant_is_not_slow()).unwrap_or(0).max(now - self.started);
+        let step = (MIN_STEP + took / 16).min(MAX_STEP);
+        (self.grace, self.due) = (Some(Grace { step, steps_left: STEPS }), Some(self.started + took + step));
+    }
+
+    fn finish(&mut self, now: Micros) {
+        (self.grace, self.due) = (None, None);
+        self.schedule(now);
+    }
+
+    /// Records the answer to any ping, whose time `sent` is rounded down to milliseconds. Returns whether that ping was
+    /// the last probe.
+    pub(crate) fn record_pong(&mut self, now: Duration, link: LinkId, sent: Duration) -> bool {
+        let (at, sent, started) = (micros(now), micros(sent), self.started - self.started % 1_000);
+        let hold = if self.rules.slow_seats_stay_slow() { HOLD } else { 0 };
+        let Some(seat) = self.seat(link) else { return false };
+        let took = at.saturating_sub(sent);
+        let usual = seat.round_trip.map_or(took, |usual| took.min(usual + usual / 8 + 2_000));
+        seat.round_trip = Some(usual);
+        seat.slow_since.take_if(|since| at >= *since + hold && took <= usual + usual / 8 + PROBE_AFTER);
+        if sent >= started {
+            self.record_answer(now, link);
+        }
+        sent == started
+    }
+
+    /// Stops waiting for a seat in the current probe.
+    pub(crate) fn record_answer(&mut self, now: Duration, link: LinkId) {
+        if self.seat(link).is_some_and(|seat| std::mem::take(&mut seat.is_silent)) && self.grace.is_some() {
+            self.restart_grace(micros(now));
+        }
+    }
+
+    /// Records a seat's report that it cannot reach a quorum. Returns whether the sender is a seat.
+    pub(crate) fn record_isolated(&mut self, now: Duration, link: LinkId) -> bool {
+        self.seat(link).map(|seat| seat.slow_since = Some(micros(now))).is_some()
+    }
+}
