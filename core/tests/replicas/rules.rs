@@ -163,7 +163,8 @@ fn the_number_of_a_forgotten_change_is_not_used_again() {
         assert_eq!(world.stored(1, ""), None, "the name is forgotten");
         let last_number = |world: &mut World| {
             sent_by(world, 1, |world| world.pass(2)).iter().find_map(|message| match message {
-                Message::Ping { learned, .. } => Some(*learned),
+                // Probes carry no number.
+                Message::Ping { learned, .. } if *learned > 0 => Some(*learned),
                 _ => None,
             })
         };
