@@ -27,16 +27,15 @@ pub(crate) fn canonical(bytes: &[u8]) -> Result<Vec<u8>, Malformed> {
 /// Whether the bytes are one data item in deterministic encoding. Strings and unsigned integers, which most keys are,
 /// are checked without re-encoding.
 pub(crate) fn is_canonical(bytes: &[u8]) -> bool {
-    let Some((head, len)) = Head::read(bytes) else { return false };
+    let Some((number, len)) = Head::read_number(bytes) else { return false };
     let rest = &bytes[len..];
-    match head {
-        Head::Positive(n) => rest.is_empty() && len == shortest(n),
-        Head::Text(Some(text)) => {
-            rest.len() == text && len == shortest(text as u64) && std::str::from_utf8(rest).is_ok()
-        }
-        Head::Bytes(Some(string)) => rest.len() == string && len == shortest(string as u64),
-        _ => canonical(bytes).is_ok_and(|same| same == bytes),
-    }
+    let is_whole = match bytes[0] >> 5 {
+        0 => rest.is_empty(),
+        2 => rest.len() as u64 == number,
+        3 => rest.len() as u64 == number && (rest.is_ascii() || std::str::from_utf8(rest).is_ok()),
+        _ => return canonical(bytes).is_ok_and(|same| same == bytes),
+    };
+    is_whole && len == shortest(number)
 }
 
 /// Checks that the bytes are exactly one well-formed data item, and nothing else.

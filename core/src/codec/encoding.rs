@@ -1,6 +1,10 @@
 //! The encoding of protocol messages and stored records.
 
-use super::{Head, Malformed, Reader, Writer};
+use super::{Malformed, Reader, Writer};
+
+const FALSE: u8 = 0xf4;
+const TRUE: u8 = 0xf5;
+const NULL: u8 = 0xf6;
 
 /// A type with a fixed CBOR encoding.
 pub(crate) trait Wire: Sized {
@@ -43,14 +47,11 @@ impl Wire for u32 {
 
 impl Wire for bool {
     fn write(&self, w: &mut Writer) {
-        w.head(Head::boolean(*self));
+        w.raw(&[if *self { TRUE } else { FALSE }]);
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
-        match r.head()? {
-            Head::FALSE => Ok(false),
-            Head::TRUE => Ok(true),
-            _ => Err(r.malformed("true or false")),
-        }
+        let is_true = r.eat(TRUE);
+        if is_true || r.eat(FALSE) { Ok(is_true) } else { Err(r.malformed("true or false")) }
     }
 }
 
@@ -94,11 +95,11 @@ impl<T: Wire> Wire for Option<T> {
     fn write(&self, w: &mut Writer) {
         match self {
             Some(item) => item.write(w),
-            None => w.head(Head::NULL),
+            None => w.raw(&[NULL]),
         }
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
-        if r.null() { Ok(None) } else { T::read(r).map(Some) }
+        if r.eat(NULL) { Ok(None) } else { T::read(r).map(Some) }
     }
 }
 

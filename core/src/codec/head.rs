@@ -70,6 +70,7 @@ impl Head {
     }
 
     /// Parses the argument of the head at the start of `input`, and returns it with the head's length in bytes.
+    #[inline]
     pub(super) fn read_number(input: &[u8]) -> Option<(u64, usize)> {
         Some(match *input.first()? & 0x1f {
             short @ ..24 => (u64::from(short), 1),

@@ -27,8 +27,9 @@ struct Fault {
 /// After an error the position is unspecified, and the reader should be discarded.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
-    input: &'a [u8],
-    at: usize,
+    rest: &'a [u8],
+    /// The length of the whole input, in bytes.
+    len: usize,
     /// The number of items that enclose the next one.
     depth: usize,
 }
@@ -37,24 +38,25 @@ impl<'a> Reader<'a> {
     /// Creates a reader at the start of `input`.
     #[must_use]
     pub fn new(input: &'a [u8]) -> Self {
-        Self { input, at: 0, depth: 0 }
+        Self { rest: input, len: input.len(), depth: 0 }
     }
 
     /// Creates an error at the current position. `what` describes what was expected, such as `"an array"`.
     #[must_use]
     #[cold]
     pub fn malformed(&self, what: &'static str) -> Malformed {
-        Malformed(Box::new(Fault { at: self.at, what }))
+        Malformed(Box::new(Fault { at: self.position(), what }))
     }
 
     /// Returns the number of bytes read so far.
     #[must_use]
     pub fn position(&self) -> usize {
-        self.at
+        self.len - self.rest.len()
     }
 
-    fn rest(&self) -> &'a [u8] {
-        self.input.get(self.at..).unwrap_or_default()
+    #[inline]
+    fn advance(&mut self, len: usize) {
+        self.rest = self.rest.get(len..).unwrap_or_default();
     }
 
     /// Reads the next head.
@@ -62,8 +64,8 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// Returns [`Malformed`] if the input has ended or the head is invalid.
     pub fn head(&mut self) -> Result<Head, Malformed> {
-        let (head, len) = Head::read(self.rest()).ok_or_else(|| self.malformed("a data item"))?;
-        self.at += len;
+        let (head, len) = Head::read(self.rest).ok_or_else(|| self.malformed("a data item"))?;
+        self.advance(len);
         Ok(head)
     }
 
@@ -75,34 +77,38 @@ impl<'a> Reader<'a> {
         self.clone().head()
     }
 
-    /// Consumes the next item if it is `null`, and returns whether it was.
-    pub(super) fn null(&mut self) -> bool {
-        let is_null = self.rest().first() == Some(&0xf6);
-        self.at += usize::from(is_null);
-        is_null
+    /// Consumes the next item if it is this single byte, and returns whether it was.
+    #[inline]
+    pub(super) fn eat(&mut self, item: u8) -> bool {
+        let is_next = self.rest.first() == Some(&item);
+        if is_next {
+            self.advance(1);
+        }
+        is_next
     }
 
     /// Reads the next head's argument if the head has this major type (RFC 8949 §3.1) and an argument. This is the fast
     /// path: callers usually know the type, and most heads are one byte long.
     #[inline]
     fn number(&mut self, major: u8) -> Option<u64> {
-        let first = *self.input.get(self.at)?;
+        let first = *self.rest.first()?;
         let number = first.wrapping_sub(major << 5);
         if number < 24 {
-            self.at += 1;
+            self.advance(1);
             return Some(u64::from(number));
         }
         self.long_number(major)
     }
 
     fn long_number(&mut self, major: u8) -> Option<u64> {
-        let is_it = self.rest().first().is_some_and(|first| first >> 5 == major);
-        let (number, len) = Head::read_number(self.rest()).filter(|_| is_it)?;
-        self.at += len;
+        let is_it = self.rest.first().is_some_and(|first| first >> 5 == major);
+        let (number, len) = Head::read_number(self.rest).filter(|_| is_it)?;
+        self.advance(len);
         Some(number)
     }
 
     /// Like `number`, for a length.
+    #[inline]
     fn length(&mut self, major: u8) -> Option<usize> {
         self.number(major).and_then(|len| usize::try_from(len).ok())
     }
@@ -111,9 +117,10 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// Returns [`Malformed`] if the next item is anything else, or declares more elements than there are bytes left.
+    #[inline]
     pub fn array(&mut self) -> Result<usize, Malformed> {
         match self.length(4) {
-            Some(len) if len <= self.rest().len() => Ok(len),
+            Some(len) if len <= self.rest.len() => Ok(len),
             _ => Err(self.malformed("an array of definite length")),
         }
     }
@@ -122,6 +129,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// Returns [`Malformed`] if the next item is anything else.
+    #[inline]
     pub fn array_of(&mut self, len: usize) -> Result<(), Malformed> {
         if self.array()? == len { Ok(()) } else { Err(self.malformed("an array of a different length")) }
     }
@@ -130,6 +138,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// Returns [`Malformed`] if the next item is anything else.
+    #[inline]
     pub fn uint(&mut self) -> Result<u64, Malformed> {
         self.number(0).ok_or_else(|| self.malformed("an unsigned integer"))
     }
@@ -138,6 +147,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// Returns [`Malformed`] if the next item is anything else or is truncated.
+    #[inline]
     pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
         match self.length(2) {
             Some(len) => self.take(len),
@@ -149,6 +159,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// Returns [`Malformed`] if the next item is anything else, is truncated or is not UTF-8.
+    #[inline]
     pub fn text(&mut self) -> Result<&'a str, Malformed> {
         match self.length(3) {
             Some(len) => self.utf8(len),
@@ -193,10 +204,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Consumes `len` raw bytes.
+    #[inline]
     fn take(&mut self, len: usize) -> Result<&'a [u8], Malformed> {
         let bytes =
-            self.rest().get(..len).ok_or_else(|| self.malformed("as many bytes as the length declares"))?;
-        self.at += len;
+            self.rest.get(..len).ok_or_else(|| self.malformed("as many bytes as the length declares"))?;
+        self.advance(len);
         Ok(bytes)
     }
 
@@ -260,7 +272,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// Returns [`Malformed`] if bytes remain.
     pub fn end(&self) -> Result<(), Malformed> {
-        if self.rest().is_empty() { Ok(()) } else { Err(self.malformed("the end of the input")) }
+        if self.rest.is_empty() { Ok(()) } else { Err(self.malformed("the end of the input")) }
     }
 }
 

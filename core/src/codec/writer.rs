@@ -36,6 +36,7 @@ impl Writer {
     }
 
     /// Writes the head of an array of `len` elements.
+    #[inline]
     pub fn array(&mut self, len: usize) {
         self.number(4, len as u64);
     }
@@ -46,11 +47,13 @@ impl Writer {
     }
 
     /// Writes an unsigned integer.
+    #[inline]
     pub fn uint(&mut self, n: u64) {
         self.number(0, n);
     }
 
     /// Writes a byte string.
+    #[inline]
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.number(2, bytes.len() as u64);
         self.raw(bytes);
@@ -62,12 +65,14 @@ impl Writer {
     }
 
     /// Writes a text string from bytes that must be valid UTF-8.
+    #[inline]
     pub(crate) fn utf8(&mut self, text: &[u8]) {
         self.number(3, text.len() as u64);
         self.raw(text);
     }
 
     /// Appends bytes that are already encoded.
+    #[inline]
     pub fn raw(&mut self, cbor: &[u8]) {
         self.0.extend_from_slice(cbor);
     }

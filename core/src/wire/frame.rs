@@ -27,6 +27,7 @@ impl<'a> Messages<'a> {
         !self.done
     }
 
+    #[inline]
     fn read(&mut self) -> Result<Option<Message>, Malformed> {
         let remaining = match self.remaining {
             Some(remaining) => remaining,
@@ -45,6 +46,7 @@ impl<'a> Messages<'a> {
 impl Iterator for Messages<'_> {
     type Item = Result<Message, Malformed>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         if self.done {
             return None;
