@@ -22,14 +22,14 @@ pub struct Network(Arc<Mutex<State>>);
 struct State {
     next_link: u64,
     next_end: u64,
-    ends: BTreeMap<String, End>,
+    ends: BTreeMap<u64, End>,
     /// Both ends of each link that is up.
-    links: BTreeMap<u64, [String; 2]>,
+    links: BTreeMap<u64, [u64; 2]>,
 }
 
 #[derive(Debug, Default)]
 struct End {
-    number: u64,
+    name: String,
     events: VecDeque<Event>,
     waker: Option<Waker>,
     dials: BTreeSet<String>,
@@ -46,26 +46,29 @@ impl Network {
     /// A name can be reused. If an endpoint of that name still exists, it is replaced and its links are closed.
     pub fn endpoint(&self, name: &str) -> MemoryTransport {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        state.drop_end(name, "replaced by a new endpoint of the same name");
+        if let Some(old) = state.find(name) {
+            state.drop_end(old, "replaced by a new endpoint of the same name");
+        }
         state.next_end += 1;
         let number = state.next_end;
-        state.ends.insert(name.to_owned(), End { number, ..End::default() });
-        let waiting: Vec<String> = state
-            .ends
-            .iter()
-            .filter(|(_, end)| end.dials.contains(name))
-            .map(|(name, _)| name.clone())
-            .collect();
-        for dialer in waiting {
-            state.link(&dialer, name);
+        state.ends.insert(number, End { name: name.to_owned(), ..End::default() });
+        let waiting = state.ends.iter().filter(|(_, end)| end.dials.contains(name));
+        let waiting: BTreeMap<String, u64> =
+            waiting.map(|(dialer, end)| (end.name.clone(), *dialer)).collect();
+        for dialer in waiting.into_values() {
+            state.link(dialer, name);
         }
         MemoryTransport { network: self.0.clone(), name: name.to_owned(), number }
     }
 }
 
 impl State {
-    fn deliver(&mut self, name: &str, event: Event) {
-        if let Some(end) = self.ends.get_mut(name) {
+    fn find(&self, name: &str) -> Option<u64> {
+        self.ends.iter().find(|(_, end)| end.name == name).map(|(number, _)| *number)
+    }
+
+    fn deliver(&mut self, to: u64, event: Event) {
+        if let Some(end) = self.ends.get_mut(&to) {
             end.events.push_back(event);
             if let Some(waker) = end.waker.take() {
                 waker.wake();
@@ -73,31 +76,28 @@ impl State {
         }
     }
 
-    fn link(&mut self, dialer: &str, listener: &str) {
-        if dialer == listener || !self.ends.contains_key(listener) {
-            return;
-        }
+    fn link(&mut self, dialer: u64, listener: &str) {
+        let Some(listener) = self.find(listener).filter(|listener| *listener != dialer) else { return };
         self.next_link += 1;
         let link = LinkId(self.next_link);
-        self.links.insert(link.0, [dialer.to_owned(), listener.to_owned()]);
+        self.links.insert(link.0, [dialer, listener]);
         self.deliver(dialer, Event::Up { link, dialed: true, attested: false });
         self.deliver(listener, Event::Up { link, dialed: false, attested: false });
     }
 
     fn unlink(&mut self, link: LinkId, reason: &str) {
-        for name in self.links.remove(&link.0).into_iter().flatten() {
-            self.deliver(&name, Event::Down { link, reason: reason.to_owned(), gone: false });
+        for end in self.links.remove(&link.0).into_iter().flatten() {
+            self.deliver(end, Event::Down { link, reason: reason.to_owned(), gone: false });
         }
     }
 
-    fn drop_end(&mut self, name: &str, reason: &str) {
-        let of_end = |ends: &[String; 2]| ends.iter().any(|end| end == name);
+    fn drop_end(&mut self, end: u64, reason: &str) {
         let gone: Vec<u64> =
-            self.links.iter().filter(|(_, ends)| of_end(ends)).map(|(link, _)| *link).collect();
+            self.links.iter().filter(|(_, ends)| ends.contains(&end)).map(|(link, _)| *link).collect();
         for link in gone {
             self.unlink(LinkId(link), reason);
         }
-        self.ends.remove(name);
+        self.ends.remove(&end);
     }
 }
 
@@ -117,10 +117,7 @@ impl MemoryTransport {
 
 impl Drop for MemoryTransport {
     fn drop(&mut self) {
-        let mut state = self.state();
-        if state.ends.get(&self.name).is_some_and(|end| end.number == self.number) {
-            state.drop_end(&self.name, "the endpoint was dropped");
-        }
+        self.state().drop_end(self.number, "the endpoint was dropped");
     }
 }
 
@@ -132,9 +129,9 @@ impl Transport for MemoryTransport {
     fn dial(&mut self, addresses: &[String]) {
         let mut state = self.state();
         for address in addresses {
-            let new = state.ends.get_mut(&self.name).is_some_and(|end| end.dials.insert(address.clone()));
+            let new = state.ends.get_mut(&self.number).is_some_and(|end| end.dials.insert(address.clone()));
             if new {
-                state.link(&self.name, address);
+                state.link(self.number, address);
             }
         }
     }
@@ -142,9 +139,9 @@ impl Transport for MemoryTransport {
     fn send(&mut self, link: LinkId, frame: Vec<u8>) {
         let mut state = self.state();
         let Some(ends) = state.links.get(&link.0) else { return };
-        let other = ends.iter().find(|end| **end != self.name).cloned();
+        let other = ends.iter().find(|end| **end != self.number).copied();
         if let Some(other) = other {
-            state.deliver(&other, Event::Frame { link, bytes: frame });
+            state.deliver(other, Event::Frame { link, bytes: frame });
         }
     }
 
@@ -154,11 +151,13 @@ impl Transport for MemoryTransport {
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         let mut state = self.state();
-        let Some(end) = state.ends.get_mut(&self.name) else { return Poll::Pending };
+        let Some(end) = state.ends.get_mut(&self.number) else { return Poll::Pending };
         match end.events.pop_front() {
             Some(event) => Poll::Ready(event),
             None => {
-                end.waker = Some(cx.waker().clone());
+                if !end.waker.as_ref().is_some_and(|waker| waker.will_wake(cx.waker())) {
+                    end.waker = Some(cx.waker().clone());
+                }
                 Poll::Pending
             }
         }
