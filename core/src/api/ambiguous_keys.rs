@@ -50,6 +50,9 @@ pub(super) struct KeyWarnings(AtomicU8);
 impl KeyWarnings {
     /// Warns once about each kind of ambiguity. The key is not logged, since it may be confidential.
     pub(super) fn check(&self, key: &[u8]) {
+        if let [0x40..0x80, ..] = key {
+            return; // A string is never ambiguous.
+        }
         let mut report = |ambiguity: Ambiguity| {
             if self.0.fetch_or(ambiguity.bit(), Relaxed) & ambiguity.bit() == 0 {
                 let explanation = ambiguity.explanation();

@@ -114,6 +114,7 @@ impl Call {
         if bucket.is_system() || *bucket == Bucket::default() {
             return Ok(Vec::new());
         }
-        Ok(self.decide_bucket(bucket, BucketKind::Plain).await?.leases)
+        // Boxed to keep the future of every put small.
+        Ok(Box::pin(self.decide_bucket(bucket, BucketKind::Plain)).await?.leases)
     }
 }

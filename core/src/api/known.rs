@@ -26,7 +26,8 @@ struct Entries {
 impl Entries {
     fn insert(&mut self, id: KeyId, known: (Generation, Entry)) {
         if self.recent.len() >= MOST {
-            self.older = std::mem::take(&mut self.recent);
+            std::mem::swap(&mut self.older, &mut self.recent);
+            self.recent.clear();
         }
         self.recent.insert(id, known);
     }

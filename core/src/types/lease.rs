@@ -79,6 +79,9 @@ impl Lease {
 
 /// Sorts the leases and removes duplicates.
 pub(crate) fn each_once(leases: Vec<Lease>) -> Vec<Lease> {
+    if leases.len() < 2 {
+        return leases;
+    }
     leases.into_iter().collect::<Set<_>>().into_iter().gather()
 }
 
