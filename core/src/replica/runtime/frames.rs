@@ -1,7 +1,8 @@
 //! Packing encoded messages into frames, within a memory limit.
 
+use std::collections::VecDeque;
+
 use super::io::Output;
-use crate::sorted::Gather;
 use crate::transport::LinkId;
 
 /// A frame starts with the head of a CBOR array. Its length is filled in when the frame is complete.
@@ -33,12 +34,38 @@ struct Frame {
 }
 
 impl Queue {
-    fn into_frames(self) -> impl Iterator<Item = Vec<u8>> {
-        let frames = self.full.into_iter().chain((self.last.messages > 0).then_some(self.last));
-        frames.map(|Frame { messages, mut bytes }| {
-            bytes[1..HEAD.len()].copy_from_slice(&messages.to_be_bytes());
-            bytes
-        })
+    #[inline]
+    fn push(&mut self, message: &[u8], max_frame: usize) {
+        if self.last.messages < 2 || self.last.bytes.len() + message.len() > max_frame {
+            self.make_room(message.len(), max_frame);
+        }
+        self.last.messages += 1;
+        self.last.bytes.extend_from_slice(message);
+    }
+
+    #[cold]
+    fn make_room(&mut self, length: usize, max_frame: usize) {
+        if self.last.messages > 0 && self.last.bytes.len() + length > max_frame {
+            self.full.push(std::mem::take(&mut self.last));
+        }
+        if self.last.messages == 0 {
+            self.last.bytes = Vec::with_capacity(HEAD.len() + length);
+            self.last.bytes.extend_from_slice(&HEAD);
+        } else {
+            // The link is busy, so skip the next few reallocations.
+            self.last.bytes.reserve(16 * length.min(256));
+        }
+    }
+
+    fn finish(self, send: &mut dyn FnMut(Vec<u8>)) {
+        let mut finish = |Frame { messages, mut bytes }| {
+            if let Some(count) = bytes.get_mut(1..HEAD.len()) {
+                count.copy_from_slice(&messages.to_be_bytes());
+                send(bytes);
+            }
+        };
+        self.full.into_iter().for_each(&mut finish);
+        finish(self.last);
     }
 }
 
@@ -49,6 +76,7 @@ impl Frames {
 
     /// Adds all of these messages or none. A link may queue as many bytes as are left of `limit`, so that it always
     /// leaves capacity for others. Its first messages are accepted until all links together hold twice the limit.
+    #[inline]
     pub(super) fn add(&mut self, link: LinkId, messages: &[&[u8]], max_frame: usize, limit: usize) {
         let at = self.links.partition_point(|queue| queue.link < link);
         if self.links.get(at).is_none_or(|queue| queue.link != link) {
@@ -64,18 +92,7 @@ impl Frames {
         queue.bytes += length;
         self.bytes += length;
         for message in messages {
-            if queue.last.messages > 0 && queue.last.bytes.len() + message.len() > max_frame {
-                queue.full.push(std::mem::take(&mut queue.last));
-            }
-            if queue.last.messages == 0 {
-                queue.last.bytes = Vec::with_capacity(HEAD.len() + message.len());
-                queue.last.bytes.extend_from_slice(&HEAD);
-            } else if queue.last.messages == 1 {
-                // The link is busy, so skip the next few reallocations.
-                queue.last.bytes.reserve(16 * message.len().min(256));
-            }
-            queue.last.messages += 1;
-            queue.last.bytes.extend_from_slice(message);
+            queue.push(message, max_frame);
         }
     }
 
@@ -84,18 +101,21 @@ impl Frames {
         let Some(at) = self.links.iter().position(|queue| queue.link == link) else { return Vec::new() };
         let queue = self.links.remove(at);
         self.bytes -= queue.bytes;
-        queue.into_frames().gather()
+        let mut frames = Vec::new();
+        queue.finish(&mut |frame| frames.push(frame));
+        frames
     }
 
     /// Moves all frames to `outputs`, in the order of their links.
-    pub(super) fn drain_into(&mut self, outputs: &mut impl Extend<Output>) {
+    #[inline]
+    pub(super) fn drain_into(&mut self, outputs: &mut VecDeque<Output>) {
         if self.is_empty() {
             return;
         }
         self.bytes = 0;
         for queue in self.links.drain(..) {
             let link = queue.link;
-            outputs.extend(queue.into_frames().map(|frame| Output::Send { link, frame }));
+            queue.finish(&mut |frame| outputs.push_back(Output::Send { link, frame }));
         }
     }
 }
@@ -128,7 +148,7 @@ mod tests {
         assert_eq!(kept(&mut frames, 10, 900, 1000), 900);
         let bytes: usize = frames.take(LinkId(10)).iter().map(Vec::len).sum();
         assert!(bytes >= 900_000);
-        frames.drain_into(&mut Vec::new());
+        frames.drain_into(&mut VecDeque::new());
         assert_eq!((frames.bytes, frames.links.len()), (0, 0));
     }
 

@@ -74,7 +74,7 @@ pub(crate) struct Outbox {
 /// Messages that wait for a batch to become durable.
 #[derive(Clone, Default)]
 struct Held {
-    frames: Vec<Output>,
+    frames: VecDeque<Output>,
     to_self: Vec<Message>,
 }
 
@@ -280,7 +280,7 @@ impl Outbox {
     pub(crate) fn persist(&mut self, batch: Batch) {
         debug_assert!(self.in_progress.is_none(), "only one batch is in progress at a time");
         self.outputs.push_back(Output::Persist(batch));
-        let mut frames = Vec::new();
+        let mut frames = VecDeque::new();
         if !self.open {
             self.free.drain_into(&mut frames);
         }
