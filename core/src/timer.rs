@@ -30,6 +30,12 @@ impl Moment {
     }
 }
 
+/// The earlier of two optional deadlines.
+#[inline]
+pub(crate) fn earlier(one: Option<Duration>, other: Option<Duration>) -> Option<Duration> {
+    if one.is_none() || other.is_some() && other < one { other } else { one }
+}
+
 /// A function that reads the wall clock from any thread. See [`Timer::wall_clock`].
 pub type WallClock = Box<dyn Fn() -> Duration + Send + Sync>;
 

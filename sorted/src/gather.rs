@@ -14,6 +14,24 @@ pub trait Gather: Iterator + Sized {
     fn gather(self) -> Vec<Self::Item> {
         if cfg!(target_family = "wasm") { one_by_one(self) } else { self.collect() }
     }
+
+    /// Collects keys of a [`Table`](crate::Table) in ascending order, in which they already are on WebAssembly.
+    ///
+    /// ```
+    /// use paxoskv_sorted::{Gather, Table};
+    /// let table: Table<u8, ()> = (0..100).map(|key| (key, ())).collect();
+    /// assert_eq!(table.keys().copied().gather_keys(), (0..100).gather());
+    /// ```
+    fn gather_keys(self) -> Vec<Self::Item>
+    where
+        Self::Item: Ord,
+    {
+        let mut keys = self.gather();
+        if cfg!(not(target_family = "wasm")) {
+            keys.sort_unstable();
+        }
+        keys
+    }
 }
 
 impl<I: Iterator> Gather for I {}

@@ -55,7 +55,7 @@ use std::time::Duration;
 use crate::random::Random;
 use crate::rules::Rules;
 use crate::storage::Loaded;
-use crate::timer::Moment;
+use crate::timer::{Moment, earlier};
 use crate::transport::LinkId;
 use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
 
@@ -275,8 +275,9 @@ impl Replica {
         let lazy =
             self.store.lazy_since(&self.registers.table.journal).filter(|_| !self.cx.outbox.is_persisting());
         let lazy = lazy.map(|since| since.saturating_add(self.cx.settings.lazy_write));
-        let registers = [self.registers.attempts.next_timer(), self.registers.undecided.next_deadline()];
-        registers.into_iter().chain([self.cx.timers.next(), self.cx.probes.due(), lazy]).flatten().min()
+        let registers =
+            earlier(self.registers.attempts.next_timer(), self.registers.undecided.next_deadline());
+        earlier(earlier(registers, lazy), earlier(self.cx.timers.next(), self.cx.probes.due()))
     }
 
     /// Returns whether the node has stopped and all its state is durable.

@@ -10,7 +10,7 @@ use crate::replica::compat;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Fate, Goal, Registers, Swap};
 use crate::replica::runtime::{Context, Event, Origin, Output, Page, Timer};
-use crate::sorted::{Gather, Map};
+use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, Value};
 use crate::wire::{Cursor, Message, Op, Outcome, Version};
@@ -36,7 +36,7 @@ enum Action {
 /// Requests that have no answer yet.
 #[derive(Clone, Default)]
 pub(crate) struct Requests {
-    waiting: Map<Origin, Waiting>,
+    waiting: Table<Origin, Waiting>,
     /// The waiting calls that this node's handle made before the node knew of a cluster, with their deadlines.
     early: Map<CallId, (Op, Option<Duration>)>,
     /// The waiting requests that cannot start before swaps are enabled.
@@ -224,6 +224,10 @@ impl Requests {
         }
     }
 
+    pub(crate) fn has_early(&self) -> bool {
+        !self.early.is_empty()
+    }
+
     /// Takes the calls kept by [`record_early`](Self::record_early), with their deadlines.
     pub(crate) fn take_early(&mut self) -> Map<CallId, (Op, Option<Duration>)> {
         std::mem::take(&mut self.early)
@@ -296,9 +300,8 @@ impl Requests {
         link: LinkId,
     ) {
         self.last_swap.remove(&link);
-        let all = Origin::Observer(link, 0)..=Origin::Observer(link, u64::MAX);
-        let dropped: Vec<Origin> = self.waiting.range(all).map(|(origin, _)| *origin).gather();
-        for origin in dropped {
+        let is_dropped = |origin: &Origin| matches!(origin, Origin::Observer(other, _) if *other == link);
+        for origin in self.waiting.keys().copied().filter(is_dropped).gather_keys() {
             self.abandon(cx, registers, watches, origin);
         }
     }
@@ -312,7 +315,7 @@ impl Requests {
         error: &Error,
     ) {
         let own = |origin: &&Origin| matches!(origin, Origin::Own(_));
-        let calls: Vec<Origin> = self.waiting.keys().filter(own).copied().gather();
+        let calls: Vec<Origin> = self.waiting.keys().filter(own).copied().gather_keys();
         for origin in calls {
             self.abandon(cx, registers, watches, origin);
             respond(cx, origin, Outcome::Failed { error: error.clone() });

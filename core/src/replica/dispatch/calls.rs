@@ -33,7 +33,7 @@ impl Replica {
 
     /// Moves pending calls between this node and other seats when its role changes.
     pub(in crate::replica) fn hand_over_calls(&mut self) {
-        if !self.membership.may_bootstrap() {
+        if self.requests.has_early() && !self.membership.may_bootstrap() {
             let (forwards_calls, early) = (self.forwards_calls(), self.requests.take_early());
             for (call, (op, deadline)) in early.into_iter().filter(|_| forwards_calls) {
                 // The call has had no effect yet, because a node proposes nothing until it is in a cluster.

@@ -11,14 +11,14 @@ use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register, Session
 use crate::wire::{Hello, Message, Op, Version};
 
 impl Replica {
-    pub(super) fn handle_event(&mut self, event: Event) {
+    pub(super) fn handle_event(&mut self, mut event: Event) {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         match event {
             Event::ToSelf(Message::HeartbeatAck { number, seat, terms }) => {
                 self.sessions.handle_ack(cx, number, seat, terms);
             }
             Event::ToSelf(Message::State { epoch, votes, .. }) => self.transfer.persisted(cx, epoch, votes),
-            Event::ToSelf(message) => {
+            Event::ToSelf(ref mut message) => {
                 if let Some(seat) = cx.me.seat {
                     self.handle_seat(Sender { seat, link: None }, message);
                 }

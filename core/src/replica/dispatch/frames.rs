@@ -24,6 +24,11 @@ impl Replica {
         loop {
             match messages.next() {
                 None => return,
+                Some(Ok(ref mut message))
+                    if message.register().is_some() || message.replies_to().is_some() =>
+                {
+                    self.handle_if_authorised(link, message);
+                }
                 Some(Ok(message)) => self.handle_message(link, message),
                 Some(Err(_)) if self.is_newer(link) && messages.skip_unknown() => {}
                 Some(Err(malformed)) => return self.handle_malformed(link, bytes, &malformed),
@@ -60,16 +65,20 @@ impl Replica {
     }
 
     fn handle_message(&mut self, link: LinkId, message: Message) {
-        match (message, self.peers.greeted_as(link)) {
-            (Message::Hello { hello }, _) => self.handle_hello(link, hello),
-            (Message::Refuse { reason }, peer) => {
+        let peer = self.peers.greeted_as(link);
+        match message {
+            Message::Hello { hello } => self.handle_hello(link, hello),
+            Message::Refuse { reason } => {
                 let may_mean_removed = peer.is_some_and(|peer| peer.newest < compat::HAS_REMOVED);
                 self.handle_refusal(link, peer, reason, may_mean_removed);
             }
-            (Message::Removed { reason }, peer) => self.handle_refusal(link, peer, reason, true),
-            (message, Some(peer)) => self.handle_greeted(link, peer, message),
+            Message::Removed { reason } => self.handle_refusal(link, peer, reason, true),
             // Everything else is ignored until the peer's Hello is accepted.
-            (_, None) => {}
+            _ => {
+                if let Some(peer) = peer {
+                    self.handle_greeted(link, peer, message);
+                }
+            }
         }
     }
 
@@ -97,7 +106,7 @@ impl Replica {
         self.peers.refused_by(&self.cx, &self.membership, reason, by_cluster);
     }
 
-    fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, message: Message) {
+    fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, mut message: Message) {
         if let Message::Copying {} = message {
             self.cx.record_catching_up(link);
             self.peers.record_catching_up(&self.cx, link);
@@ -158,11 +167,14 @@ impl Replica {
                 self.handle_part(link, PartHeader { of, length, at }, &bytes)
             }
             Message::Hello { .. } | Message::Refuse { .. } | Message::Removed { .. } => {}
-            message => {
-                if let Some(seat) = self.authorised_seat(link, &message) {
-                    self.handle_seat(Sender { seat, link: Some(link) }, message);
-                }
-            }
+            _ => self.handle_if_authorised(link, &mut message),
+        }
+    }
+
+    /// Handles a message that only a seat may send. A peer has no seat before its Hello is accepted.
+    fn handle_if_authorised(&mut self, link: LinkId, message: &mut Message) {
+        if let Some(seat) = self.authorised_seat(link, message) {
+            self.handle_seat(Sender { seat, link: Some(link) }, message);
         }
     }
 
@@ -176,13 +188,17 @@ impl Replica {
 
     /// The seat for which a peer may send this message, if any.
     fn authorised_seat(&self, link: LinkId, message: &Message) -> Option<Seat> {
+        let held = self.peers.held_seat(&self.cx, &self.membership, link);
+        if held.is_some() && held != self.cx.me.seat {
+            return held;
+        }
         // Until there is a roster, a store speaks for the seat that it claims, but only about the bootstrap.
         let queried = message.replies_to().and_then(|query| self.registers.attempts.queried(query.number));
         let queried = queried.and_then(|slot| self.registers.records().id(slot));
         let id = message.register().map(|register| &register.id).or(queried);
         let seat = match id {
             Some(id) => self.peers.seat_for_key(&self.cx, &self.membership, link, id),
-            None => self.peers.held_seat(&self.cx, &self.membership, link),
+            None => held,
         };
         let needs_no_seat = match message {
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),

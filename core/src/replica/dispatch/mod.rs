@@ -68,7 +68,14 @@ impl Replica {
     }
 
     /// Handles events and advances woken attempts until none is left. Events go first.
+    #[inline]
     pub(super) fn process_events(&mut self) {
+        if !self.cx.events.is_empty() || self.registers.attempts.has_woken() {
+            self.drain_events();
+        }
+    }
+
+    fn drain_events(&mut self) {
         loop {
             if let Some(event) = self.cx.events.pop_front() {
                 self.handle_event(event);

@@ -1,5 +1,7 @@
 //! The messages that only a seat may send, from a peer or from this seat itself.
 
+use std::mem::{replace, take};
+
 use crate::paxos::QueryId;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
 use crate::replica::liveness::failure_detector;
@@ -9,15 +11,16 @@ use crate::replica::registers::{Query, Reply};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::replica::{Replica, compat};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, is_page};
+use crate::types::{Bootstrap, Register, is_page};
 use crate::wire::{EndedLeases, Message};
 
 impl Replica {
-    pub(super) fn handle_seat(&mut self, from: Sender, message: Message) {
+    /// Borrows the message, which is too large to move from call to call, and may take its contents.
+    pub(super) fn handle_seat(&mut self, from: Sender, message: &mut Message) {
         if self.cx.me.seat.is_none() {
             return; // An observer has no acceptor, and learns nothing.
         }
-        if !self.cx.has_swaps && compat::implies_swaps(&message) {
+        if !self.cx.has_swaps && compat::implies_swaps(message) {
             if from.link.is_some_and(|link| self.cx.lacks_swaps(link)) {
                 return; // It contradicts the sender's Hello.
             }
@@ -35,7 +38,9 @@ impl Replica {
         {
             return;
         }
-        let Some(message) = self.pause.admit(&self.cx, from, message) else { return };
+        if !self.pause.admit(&self.cx, from, message) {
+            return;
+        }
         if let Some(id) = message.register().map(|register| &register.id) {
             if is_page(id) {
                 return; // Pages of ended leases are local to each store.
@@ -61,16 +66,16 @@ impl Replica {
                 self.handle_reply(Reply { from: from.seat, query, slot }, message);
             }
         } else if matches!(message, Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. }) {
-            self.handle_pause(from, &message);
+            self.handle_pause(from, message);
         } else if let Some(link) = from.link {
-            self.handle_other(link, from, message);
+            self.handle_other(link, from, replace(message, Message::Goodbye {}));
         }
     }
 
     /// Handles the proposals that a pause has deferred.
     pub(super) fn replay(&mut self, deferred: Vec<Deferred>) {
-        for Deferred { from, message } in deferred {
-            self.handle_seat(from, message);
+        for Deferred { from, mut message } in deferred {
+            self.handle_seat(from, &mut message);
         }
     }
 
@@ -105,8 +110,8 @@ impl Replica {
     }
 
     /// A message about one register, whose key is open in `slot`.
-    fn handle_register(&mut self, from: Sender, slot: Slot, message: Message) {
-        if !self.is_current(from, &message) {
+    fn handle_register(&mut self, from: Sender, slot: Slot, message: &Message) {
+        if !self.is_current(from, message) {
             return;
         }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
@@ -114,76 +119,79 @@ impl Replica {
         | Message::PrepareRevision { register, .. }
         | Message::Accept { register, .. }
         | Message::Read { register, .. }
-        | Message::Forward { register, .. } = &message
+        | Message::Forward { register, .. } = message
         {
             let generation = registers.records().lifted(slot, register.generation);
             if generation > register.generation {
                 return from.reply(cx, Message::Stale { register: register.clone(), generation });
             }
         }
+        let query =
+            |id: &QueryId, register: &Register| Query { from, id: *id, register: register.clone(), slot };
         match message {
-            Message::Prepare { query, register, ballot, asked } => {
-                registers.acceptor(cx).handle_prepare(
-                    Query { from, id: query, register, slot },
-                    ballot,
-                    &asked,
-                );
+            Message::Prepare { query: id, register, ballot, asked } => {
+                registers.acceptor(cx).handle_prepare(query(id, register), *ballot, asked);
             }
-            Message::PrepareRevision { query, register, ballot, base } => {
+            Message::PrepareRevision { query: id, register, ballot, base } => {
                 registers.learner(cx).learn(slot, register.generation, base.clone());
-                let query = Query { from, id: query, register, slot };
-                registers.acceptor(cx).handle_prepare_revision(query, ballot, &base);
+                registers.acceptor(cx).handle_prepare_revision(query(id, register), *ballot, base);
             }
-            Message::Accept { query, register, ballot, entry } => {
+            Message::Accept { query: id, register, ballot, entry } => {
                 // Since a roster was first proposed, too many of its stores may have been lost.
                 let is_roster = Bootstrap::ends_epoch(&register.id).is_some();
                 if !is_roster || self.peers.is_roster_viable(cx, &self.membership, &entry.value) {
-                    registers.acceptor(cx).handle_accept(
-                        Query { from, id: query, register, slot },
-                        ballot,
-                        entry,
-                    );
+                    registers.acceptor(cx).handle_accept(query(id, register), *ballot, entry.clone());
                 }
             }
-            Message::Read { query, register, asked, .. } => {
-                registers.acceptor(cx).handle_read(Query { from, id: query, register, slot }, &asked);
+            Message::Read { query: id, register, asked, .. } => {
+                registers.acceptor(cx).handle_read(query(id, register), asked);
             }
             Message::Forward { register, entry } => {
-                registers.acceptor(cx).handle_forward(from, slot, register, entry)
+                registers.acceptor(cx).handle_forward(from, slot, register.clone(), entry.clone());
             }
-            message => self.handle_decision(from, slot, message),
+            _ => self.handle_decision(from, slot, message),
         }
     }
 
-    fn handle_decision(&mut self, from: Sender, slot: Slot, message: Message) {
+    fn handle_decision(&mut self, from: Sender, slot: Slot, message: &Message) {
         let (cx, registers) = (&mut self.cx, &mut self.registers);
-        match message {
-            Message::Decided { register, ballot, in_force } => {
-                registers.learner(cx).handle_decided(from, slot, register, 0, ballot, in_force);
+        match *message {
+            Message::Decided { ref register, ballot, in_force } => {
+                registers.learner(cx).handle_decided(from, slot, register.clone(), 0, ballot, in_force);
             }
-            Message::DecidedRevision { register, revision, ballot, in_force } => {
-                registers.learner(cx).handle_decided(from, slot, register, revision, ballot, in_force);
+            Message::DecidedRevision { ref register, revision, ballot, in_force } => {
+                registers.learner(cx).handle_decided(
+                    from,
+                    slot,
+                    register.clone(),
+                    revision,
+                    ballot,
+                    in_force,
+                );
             }
-            Message::Stale { register, generation } => {
+            Message::Stale { ref register, generation } => {
                 registers.learner(cx).handle_stale(slot, register.generation, generation);
-                self.catch_up.record_known(cx, &mut self.store, &register, u64::MAX);
+                self.catch_up.record_known(cx, &mut self.store, register, u64::MAX);
             }
-            Message::Chosen { register, entry } => {
-                let revision = entry.revision();
-                registers.learner(cx).learn(slot, register.generation, entry);
-                self.catch_up.record_known(cx, &mut self.store, &register, revision);
+            Message::Chosen { ref register, ref entry } => {
+                registers.learner(cx).learn(slot, register.generation, entry.clone());
+                self.catch_up.record_known(cx, &mut self.store, register, entry.revision());
             }
             _ => {}
         }
     }
 
-    fn handle_reply(&mut self, reply: Reply, message: Message) {
+    fn handle_reply(&mut self, reply: Reply, message: &mut Message) {
         let mut replies = self.registers.replies(&mut self.cx, self.peers.electorate());
         match message {
-            Message::Promise { state, ended, .. } => replies.handle_promise(reply, state, ended),
-            Message::Accepted { flagged, .. } => replies.handle_accepted(reply, flagged),
-            Message::Rejected { promised, .. } => replies.handle_rejected(reply, promised),
-            Message::ReadReply { state, ended, .. } => replies.handle_read_reply(reply, state, ended),
+            Message::Promise { state, ended, .. } => {
+                replies.handle_promise(reply, state.clone(), take(ended))
+            }
+            Message::Accepted { flagged, .. } => replies.handle_accepted(reply, *flagged),
+            Message::Rejected { promised, .. } => replies.handle_rejected(reply, *promised),
+            Message::ReadReply { state, ended, .. } => {
+                replies.handle_read_reply(reply, state.clone(), take(ended))
+            }
             _ => {}
         }
     }

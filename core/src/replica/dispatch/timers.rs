@@ -19,7 +19,7 @@ impl Replica {
             if cx.me.seat.is_some() {
                 cx.timers.set(cx.after(cx.settings.look_every()), Timer::CheckLeases);
             }
-        } else if cx.now >= previous.saturating_add(pause_threshold(&cx.settings)) {
+        } else if was_paused(&cx.settings, cx.now.saturating_sub(previous)) {
             // Peers only seemed silent, because this process was not listening.
             self.detector.restart_grace(cx);
             self.expiry.resume(cx, self.registers.records());
@@ -34,7 +34,9 @@ impl Replica {
             self.handle_timer(timer);
         }
         self.advance_probes();
-        self.registers.proposer(&mut self.cx, self.peers.electorate()).retry_due();
+        if self.registers.attempts.next_timer().is_some_and(|at| at <= self.cx.now) {
+            self.registers.proposer(&mut self.cx, self.peers.electorate()).retry_due();
+        }
         self.registers.finish_undecided(&self.cx, self.peers.electorate());
     }
 
@@ -93,10 +95,13 @@ impl Replica {
     }
 }
 
-/// A gap between inputs that shows that this process was paused: longer than any periodic timer, and shorter than the
-/// silence after which a peer is suspected.
-fn pause_threshold(settings: &Settings) -> Duration {
+/// Whether a gap between inputs shows that this process was paused. The threshold is longer than any periodic timer,
+/// and shorter than the silence after which a peer is suspected.
+fn was_paused(settings: &Settings, gap: Duration) -> bool {
+    if gap < settings.heartbeat {
+        return false;
+    }
     let Settings { peer_timeout, session_grace, heartbeat, .. } = *settings;
     let short = if session_grace.is_zero() { peer_timeout } else { peer_timeout.min(session_grace) };
-    (short / 2).max(settings.look_every() * 2).max(heartbeat.saturating_add(heartbeat / 4))
+    gap >= (short / 2).max(settings.look_every() * 2).max(heartbeat.saturating_add(heartbeat / 4))
 }

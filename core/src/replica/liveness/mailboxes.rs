@@ -326,6 +326,9 @@ impl Mailboxes {
 
     /// Closes the mailboxes of ended sessions, failing their receivers and unread requests.
     pub(crate) fn close_ended(&mut self, cx: &mut Context, sessions: &Sessions) {
+        if self.open.is_empty() {
+            return;
+        }
         let ended: Vec<u64> = self.open.keys().filter(|n| !sessions.is_open(**n)).copied().gather();
         for mailbox in ended.into_iter().filter_map(|n| self.open.remove(&n)).gather() {
             for receiver in mailbox.receivers {

@@ -187,20 +187,22 @@ impl Pause {
         }
     }
 
-    /// Returns the message, unless it is an Accept that has to wait for the end of the pause.
-    pub(crate) fn admit(&mut self, cx: &Context, from: Sender, message: Message) -> Option<Message> {
-        let Message::Accept { register, entry, .. } = &message else { return Some(message) };
+    /// Returns false for an Accept that has to wait for the end of the pause.
+    #[inline]
+    pub(crate) fn admit(&mut self, cx: &Context, from: Sender, message: &Message) -> bool {
+        let Message::Accept { query, ref register, ballot, ref entry } = *message else { return true };
         let holds = |request: &Request| request.is_holding() || request.step == Step::Freeze;
         let is_held = (self.requests.iter().any(holds) || self.is_frozen()) && cx.rules.pause_for_backup();
         if !is_held || Bootstrap::ends_epoch(&register.id).is_some() {
-            return Some(message);
+            return true;
         }
         // This seat never resends a message to itself, so that is always kept.
         let fits = entry.value.cbor().len() <= LONG_MESSAGE && self.deferred.len() < MAX_DEFERRED;
         if fits || from.link.is_none() {
+            let message = Message::Accept { query, register: register.clone(), ballot, entry: entry.clone() };
             self.deferred.push(Deferred { from, message });
         }
-        None
+        false
     }
 
     /// Ends a pause that has lasted too long, and returns the deferred proposals.

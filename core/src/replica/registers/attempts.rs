@@ -211,6 +211,10 @@ impl Attempts {
         self.woken.extend(all);
     }
 
+    pub(crate) fn has_woken(&self) -> bool {
+        !self.woken.is_empty()
+    }
+
     pub(crate) fn take_woken(&mut self) -> Option<Slot> {
         self.woken.pop_front()
     }

@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
-use crate::sorted::{Map, Set};
+use crate::sorted::{Set, Table};
 use crate::transport::LinkId;
 use crate::types::CallId;
 
 /// Identifies a timer. Timers with the same deadline fire in this order.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Timer {
     /// All links are pinged.
     Ping,
@@ -38,7 +38,7 @@ pub(crate) enum Timer {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers {
     by_time: Set<(Duration, Timer)>,
-    deadlines: Map<Timer, Duration>,
+    deadlines: Table<Timer, Duration>,
 }
 
 impl Timers {
