@@ -24,6 +24,7 @@ use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures::channel::mpsc;
 use futures::future::{Fuse, FusedFuture};
@@ -33,7 +34,7 @@ use tracing::{info, warn};
 pub(crate) use command::{Command, Deadline, Task};
 pub(crate) use published::{Published, Topic, Waiting};
 use running::{Ready, Running};
-use sources::{Source, Sources};
+use sources::{SHARE, Source, Sources};
 
 use crate::replica::{Input, Replica, Setup};
 use crate::storage::{Batch, Storage, StorageError};
@@ -87,7 +88,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let mut storage = Some(self.storage);
         let mut applying = pin!(Fuse::terminated());
         let mut sleeping = pin!(Fuse::terminated());
-        let mut sleeping_until = None;
+        let mut sleeping_until = Duration::ZERO;
         let mut sources = Sources::default();
         node.handle(Input::Tick);
         loop {
@@ -98,11 +99,10 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             if node.is_over() {
                 return node.finish().await;
             }
-            if sleeping_until != node.wake_at() || sleeping.is_terminated() {
-                sleeping_until = node.wake_at();
-                if let Some(at) = sleeping_until {
-                    sleeping.set(self.timer.sleep_until(at).fuse());
-                }
+            // Most deadlines are cancelled. One needless tick costs less than moving the timer for each of them.
+            if let Some(at) = node.wake_at().filter(|at| *at < sleeping_until || sleeping.is_terminated()) {
+                sleeping_until = at;
+                sleeping.set(self.timer.sleep_until(at).fuse());
             }
             // A turn ends when nothing more is ready, or after `TURN` inputs.
             let mut taken = 0;
@@ -118,6 +118,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
                             poll_command(&mut commands, cx)
                         }
                         Source::Transport => node.poll_transport(cx).map(Ready::Event),
+                        // Other inputs fire expired timers too, so a short turn needs no tick.
+                        Source::Timer if (1..SHARE).contains(&taken) => Poll::Pending,
                         Source::Timer => sleeping.as_mut().poll_unless_done(cx).map(|()| Ready::Timer),
                     });
                     if next.is_pending() && taken > 0 { Poll::Ready(None) } else { next.map(Some) }

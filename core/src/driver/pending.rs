@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::channel::oneshot;
 
 use super::command::Deadline;
-use crate::sorted::{Map, Set};
+use crate::sorted::{Set, Table};
 use crate::types::{CallId, Error, SessionId};
 use crate::wire::Outcome;
 
@@ -30,7 +30,7 @@ impl Reply {
 
 #[derive(Default)]
 pub(super) struct Pending {
-    replies: Map<CallId, (Deadline, Reply)>,
+    replies: Table<CallId, (Deadline, Reply)>,
     /// The calls that have a deadline, earliest first.
     due: Set<(Duration, CallId)>,
 }
@@ -57,8 +57,8 @@ impl Pending {
     }
 
     /// Removes and returns a call whose deadline has passed.
-    pub(super) fn take_overdue(&mut self, now: Duration) -> Option<(CallId, Reply)> {
-        let (_, call) = *self.due.first().filter(|(at, _)| *at <= now)?;
+    pub(super) fn take_overdue(&mut self, now: impl FnOnce() -> Duration) -> Option<(CallId, Reply)> {
+        let (_, call) = *self.due.first().filter(|(at, _)| *at <= now())?;
         Some((call, self.remove(call)?))
     }
 }

@@ -16,7 +16,7 @@ use super::published::Published;
 use super::survey::Gate;
 use crate::replica::{Input, Liveness, Output, Replica};
 use crate::storage::{Batch, StorageError};
-use crate::timer::{Moment, Timer};
+use crate::timer::{Moment, Timer, earlier};
 use crate::transport::{Event, Transport};
 use crate::types::{Counters, Error, Status};
 
@@ -104,7 +104,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     pub(super) fn wake_at(&self) -> Option<Duration> {
-        [self.replica.wake_at(), self.pending.next_due(), self.survey_ends_at()].into_iter().flatten().min()
+        earlier(self.replica.wake_at(), earlier(self.pending.next_due(), self.survey_ends_at()))
     }
 
     fn survey_ends_at(&self) -> Option<Duration> {
@@ -136,9 +136,10 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             Ready::Timer => self.handle(Input::Tick),
             Ready::Applied(Ok(())) => {
                 let (batches, time) = self.persisted;
-                let took = self.timer.now().saturating_sub(self.persisting_since);
+                let moment = self.moment();
+                let took = moment.steady.saturating_sub(self.persisting_since);
                 self.persisted = (batches + 1, time.saturating_add(took));
-                self.handle(Input::Persisted);
+                self.replica.handle(moment, Input::Persisted);
             }
             Ready::Applied(Err(why)) => {
                 let why = why.to_string();
@@ -230,9 +231,8 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             self.finish_survey();
         }
         let batch = self.carry_out_all();
-        let now = self.timer.now();
         let mut timed_out = false;
-        while let Some((call, reply)) = self.pending.take_overdue(now) {
+        while let Some((call, reply)) = self.pending.take_overdue(|| self.timer.now()) {
             timed_out = true;
             reply.fail(self.published.timed_out());
             self.handle(Input::Cancel { call });

@@ -18,33 +18,36 @@ pub(super) enum Source {
 const ALL: [Source; 4] = [Source::Storage, Source::Commands, Source::Transport, Source::Timer];
 
 /// The maximum number of consecutive events from one source while others may be ready.
-const SHARE: usize = 32;
+pub(super) const SHARE: usize = 32;
 
 /// Polls the sources round-robin, so that none starves the others. A flood of calls must not leave frames unread, or
 /// peers would drop their links, and a flood of frames must not delay calls.
 #[derive(Debug, Default)]
 pub(super) struct Sources {
-    /// The index of the current source, which has `left` events of its share remaining.
+    /// The index of the current source, which has had `used` events of its share.
     current: usize,
-    left: usize,
+    used: usize,
 }
 
 impl Sources {
     /// Returns the next event. `ready` polls a single source.
     pub(super) fn poll<R>(&mut self, mut ready: impl FnMut(Source) -> Poll<R>) -> Poll<R> {
-        // Poll the current source again after the others, in case it has used its share and no other is ready.
-        for _ in 0..=ALL.len() {
-            if self.left > 0 {
-                let polled = ready(ALL[self.current]);
-                if polled.is_ready() {
-                    self.left -= 1;
-                    return polled;
-                }
+        if self.used == SHARE {
+            self.move_on();
+        }
+        for _ in ALL {
+            let polled = ready(ALL[self.current]);
+            if polled.is_ready() {
+                self.used += 1;
+                return polled;
             }
-            self.current = (self.current + 1) % ALL.len();
-            self.left = SHARE;
+            self.move_on();
         }
         Poll::Pending
+    }
+
+    fn move_on(&mut self) {
+        *self = Self { current: (self.current + 1) % ALL.len(), used: 0 };
     }
 }
 
@@ -78,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_is_ready_every_source_has_been_asked() {
+    fn each_source_is_polled_once_when_none_is_ready() {
         let mut sources = Sources::default();
         for _ in 0..3 {
             let mut asked = Vec::new();
@@ -87,7 +90,7 @@ mod tests {
                 Poll::Pending
             });
             assert!(polled.is_pending());
-            assert!(ALL.iter().all(|source| asked.contains(source)), "{asked:?}");
+            assert_eq!(asked, ALL);
         }
     }
 }
