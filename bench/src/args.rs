@@ -1,25 +1,27 @@
 //! The command line.
 
 use std::ffi::OsString;
+use std::fmt;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::parts::Rounds;
 use crate::systems::Name;
 
-/// Measure PaxosKV beside others, all on this machine.
+/// Benchmark PaxosKV and other systems on this machine.
 #[derive(Parser, Debug)]
 #[command(
     name = "cargo xtask bench",
     max_term_width = 100,
     after_help = "\
-Without a part it runs `puts` to `plots`, and writes docs/benchmarks.md and its plots. `swaps`, `counter`, \
-`revisions` and `sessions` each write their own section of that page. Systems that are \
-missing are installed with apt-get.\n\n\
+Without a command, this measures all --parts, saves their results in target/bench, and generates \
+docs/benchmarks.md. That takes about a quarter of an hour. The other benchmarks print their results. Missing systems \
+are installed with apt-get.\n\n\
 `cargo xtask bench browser` measures tabs of real headless browsers."
 )]
 pub(crate) struct Cli {
@@ -31,41 +33,46 @@ pub(crate) struct Cli {
 
 #[derive(Subcommand, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
-    /// The parts from `puts` to `plots`
+    /// The default run; with --only or --callers, print `puts` to `plots` instead
     All,
-    /// Puts of fresh keys, with 1, 16, 128 and 1,024 callers
+    /// Generate docs/benchmarks.md from the saved results, without measuring
+    Page,
+    /// Measure one part of the page in this process
+    #[command(hide = true)]
+    Part { part: Part, directory: PathBuf },
+    /// Puts of new keys, with 1, 16, 128 and 1,024 clients
     Puts,
-    /// Gets of learned, absent and leased keys
+    /// Gets of permanent, absent and leased keys
     Gets,
-    /// From `kill -9` of a key's holder until another has the key
+    /// Lock failover after `kill -9` and after SIGSTOP
     Failover,
-    /// What the machine itself takes: a round trip, a sync of the disk, encoding and decoding
+    /// Baselines: a round trip, a disk sync, encoding and decoding
     Floors,
     /// Durable batches of votes: in the project's own log, and in redb and fjall
     Batches,
-    /// Puts against seats, stored keys, the length of values, and watchers, as plots in docs/benchmarks
+    /// Plot puts against seats, stored keys, value size and watchers, into target/bench
     Plots,
-    /// Bind so many keys to sessions that end, and see that nothing of them is left
+    /// Attach keys to sessions that expire, and check for leaks
     Soak {
-        /// How many keys
+        /// Number of keys
         #[arg(default_value_t = 1_000_000)]
         keys: u64,
     },
-    /// Bind so many keys to sessions that end, each under a name of its own, and see that the names are forgotten
+    /// Attach distinct keys to sessions that expire, and check that they are compacted
     Names {
-        /// How many keys
+        /// Number of keys
         #[arg(default_value_t = 2_000_000)]
         keys: u64,
     },
-    /// Replace the store of a seat, in a cluster with so many keys: for how long nobody's put is answered
+    /// Measure how long puts pause while a seat's store is replaced
     Changes {
-        /// How many keys
+        /// Number of keys
         #[arg(default_value_t = 100_000)]
         keys: u64,
     },
     #[command(flatten)]
     Mutable(Mutable),
-    /// Send back what comes to a port: a server that is measured
+    /// Run the TCP echo server
     #[command(hide = true)]
     Echo { port: u16 },
     /// Hold a key of another system until this process is killed
@@ -74,7 +81,38 @@ pub(crate) enum Command {
     Hold { system: Name, key: String, addresses: Vec<String> },
 }
 
-/// The benchmarks that each write one section of the page.
+/// A part of the page, which is measured and saved as a whole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Part {
+    /// Puts, swaps and gets beside etcd, ZooKeeper and Redis
+    Servers,
+    /// Separate observers against a shared one
+    Connections,
+    /// Memory per key, and HTTP against the native protocol
+    Large,
+    /// In one process, beside openraft and OmniPaxos
+    Libraries,
+    /// A frozen server, beside etcd and ZooKeeper
+    Stall,
+    /// Every fault with every kind of client; needs root
+    Faults,
+    /// Three regions with injected delay; needs root
+    Regions,
+    /// Lock failover
+    Failover,
+    /// A contended counter
+    Counter,
+    /// 10,000 sessions with a TTL
+    Sessions,
+}
+
+impl fmt::Display for Part {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.to_possible_value().ok_or(fmt::Error)?.get_name())
+    }
+}
+
+/// Benchmarks of mutable keys and sessions.
 #[derive(Subcommand, Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mutable {
     /// Uncontended swaps, compared with puts and with etcd's transactions
@@ -106,18 +144,21 @@ pub(crate) enum Mutable {
 }
 
 impl Cli {
-    /// Parses a command line, and rejects global options that would have no effect on a [`Mutable`] benchmark.
+    /// Parses a command line, and rejects global options that would have no effect.
     pub(crate) fn checked(words: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let matches = Self::command().try_get_matches_from(words)?;
         let cli = Self::from_arg_matches(&matches)?;
         let unused: &[&str] = match cli.command {
-            Some(Command::Mutable(Mutable::Swaps)) => &["stored"],
-            Some(Command::Mutable(_)) => &["seconds", "rounds", "callers", "only", "stored"],
-            _ => &[],
+            Some(Command::Mutable(Mutable::Swaps)) => &["stored", "parts"],
+            Some(Command::Mutable(_) | Command::Page) => {
+                &["parts", "warm_up", "seconds", "rounds", "callers", "only", "stored"]
+            }
+            None | Some(Command::All) if cli.options.is_standard() => &[],
+            _ => &["parts"],
         };
         match unused.iter().find(|option| matches.value_source(option) == Some(ValueSource::CommandLine)) {
             Some(option) => {
-                let message = format!("--{option} does not apply to this benchmark");
+                let message = format!("--{} does not apply to this benchmark", option.replace('_', "-"));
                 Err(Self::command().error(ErrorKind::ArgumentConflict, message))
             }
             None => Ok(cli),
@@ -127,38 +168,60 @@ impl Cli {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Options {
-    /// How long each turn of a system is measured
-    #[arg(long, global = true, value_name = "S", default_value_t = 1.0)]
-    pub(crate) seconds: f64,
-    /// How many turns each system has with each load
+    /// Length of each turn [default: 5 for the page, otherwise 1]
+    #[arg(long, global = true, value_name = "S", value_parser = seconds)]
+    seconds: Option<Duration>,
+    /// Number of turns per system and workload
     #[arg(long, global = true, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
-    pub(crate) rounds: u8,
-    /// How many callers there are at once, one number after the other
-    #[arg(long, global = true, value_name = "N", value_delimiter = ',', default_value = "1,16,128,1024",
+    rounds: u8,
+    /// Warm-up time of ZooKeeper; other systems get a fifth of it
+    #[arg(long, global = true, value_name = "S", default_value = "15", value_parser = seconds)]
+    warm_up: Duration,
+    /// Numbers of concurrent clients [default: 1,16,128,1024]
+    #[arg(long, global = true, value_name = "N", value_delimiter = ',',
           value_parser = clap::value_parser!(u16).range(1..))]
-    pub(crate) callers: Vec<u16>,
-    /// Measure only these; nothing is written into the project then
+    callers: Vec<u16>,
+    /// Measure only these systems
     #[arg(long, global = true, value_name = "NAME", value_delimiter = ',')]
     pub(crate) only: Vec<Name>,
-    /// How many keys a cluster is filled with to see what they cost: up to a million takes minutes, ten million half an hour and 12 GB of memory
-    #[arg(long, global = true, value_name = "N", default_value_t = 100_000,
+    /// Measure only these parts of the page, and reuse the saved results of the others
+    #[arg(long, global = true, value_name = "PART", value_delimiter = ',')]
+    pub(crate) parts: Vec<Part>,
+    /// Number of keys in the large store [default: 1000000 for the page, otherwise 100000]
+    #[arg(long, global = true, value_name = "N",
           value_parser = clap::value_parser!(u64).range(1000..=100_000_000))]
-    pub(crate) stored: u64,
+    pub(crate) stored: Option<u64>,
+    /// Use this `paxoskv` binary instead of building one; observers and embedded seats still use the working tree
+    #[arg(long, global = true, value_name = "FILE")]
+    pub(crate) program: Option<PathBuf>,
+}
+
+fn seconds(text: &str) -> Result<Duration> {
+    let seconds = text.parse().ok().filter(|seconds| (0.001..=86_400.0).contains(seconds));
+    seconds.map(Duration::from_secs_f64).context("expected a number of seconds from 0.001 to 86400")
 }
 
 impl Options {
-    pub(crate) fn rounds(&self) -> Result<Rounds> {
-        let time = Duration::try_from_secs_f64(self.seconds).ok().filter(|time| !time.is_zero());
-        let time = time.context("--seconds must be more than 0")?;
-        Ok(Rounds { count: self.rounds.into(), time })
+    /// The rounds, with turns of this length unless `--seconds` is given.
+    pub(crate) fn rounds_or(&self, turn: Duration) -> Rounds {
+        Rounds { count: self.rounds.into(), time: self.seconds.unwrap_or(turn), warm_up: self.warm_up }
     }
 
-    /// Those of the systems that were asked for.
+    pub(crate) fn callers(&self) -> &[u16] {
+        if self.callers.is_empty() { &[1, 16, 128, 1024] } else { &self.callers }
+    }
+
+    /// Whether the systems and numbers of clients are those of the page.
+    pub(crate) fn is_standard(&self) -> bool {
+        self.only.is_empty() && self.callers.is_empty()
+    }
+
+    /// Filters systems by `--only`.
     pub(crate) fn wanted(&self, names: &[Name]) -> Vec<Name> {
         names.iter().copied().filter(|name| self.wants(*name)).collect()
     }
 
-    /// Whether a system was asked for.
+    /// Whether `--only` allows a system.
     pub(crate) fn wants(&self, name: Name) -> bool {
         self.only.is_empty() || self.only.contains(&name)
     }
@@ -169,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clap_finds_no_fault_with_the_definitions() {
+    fn definitions_are_valid() {
         Cli::command().debug_assert();
     }
 
@@ -178,10 +241,12 @@ mod tests {
         let parses = |line: &str| Cli::checked(line.split(' ').map(OsString::from)).is_ok();
         assert!(parses("x swaps --seconds 2") && parses("x counter 4 --duration 2"));
         assert!(!parses("x counter --seconds 2") && !parses("x --only etcd sessions"));
+        assert!(parses("x --parts stall,faults") && !parses("x puts --parts stall"));
+        assert!(!parses("x --parts stall --only ws") && !parses("x counter --warm-up 1"));
     }
 
     #[test]
-    fn options_stand_before_or_behind_the_part() {
+    fn accepts_options_before_and_after_the_command() {
         for line in ["x puts --rounds 2 --only ws,etcd", "x --rounds 2 --only ws --only etcd puts"] {
             let cli = Cli::try_parse_from(line.split(' ')).unwrap();
             assert_eq!((cli.command, cli.options.rounds), (Some(Command::Puts), 2));

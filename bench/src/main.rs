@@ -1,15 +1,5 @@
-//! Measures PaxosKV beside others: `cargo xtask bench --help`.
-//!
-//! | module | what |
-//! |---|---|
-//! | `args` | the command line |
-//! | `plan` | what is measured, in which order |
-//! | `parts` | the measurements |
-//! | `systems` | what is measured |
-//! | `load` | callers |
-//! | `servers` | processes |
-//! | `results` | what was measured |
-//! | `report` | tables, plots, and the page that has them |
+//! Benchmarks of PaxosKV and other systems: see `cargo xtask bench --help`. `suite` is the default run and `plan` the
+//! full matrix. Both call `parts`, which put `load` on `systems`, and pass the results to `report`.
 
 mod args;
 mod load;
@@ -18,6 +8,7 @@ mod plan;
 mod report;
 mod results;
 mod servers;
+mod suite;
 mod systems;
 
 use std::process::ExitCode;
@@ -30,14 +21,14 @@ use args::{Cli, Command, Mutable, Options};
 use report::{Section, mutable};
 use servers::{Site, Usage};
 
-/// The program's. What is measured in this process has the same.
+/// The binary's allocator, so that nodes in this process use it too.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[tokio::main]
 async fn main() -> ExitCode {
     let cli = Cli::checked(std::env::args_os()).unwrap_or_else(|error| error.exit());
-    // Whatever ends first, all processes that were started end when the other future is dropped.
+    // Dropping the benchmark's future kills the processes that it started.
     let done = tokio::select! {
         done = run(cli) => done,
         ended = interrupted() => ended,
@@ -52,24 +43,26 @@ async fn main() -> ExitCode {
 }
 
 async fn run(cli: Cli) -> Result<()> {
+    let site = || plan::site(&cli.options);
     match cli.command {
         Some(Command::Echo { port }) => systems::serve_echo(port).await,
-        Some(Command::Changes { keys }) => parts::changes(&plan::site()?, keys).await,
-        Some(Command::Soak { keys }) => parts::soak(&plan::site()?, keys).await,
-        Some(Command::Names { keys }) => parts::names(&plan::site()?, keys).await,
+        Some(Command::Changes { keys }) => parts::changes(&site()?, keys).await,
+        Some(Command::Soak { keys }) => parts::soak(&site()?, keys).await,
+        Some(Command::Names { keys }) => parts::names(&site()?, keys).await,
         #[cfg(feature = "others")]
         Some(Command::Hold { system, key, addresses }) => parts::hold(system, &key, &addresses).await,
         Some(Command::Mutable(part)) => {
-            let (site, before) = (plan::site()?, Usage::read()?);
+            let (site, before) = (site()?, Usage::read()?);
             let section = measure_section(&site, part, &cli.options).await?;
-            report::write_section(&section, &cli.options, Usage::read()?.others_since(&before))
+            report::print_section(&section, Usage::read()?.others_since(&before))
         }
+        Some(Command::Page) => report::write_page(),
+        Some(Command::Part { part, directory }) => suite::run_part(part, &directory, &cli.options).await,
+        None | Some(Command::All) if cli.options.is_standard() => suite::run(&site()?, &cli.options).await,
         part => {
-            let part = part.unwrap_or(Command::All);
             let before = Usage::read()?;
-            let measured = plan::measure(&part, &cli.options).await?;
-            let others = Usage::read()?.others_since(&before);
-            report::write(&part, &cli.options, &measured, others)
+            let measured = plan::measure(&part.unwrap_or(Command::All), &cli.options).await?;
+            report::print(&measured, Usage::read()?.others_since(&before))
         }
     }
 }

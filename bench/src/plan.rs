@@ -1,4 +1,4 @@
-//! What is measured, in which order.
+//! The benchmarks that measure every combination of system and workload, and print the results.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -7,16 +7,20 @@ use anyhow::{Result, ensure};
 use xtask::run::{cargo, target};
 
 use crate::args::{Command, Options};
-use crate::load::{Op, Turn, Workload};
+use crate::load::{Op, Workload};
 use crate::parts::{
     BESIDE, Batches, Failovers, Plot, Rounds, Stored, WITH_LEASES, against_callers, against_seats,
-    against_stored, against_values, against_watchers, batches, failover, stored, take_turns,
+    against_stored, against_values, against_watchers, batches, failover, stored, take_turns, warm_up,
 };
 use crate::results::Results;
 use crate::servers::Site;
-use crate::systems::{Name, Running, System, start};
+use crate::systems::{Name, System, start};
 
-/// What the machine itself takes.
+/// The defaults of `--seconds` and `--stored` in these benchmarks.
+const TURN: Duration = Duration::from_secs(1);
+const STORED: u64 = 100_000;
+
+/// Baselines of the machine.
 const FLOORS: &[Name] = &[Name::Echo, Name::Sync, Name::Append, Name::Ciborium, Name::Minicbor];
 
 /// The systems whose gets are measured. Gets write nothing, so those on tmpfs are like those on disk.
@@ -33,7 +37,7 @@ const GETS: &[Name] = &[
     Name::Echo,
 ];
 
-/// All that was measured.
+/// The results of a run.
 #[derive(Default)]
 pub(crate) struct Measured {
     pub(crate) results: Results,
@@ -43,45 +47,45 @@ pub(crate) struct Measured {
     pub(crate) plots: Vec<Plot>,
     /// Systems that could not be started, with the reason.
     pub(crate) missing: Vec<(Name, String)>,
-    /// What went wrong, besides what the results know of.
+    /// Errors other than those in `results`.
     pub(crate) faults: Vec<String>,
 }
 
 /// Measures one part, or all.
 pub(crate) async fn measure(part: &Command, options: &Options) -> Result<Measured> {
-    let rounds = options.rounds()?;
+    let rounds = options.rounds_or(TURN);
     let names: Vec<Name> = options.wanted(&needed(part));
     let whole = options.only.is_empty();
     ensure!(whole || !names.is_empty(), "this part does not measure what --only names");
-    let site = site()?;
+    let site = site(options)?;
     let mut measured = Measured::default();
     let is = |other: Command| *part == Command::All || *part == other;
     if is(Command::Batches) && whole {
         measured.batches = batches(&site, rounds).await;
     }
     if !matches!(part, Command::Failover | Command::Batches) {
-        let Running { systems, missing } = start(&site, &names).await;
-        measured.missing = missing;
-        let systems: Vec<&dyn System> = systems.iter().map(|system| &**system).collect();
+        let running = start(&site, &names).await;
+        measured.missing.clone_from(&running.missing);
+        let systems = running.select(&names);
         if *part != Command::Gets {
-            warm_up(&systems, Op::Put).await;
+            warm_up(&systems, Op::Put, rounds.warm_up).await;
         }
         if is(Command::Puts) {
-            let workloads = workloads(&[Op::Put], &options.callers);
+            let workloads = workloads(&[Op::Put], options.callers());
             measured.results.extend(take_turns(&systems, &workloads, rounds).await);
         } else if is(Command::Floors) {
             let workload = Workload::new(Op::Put, 1);
             measured.results.extend(take_turns(&systems, &[workload], rounds).await);
         }
         if is(Command::Gets) {
-            let systems = of(&systems, GETS);
-            warm_up(&systems, Op::GetLearned).await;
+            let systems = running.select(GETS);
+            warm_up(&systems, Op::GetLearned, rounds.warm_up).await;
             let ops = [Op::GetLearned, Op::GetAbsent, Op::GetLeased];
-            let workloads = workloads(&ops, &options.callers);
+            let workloads = workloads(&ops, options.callers());
             measured.results.extend(take_turns(&systems, &workloads, rounds).await);
         }
         if is(Command::Plots) {
-            plots(&site, &of(&systems, BESIDE), options, rounds, &mut measured).await;
+            plots(&site, &running.select(BESIDE), options, rounds, &mut measured).await;
         }
     }
     if is(Command::Failover) {
@@ -92,21 +96,27 @@ pub(crate) async fn measure(part: &Command, options: &Options) -> Result<Measure
 
 /// Measures swaps and puts in adjacent turns, so that their ratio holds when the machine's speed drifts.
 pub(crate) async fn swaps(site: &Site, options: &Options) -> Result<Results> {
-    let (rounds, names) = (options.rounds()?, [Name::Ws, Name::Etcd]);
+    let (rounds, names) = (options.rounds_or(TURN), [Name::Ws, Name::Etcd]);
     ensure!(options.only.iter().all(|name| names.contains(name)), "swaps are measured only for ws and etcd");
-    let Running { systems, missing } = start(site, &options.wanted(&names)).await;
-    ensure!(missing.is_empty(), "a system could not be started; leave it out with --only");
-    let systems: Vec<&dyn System> = systems.iter().map(|system| &**system).collect();
-    warm_up(&systems, Op::Swap).await;
-    let mut workloads = workloads(&[Op::Put, Op::Swap], &options.callers);
+    let running = start(site, &options.wanted(&names)).await;
+    ensure!(running.missing.is_empty(), "a system could not be started; leave it out with --only");
+    let systems = running.select(&names);
+    warm_up(&systems, Op::Swap, rounds.warm_up).await;
+    let mut workloads = workloads(&[Op::Put, Op::Swap], options.callers());
     workloads.sort_by_key(|workload| workload.callers);
     Ok(take_turns(&systems, &workloads, rounds).await)
 }
 
-/// The program as it is measured, and room for data.
-pub(crate) fn site() -> Result<Site> {
-    cargo(&["build", "--profile", "measure", "--locked", "-p", "paxoskv"]).map_err(anyhow::Error::msg)?;
-    Site::new(target().join("measure/paxoskv"), &target().join("bench"))
+/// Builds the binary unless `--program` names one, and creates the data directories.
+pub(crate) fn site(options: &Options) -> Result<Site> {
+    let program = if let Some(program) = &options.program {
+        ensure!(program.is_file(), "--program: {} is not a file", program.display());
+        std::path::absolute(program)?
+    } else {
+        cargo(&["build", "--profile", "measure", "--locked", "-p", "paxoskv"]).map_err(anyhow::Error::msg)?;
+        target().join("measure/paxoskv")
+    };
+    Site::new(program, &target().join("bench"))
 }
 
 /// The systems that have to be up for a part.
@@ -121,28 +131,9 @@ fn needed(part: &Command) -> Vec<Name> {
     }
 }
 
-/// Each kind of call with each number of callers.
+/// Every combination of operation and number of clients.
 fn workloads(ops: &[Op], callers: &[u16]) -> Vec<Workload> {
     ops.iter().flat_map(|op| callers.iter().map(|callers| Workload::new(*op, (*callers).into()))).collect()
-}
-
-fn of<'a>(systems: &[&'a dyn System], names: &[Name]) -> Vec<&'a dyn System> {
-    systems.iter().copied().filter(|system| names.contains(&system.name())).collect()
-}
-
-/// ZooKeeper is compiled while it runs, and becomes faster for so long, however short the turns are that are measured.
-const WARM_UP: Duration = Duration::from_secs(5);
-
-/// Lets each system work before it is measured.
-async fn warm_up(systems: &[&dyn System], op: Op) {
-    eprintln!("warming up: {op}s");
-    for system in systems {
-        let turn = Turn { workload: Workload::new(op, 128), time: WARM_UP, round: 0 };
-        if system.can(&turn.workload) {
-            // What fails here fails again when it is measured.
-            system.run(turn).await.ok();
-        }
-    }
 }
 
 /// Everything that is plotted.
@@ -161,9 +152,11 @@ async fn plots(
         let faults = &mut measured.faults;
         plots.extend(or_fault(faults, "puts against seats", against_seats(site, rounds).await));
         plots.extend(or_fault(faults, "puts against watchers", against_watchers(site, rounds).await));
-        if let Some((rows, new)) =
-            or_fault(faults, "puts against stored keys", stored(site, options.stored, rounds).await)
-        {
+        if let Some((rows, new)) = or_fault(
+            faults,
+            "puts against stored keys",
+            stored(site, options.stored.unwrap_or(STORED), rounds).await,
+        ) {
             plots.push(against_stored(&rows));
             measured.stored = rows;
             faults.extend(new);

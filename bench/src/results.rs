@@ -1,4 +1,4 @@
-//! What was measured, round by round.
+//! Results by workload, system and round.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::load::{Figures, Op, Workload};
 use crate::systems::Name;
 
-/// A system in which no call ends for so long, in milliseconds, does not do what it should.
+/// A longer time without any response is reported, in milliseconds.
 const STALL: f64 = 400.0;
 
 /// The figures of all systems and workloads.
@@ -15,11 +15,11 @@ const STALL: f64 = 400.0;
 pub(crate) struct Results {
     /// One entry a round; none where the system failed in that round.
     turns: BTreeMap<(Workload, Name), Vec<Option<Figures>>>,
-    /// What went wrong.
+    /// Errors and pauses.
     pub(crate) faults: Vec<String>,
 }
 
-/// The least, the median and the most of what several rounds gave.
+/// The minimum, median and maximum of several rounds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(crate) struct Spread {
     pub(crate) min: f64,
@@ -42,11 +42,11 @@ impl Spread {
     }
 }
 
-/// Something that is read off the figures of a turn.
+/// Extracts one metric from a turn.
 pub(crate) type Measure = fn(&Figures) -> f64;
 
 impl Results {
-    /// Adds the outcome of a system's next round; what went wrong in it.
+    /// Adds a system's next round, and returns its error, if any.
     pub(crate) fn add(
         &mut self,
         workload: Workload,
@@ -62,7 +62,7 @@ impl Results {
             Err(error) => Some(format!("failed: {error}")),
             Ok(Figures { errors, error: Some(error), .. }) => Some(format!("{errors} calls failed: {error}")),
             Ok(Figures { pause_ms, .. }) if *pause_ms > STALL => {
-                Some(format!("no call ended for {pause_ms:.0} ms"))
+                Some(format!("no response for {pause_ms:.0} ms"))
             }
             Ok(_) => None,
         };
@@ -71,7 +71,6 @@ impl Results {
         self.faults.last()
     }
 
-    /// Adds all that other results have.
     pub(crate) fn extend(&mut self, other: Self) {
         self.turns.extend(other.turns);
         self.faults.extend(other.faults);
@@ -81,7 +80,7 @@ impl Results {
         self.turns.get(&(workload, name)).map_or(&[], Vec::as_slice)
     }
 
-    /// The loads of one kind that were measured, the fewest callers first.
+    /// The measured workloads of one operation, by ascending number of clients.
     pub(crate) fn workloads(&self, op: Op) -> Vec<Workload> {
         let mut workloads: Vec<Workload> =
             self.turns.keys().map(|(workload, _)| *workload).filter(|workload| workload.op == op).collect();
@@ -113,7 +112,7 @@ impl Results {
         Spread::of(self.rounds(workload, name).iter().flatten().map(measure))
     }
 
-    /// How many times as large a measure of one system is as that of another, where both are of the same round.
+    /// The ratio of two systems' metrics, computed within each round.
     pub(crate) fn ratio(&self, [one, other]: [(Workload, Name); 2], measure: Measure) -> Option<Spread> {
         let pairs = self.rounds(one.0, one.1).iter().zip(self.rounds(other.0, other.1));
         Spread::of(pairs.filter_map(|(one, other)| Some(measure(one.as_ref()?) / measure(other.as_ref()?))))
@@ -169,7 +168,7 @@ mod tests {
         assert_eq!(ratio, Some(Spread { min: 1.0, median: 2.0, max: 4.0 }));
         assert_eq!(results.spread(workload, Name::Redis, |figures| figures.per_second), None);
         assert_eq!(results.names(&[workload]), [Name::Ws, Name::Etcd]);
-        assert_eq!(results.faults, ["etcd, put, 1 caller: failed: no leader"]);
+        assert_eq!(results.faults, ["etcd, put, 1 client: failed: no leader"]);
         assert_eq!(results.json().unwrap().lines().count(), 8);
     }
 
@@ -179,6 +178,6 @@ mod tests {
         let hung = Figures { errors: 16, error: Some("no answer".into()), ..Figures::default() };
         results.add(workload, Name::Ws, Ok(hung));
         assert_eq!(results.spread(workload, Name::Ws, |figures| figures.per_second), None);
-        assert!(results.faults[0].ends_with("16 callers: failed: no answer"));
+        assert!(results.faults[0].ends_with("16 clients: failed: no answer"));
     }
 }

@@ -1,4 +1,4 @@
-//! The callers, which are tasks of the runtime that this is called on.
+//! Closed-loop clients, which run as tasks on the current runtime.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -13,24 +13,24 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::client::{Client, Version};
 use super::figures::{Cpu, Figures, Tally};
 use super::keys::Keys;
-use super::workload::{Op, Turn};
+use super::workload::{Op, Turn, VALUE};
 
-/// Callers work for so long before anything is measured.
+/// Clients run for this long before measurement starts.
 const RAMP: Duration = Duration::from_millis(150);
 
-/// Calls that are under way at the end are given up after this.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The timeout for requests that are in flight at the end.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A caller pauses after an error, so as not to spin.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// How many keys there are for callers that get.
+/// The number of keys that gets read.
 const POOL: usize = 1000;
 
-/// How many callers put keys that are needed for what is measured.
+/// The number of concurrent puts during setup.
 const FILLERS: usize = 1024;
 
-/// Lets callers work for a turn, spread over the clients, and measures them.
+/// Measures one turn, with its tasks spread over `clients`.
 pub(crate) async fn measure<C: Client>(
     clients: &[C],
     keys: &Arc<Keys>,
@@ -61,11 +61,11 @@ pub(crate) async fn measure<C: Client>(
     Ok(all.figures(turn.time, before, after))
 }
 
-/// Puts keys until there are so many.
+/// Puts keys until `count` are stored.
 pub(crate) async fn fill<C: Client>(clients: &[C], keys: &Arc<Keys>, count: u64) -> Result<()> {
     put_many(clients, |client| async move {
         while keys.count() < count {
-            client.put(&client.key(keys.fresh()), &"v".repeat(64)).await?;
+            client.put(&client.key(keys.fresh()), &"v".repeat(VALUE)).await?;
         }
         Ok(())
     })
@@ -77,15 +77,16 @@ async fn put_many<'a, C: Client, F: Future<Output = Result<()>>>(
     work: impl Fn(&'a C) -> F,
 ) -> Result<()> {
     let fillers = clients.iter().cycle().take(FILLERS).map(work);
-    try_join_all(fillers).await.map(drop).context("putting the keys that are needed for measuring failed")
+    try_join_all(fillers).await.map(drop).context("cannot create the keys")
 }
 
-/// The keys to get, which are put first where they are needed for the first time.
+/// The keys to get, which are created on first use.
 async fn pool<C: Client>(clients: &[C], keys: &Arc<Keys>, op: Op) -> Result<Arc<[String]>> {
     let cell: &OnceCell<_> = match op {
         Op::Put | Op::GetAbsent | Op::Swap => return Ok([].into()),
         Op::GetLearned => &keys.learned,
         Op::GetLeased => &keys.leased,
+        Op::GetMutable => &keys.mutable,
     };
     let make = async || {
         let numbers = (0..POOL).map(|_| keys.fresh());
@@ -99,7 +100,8 @@ async fn pool<C: Client>(clients: &[C], keys: &Arc<Keys>, op: Op) -> Result<Arc<
                 while let Some(key) = left.lock().ok().and_then(|mut left| left.next()) {
                     match op {
                         Op::GetLeased => client.put_leased(key, "leased").await?,
-                        _ => client.put(key, "learned").await?,
+                        Op::GetMutable => client.put_mutable(key, &"v".repeat(VALUE)).await.map(drop)?,
+                        _ => client.put(key, &"v".repeat(VALUE)).await?,
                     }
                 }
                 Ok(())
@@ -131,7 +133,7 @@ struct Caller<C> {
     own_key: String,
     pool: Arc<[String]>,
     value: Arc<str>,
-    /// Calls that end between these are measured.
+    /// Requests that complete in this interval are measured.
     from: Instant,
     to: Instant,
 }
@@ -139,16 +141,16 @@ struct Caller<C> {
 impl<C: Client> Caller<C> {
     async fn run(self, version: Version) -> Tally {
         let mut tally = Tally::default();
-        if timeout_at(self.to + PATIENCE, self.call_on(&mut tally, version)).await.is_err() {
-            tally.fail(format!("a call had no answer {} s after the end", PATIENCE.as_secs()));
+        if timeout_at(self.to + DRAIN_TIMEOUT, self.call_on(&mut tally, version)).await.is_err() {
+            tally.fail(format!("a call had no answer {} s after the end", DRAIN_TIMEOUT.as_secs()));
         }
         tally
     }
 
-    /// One call after the other until the end.
+    /// Sends requests one at a time until the turn ends.
     async fn call_on(&self, tally: &mut Tally, mut version: Version) {
         loop {
-            // Where all answers are at hand, one caller would keep a thread from the others until the end.
+            // Cached reads never yield, so one task would starve the others.
             consume_budget().await;
             let key = self.key();
             let called = Instant::now();
@@ -175,7 +177,7 @@ impl<C: Client> Caller<C> {
             Op::Put => self.client.key(self.keys.fresh()).into(),
             Op::Swap => self.own_key.as_str().into(),
             Op::GetAbsent => self.client.key(self.keys.absent()).into(),
-            Op::GetLearned | Op::GetLeased => {
+            Op::GetLearned | Op::GetLeased | Op::GetMutable => {
                 self.pool.get(fastrand::usize(..self.pool.len())).map_or("", String::as_str).into()
             }
         }
@@ -235,8 +237,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_a_system_cannot_do_is_an_error() {
+    async fn rejects_unsupported_operations() {
         let error = figures(Op::GetLeased, 1).await.unwrap_err();
-        assert!(format!("{error:#}").contains("no keys that end with a client"), "{error:#}");
+        assert!(format!("{error:#}").contains("no leases"), "{error:#}");
     }
 }

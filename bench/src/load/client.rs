@@ -1,4 +1,4 @@
-//! What a system has to offer so that it can be called.
+//! The interface to a benchmarked system.
 
 use std::future::Future;
 
@@ -15,8 +15,7 @@ pub(crate) struct Version {
 
 /// A system's own client, as its documentation recommends it. Callers share clones.
 pub(crate) trait Client: Clone + Send + Sync + 'static {
-    /// Puts a value for a key that has none, and returns when that is as durable as the system makes it. It is an error
-    /// if the key has a value.
+    /// Creates a key, with the system's usual durability. It is an error if the key exists.
     fn put(&self, key: &str, value: &str) -> impl Future<Output = Result<()>> + Send;
 
     /// Whether a key has a value, as of now.
@@ -24,17 +23,22 @@ pub(crate) trait Client: Clone + Send + Sync + 'static {
 
     /// Like `put`, but the key is vacant once this client is gone.
     fn put_leased(&self, _key: &str, _value: &str) -> impl Future<Output = Result<()>> + Send {
-        async { bail!("this system has no keys that end with a client") }
+        async { bail!("this system has no leases") }
     }
 
-    /// Waits until a key is vacant that is bound to another client, and puts it.
+    /// Waits until another client's leased key expires, and puts it.
     fn take_over(&self, _key: &str) -> impl Future<Output = Result<()>> + Send {
-        async { bail!("this system has no keys that end with a client") }
+        async { bail!("this system has no leases") }
     }
 
     /// Like `put`, for a key that will be swapped.
-    fn put_mutable(&self, _key: &str, _value: &str) -> impl Future<Output = Result<Version>> + Send {
-        async { bail!("swaps are not measured for this system") }
+    fn put_mutable(&self, key: &str, value: &str) -> impl Future<Output = Result<Version>> + Send {
+        async { self.put(key, value).await.map(|()| Version::default()) }
+    }
+
+    /// The number of requests that this client itself has hedged.
+    fn hedged(&self) -> u64 {
+        0
     }
 
     /// Replaces a value and returns its new version. It is an error if the key does not have the expected version.

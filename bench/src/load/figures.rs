@@ -1,25 +1,23 @@
-//! What is measured in a turn.
+//! Latency, throughput and CPU time of a turn.
 
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-/// Processor time that was used so far.
+/// Cumulative CPU time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Cpu {
-    /// By all servers; none where there are no processes but this one.
+    /// Of all servers; `None` for an in-process system.
     pub(crate) servers: Option<Duration>,
-    /// By this process, if it has the callers.
+    /// Of this process, if it runs the clients.
     pub(crate) client: Option<Duration>,
 }
 
-/// What happened to the calls of one caller, or of several.
-///
-/// It is as large for a million calls as for one: callers would wait while a list of all calls grows.
+/// Latencies and errors of one or more clients. It uses a histogram, because growing a list would pause them.
 #[derive(Clone, Debug)]
 pub(crate) struct Tally {
-    /// How long the calls took that ended while it was measured, in nanoseconds.
+    /// Latencies of the measured requests, in nanoseconds.
     took: Option<Histogram<u32>>,
     /// Whether any of them ended in each [`SLOT`].
     ended: Vec<bool>,
@@ -42,7 +40,7 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// Records a call that succeeded so long after measuring began.
+    /// Records a success at time `at` since measurement started.
     pub(crate) fn record(&mut self, at: Duration, took: Duration) {
         if let Some(all) = &mut self.took {
             all.saturating_record(took.as_nanos() as u64);
@@ -70,7 +68,7 @@ impl Tally {
         self.error = self.error.take().or(other.error);
     }
 
-    /// The figures of calls that were measured for `time`, and of the processor time that was used meanwhile.
+    /// Summarises a turn of length `time`.
     pub(crate) fn figures(self, time: Duration, before: Cpu, after: Cpu) -> Figures {
         let count = self.took.as_ref().map_or(0, Histogram::len) as usize;
         let percentile =
@@ -81,11 +79,14 @@ impl Tally {
         Figures {
             count,
             per_second: count as f64 / time.as_secs_f64(),
+            min_us: percentile(0.0),
+            mean_us: self.took.as_ref().map_or(0.0, |took| took.mean() / 1e3),
             p50_us: percentile(0.5),
             p99_us: percentile(0.99),
             pause_ms: longest_pause(&self.ended, time).as_secs_f64() * 1e3,
             servers_cpu_us: used(|cpu| cpu.servers),
             client_cpu_us: used(|cpu| cpu.client),
+            hedged: None,
             errors: self.errors,
             error: self.error,
         }
@@ -98,15 +99,19 @@ pub(crate) struct Figures {
     /// How many calls succeeded.
     pub(crate) count: usize,
     pub(crate) per_second: f64,
-    /// How long a call took, at the median and at the 99th percentile, in microseconds.
+    /// Latencies in microseconds.
+    pub(crate) min_us: f64,
+    pub(crate) mean_us: f64,
     pub(crate) p50_us: f64,
     pub(crate) p99_us: f64,
-    /// The longest time in which no call ended, to 10 ms.
+    /// The longest time without a response, with a resolution of 10 ms.
     pub(crate) pause_ms: f64,
-    /// Processor time for each call in microseconds: of all servers, and of the process with the callers.
+    /// CPU time per request in microseconds, of all servers and of the clients' process.
     pub(crate) servers_cpu_us: Option<f64>,
     pub(crate) client_cpu_us: Option<f64>,
-    /// How many calls failed, and why the first of them did.
+    /// Requests that PaxosKV hedged, including those of the ramp-up.
+    pub(crate) hedged: Option<u64>,
+    /// The number of failed requests, and the first error.
     pub(crate) errors: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error: Option<String>,

@@ -13,10 +13,11 @@ const ABSENT: u64 = 1 << 63;
 pub(crate) struct Keys {
     next: AtomicU64,
     next_absent: AtomicU64,
-    /// Keys that have a value for good, for callers that get.
+    /// Permanent keys for gets.
     pub(super) learned: OnceCell<Arc<[String]>>,
-    /// Keys that are bound to the life of a client.
+    /// Keys that are attached to a client's session.
     pub(super) leased: OnceCell<Arc<[String]>>,
+    pub(super) mutable: OnceCell<Arc<[String]>>,
 }
 
 impl Keys {

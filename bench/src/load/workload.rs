@@ -1,30 +1,31 @@
-//! What callers do, how many there are, and for how long.
+//! Operations, numbers of clients and durations.
 
 use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
 
-/// What every caller does, again and again.
+/// The operation that each client repeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Op {
     /// Puts a key that was never put.
     Put,
-    /// Gets one of the keys that were put for good.
+    /// Gets a permanent key.
     GetLearned,
     /// Gets a key that was never put.
     GetAbsent,
-    /// Gets one of the keys that are bound to the life of a client.
+    /// Gets a key that is attached to a client's session.
     GetLeased,
+    /// Gets a mutable key, which no client can cache.
+    GetMutable,
     /// Swaps a key that no other client uses.
     Swap,
 }
 
 impl Op {
-    /// All that callers can do.
     pub(crate) const ALL: &[Self] =
-        &[Self::Put, Self::GetLearned, Self::GetAbsent, Self::GetLeased, Self::Swap];
+        &[Self::Put, Self::GetLearned, Self::GetAbsent, Self::GetLeased, Self::GetMutable, Self::Swap];
 }
 
 impl fmt::Display for Op {
@@ -34,26 +35,27 @@ impl fmt::Display for Op {
             Self::Swap => "swap",
             Self::GetLearned => "get",
             Self::GetAbsent => "get of absent keys",
+            Self::GetMutable => "get of mutable keys",
             Self::GetLeased => "get of leased keys",
         })
     }
 }
 
-/// Callers at work.
+/// An operation at some concurrency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct Workload {
     pub(crate) op: Op,
-    /// How many callers there are at once.
+    /// The number of concurrent clients.
     pub(crate) callers: usize,
     /// The length of each value, in bytes.
     pub(crate) value: usize,
 }
 
-/// The length of a value unless another is measured, in bytes.
-const VALUE: usize = 64;
+/// The default value size, in bytes.
+pub(super) const VALUE: usize = 64;
 
 impl Workload {
-    pub(crate) fn new(op: Op, callers: usize) -> Self {
+    pub(crate) const fn new(op: Op, callers: usize) -> Self {
         Self { op, callers, value: VALUE }
     }
 }
@@ -61,7 +63,7 @@ impl Workload {
 impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { op, callers, value } = self;
-        write!(f, "{op}, {callers} caller{}", if *callers == 1 { "" } else { "s" })?;
+        write!(f, "{op}, {callers} client{}", if *callers == 1 { "" } else { "s" })?;
         if *value == VALUE { Ok(()) } else { write!(f, ", values of {value} bytes") }
     }
 }
@@ -70,8 +72,8 @@ impl fmt::Display for Workload {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Turn {
     pub(crate) workload: Workload,
-    /// How long is measured.
+    /// The measured duration.
     pub(crate) time: Duration,
-    /// The number of the round: a lone caller is at another node in each.
+    /// The round's index. A single client uses another node in each round.
     pub(crate) round: usize,
 }

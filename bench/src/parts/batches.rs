@@ -127,7 +127,8 @@ mod tests {
     async fn every_store_takes_batches_of_every_size() {
         let folder = tempfile::tempdir().unwrap();
         let site = Site::new(std::path::PathBuf::new(), folder.path()).unwrap();
-        let batches = batches(&site, Rounds { count: 2, time: Duration::ZERO }).await;
+        let batches =
+            batches(&site, Rounds { count: 2, time: Duration::ZERO, warm_up: Duration::ZERO }).await;
         assert_eq!(batches.faults, [""; 0]);
         assert!(batches.times.iter().flat_map(|(_, times)| times).all(|times| times.len() == 2));
     }

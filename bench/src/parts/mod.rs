@@ -1,29 +1,21 @@
-//! What is measured, part by part.
-//!
-//! | file | what |
-//! |---|---|
-//! | `rounds` | puts, gets and floors: all systems take turns, in several rounds |
-//! | `batches` | what a durable batch of votes costs in the project's log, and in other stores |
-//! | `failover` | how long a key is lost whose holder is killed |
-//! | `stored` | what stored keys cost |
-//! | `changes` | for how long nobody is answered while seats change |
-//! | `soak` | what millions of keys leave behind that have come and gone |
-//! | `names` | whether names that are used once are forgotten |
-//! | `curves` | puts per second against seats, stored keys, the length of values, and watchers |
-//! | `counter` | clients that increment one key |
-//! | `revisions` | memory and disk use over millions of swaps |
-//! | `sessions` | expiry and cost of many sessions with a TTL |
+//! The benchmarks, one per module. `rounds` and `rows` are shared by several.
 
 mod batches;
 mod changes;
+pub(crate) mod comparison;
 mod counter;
 mod curves;
 mod failover;
+mod faults;
+mod large;
 mod names;
+mod regions;
 mod revisions;
 mod rounds;
+mod rows;
 mod sessions;
 mod soak;
+mod stall;
 mod stored;
 
 pub(crate) use batches::{Batches, SIZES, batches};
@@ -35,9 +27,14 @@ pub(crate) use curves::{
 #[cfg(feature = "others")]
 pub(crate) use failover::hold;
 pub(crate) use failover::{Failovers, WITH_LEASES, failover};
+pub(crate) use faults::{CLIENT_KINDS, FAULT_OPS, faults};
+pub(crate) use large::{Large, large};
 pub(crate) use names::names;
+pub(crate) use regions::regions;
 pub(crate) use revisions::{Footprint, check_flat, revisions};
-pub(crate) use rounds::{Rounds, take_turns};
+pub(crate) use rounds::{Rounds, take_turns, warm_up};
+pub(crate) use rows::Rows;
 pub(crate) use sessions::{Sessions, sessions};
 pub(crate) use soak::soak;
+pub(crate) use stall::stall;
 pub(crate) use stored::{Stored, stored};

@@ -64,7 +64,7 @@ pub(crate) async fn sessions(site: &Site, count: usize, time: Duration) -> Resul
     let system = Served::new(Name::Ws, servers, vec![cluster.observer().await?], &[Op::Put]);
     let observers = try_join_all((0..OBSERVERS).map(|_| cluster.observer())).await?;
     eprintln!("measuring puts without sessions");
-    let puts_without = puts(&system, time).await?;
+    let puts_without = puts(&system, time / 2).await?;
 
     eprintln!("measuring puts with {count} sessions");
     let open = async |n: usize| {

@@ -1,7 +1,6 @@
-//! Plots as SVG. The vertical axis is logarithmic; the points of the horizontal one stand side by side.
+//! SVG plots with a logarithmic vertical axis and evenly spaced points.
 
 use std::ops::Range;
-use std::path::Path;
 
 use anyhow::{Result, anyhow};
 use plotters::coord::Shift;
@@ -12,7 +11,7 @@ use crate::parts::{Curve, Plot};
 
 const SIZE: (u32, u32) = (880, 420);
 
-/// Where the names of the curves begin.
+/// The left edge of the legend.
 const NAMES: i32 = 620;
 const NAME_HEIGHT: i32 = 22;
 
@@ -26,18 +25,27 @@ const COLOURS: [RGBColor; 6] = [
     RGBColor(86, 180, 233),
 ];
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
-type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
+pub(super) type Failure = Box<dyn std::error::Error + Send + Sync>;
+pub(super) type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 
-/// Draws a plot into a file. A line goes through the medians; bars go from the least to the most.
-pub(super) fn draw(plot: &Plot, path: &Path) -> Result<()> {
-    let area = SVGBackend::new(path, SIZE).into_drawing_area();
-    let drawn = draw_on(plot, &area).and_then(|()| Ok(area.present()?));
-    drawn.map_err(|error| anyhow!("cannot draw {}: {error}", path.display()))
+/// Returns what `paint` draws on a white background.
+pub(super) fn svg(size: (u32, u32), paint: impl FnOnce(&Area<'_>) -> Result<(), Failure>) -> Result<String> {
+    let mut text = String::new();
+    {
+        let area = SVGBackend::with_string(&mut text, size).into_drawing_area();
+        area.fill(&WHITE)?;
+        paint(&area).map_err(|error| anyhow!("cannot draw a plot: {error}"))?;
+        area.present()?;
+    }
+    Ok(text)
+}
+
+/// Draws a line through the medians, with bars for the ranges.
+pub(super) fn draw(plot: &Plot) -> Result<String> {
+    svg(SIZE, |area| draw_on(plot, area))
 }
 
 fn draw_on(plot: &Plot, area: &Area<'_>) -> Result<(), Failure> {
-    area.fill(&WHITE)?;
     let (curves, names) = area.split_horizontally(NAMES);
     draw_curves(plot, &curves)?;
     for (n, Curve { label, .. }) in (0..).zip(&plot.curves) {
@@ -85,7 +93,7 @@ fn draw_curves(plot: &Plot, area: &Area<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn style(n: usize) -> ShapeStyle {
+pub(super) fn style(n: usize) -> ShapeStyle {
     COLOURS[n % COLOURS.len()].stroke_width(2)
 }
 
@@ -115,10 +123,7 @@ mod tests {
         let points = vec![(1.0, spread(100.0)), (1024.0, spread(5000.0))];
         let curves = vec![Curve { label: "a cluster".into(), points }];
         let plot = Plot { file: "callers", axis: "callers", curves, faults: Vec::new() };
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("plot.svg");
-        draw(&plot, &path).unwrap();
-        let svg = std::fs::read_to_string(path).unwrap();
+        let svg = draw(&plot).unwrap();
         for text in ["a cluster", "puts per second", "callers", "1,024", "5,000"] {
             assert!(svg.contains(text), "{text} is missing in {svg}");
         }

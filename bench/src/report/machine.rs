@@ -1,4 +1,4 @@
-//! The machine, as far as figures depend on it.
+//! The hardware and operating system.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::thread::available_parallelism;
 use anyhow::{Context, Result};
 use xtask::run::output;
 
-/// What a reader has to know to compare figures.
+/// The conditions of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Machine {
     /// Lines of a list.
@@ -17,7 +17,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// Reads what Linux tells, and on which file system data on disk is.
+    /// Reads `/proc`, and finds the file system of `disk`.
     pub(super) fn read(disk: &Path) -> Result<Self> {
         let read = |path: &str| fs::read_to_string(path).with_context(|| format!("cannot read {path}"));
         let field = |text: &str, name: &str| {
@@ -44,11 +44,10 @@ impl Machine {
         Ok(Self { facts, day: now.chars().take(10).collect() })
     }
 
-    /// The day, the command and the machine, in Markdown.
-    pub(super) fn provenance(&self) -> String {
-        let arguments: String = std::env::args().skip(1).map(|word| format!(" {word}")).collect();
-        let mut text = format!("\nMeasured on {} with `cargo xtask bench{arguments}`:\n\n", self.day);
-        self.facts.iter().for_each(|fact| text += &format!("* {fact}\n"));
+    /// The date, the command, the machine and one further fact, in Markdown.
+    pub(super) fn provenance(&self, arguments: &str, extra: &str) -> String {
+        let mut text = format!("\nMeasured on {} with `cargo xtask bench {arguments}`:\n\n", self.day);
+        self.facts.iter().map(String::as_str).chain([extra]).for_each(|fact| text += &format!("* {fact}\n"));
         text
     }
 }

@@ -1,94 +1,81 @@
-//! What was measured, as people read it: tables, plots, and the page that has them.
+//! Tables, plots and the generated page.
 //!
-//! | file | what |
+//! | module | content |
 //! |---|---|
-//! | `page` | `docs/benchmarks.md` |
-//! | `tables` | its tables |
-//! | `mutable` | its sections about mutable keys and sessions |
-//! | `section` | replaces one section |
-//! | `setups` | how each system was set up |
-//! | `machine` | the machine |
-//! | `markdown` | tables in Markdown, and numbers |
-//! | `chart` | plots |
+//! | `page`, `published`, `record` | `docs/benchmarks.md`, its tables, and the saved results behind them |
+//! | `summary`, `tables` | the printed report of the other benchmarks |
+//! | `mutable`, `section` | reports about mutable keys and sessions |
+//! | `setups`, `machine` | configurations, versions and hardware |
+//! | `markdown` | formatting of tables and numbers |
+//! | `chart`, `stall_chart` | plots |
 
 mod chart;
 mod machine;
 mod markdown;
 pub(crate) mod mutable;
 mod page;
+pub(crate) mod published;
+mod record;
 mod section;
 mod setups;
+mod stall_chart;
+mod summary;
 mod tables;
 
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use clap::ValueEnum;
 use xtask::run::{root, target};
 
-use crate::args::{Command, Options};
+use crate::args::Part;
 use crate::plan::Measured;
 use machine::Machine;
+pub(crate) use record::Record;
 pub(crate) use section::Section;
 
-/// The directory of the page, relative to the project's root.
-const DOCS: &str = "docs";
-
-/// The directory of the plots, relative to the page.
-const PLOTS: &str = "benchmarks";
-
-/// Writes what was measured: a run of everything into the project, any other to standard output. Plots are written
-/// unless some systems were left out, and the figures of all turns always. `others` is the part of the processors' time
-/// that other programs took meanwhile.
-pub(crate) fn write(part: &Command, options: &Options, measured: &Measured, others: f64) -> Result<()> {
-    let folder = target().join("bench");
-    let raw = folder.join("results.jsonl");
-    save(&raw, &measured.results.json()?)?;
-    eprintln!("the figures of all turns are in {}", raw.display());
-    let whole = options.only.is_empty();
-    if whole {
-        let plots = root().join(DOCS).join(PLOTS);
-        fs::create_dir_all(&plots).with_context(|| format!("cannot create {}", plots.display()))?;
-        for plot in &measured.plots {
-            chart::draw(plot, &plots.join(format!("{}.svg", plot.file)))?;
-        }
-    }
-    let page = page::page(measured, &machine(others)?, whole);
-    println!("{page}");
-    if *part == Command::All && whole {
-        edit_page(|old| {
-            let kept: String = mutable::TITLES.iter().filter_map(|title| section::find(old, title)).collect();
-            format!("{page}{kept}")
-        })?;
-    }
-    Ok(())
+/// Generates the page and its plot from the saved results.
+pub(crate) fn write_page() -> Result<()> {
+    let records = Part::value_variants().iter().map(|part| Ok((*part, Record::load(*part)?)));
+    let records = records.collect::<Result<Vec<_>>>()?;
+    save(&root().join("docs/benchmarks.md"), &page::page(&records))?;
+    let timelines: Vec<_> = records.into_iter().flat_map(|(_, record)| record.timelines).collect();
+    let plot = chart::svg(stall_chart::SIZE, |area| stall_chart::draw(&timelines, area))?;
+    save(&root().join("docs/benchmarks/stall.svg"), &plot)
 }
 
-/// Prints a section. It also goes on the page, unless the benchmark failed or systems were left out.
-pub(crate) fn write_section(section: &Section, options: &Options, others: f64) -> Result<()> {
-    let text = section.render(&machine(others)?);
-    println!("{text}");
+/// Prints a report, and saves its raw figures and plots. `others` is the share of CPU time that other processes used.
+pub(crate) fn print(measured: &Measured, others: f64) -> Result<()> {
+    println!("{}{}", conditions(others)?, summary::summary(measured));
+    let directory = target().join("bench");
+    for plot in &measured.plots {
+        save(&directory.join(format!("{}.svg", plot.file)), &chart::draw(plot)?)?;
+    }
+    save(&directory.join("results.jsonl"), &measured.results.json()?)
+}
+
+/// Prints a section, and fails if its benchmark did.
+pub(crate) fn print_section(section: &Section, others: f64) -> Result<()> {
+    println!("{}\n## {}\n\n{}", conditions(others)?, section.title, section.body());
     ensure!(section.faults.is_empty(), "{}", section.faults.join("\n"));
-    if options.only.is_empty() {
-        edit_page(|old| section::replace(old, section.title, &text))?;
-    }
     Ok(())
 }
 
-fn machine(others: f64) -> Result<Machine> {
-    let mut machine = Machine::read(&target().join("bench"))?;
-    machine.facts.push(format!("other processes used {:.0} % of the CPU time", 100.0 * others));
-    Ok(machine)
+/// The date, command, machine and versions, for the page.
+pub(crate) fn provenance(arguments: &str) -> Result<String> {
+    Ok(Machine::read(&target())?.provenance(arguments, &setups::versions()))
 }
 
-fn edit_page(edit: impl FnOnce(&str) -> String) -> Result<()> {
-    let path = root().join(DOCS).join("benchmarks.md");
-    let old = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    save(&path, &edit(&old))?;
-    eprintln!("wrote docs/benchmarks.md");
-    Ok(())
+fn conditions(others: f64) -> Result<String> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let load = format!("other processes used {:.0} % of the CPU time", 100.0 * others);
+    Ok(Machine::read(&target())?.provenance(&arguments.join(" "), &load))
 }
 
 fn save(path: &Path, text: &str) -> Result<()> {
-    fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, text));
+    written.with_context(|| format!("cannot write {}", path.display()))?;
+    eprintln!("wrote {}", path.display());
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! The sections about mutable keys and sessions. Each is measured by a command of its own.
+//! Reports about mutable keys and sessions.
 
 use std::time::Duration;
 
@@ -14,9 +14,6 @@ const SWAPS: &str = "Swaps";
 const COUNTER: &str = "Contended counter";
 const REVISIONS: &str = "Memory and disk under swaps";
 const SESSIONS: &str = "Sessions with a TTL";
-
-/// The sections that a run of all the other benchmarks leaves as they are.
-pub(super) const TITLES: [&str; 4] = [SWAPS, COUNTER, REVISIONS, SESSIONS];
 
 pub(crate) fn swaps(results: &Results) -> Section {
     let text = "\

@@ -27,7 +27,13 @@ pub(super) fn setups(names: &[Name]) -> Vec<Setup> {
     setups
 }
 
-/// How this project was set up, or another one.
+/// The versions of the systems on the page.
+pub(super) fn versions() -> String {
+    let setups =
+        setups(&[Name::Ws, Name::Etcd, Name::Zookeeper, Name::Redis, Name::Openraft, Name::Omnipaxos]);
+    setups.iter().map(|setup| format!("{} {}", setup.title, setup.version)).collect::<Vec<_>>().join(", ")
+}
+
 fn setup(name: Name) -> Option<Setup> {
     Some(match name {
         Name::Ws | Name::WsTmpfs | Name::Libp2p | Name::Libp2pTmpfs => Setup {
@@ -64,15 +70,15 @@ fn setup(name: Name) -> Option<Setup> {
 
 fn setup_of_other(name: Name) -> Option<Setup> {
     Some(match name {
-        Name::Etcd => Setup {
+        Name::Etcd | Name::EtcdLeader => Setup {
             title: "etcd",
             version: version(ETCD, "--version"),
             servers: "three processes, default options",
             durable: "synced on two of three nodes",
-            client: "etcd-client, connected to all three; a put is a transaction that requires \
+            client: "etcd-client, one connection per server; a put is a transaction that requires \
                      create revision 0",
         },
-        Name::Zookeeper => Setup {
+        Name::Zookeeper | Name::ZookeeperLeader => Setup {
             title: "ZooKeeper",
             version: version(ZOOKEEPER, "version"),
             servers: "three processes, with the sample configuration",
@@ -112,7 +118,7 @@ fn setup_of_other(name: Name) -> Option<Setup> {
     })
 }
 
-/// The version that a program tells: the first word that is one.
+/// The first version number that a tool prints.
 fn version(tool: Tool, option: &str) -> String {
     let printed = tool.find().and_then(|path| output(Command::new(path).arg(option))).unwrap_or_default();
     first_version(&printed).unwrap_or("unknown").to_owned()
@@ -123,7 +129,7 @@ fn first_version(printed: &str) -> Option<&str> {
     words.into_iter().find(|word| word.starts_with(|c: char| c.is_ascii_digit()) && word.contains('.'))
 }
 
-/// The version of a crate that this program was built with; nothing where there is no such crate.
+/// A crate's version in `Cargo.lock`; empty if it is not there.
 pub(super) fn locked(name: &str) -> String {
     let lock = include_str!("../../../Cargo.lock");
     let entry = lock.split_once(&format!("\nname = \"{name}\"\nversion = \"")).map_or("", |(_, rest)| rest);

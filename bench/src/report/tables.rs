@@ -1,4 +1,4 @@
-//! The tables of the page.
+//! The tables of the printed report.
 
 use super::markdown::{Table, count, number, spread};
 use super::setups::locked;
@@ -15,7 +15,7 @@ pub(super) fn callers(callers: usize) -> String {
     format!("{} client{}", count(callers as u64), if callers == 1 { "" } else { "s" })
 }
 
-/// A head with a column for the callers of each load.
+/// A table with a column for each number of clients.
 pub(super) fn head(first: &str, workloads: &[Workload]) -> Table {
     let columns = workloads.iter().map(|workload| callers(workload.callers));
     Table::new(std::iter::once(first.to_owned()).chain(columns))
@@ -53,12 +53,12 @@ fn rates_of(results: &Results, op: Op, title: &str, is_shown: impl Fn(Name) -> b
     table.render()
 }
 
-/// Floors that have no callers.
+/// Baselines without clients.
 fn is_local_floor(name: Name) -> bool {
     matches!(name, Name::Sync | Name::Append | Name::Ciborium | Name::Minicbor)
 }
 
-/// The loads of the tables about one put: the fewest callers, and 128, or the most.
+/// The workloads for latency: the fewest clients, and 128 or else the most.
 fn one_and_many(results: &Results) -> Option<[Workload; 2]> {
     let workloads = results.workloads(Op::Put);
     let many = workloads.iter().find(|workload| workload.callers == 128).or(workloads.last());
@@ -79,7 +79,7 @@ pub(super) fn one_put(results: &Results) -> String {
 }
 
 /// How much CPU time a put takes.
-pub(super) fn processor(results: &Results) -> String {
+pub(super) fn cpu_time(results: &Results) -> String {
     let Some([_, many]) = one_and_many(results) else { return String::new() };
     let head = format!("CPU µs per put, {}", callers(many.callers));
     let mut table = Table::new([head, "servers".into(), "client".into()]);
@@ -106,11 +106,12 @@ pub(super) fn floors(results: &Results) -> String {
     table.render()
 }
 
-/// From `kill -9` to the next holder.
+/// The time until the next client has a failed holder's lock.
 pub(super) fn failovers(failovers: &Failovers) -> String {
-    let mut table = Table::new(["failover after `kill -9`", "ms"]);
-    for (name, times) in &failovers.times {
-        table.add(name.title(), [Spread::of(times.iter().copied()).map(spread)]);
+    let mut table = Table::new(["holder", "after `kill -9`, s", "after SIGSTOP, s"]);
+    for (title, rounds) in &failovers.rows {
+        let cell = |signal: usize| Spread::of(rounds.iter().map(|times| times[signal].as_secs_f64()));
+        table.add(title, [0, 1].map(|signal| cell(signal).map(spread)));
     }
     table.render()
 }

@@ -1,11 +1,16 @@
-//! Processes that are measured, their ports and their folders. All of them end with this program, however that ends.
+//! Server processes with their ports, directories and injected faults. No process outlives the benchmark.
 
+mod network;
 mod ports;
 mod proc;
 mod process;
+mod proxy;
 mod site;
+mod slow_disk;
 
+pub(crate) use network::{Direction, MARKED, Network};
 pub(crate) use ports::free_ports;
 pub(crate) use proc::{Usage, own_cpu};
-pub(crate) use process::Process;
+pub(crate) use process::{Process, settle, tied};
 pub(crate) use site::{Place, Site};
+pub(crate) use slow_disk::SlowDisk;

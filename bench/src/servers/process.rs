@@ -1,6 +1,6 @@
-//! Processes that end with this program.
+//! Child processes that do not outlive the benchmark.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -9,11 +9,12 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 
 use super::proc::{has_ended, memory, process_cpu};
 
-/// Has the kernel kill a process when the thread that started it ends: then no process remains even if this program is
-/// killed itself.
+/// Makes the kernel kill a child when the thread that started it exits, even after SIGKILL.
 const TIED: [&str; 3] = ["setpriv", "--pdeathsig", "KILL"];
 
 static CAN_TIE: LazyLock<bool> = LazyLock::new(|| {
@@ -21,6 +22,30 @@ static CAN_TIE: LazyLock<bool> = LazyLock::new(|| {
     harmless.args(&TIED[1..]).arg("true").stdout(Stdio::null()).stderr(Stdio::null());
     harmless.status().is_ok_and(|status| status.success())
 });
+
+/// A command whose process is killed when this one exits.
+pub(crate) fn tied(program: impl AsRef<OsStr>) -> Command {
+    if !*CAN_TIE {
+        return Command::new(program);
+    }
+    let mut command = Command::new(TIED[0]);
+    command.args(&TIED[1..]).arg(program);
+    command
+}
+
+/// Waits up to `limit` for servers to finish background work, which would otherwise slow the next measurement.
+pub(crate) async fn settle(servers: &[Process], limit: Duration) -> Result<()> {
+    const STEP: Duration = Duration::from_millis(100);
+    let used = || servers.iter().map(Process::cpu).sum::<Result<Duration>>();
+    for _ in 0..limit.as_millis() / STEP.as_millis() {
+        let before = used()?;
+        tokio::time::sleep(STEP).await;
+        if used()? <= before + STEP / 5 {
+            break;
+        }
+    }
+    Ok(())
+}
 
 /// A process, which is killed when this is dropped.
 #[derive(Debug)]
@@ -31,23 +56,18 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Starts a program with its arguments. What it prints goes to a log in `folder`. Its standard input stays open.
-    ///
-    /// To be called on the runtime's own threads, which last as long as this program.
+    /// Starts a process with its output logged in `folder`, and its standard input open. Call this only on the
+    /// runtime's own threads, which last until the benchmark exits.
     pub(crate) fn start<S: AsRef<OsStr>>(
         name: &str,
         program: impl AsRef<OsStr>,
         args: impl IntoIterator<Item = S>,
         folder: &Path,
     ) -> Result<Self> {
-        let tied = if *CAN_TIE { TIED.as_slice() } else { &[] };
-        let mut words: Vec<OsString> = tied.iter().map(OsString::from).collect();
-        words.push(program.as_ref().to_owned());
-        words.extend(args.into_iter().map(|arg| arg.as_ref().to_owned()));
         let log = folder.join(format!("{}.log", name.replace(' ', "-")));
         let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        let mut command = Command::new(&words[0]);
-        command.args(&words[1..]).stdin(Stdio::piped()).stdout(file.try_clone()?).stderr(file);
+        let mut command = tied(program);
+        command.args(args).stdin(Stdio::piped()).stdout(file.try_clone()?).stderr(file);
         let child = command.spawn().with_context(|| format!("{name} did not start"))?;
         Ok(Self { name: name.to_owned(), child, log })
     }
@@ -63,24 +83,29 @@ impl Process {
         fs::read_to_string(&self.log).unwrap_or_default()
     }
 
+    pub(crate) fn signal(&self, signal: Signal) -> Result<()> {
+        self.check()?;
+        Ok(kill(Pid::from_raw(self.child.id().cast_signed()), signal)?)
+    }
+
     /// Kills it, as `kill -9` does.
     pub(crate) fn kill(&mut self) {
-        // Both fail only where it has ended.
+        // Both fail only if it has already exited.
         self.child.kill().ok();
         self.child.wait().ok();
     }
 
-    /// The processor time that it has used.
+    /// Its cumulative CPU time.
     pub(crate) fn cpu(&self) -> Result<Duration> {
         process_cpu(self.child.id())
     }
 
-    /// The memory that it uses, in bytes.
+    /// Its resident memory, in bytes.
     pub(crate) fn memory(&self) -> Result<u64> {
         memory(self.child.id())
     }
 
-    /// Fails if it has ended, with the last line that it printed.
+    /// Fails with its last line of output if it has exited.
     pub(crate) fn check(&self) -> Result<()> {
         if !has_ended(self.child.id()) {
             return Ok(());
@@ -115,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_has_ended_is_an_error_with_its_last_words() {
+    fn reports_the_last_output_after_an_exit() {
         let (process, _folder) = shell("echo one; echo 'the port is taken' >&2; exit 3");
         until(|| process.check().is_err());
         assert_eq!(process.check().unwrap_err().to_string(), "a shell has ended: the port is taken");

@@ -1,14 +1,5 @@
-//! The systems that are measured.
-//!
-//! | module | what |
-//! |---|---|
-//! | `name` | their names |
-//! | `system` | what they have in common |
-//! | `paxoskv` | this project |
-//! | `others` | other projects: with the feature `others`, since their clients have many dependencies |
-//! | `tabs` | this project in a browser: with the feature `others`, too |
-//! | `floors` | what the machine itself takes |
-//! | `start` | starts them |
+//! The benchmarked systems, and the machine's baselines (`floors`). Other projects and browser tabs need the feature
+//! `others`, because their clients have many dependencies.
 
 mod floors;
 mod name;
@@ -22,5 +13,5 @@ mod tabs;
 
 pub(crate) use floors::serve_echo;
 pub(crate) use name::Name;
-pub(crate) use start::{Running, start};
+pub(crate) use start::{SEPARATE_CLIENTS, start};
 pub(crate) use system::{Served, System, on_thread};

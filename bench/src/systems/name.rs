@@ -1,9 +1,9 @@
-//! The systems by name, as they stand on the command line and in tables.
+//! The names of systems on the command line and in tables.
 
 use clap::ValueEnum;
 use serde::Serialize;
 
-/// Something that is measured.
+/// A system or a baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Name {
@@ -11,33 +11,42 @@ pub(crate) enum Name {
     Ws,
     /// The same on tmpfs
     WsTmpfs,
+    /// Like `ws`, with the clients spread over 64 observers
+    Separate,
+    /// Like `ws`, with an HTTP connection per client
+    #[value(skip)]
+    Http,
     /// PaxosKV, three processes, linked over libp2p, on disk
     Libp2p,
     /// The same on tmpfs
     Libp2pTmpfs,
-    /// PaxosKV, on disk, the callers within a node's process, at the home seat of their keys
+    /// PaxosKV, on disk, clients in an embedded seat, at the home seat of their keys
     Home,
     /// The same on tmpfs
     HomeTmpfs,
-    /// PaxosKV, on disk, the callers within a node's process, away from the home seats of their keys
+    /// PaxosKV, on disk, clients in an embedded seat, away from the home seats of their keys
     Away,
     /// The same on tmpfs
     AwayTmpfs,
-    /// PaxosKV, three seats on one thread, on memory
+    /// PaxosKV, three seats on one thread, in memory
     Memory,
     /// PaxosKV, three tabs of Chromium, on disk
     Tabs,
     /// etcd, three processes, on disk
     Etcd,
+    /// The same with all clients at the leader
+    EtcdLeader,
     /// ZooKeeper, three processes, on disk
     Zookeeper,
+    /// The same with all clients at the leader
+    ZookeeperLeader,
     /// Redis, one process, which syncs its log before it answers
     Redis,
     /// NATS JetStream, a key-value bucket with three replicas, on disk
     Nats,
-    /// openraft, three replicas on one thread, on memory
+    /// openraft, three replicas on one thread, in memory
     Openraft,
-    /// OmniPaxos, three replicas on one thread, on memory
+    /// OmniPaxos, three replicas on one thread, in memory
     Omnipaxos,
     /// A TCP echo of 100 bytes
     Echo,
@@ -62,6 +71,8 @@ impl Name {
         match self {
             Self::Ws => "PaxosKV, WebSocket, disk",
             Self::WsTmpfs => "PaxosKV, WebSocket, tmpfs",
+            Self::Separate => "PaxosKV, separate observers",
+            Self::Http => "PaxosKV, HTTP",
             Self::Libp2p => "PaxosKV, libp2p, disk",
             Self::Libp2pTmpfs => "PaxosKV, libp2p, tmpfs",
             Self::Home => "PaxosKV, embedded, at home, disk",
@@ -72,6 +83,8 @@ impl Name {
             Self::Tabs => "PaxosKV, three tabs, disk",
             Self::Etcd => "etcd",
             Self::Zookeeper => "ZooKeeper",
+            Self::EtcdLeader => "etcd, at the leader",
+            Self::ZookeeperLeader => "ZooKeeper, at the leader",
             Self::Redis => "Redis, one node, fsync always",
             Self::Nats => "NATS JetStream KV, not synced",
             Self::Openraft => "openraft, one thread, memory",

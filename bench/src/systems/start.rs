@@ -4,26 +4,37 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use futures::{StreamExt, TryStreamExt, stream};
 
 use super::floors::{append, ciborium, echo, minicbor, sync};
-use super::paxoskv::{Cluster, Link, embedded, three_seats};
+use super::paxoskv::{Cluster, CountHedges, Link, embedded, three_seats};
 use super::system::OneThread;
 use super::{Name, Served, System};
 use crate::load::Op;
 use crate::servers::{Place, Process, Site};
 
+/// The number of observers of [`Name::Separate`].
+pub(crate) const SEPARATE_CLIENTS: usize = 64;
+
 /// Systems that are up, and those that could not be started, with the reason.
 #[derive(Default)]
 pub(crate) struct Running {
-    pub(crate) systems: Vec<Box<dyn System>>,
+    systems: Vec<Box<dyn System>>,
     pub(crate) missing: Vec<(Name, String)>,
+}
+
+impl Running {
+    /// The running systems with these names.
+    pub(crate) fn select(&self, names: &[Name]) -> Vec<&dyn System> {
+        self.systems.iter().map(|system| &**system).filter(|system| names.contains(&system.name())).collect()
+    }
 }
 
 /// Starts systems, and installs those that are missing where that is possible.
 pub(crate) async fn start(site: &Site, names: &[Name]) -> Running {
     let mut running = Running::default();
     for name in names {
-        // One start may bring two systems.
+        // Two systems can share one cluster.
         if running.systems.iter().any(|system| system.name() == *name) {
             continue;
         }
@@ -44,7 +55,7 @@ pub(crate) async fn start(site: &Site, names: &[Name]) -> Running {
 async fn start_one(site: &Site, name: Name) -> Result<Vec<Box<dyn System>>> {
     use Place::{Disk, Tmpfs};
     Ok(match name {
-        Name::Ws => vec![cluster(site, name, Disk, Link::Ws).await?],
+        Name::Ws | Name::Separate => vec![cluster(site, name, Disk, Link::Ws).await?],
         Name::WsTmpfs => vec![cluster(site, name, Tmpfs, Link::Ws).await?],
         Name::Libp2p => vec![cluster(site, name, Disk, Link::Libp2p).await?],
         Name::Libp2pTmpfs => vec![cluster(site, name, Tmpfs, Link::Libp2p).await?],
@@ -59,28 +70,23 @@ async fn start_one(site: &Site, name: Name) -> Result<Vec<Box<dyn System>>> {
         #[cfg(feature = "others")]
         Name::Tabs => vec![super::tabs::tabs(site).await?],
         #[cfg(feature = "others")]
-        Name::Etcd | Name::Zookeeper | Name::Redis | Name::Nats | Name::Openraft | Name::Omnipaxos => {
-            super::others::start(site, name).await?
-        }
+        _ => super::others::start(site, name).await?,
         #[cfg(not(feature = "others"))]
-        Name::Tabs
-        | Name::Etcd
-        | Name::Zookeeper
-        | Name::Redis
-        | Name::Nats
-        | Name::Openraft
-        | Name::Omnipaxos => {
-            anyhow::bail!("this program was built without the feature `others`")
-        }
+        _ => anyhow::bail!("the benchmark was built without the feature `others`"),
     })
 }
 
 async fn cluster(site: &Site, name: Name, place: Place, link: Link) -> Result<Box<dyn System>> {
-    let cluster = Cluster::new(site, place, &format!("{link:?}"), link, 3)?;
+    let cluster = Cluster::new(site, place, &format!("{name:?}"), link, 3)?;
     let servers = Arc::new(cluster.start_all()?);
-    let observer = cluster.observer();
-    let client = tokio::time::timeout(Duration::from_secs(60), observer).await;
+    let observers = if name == Name::Separate { SEPARATE_CLIENTS } else { 1 };
+    let connect = stream::iter(0..observers).then(|_| cluster.observer()).try_collect();
+    let clients = tokio::time::timeout(Duration::from_secs(60), connect).await;
     servers.iter().try_for_each(Process::check)?;
-    let client = client.context("the seats did not find one another within a minute")??;
-    Ok(Box::new(Served::new(name, servers, vec![client], Op::ALL)))
+    let system =
+        Served::new(name, servers, clients.context("the seats did not connect within a minute")??, Op::ALL);
+    Ok(match link {
+        Link::Ws => Box::new(CountHedges::new(system, &cluster)),
+        Link::Libp2p => Box::new(system),
+    })
 }

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::name::Name;
 use crate::load::{Client, Cpu, Figures, Keys, Op, Turn, Workload, measure};
-use crate::servers::{Process, own_cpu};
+use crate::servers::{Process, own_cpu, settle};
 
 /// A system that is up and can be measured.
 pub(crate) trait System: Send + Sync {
@@ -30,7 +30,7 @@ pub(crate) struct Served<C> {
     /// Callers are spread over these.
     pub(crate) clients: Vec<C>,
     pub(crate) keys: Arc<Keys>,
-    /// What callers can do.
+    /// The supported operations.
     pub(crate) ops: &'static [Op],
 }
 
@@ -57,12 +57,14 @@ impl<C: Client> System for Served<C> {
     fn run(&self, turn: Turn) -> BoxFuture<'_, Result<Figures>> {
         Box::pin(async move {
             self.servers.iter().try_for_each(Process::check)?;
-            measure(&self.clients, &self.keys, &turn, || self.cpu()).await
+            let figures = measure(&self.clients, &self.keys, &turn, || self.cpu()).await?;
+            settle(&self.servers, Duration::from_secs(1)).await?;
+            Ok(figures)
         })
     }
 }
 
-/// A system whose replicas and callers share one thread. It is made anew for each turn.
+/// A system whose replicas and clients share one thread. It is recreated for each turn.
 pub(crate) struct OneThread<M> {
     pub(crate) name: Name,
     pub(crate) ops: &'static [Op],
@@ -97,7 +99,7 @@ where
     }
 }
 
-/// Runs something on a thread of its own. If nobody waits for it any more, it does not keep this program from ending.
+/// Runs `work` on a detached thread, which does not delay the process's exit.
 pub(crate) fn on_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T> + Send + 'static,
 ) -> BoxFuture<'static, Result<T>> {
@@ -106,11 +108,11 @@ pub(crate) fn on_thread<T: Send + 'static>(
     Box::pin(async { result.await.context("a thread panicked")? })
 }
 
-/// How long a system may take to start, and to answer when it is tried.
+/// Timeouts for startup as a whole, and for each attempt.
 const START: Duration = Duration::from_secs(60);
 const TRY: Duration = Duration::from_secs(5);
 
-/// Tries until it works what needs servers that have just been started.
+/// Retries an operation until the servers are ready.
 pub(crate) async fn until_up<T>(
     servers: &[Process],
     mut attempt: impl AsyncFnMut() -> Result<T>,

@@ -1,60 +1,43 @@
-//! Clients of other systems that are killed while they hold a key.
+//! Holders that are clients of etcd or ZooKeeper.
 
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use futures::future::BoxFuture;
+use futures::future::LocalBoxFuture;
+use nix::sys::signal::Signal;
 
-use super::{LIMIT, Scene, take};
+use super::{Scene, take_key};
 use crate::load::Client;
 use crate::servers::{Process, Site};
 use crate::systems::Name;
-use crate::systems::others::{Etcd, Zookeeper, etcd, zookeeper};
+use crate::systems::others::{Ensemble, Etcd, Layout, LeaderBased, Zookeeper};
 
-/// The shortest time after which etcd and ZooKeeper are asked to give up a client. Both raise it to what their clocks
-/// allow.
+/// The lease that holders request. Both systems raise it to their minimum.
 const SHORTEST: Duration = Duration::from_secs(1);
 
-/// Starts the servers of one of them.
-pub(super) async fn start(site: &Site, folder: &str, name: Name) -> Result<Box<dyn Scene>> {
-    Ok(match name {
-        Name::Etcd => {
-            let (servers, addresses) = etcd(site, folder)?;
-            let client = Etcd::connect(&servers, &addresses, LIMIT.as_secs().cast_signed()).await?;
-            Box::new(Members { name, servers, addresses, client })
-        }
-        Name::Zookeeper => {
-            let (servers, addresses) = zookeeper(site, folder)?;
-            let client = Zookeeper::connect(&servers, &addresses[0], LIMIT).await?;
-            Box::new(Members { name, servers, addresses, client })
-        }
-        _ => bail!("its keys do not end with their holder"),
-    })
+pub(super) async fn start(site: &Site, name: Name) -> Result<Box<dyn Scene>> {
+    if name == Name::Etcd { started::<Etcd>(site).await } else { started::<Zookeeper>(site).await }
 }
 
-/// Servers of others, whose clients hold keys.
-struct Members<C> {
-    name: Name,
-    servers: Vec<Process>,
-    addresses: Vec<String>,
-    client: C,
+async fn started<C: LeaderBased>(site: &Site) -> Result<Box<dyn Scene>> {
+    let ensemble = Ensemble::<C>::start(site, &Layout::new()?)?;
+    ensemble.roles().await?;
+    Ok(Box::new(ensemble))
 }
 
-impl<C: Client> Scene for Members<C> {
-    fn kill(&mut self, key: String) -> BoxFuture<'_, Result<Duration>> {
+impl<C: LeaderBased> Scene for Ensemble<C> {
+    fn fail(&mut self, key: String, signal: Signal) -> LocalBoxFuture<'_, Result<Duration>> {
         Box::pin(async move {
-            self.servers.iter().try_for_each(Process::check)?;
-            let folder = tempfile::tempdir()?;
-            let program = std::env::current_exe().context("this program does not know where it is")?;
-            let system = if self.name == Name::Etcd { "etcd" } else { "zookeeper" };
-            let args = ["hold", system, &key].into_iter().chain(self.addresses.iter().map(String::as_str));
-            let mut holder = Process::start("the holder", program, args, folder.path())?;
-            take(&self.client, &key, &mut holder).await
+            let client = C::connect_to(&self.servers, &self.addresses[0]).await?;
+            let (directory, system) = (tempfile::tempdir()?, C::SPREAD.title().to_lowercase());
+            let args = ["hold", &system, &key].into_iter().chain(self.addresses.iter().map(String::as_str));
+            let holder = Process::start("the holder", std::env::current_exe()?, args, directory.path())?;
+            take_key(&client, &key, &holder, signal).await
         })
     }
 }
 
-/// Puts a key that ends with this process, and waits to be killed.
+/// Puts a key that expires with this process, and waits to be killed.
 pub(crate) async fn hold(name: Name, key: &str, addresses: &[String]) -> Result<()> {
     match name {
         Name::Etcd => {
@@ -68,6 +51,6 @@ pub(crate) async fn hold(name: Name, key: &str, addresses: &[String]) -> Result<
             client.put_leased(key, "held").await?;
             std::future::pending().await
         }
-        _ => bail!("its keys do not end with their holder"),
+        _ => bail!("this system has no leases"),
     }
 }

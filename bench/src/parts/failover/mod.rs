@@ -1,106 +1,107 @@
-//! How long a key is lost whose holder is killed: from `kill -9` until another client has put the key.
+//! Failover: the time from killing or freezing the holder of a lock until a waiting client has it.
 
 #[cfg(feature = "others")]
 mod members;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
-use futures::future::BoxFuture;
+use anyhow::{Context, Result, bail};
+use futures::future::{LocalBoxFuture, join_all};
+use nix::sys::signal::Signal;
 use tokio::time::{sleep, timeout};
 
+use super::rows::Rows;
 use crate::load::Client;
 use crate::servers::{Place, Process, Site};
 use crate::systems::Name;
 use crate::systems::paxoskv::{Cluster, Link, Node};
-
-/// How long anything here may take.
-const LIMIT: Duration = Duration::from_secs(60);
-
-/// For so long the other client waits for the key before its holder is killed.
-const HELD: Duration = Duration::from_millis(700);
-
 #[cfg(feature = "others")]
 pub(crate) use members::hold;
 
-/// The systems whose keys can end with their holder.
+/// The time limit for one failover, including its setup.
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// The systems whose keys can expire with their holder.
 pub(crate) const WITH_LEASES: &[Name] = &[Name::Ws, Name::Libp2p, Name::Etcd, Name::Zookeeper];
 
-/// For each system how long it took in each round, in milliseconds, and what went wrong.
-#[derive(Default)]
-pub(crate) struct Failovers {
-    pub(crate) times: Vec<(Name, Vec<f64>)>,
-    pub(crate) faults: Vec<String>,
-}
+/// Failover times after SIGKILL and after SIGSTOP.
+pub(crate) type Failovers = Rows<[Duration; 2]>;
 
-/// Kills holders, in several rounds.
+/// Measures the systems concurrently, because they mostly wait.
 pub(crate) async fn failover(site: &Site, names: &[Name], rounds: usize) -> Failovers {
-    let mut failovers = Failovers::default();
+    let mut rows = Failovers::default();
     let mut scenes = Vec::new();
-    for name in WITH_LEASES.iter().filter(|name| names.contains(name)) {
-        eprintln!("starting {} anew", name.title());
-        match start(site, *name).await {
-            Ok(scene) => scenes.push((*name, scene, Vec::new())),
-            Err(error) => failovers.faults.push(format!("{}, failover: {error:#}", name.title())),
-        }
+    for name in names {
+        eprintln!("starting {}", name.title());
+        scenes.extend(rows.ok(name.title(), start(site, *name).await).into_iter().flatten());
     }
     for round in 1..=rounds {
-        eprintln!("round {round} of {rounds}: kill -9 to the next holder");
-        for (name, scene, times) in &mut scenes {
-            match scene.kill(format!("held in round {round}")).await {
-                Ok(time) => {
-                    eprintln!("  {:36}{:>12.0} ms", name.title(), time.as_secs_f64() * 1e3);
-                    times.push(time.as_secs_f64() * 1e3);
-                }
-                Err(error) => {
-                    eprintln!("  {:36}FAILED: {error:#}", name.title());
-                    failovers.faults.push(format!("{}, failover: {error:#}", name.title()));
-                }
-            }
-        }
+        eprintln!("round {round} of {rounds}");
+        let running = scenes.iter_mut().map(async |(title, scene)| {
+            let both = async {
+                let killed = scene.fail(format!("killed-{round}"), Signal::SIGKILL).await?;
+                Ok([killed, scene.fail(format!("frozen-{round}"), Signal::SIGSTOP).await?])
+            };
+            (*title, timeout(2 * LIMIT, both).await.context("no failover").flatten())
+        });
+        join_all(running).await.into_iter().for_each(|(title, times)| rows.add(title, times));
     }
-    failovers.times = scenes.into_iter().map(|(name, _, times)| (name, times)).collect();
-    failovers
+    rows
 }
 
-/// A cluster, and somebody to be killed.
-trait Scene: Send {
-    /// Has a process put a key that ends with it, kills that process, and puts the key.
-    fn kill(&mut self, key: String) -> BoxFuture<'_, Result<Duration>>;
+/// A cluster, and a way to hold a lock in it.
+trait Scene {
+    /// Has a process acquire `key`, sends it the signal, and returns the time until another client has the key.
+    fn fail(&mut self, key: String, signal: Signal) -> LocalBoxFuture<'_, Result<Duration>>;
 }
 
-async fn start(site: &Site, name: Name) -> Result<Box<dyn Scene>> {
-    let folder = format!("failover-{name:?}");
+async fn start(site: &Site, name: Name) -> Result<Vec<(&'static str, Box<dyn Scene>)>> {
     Ok(match name {
-        Name::Ws => Box::new(Seats::start(site, &folder, Link::Ws).await?),
-        Name::Libp2p => Box::new(Seats::start(site, &folder, Link::Libp2p).await?),
+        Name::Ws => vec![
+            ("PaxosKV, `paxoskv lock`", Box::new(LockCommand(Seats::start(site, "lock", Link::Ws).await?))),
+            ("PaxosKV, a seat", Box::new(Seats::start(site, "holder", Link::Ws).await?)),
+        ],
+        Name::Libp2p => {
+            vec![(
+                "PaxosKV, a seat, libp2p",
+                Box::new(Seats::start(site, "holder-libp2p", Link::Libp2p).await?),
+            )]
+        }
         #[cfg(feature = "others")]
-        Name::Etcd | Name::Zookeeper => members::start(site, &folder, name).await?,
-        _ => bail!("its keys do not end with their holder"),
+        Name::Etcd | Name::Zookeeper => vec![(name.title(), members::start(site, name).await?)],
+        _ => bail!("the benchmark was built without the feature `others`"),
     })
 }
 
-/// Kills a process that holds a key; how long it takes until the client has put the key.
-async fn take<C: Client>(client: &C, key: &str, holder: &mut Process) -> Result<Duration> {
-    let is_held = async {
-        while !client.get(key).await? {
-            holder.check()?;
-            sleep(Duration::from_millis(20)).await;
-        }
-        Ok::<_, anyhow::Error>(())
-    };
-    timeout(LIMIT, is_held).await.context("the key was not put")??;
-    let (next, wanted) = (client.clone(), key.to_owned());
-    let taken = tokio::spawn(async move { next.take_over(&wanted).await.map(|()| Instant::now()) });
-    sleep(HELD).await;
-    ensure!(!taken.is_finished(), "the key was free before its holder was killed");
-    let killed = Instant::now();
-    holder.kill();
-    let taken = timeout(LIMIT, taken).await.context("the key did not become free")???;
-    Ok(taken - killed)
+/// Starts `acquire` once the lock is held, signals the holder, and returns the time until `acquire` completes.
+async fn time_takeover(
+    holder: &Process,
+    signal: Signal,
+    is_held: impl AsyncFn() -> Result<bool>,
+    acquire: impl Future<Output = Result<()>>,
+) -> Result<Duration> {
+    while !is_held().await? {
+        holder.check()?;
+        sleep(Duration::from_millis(20)).await;
+    }
+    let mut acquire = std::pin::pin!(acquire);
+    // A random wait, so that the signal falls anywhere between two heartbeats.
+    if let Ok(result) = timeout(Duration::from_millis(fastrand::u64(300..1300)), &mut acquire).await {
+        result?;
+        bail!("the lock was granted while it was held");
+    }
+    let signalled = Instant::now();
+    holder.signal(signal)?;
+    acquire.await?;
+    Ok(signalled.elapsed())
 }
 
-/// The seats of this project. The third holds the key, and is started again.
+/// Like [`time_takeover`], for a key that is attached to the holder's session.
+async fn take_key(client: &impl Client, key: &str, holder: &Process, signal: Signal) -> Result<Duration> {
+    time_takeover(holder, signal, async || client.get(key).await, client.take_over(key)).await
+}
+
+/// Three seats. The third holds the key, and is restarted afterwards.
 struct Seats {
     cluster: Cluster,
     seats: Vec<Process>,
@@ -108,24 +109,39 @@ struct Seats {
 }
 
 impl Seats {
-    async fn start(site: &Site, folder: &str, link: Link) -> Result<Self> {
-        let cluster = Cluster::new(site, Place::Disk, folder, link, 3)?;
+    async fn start(site: &Site, directory: &str, link: Link) -> Result<Self> {
+        let cluster = Cluster::new(site, Place::Disk, directory, link, 3)?;
         let seats = vec![cluster.start(1)?, cluster.start(2)?, cluster.start_shell(3)?];
-        let client =
-            timeout(LIMIT, cluster.observer()).await.context("the seats did not find one another")??;
+        let client = timeout(LIMIT, cluster.observer()).await.context("the seats did not connect")??;
         Ok(Self { cluster, seats, client })
     }
 }
 
 impl Scene for Seats {
-    fn kill(&mut self, key: String) -> BoxFuture<'_, Result<Duration>> {
+    fn fail(&mut self, key: String, signal: Signal) -> LocalBoxFuture<'_, Result<Duration>> {
         Box::pin(async move {
             let holder = &mut self.seats[2];
             holder.write(&format!("put \"{key}\" holder --ephemeral\n"))?;
-            let time = take(&self.client, &key, holder).await?;
+            let time = take_key(&self.client, &key, holder, signal).await;
+            holder.kill();
             *holder = self.cluster.start_shell(3)?;
-            timeout(LIMIT, self.client.until_up(3)).await.context("the killed seat did not come back")??;
-            Ok(time)
+            self.client.until_up(3).await?;
+            time
+        })
+    }
+}
+
+/// The holder is `paxoskv lock`, and all seats stay up.
+struct LockCommand(Seats);
+
+impl Scene for LockCommand {
+    fn fail(&mut self, key: String, signal: Signal) -> LocalBoxFuture<'_, Result<Duration>> {
+        Box::pin(async move {
+            // `cat` exits when the holder is dropped, which closes its input.
+            let holder = self.0.cluster.start_lock(&key, "echo acquired; exec cat")?;
+            let is_held = async || Ok(holder.printed().lines().any(|line| line == "acquired"));
+            let acquire = async { Ok(self.0.client.cluster().lock(&key).await.map(drop)?) };
+            time_takeover(&holder, signal, is_held, acquire).await
         })
     }
 }

@@ -8,16 +8,18 @@ use etcd_client::{Compare, CompareOp, EventType, KvClient, PutOptions, Txn, TxnO
 use tokio::sync::OnceCell;
 use xtask::tools::ETCD;
 
+use super::ensemble::{Layout, LeaderBased};
+use super::{LEASE, install};
 use crate::load::{Client, Version};
 use crate::servers::{Place, Process, Site, free_ports};
+use crate::systems::Name;
 use crate::systems::system::until_up;
 
-/// Starts three members, with the defaults of the program; the addresses for clients.
-pub(crate) fn etcd(site: &Site, name: &str) -> Result<(Vec<Process>, Vec<String>)> {
-    let folder = site.folder(Place::Disk, name)?;
+/// Starts three members with default options.
+fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
+    let folder = site.folder(Place::Disk, &layout.directory)?;
     let url = |port: &u16| format!("http://127.0.0.1:{port}");
-    let ports = free_ports(6)?;
-    let (clients, peers) = ports.split_at(3);
+    let (clients, peers) = (free_ports(3)?, &layout.peer_ports);
     let members: Vec<String> = peers.iter().zip(1..).map(|(port, n)| format!("m{n}={}", url(port))).collect();
     let start = |n: usize| {
         let (client, peer) = (url(&clients[n]), url(&peers[n]));
@@ -40,7 +42,7 @@ pub(crate) fn etcd(site: &Site, name: &str) -> Result<(Vec<Process>, Vec<String>
 pub(crate) struct Etcd {
     client: etcd_client::Client,
     kv: KvClient,
-    /// How long leases last that are not kept alive, in seconds.
+    /// The TTL of leases, in seconds.
     ttl: i64,
     lease: Arc<OnceCell<i64>>,
 }
@@ -78,6 +80,28 @@ impl Etcd {
         let is_absent = Compare::create_revision(key, CompareOp::Equal, 0);
         let put = Txn::new().when([is_absent]).and_then([TxnOp::put(key, value, options)]);
         Ok(self.kv.clone().txn(put).await?.succeeded())
+    }
+}
+
+impl LeaderBased for Etcd {
+    const SPREAD: Name = Name::Etcd;
+    const AT_LEADER: Name = Name::EtcdLeader;
+
+    fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
+        install(ETCD)?;
+        launch(site, layout)
+    }
+
+    async fn connect_to(servers: &[Process], address: &str) -> Result<Self> {
+        Self::connect(servers, &[address.to_owned()], LEASE.as_secs().cast_signed()).await
+    }
+
+    async fn is_leader(address: &str) -> Result<bool> {
+        let mut client = etcd_client::Client::connect([address], None).await?;
+        // A linearizable read waits until the member has caught up.
+        client.get("up", None).await?;
+        let status = client.status().await?;
+        Ok(status.header().is_some_and(|header| header.member_id() == status.leader()))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Other systems: servers that listen on loopback, with their data on the same disk, and libraries on one thread.
 
+mod ensemble;
 mod etcd;
 mod nats;
 mod omnipaxos;
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use xtask::setup;
-use xtask::tools::{ETCD, NATS, REDIS, Tool, ZOOKEEPER};
+use xtask::tools::{NATS, REDIS, Tool};
 
 use super::system::OneThread;
 use super::{Name, Served, System};
@@ -23,33 +24,20 @@ use omnipaxos::omnipaxos;
 use openraft::openraft;
 use redis::redis;
 
-pub(crate) use etcd::{Etcd, etcd};
-pub(crate) use zookeeper::{Zookeeper, zookeeper};
+pub(crate) use ensemble::{Ensemble, Layout, LeaderBased};
+pub(crate) use etcd::Etcd;
+pub(crate) use zookeeper::Zookeeper;
 
-/// Leases are to last while their keys are got, however busy the machine is.
+/// Long enough that no lease expires on a busy machine.
 const LEASE: Duration = Duration::from_secs(40);
 
-const WITHOUT_SWAPS: &[Op] = &[Op::Put, Op::GetLearned, Op::GetAbsent, Op::GetLeased];
-const WITHOUT_LEASES: &[Op] = &[Op::Put, Op::GetLearned, Op::GetAbsent];
+const WITHOUT_LEASES: &[Op] = &[Op::Put, Op::GetLearned, Op::GetAbsent, Op::GetMutable];
 
-/// Starts one of them; installs it first if it is missing and that is possible.
+/// Starts a system, after installing it if necessary.
 pub(super) async fn start(site: &Site, name: Name) -> Result<Vec<Box<dyn System>>> {
     Ok(match name {
-        Name::Etcd => {
-            install(ETCD)?;
-            let (servers, addresses) = etcd(site, "etcd")?;
-            let client = Etcd::connect(&servers, &addresses, LEASE.as_secs().cast_signed()).await?;
-            served(name, servers, vec![client], Op::ALL)
-        }
-        Name::Zookeeper => {
-            install(ZOOKEEPER)?;
-            let (servers, addresses) = zookeeper(site, "zookeeper")?;
-            let mut clients = Vec::new();
-            for address in &addresses {
-                clients.push(Zookeeper::connect(&servers, address, LEASE).await?);
-            }
-            served(name, servers, clients, WITHOUT_SWAPS)
-        }
+        Name::Etcd | Name::EtcdLeader => placements::<Etcd>(site).await?,
+        Name::Zookeeper | Name::ZookeeperLeader => placements::<Zookeeper>(site).await?,
         Name::Redis => {
             install(REDIS)?;
             let (servers, clients) = redis(site).await?;
@@ -62,8 +50,18 @@ pub(super) async fn start(site: &Site, name: Name) -> Result<Vec<Box<dyn System>
         }
         Name::Openraft => vec![Box::new(OneThread { name, ops: &[Op::Put], make: openraft })],
         Name::Omnipaxos => vec![Box::new(OneThread { name, ops: &[Op::Put], make: omnipaxos })],
-        _ => bail!("{} is no other system", name.title()),
+        _ => bail!("{} cannot be started by itself", name.title()),
     })
+}
+
+/// One cluster as two systems: with clients at all servers, and at the leader.
+async fn placements<C: LeaderBased>(site: &Site) -> Result<Vec<Box<dyn System>>> {
+    let ensemble = Ensemble::<C>::start(site, &Layout::new()?)?;
+    let roles = ensemble.roles().await?;
+    Ok(vec![
+        Box::new(ensemble.system(C::SPREAD, &roles).await?),
+        Box::new(ensemble.system(C::AT_LEADER, &roles[..1]).await?),
+    ])
 }
 
 fn served<C: Client>(

@@ -5,25 +5,32 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use futures::future::try_join;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use xtask::tools::ZOOKEEPER;
 use zookeeper_client::{Acls, CreateMode, Error};
 
-use crate::load::Client;
+use super::ensemble::{Layout, LeaderBased};
+use super::{LEASE, install};
+use crate::load::{Client, Version};
 use crate::servers::{Place, Process, Site, free_ports};
+use crate::systems::Name;
 use crate::systems::system::until_up;
 
-/// Starts three servers, with the settings of the example that comes with it; the addresses for clients.
-pub(crate) fn zookeeper(site: &Site, name: &str) -> Result<(Vec<Process>, Vec<String>)> {
-    let folder = site.folder(Place::Disk, name)?;
-    let ports = free_ports(9)?;
-    let ensemble = |n: usize| format!("server.{}=127.0.0.1:{}:{}", n + 1, ports[3 + n], ports[6 + n]);
+/// Starts three servers with the sample configuration, unless the layout asks for quick elections.
+fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
+    let folder = site.folder(Place::Disk, &layout.directory)?;
+    let ports = free_ports(6)?;
+    let (tick, init) = if layout.quick_election { (200, 100) } else { (2000, 10) };
+    let ensemble = |n: usize| format!("server.{}=127.0.0.1:{}:{}", n + 1, layout.peer_ports[n], ports[3 + n]);
     let ensemble = [ensemble(0), ensemble(1), ensemble(2)].join("\n");
     let start = |n: usize| {
         let (data, config) = (folder.join(n.to_string()), folder.join(format!("{n}.cfg")));
         fs::create_dir_all(&data)?;
         fs::write(data.join("myid"), (n + 1).to_string())?;
         let settings = format!(
-            "tickTime=2000\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\ndataDir={}\nclientPort={}\n{ensemble}\n",
+            "tickTime={tick}\ninitLimit={init}\nsyncLimit=5\nmaxSessionTimeout=40000\nadmin.enableServer=false\n\
+             dataDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\n{ensemble}\n",
             data.display(),
             ports[n]
         );
@@ -42,7 +49,7 @@ pub(crate) fn zookeeper(site: &Site, name: &str) -> Result<(Vec<Process>, Vec<St
 pub(crate) struct Zookeeper(zookeeper_client::Client);
 
 impl Zookeeper {
-    /// Connects to one server once it answers. Another one can only notice after `timeout` that this client is gone.
+    /// Opens a session with this timeout, once the server answers.
     pub(crate) async fn connect(servers: &[Process], address: &str, timeout: Duration) -> Result<Self> {
         let connect = async || {
             let connector = zookeeper_client::Client::connector().with_session_timeout(timeout);
@@ -65,6 +72,28 @@ fn path(key: &str) -> String {
     format!("/{key}")
 }
 
+impl LeaderBased for Zookeeper {
+    const SPREAD: Name = Name::Zookeeper;
+    const AT_LEADER: Name = Name::ZookeeperLeader;
+
+    fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
+        install(ZOOKEEPER)?;
+        launch(site, layout)
+    }
+
+    async fn connect_to(servers: &[Process], address: &str) -> Result<Self> {
+        Self::connect(servers, address, LEASE).await
+    }
+
+    async fn is_leader(address: &str) -> Result<bool> {
+        let (mut connection, mut status) = (TcpStream::connect(address).await?, String::new());
+        connection.write_all(b"srvr").await?;
+        connection.read_to_string(&mut status).await?;
+        let mode = status.lines().find_map(|line| line.strip_prefix("Mode: "));
+        Ok(mode.context("the server is not serving requests")? == "leader")
+    }
+}
+
 impl Client for Zookeeper {
     async fn put(&self, key: &str, value: &str) -> Result<()> {
         let created = self.create(key, value, CreateMode::Persistent).await?;
@@ -72,8 +101,7 @@ impl Client for Zookeeper {
         Ok(())
     }
 
-    /// A server answers with what it has, which may be old. So it is first told to catch up with the leader. A session's
-    /// requests are done in order, so both are sent at once.
+    /// `sync` makes the server catch up with the leader. A session's requests run in order, so both are pipelined.
     async fn get(&self, key: &str) -> Result<bool> {
         let path = path(key);
         let read = async {
@@ -91,6 +119,11 @@ impl Client for Zookeeper {
         let created = self.create(key, value, CreateMode::Ephemeral).await?;
         anyhow::ensure!(created, "the key {key} has a value");
         Ok(())
+    }
+
+    async fn swap(&self, key: &str, expected: Version, value: &str) -> Result<Version> {
+        let stat = self.0.set_data(&path(key), value.as_bytes(), Some(expected.revision.try_into()?)).await?;
+        Ok(Version { generation: 0, revision: stat.version.try_into()? })
     }
 
     async fn take_over(&self, key: &str) -> Result<()> {

@@ -1,4 +1,4 @@
-//! What callers call: a node, with a seat or without.
+//! The native client: an observer or an embedded seat.
 
 use anyhow::{Context, Result, ensure};
 use futures::StreamExt;
@@ -45,7 +45,7 @@ impl Node {
         &self.cluster
     }
 
-    /// Resolves once this node sees so many seats up.
+    /// Waits until this node reaches this many seats.
     pub(crate) async fn until_up(&self, seats: usize) -> Result<()> {
         let mut statuses = self.cluster.statuses();
         while statuses.next().await.context("the node has stopped")?.up() < seats {}
@@ -57,6 +57,20 @@ fn version_if_won(key: &str, chosen: &Chosen) -> Result<Version> {
     let version = chosen.version();
     ensure!(chosen.won(), "a write of {key} lost to version {version}");
     Ok(Version { generation: version.generation.0, revision: version.revision })
+}
+
+/// Reads the JSON response to a write. It is an error if the write lost.
+pub(super) fn version_from_json(response: &str) -> Result<Version> {
+    #[derive(serde::Deserialize)]
+    struct Written {
+        won: bool,
+        generation: u64,
+        #[serde(default)]
+        revision: u64,
+    }
+    let Written { won, generation, revision } = serde_json::from_str(response)?;
+    ensure!(won, "a write lost to version {generation}.{revision}");
+    Ok(Version { generation, revision })
 }
 
 impl Client for Node {
@@ -95,6 +109,10 @@ impl Client for Node {
             KeyVersion { generation: Generation(expected.generation), revision: expected.revision };
         let chosen = self.cluster.swap(key, expected, value).await?;
         version_if_won(key, &chosen.with_context(|| format!("the key {key} is absent"))?)
+    }
+
+    fn hedged(&self) -> u64 {
+        self.cluster.counters().hedged
     }
 
     fn key(&self, number: u64) -> String {

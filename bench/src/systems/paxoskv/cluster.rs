@@ -1,5 +1,6 @@
-//! A cluster of processes of the program `paxoskv`.
+//! A cluster of `paxoskv node` processes.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 
 use anyhow::Result;
@@ -7,7 +8,7 @@ use anyhow::Result;
 use super::client::{Homes, Node};
 use crate::servers::{Place, Process, Site, free_ports};
 
-/// The name of each cluster. They do not meet, since each node is given the addresses of its own.
+/// The name of every cluster. Each knows only its own addresses.
 const NAME: &str = "bench";
 
 /// How the seats of a cluster are linked.
@@ -24,23 +25,26 @@ pub(crate) struct Cluster {
     program: PathBuf,
     folder: PathBuf,
     link: Link,
+    ports: Vec<u16>,
     addresses: Vec<String>,
-    /// Options that each seat is started with besides.
+    /// Extra options for every seat.
     options: Vec<&'static str>,
 }
 
 impl Cluster {
-    /// Plans a cluster of so many seats, with its data in a folder of that name. No seat is up yet.
+    /// Allocates ports and a data directory, without starting any seat.
     pub(crate) fn new(site: &Site, place: Place, name: &str, link: Link, seats: usize) -> Result<Self> {
         let address = |port: u16| match link {
             Link::Ws => format!("127.0.0.1:{port}"),
             Link::Libp2p => format!("/ip4/127.0.0.1/tcp/{port}"),
         };
-        let addresses = free_ports(seats)?.into_iter().map(address).collect();
+        let ports = free_ports(seats)?;
+        let addresses = ports.iter().copied().map(address).collect();
         Ok(Self {
             program: site.program.clone(),
             folder: site.folder(place, name)?,
             link,
+            ports,
             addresses,
             options: Vec::new(),
         })
@@ -52,17 +56,28 @@ impl Cluster {
         self
     }
 
-    /// Starts a seat, from 1 on.
+    /// Starts a seat. Seats are numbered from 1.
     pub(crate) fn start(&self, seat: usize) -> Result<Process> {
-        self.start_with(seat, &[])
+        self.start_with(seat, &[], &[])
     }
 
     /// Starts a seat that reads commands from its standard input.
     pub(crate) fn start_shell(&self, seat: usize) -> Result<Process> {
-        self.start_with(seat, &["--shell"])
+        self.start_with(seat, &[], &["--shell"])
     }
 
-    fn start_with(&self, seat: usize, options: &[&str]) -> Result<Process> {
+    /// Starts a seat behind a command prefix, such as `env NAME=VALUE`.
+    pub(crate) fn start_under(&self, seat: usize, prefix: &[&str]) -> Result<Process> {
+        self.start_with(seat, prefix, &[])
+    }
+
+    /// Starts `paxoskv lock` with a shell script as its command.
+    pub(crate) fn start_lock(&self, name: &str, script: &str) -> Result<Process> {
+        let args = ["lock", name, "--at", self.address(1), "--", "sh", "-c", script];
+        Process::start("the holder", &self.program, args, &self.folder)
+    }
+
+    fn start_with(&self, seat: usize, prefix: &[&str], options: &[&str]) -> Result<Process> {
         let (address, data) = (self.address(seat), self.data(seat));
         let mut args = vec!["node".to_owned(), seat.to_string(), format!("--cluster={NAME}")];
         args.extend(options.iter().chain(&self.options).map(|option| (*option).to_owned()));
@@ -76,7 +91,10 @@ impl Cluster {
                 "--listen=127.0.0.1:0".to_owned(),
             ],
         });
-        Process::start(&format!("seat {seat}"), &self.program, args, &self.folder)
+        let mut words: Vec<&OsStr> = prefix.iter().map(OsStr::new).collect();
+        words.push(self.program.as_os_str());
+        words.extend(args.iter().map(OsStr::new));
+        Process::start(&format!("seat {seat}"), words[0], &words[1..], &self.folder)
     }
 
     /// Starts all seats.
@@ -96,7 +114,7 @@ impl Cluster {
     /// A seat in this process.
     pub(crate) fn seat(&self, seat: u8) -> paxoskv::NativeBuilder {
         let n = usize::from(seat);
-        self.node().seat(seat).data(self.data(n)).listen(self.address(n))
+        self.node().cluster_size(self.ports.len() as u8).seat(seat).data(self.data(n)).listen(self.address(n))
     }
 
     /// Starts all seats in this process, and waits until they see one another.
@@ -109,6 +127,19 @@ impl Cluster {
             Node::new(seat.clone(), Homes::Any).until_up(seats.len()).await?;
         }
         Ok(seats)
+    }
+
+    /// Starts a seat in this process, and waits until it sees all others.
+    pub(crate) async fn embed(&self, seat: u8) -> Result<Node> {
+        self.connect(self.seat(seat)).await
+    }
+
+    pub(crate) fn addresses(&self) -> &[String] {
+        &self.addresses
+    }
+
+    pub(crate) fn port(&self, seat: usize) -> u16 {
+        self.ports[seat - 1]
     }
 
     /// Where a seat listens.
@@ -128,7 +159,11 @@ impl Cluster {
 
     /// An observer that sees all seats.
     pub(crate) async fn observer(&self) -> Result<Node> {
-        let node = Node::new(self.node().start().await?.cluster().clone(), Homes::Any);
+        self.connect(self.node()).await
+    }
+
+    async fn connect(&self, node: paxoskv::NativeBuilder) -> Result<Node> {
+        let node = Node::new(node.start().await?.cluster().clone(), Homes::Any);
         node.until_up(self.addresses.len()).await?;
         Ok(node)
     }

@@ -1,18 +1,17 @@
-//! This project.
-//!
-//! | file | what |
-//! |---|---|
-//! | `client` | what callers call: a node |
-//! | `cluster` | processes of the program |
-//! | `embedded` | callers within a node's process |
-//! | `memory` | three seats on one thread |
+//! PaxosKV clusters, and their native, HTTP and CLI clients.
 
 mod client;
 mod cluster;
 mod embedded;
+mod hedges;
+mod http;
 mod memory;
+mod one_shot;
 
 pub(crate) use client::Node;
 pub(crate) use cluster::{Cluster, Link};
 pub(crate) use embedded::embedded;
+pub(crate) use hedges::CountHedges;
+pub(crate) use http::Http;
 pub(crate) use memory::three_seats;
+pub(crate) use one_shot::OneShot;

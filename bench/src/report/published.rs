@@ -1,0 +1,185 @@
+//! The tables of `docs/benchmarks.md`.
+
+use super::markdown::{Table, count, number, spread};
+use super::record::Record;
+use super::tables::{self, P50_MS, P99_MS, RATE, callers};
+use crate::load::{Figures, Op, Timeline, Workload};
+use crate::parts::comparison::{CACHED_GETS, GETS, ONE_PUT, PUTS, SEPARATE_PUTS, SWAPS};
+use crate::parts::{CLIENT_KINDS, FAULT_OPS, Failovers, Large, Rows};
+use crate::results::{Measure, Results, Spread};
+use crate::systems::Name;
+
+const CPU: Measure = |turn| turn.servers_cpu_us.unwrap_or(0.0) + turn.client_cpu_us.unwrap_or(0.0);
+const TAIL: Measure = |turn| turn.p99_us / turn.p50_us;
+const HEDGED: Measure =
+    |turn| turn.hedged.map_or(f64::NAN, |hedged| 100.0 * hedged as f64 / turn.count as f64);
+
+/// The columns that follow throughput and its ratio.
+const DETAILS: [(&str, Measure); 5] =
+    [("CPU, µs", CPU), ("p50, ms", P50_MS), ("p99, ms", P99_MS), ("p99 ÷ p50", TAIL), ("hedged, %", HEDGED)];
+
+fn median(spread: Spread) -> String {
+    number(spread.median)
+}
+
+fn title(name: Name) -> &'static str {
+    match name {
+        Name::Ws | Name::Memory => "PaxosKV",
+        Name::Etcd => "etcd, at all servers",
+        Name::Zookeeper => "ZooKeeper, at all servers",
+        Name::Openraft => "openraft",
+        Name::Omnipaxos => "OmniPaxos",
+        other => other.title(),
+    }
+}
+
+/// Which ratio a throughput table shows.
+#[derive(Clone, Copy)]
+enum Ratio {
+    /// This PaxosKV system, divided by each other system.
+    Lead(Name),
+    /// Each other way to use PaxosKV, divided by one shared observer.
+    ToShared,
+}
+
+fn throughput(results: &Results, workload: Workload, ratio: Ratio, details: &[(&str, Measure)]) -> Table {
+    let unit = match workload.op {
+        Op::Put => "puts/s",
+        Op::Swap => "swaps/s",
+        _ => "gets/s",
+    };
+    let ratio_head = if matches!(ratio, Ratio::ToShared) { "÷ shared" } else { "PaxosKV ÷ this" };
+    let clients = callers(workload.callers);
+    let mut table =
+        Table::new([&clients, unit, ratio_head].into_iter().chain(details.iter().map(|column| column.0)));
+    for name in results.names(&[workload]) {
+        let (title, pair) = match ratio {
+            Ratio::Lead(ours) => (title(name), [ours, name]),
+            Ratio::ToShared if name == Name::Ws => ("PaxosKV, one shared observer", [name, name]),
+            Ratio::ToShared => (title(name), [name, Name::Ws]),
+        };
+        let ratio = results.ratio(pair.map(|name| (workload, name)), RATE).filter(|_| pair[0] != pair[1]);
+        let details = details.iter().map(|(_, measure)| results.spread(workload, name, *measure).map(median));
+        let rates = [results.spread(workload, name, RATE), ratio].map(|cell| cell.map(spread));
+        table.add(title, rates.into_iter().chain(details));
+    }
+    table
+}
+
+pub(crate) fn servers(results: &Results) -> Record {
+    let [puts, swaps, mut gets] =
+        [PUTS, SWAPS, GETS].map(|load| throughput(results, load, Ratio::Lead(Name::Ws), &DETAILS));
+    let cached = results.spread(CACHED_GETS, Name::Ws, RATE).map(median);
+    gets.add("PaxosKV, cached write-once keys", [cached, None].into_iter().chain(DETAILS.map(|_| None)));
+    let mut one = Table::new(["1 client", "p50, ms", "÷ fdatasync", "p99, ms"]);
+    for name in results.names(&[ONE_PUT]) {
+        let syncs = results.ratio([(ONE_PUT, name), (ONE_PUT, Name::Append)], P50_MS);
+        let [p50, p99] = [P50_MS, P99_MS].map(|measure| results.spread(ONE_PUT, name, measure));
+        one.add(
+            title(name),
+            [p50.map(spread), syncs.filter(|_| name != Name::Append).map(spread), p99.map(median)],
+        );
+    }
+    let tables = [("puts", puts), ("one client", one), ("swaps", swaps), ("gets", gets)];
+    Record::new(tables.map(|(name, table)| (name, table.render())), &results.faults)
+}
+
+pub(crate) fn connections(results: &Results) -> Record {
+    let table = throughput(results, SEPARATE_PUTS, Ratio::ToShared, &DETAILS);
+    Record::new([("connections", table.render())], &results.faults)
+}
+
+pub(crate) fn libraries(results: &Results) -> Record {
+    let table = throughput(results, PUTS, Ratio::Lead(Name::Memory), &DETAILS[1..3]);
+    Record::new([("libraries", table.render())], &results.faults)
+}
+
+pub(crate) fn large(run: &Large) -> Record {
+    let [before, after] = run.keys.map(count);
+    let mut footprint = Table::new(["stored keys", "memory, bytes/key", "disk, bytes/key"]);
+    footprint
+        .add(&before, [&run.memory, &run.disk].map(|seats| Spread::of(seats.iter().copied()).map(spread)));
+    let http = throughput(&run.results, PUTS, Ratio::ToShared, &DETAILS).render();
+    let http = format!("{http}\nThese puts grow the store to {after} keys.");
+    Record::new([("footprint", footprint.render()), ("http", http)], &run.results.faults)
+}
+
+pub(crate) fn stall(run: Rows<Timeline>) -> Record {
+    let mut table = Table::new([
+        "frozen",
+        "slowest put, ms",
+        "throughput from 0.5 s on, %",
+        "its worst second, %",
+        "puts/s before",
+    ]);
+    let mut timelines = Vec::new();
+    for (title, mut rounds) in run.rows {
+        let of = |measure: fn(&Timeline) -> f64| Spread::of(rounds.iter().map(measure));
+        let (slowest, retained) = (of(|round| round.slowest_ms), of(Timeline::retained));
+        table.add(
+            &title,
+            [
+                slowest.map(spread),
+                retained.map(spread),
+                of(Timeline::worst_second).map(spread),
+                of(Timeline::baseline).map(median),
+            ],
+        );
+        rounds.sort_by(|one, other| one.slowest_ms.total_cmp(&other.slowest_ms));
+        timelines.push((title, rounds.swap_remove(rounds.len() / 2)));
+    }
+    Record { timelines, ..Record::new([("stall", table.render())], &run.faults) }
+}
+
+pub(crate) fn faults(run: &Rows<Vec<Timeline>>) -> Record {
+    let mut table = Table::new(["fault"].into_iter().chain(CLIENT_KINDS));
+    let worst = |clients: &[Timeline]| {
+        let slowest = Spread::of(clients.iter().map(|client| client.slowest_ms))?.max;
+        let retained = Spread::of(clients.iter().map(Timeline::worst_second))?.min;
+        Some(format!("{} ms, {} %", count(slowest.ceil() as u64), retained.floor()))
+    };
+    for (title, rounds) in &run.rows {
+        table.add(title, rounds[0].chunks(FAULT_OPS.len()).map(worst));
+    }
+    Record::new([("faults", table.render())], &run.faults)
+}
+
+pub(crate) fn regions(run: &Rows<[Figures; 2]>) -> Record {
+    let mut table = Table::new(["latency, ms", "put, mean", "put, p99", "get, mean", "get, p99"]);
+    for (title, rounds) in &run.rows {
+        let cells = (0..2).flat_map(|op| {
+            let of = |measure: Measure| Spread::of(rounds.iter().map(|turns| measure(&turns[op])));
+            [of(|turn| turn.mean_us / 1e3).map(spread), of(P99_MS).map(median)]
+        });
+        table.add(title, cells);
+    }
+    Record::new([("regions", table.render())], &run.faults)
+}
+
+pub(crate) fn failover(run: &Failovers) -> Record {
+    Record::new([("failover", tables::failovers(run))], &run.faults)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ratios_have_the_stated_direction_and_cached_gets_have_none() {
+        let mut results = Results::default();
+        for (workload, name, per_second) in [
+            (GETS, Name::Ws, 800.0),
+            (GETS, Name::Redis, 200.0),
+            (CACHED_GETS, Name::Ws, 9000.0),
+            (SEPARATE_PUTS, Name::Ws, 400.0),
+            (SEPARATE_PUTS, Name::Separate, 300.0),
+        ] {
+            results.add(workload, name, Ok(Figures { count: 1, per_second, ..Figures::default() }));
+        }
+        let ratios = |table: &str| -> Vec<String> {
+            table.lines().skip(2).map(|row| row.split('|').nth(3).unwrap().trim().to_owned()).collect()
+        };
+        assert_eq!(ratios(&servers(&results).blocks["gets"]), ["–", "4.00 (4.00–4.00)", "–"]);
+        assert_eq!(ratios(&connections(&results).blocks["connections"]), ["–", "0.750 (0.750–0.750)"]);
+    }
+}

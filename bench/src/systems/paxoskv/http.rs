@@ -1,0 +1,137 @@
+//! A minimal HTTP/1.1 client. It shares the CPUs with the servers, so it does as little as possible.
+
+use std::io::Write;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::sync::Mutex;
+
+use super::client::version_from_json;
+use crate::load::{Client, Version};
+
+/// A connection that was idle for longer is replaced, because the server may have closed it.
+const IDLE: Duration = Duration::from_secs(5);
+
+const TEXT: &str = "Content-Type: text/plain\r\n";
+
+/// One keep-alive connection, with one request at a time.
+#[derive(Clone)]
+pub(crate) struct Http {
+    address: Arc<str>,
+    /// Empty before the first request, and after one that failed or was cancelled.
+    connection: Arc<Mutex<Option<Connection>>>,
+}
+
+struct Connection {
+    stream: TcpStream,
+    buffer: Vec<u8>,
+    used: Instant,
+}
+
+impl Http {
+    pub(crate) fn new(address: &str) -> Self {
+        Self { address: address.into(), connection: Arc::default() }
+    }
+
+    /// Reads a counter from `/metrics`.
+    pub(super) async fn counter(&self, name: &str) -> Result<u64> {
+        let find = |body: &str| {
+            let value = body.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
+            value.with_context(|| format!("there is no metric {name}"))
+        };
+        self.request("GET /metrics", "", "", find).await?.context("there are no metrics")
+    }
+
+    /// Returns `None` for status 404, and fails for any other except 200.
+    async fn request<T>(
+        &self,
+        line: &str,
+        headers: &str,
+        body: &str,
+        read: impl FnOnce(&str) -> Result<T>,
+    ) -> Result<Option<T>> {
+        let mut slot = self.connection.lock().await;
+        let used = Instant::now();
+        let (mut stream, mut buffer) = match slot.take().filter(|open| used - open.used < IDLE) {
+            Some(open) => (open.stream, open.buffer),
+            None => (TcpStream::connect(&*self.address).await?, Vec::with_capacity(1024)),
+        };
+        let (host, length) = (&self.address, body.len());
+        buffer.clear();
+        write!(buffer, "{line} HTTP/1.1\r\nHost: {host}\r\n{headers}Content-Length: {length}\r\n\r\n{body}")?;
+        stream.write_all(&buffer).await?;
+        buffer.clear();
+        let Response { status, body, closes } = loop {
+            ensure!(stream.read_buf(&mut buffer).await? > 0, "{host} closed the connection");
+            if let Some(response) = parse(&buffer)? {
+                break response;
+            }
+        };
+        ensure!(matches!(status, 200 | 404), "status {status}: {}", body.trim());
+        let result = (status == 200).then(|| read(body)).transpose();
+        *slot = (!closes).then_some(Connection { stream, buffer, used });
+        result
+    }
+
+    async fn write(&self, key: &str, query: &str, headers: &str, value: &str) -> Result<Version> {
+        // The quotes stop a key such as 12e34 from being read as a number.
+        let line = ["PUT /v1/kv/%22", key, "%22", query].concat();
+        self.request(&line, headers, value, version_from_json).await?.context("status 404")
+    }
+}
+
+#[derive(Debug, PartialEq)]
+struct Response<'a> {
+    status: u16,
+    body: &'a str,
+    /// Whether the server closes the connection afterwards.
+    closes: bool,
+}
+
+/// Returns `None` until the response is complete.
+fn parse(bytes: &[u8]) -> Result<Option<Response<'_>>> {
+    let mut headers = [httparse::EMPTY_HEADER; 24];
+    let mut response = httparse::Response::new(&mut headers);
+    let httparse::Status::Complete(head) = response.parse(bytes)? else { return Ok(None) };
+    let header = |name| response.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
+    let length = header("content-length").context("a response has no length")?;
+    let Some(body) = bytes[head..].get(..str::from_utf8(length.value)?.parse()?) else { return Ok(None) };
+    let closes = header("connection").is_some_and(|header| header.value == b"close");
+    Ok(Some(Response { status: response.code.unwrap_or(0), body: str::from_utf8(body)?, closes }))
+}
+
+impl Client for Http {
+    async fn put(&self, key: &str, value: &str) -> Result<()> {
+        self.write(key, "", TEXT, value).await.map(drop)
+    }
+
+    async fn get(&self, key: &str) -> Result<bool> {
+        Ok(self.request(&format!("GET /v1/kv/%22{key}%22"), "", "", |_| Ok(())).await?.is_some())
+    }
+
+    async fn put_mutable(&self, key: &str, value: &str) -> Result<Version> {
+        self.write(key, "?mutable", TEXT, value).await
+    }
+
+    async fn swap(&self, key: &str, expected: Version, value: &str) -> Result<Version> {
+        let headers = format!("{TEXT}If-Match: \"{}.{}\"\r\n", expected.generation, expected.revision);
+        self.write(key, "", &headers, value).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waits_for_the_whole_response() {
+        let response =
+            b"HTTP/1.1 412 Precondition Failed\r\nconnection: close\r\nContent-Length: 2\r\n\r\n{}";
+        assert!((0..response.len()).all(|length| parse(&response[..length]).unwrap().is_none()));
+        assert_eq!(parse(response).unwrap(), Some(Response { status: 412, body: "{}", closes: true }));
+        assert!(parse(b"HTTP/1.1 200 OK\r\n\r\n").is_err());
+    }
+}
