@@ -4,12 +4,15 @@ use paxoskv_core::{Cluster, Error, KeyVersion};
 
 use super::scenario::Workload;
 
+/// The number of revisions for which clients contend for one key.
+const ROUND: u64 = 4;
+
 pub(super) struct Worker {
     pub(super) index: usize,
     /// `None` for one-shot commands.
     pub(super) node: Option<Cluster>,
     workload: Workload,
-    /// The last version that this client wrote of each of its mutable keys.
+    /// The last version that this client knows of each of its mutable keys.
     versions: Vec<KeyVersion>,
     requests: usize,
 }
@@ -29,7 +32,7 @@ impl Worker {
         Ok(Self { index, node: None, workload, versions, requests: 0 })
     }
 
-    /// Makes the next request, and returns whether its result is right. Each key has one writer, so every write must
+    /// Makes the next request, and returns whether its result is right. Without contention, every write must
     /// win, exactly once, however often it is hedged.
     pub(super) async fn request(&mut self, node: &Cluster) -> Result<bool, Error> {
         self.requests += 1;
@@ -48,9 +51,18 @@ impl Worker {
                 version.revision += 1;
                 chosen.is_some_and(|chosen| chosen.won() && chosen.version() == *version)
             }
+            (Workload::Contended, _) => self.contend(node).await?,
             (Workload::Get | Workload::Mixed, _) => {
                 node.get(&name).await?.is_some_and(|found| found.version() == *version)
             }
         })
+    }
+
+    /// Swaps the first key of client 0 that is not known to have finished the current round.
+    async fn contend(&mut self, node: &Cluster) -> Result<bool, Error> {
+        let next = self.versions.iter_mut().enumerate().min_by_key(|(_, version)| version.revision / ROUND);
+        let Some((key, version)) = next else { return Ok(false) };
+        let chosen = node.swap(&format!("mutable 0 {key}"), *version, &1).await?;
+        Ok(chosen.is_some_and(|chosen| std::mem::replace(version, chosen.version()) < chosen.version()))
     }
 }

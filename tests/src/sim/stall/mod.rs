@@ -77,15 +77,11 @@ pub fn run(scenario: &Scenario) -> Result<String, String> {
 }
 
 impl Run {
-    fn healthy_seats(&self) -> impl Iterator<Item = u8> + Clone {
-        (1..=self.scenario.seats).filter(|seat| !self.scenario.faulty.contains(seat))
-    }
-
     fn start_node(&self, seat: Option<u8>) -> Checked<Cluster> {
         let host = self.hosts.get() + 1;
         self.hosts.set(host);
         let ports = Ports { network: self.network.clone(), host, store: MemoryStorage::new() };
-        let seats = self.scenario.faulty.iter().copied().chain(self.healthy_seats());
+        let seats = self.scenario.faulty.iter().copied().chain(self.scenario.healthy_seats());
         let mut builder = Cluster::builder("simulated")
             .storage(ports.clone())
             .transport(ports)
@@ -114,7 +110,7 @@ impl Run {
             try_join_all((0..clients).map(|index| Worker::new(index, workload, keys, &seats[0]))).await?;
         let nodes = match client {
             Client::Embedded => {
-                self.healthy_seats().map(|seat| seats[usize::from(seat) - 1].clone()).collect()
+                self.scenario.healthy_seats().map(|seat| seats[usize::from(seat) - 1].clone()).collect()
             }
             Client::Observer => vec![self.start_node(None)?, self.start_node(None)?],
             Client::OneShot => Vec::new(),

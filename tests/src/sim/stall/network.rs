@@ -76,9 +76,16 @@ impl Network {
     }
 
     fn is_cut(&self, from: usize, to: usize) -> bool {
-        let applies = |scope| scope == Scope::All || from.max(to) <= self.scenario.seats.into();
-        matches!(self.fault_of(from), Some(Fault::CutOff(scope) | Fault::CannotSend(scope)) if applies(scope))
-            || matches!(self.fault_of(to), Some(Fault::CutOff(scope) | Fault::CannotReceive(scope)) if applies(scope))
+        let applies = |scope, peer: usize| match scope {
+            Scope::All => true,
+            Scope::Seats => peer <= self.scenario.seats.into(),
+            Scope::OneSeat => self.scenario.healthy_seats().next().map(usize::from) == Some(peer),
+        };
+        match (self.fault_of(from), self.fault_of(to)) {
+            (Some(Fault::CutOff(scope) | Fault::CannotSend(scope)), _) if applies(scope, to) => true,
+            (_, Some(Fault::CutOff(scope) | Fault::CannotReceive(scope))) => applies(scope, from),
+            _ => false,
+        }
     }
 
     fn schedule(&mut self, at: Duration, host: usize, stage: Stage, event: Event) {

@@ -19,9 +19,11 @@ pub(super) enum Scope {
     All,
     /// Observers still reach the seat, although it has no quorum.
     Seats,
+    /// Only the first healthy seat, so the faulty one keeps a quorum.
+    OneSeat,
 }
 
-const FAULTS: [Fault; 8] = [
+const FAULTS: [Fault; 10] = [
     Fault::Frozen,
     Fault::CutOff(Scope::All),
     Fault::CannotReceive(Scope::All),
@@ -29,6 +31,8 @@ const FAULTS: [Fault; 8] = [
     Fault::CutOff(Scope::Seats),
     Fault::CannotReceive(Scope::Seats),
     Fault::CannotSend(Scope::Seats),
+    Fault::CannotReceive(Scope::OneSeat),
+    Fault::CannotSend(Scope::OneSeat),
     Fault::SlowDisk,
 ];
 
@@ -88,7 +92,18 @@ pub(super) enum Workload {
     GetWhileSwapped,
     /// Each client alternates between puts, swaps and gets.
     Mixed,
+    /// All clients swap the same key, and move on to another after a few revisions.
+    Contended,
 }
+
+const WORKLOADS: [Workload; 6] = [
+    Workload::Put,
+    Workload::Swap,
+    Workload::Get,
+    Workload::GetWhileSwapped,
+    Workload::Mixed,
+    Workload::Contended,
+];
 
 /// One run.
 #[derive(Clone, Debug)]
@@ -128,6 +143,10 @@ fn minorities(seats: u8) -> Vec<Vec<u8>> {
 }
 
 impl Scenario {
+    pub(super) fn healthy_seats(&self) -> impl Iterator<Item = u8> {
+        (1..=self.seats).filter(|seat| !self.faulty.contains(seat))
+    }
+
     fn layouts(client: Client) -> Vec<Self> {
         let mut all = vec![Self {
             seed: 0,
@@ -148,16 +167,17 @@ impl Scenario {
 
     /// Every fault under every workload, each with up to `choices` sets of faulty seats, taken in rotation.
     pub fn with_faults(client: Client, choices: usize) -> Vec<Self> {
-        use Workload::{Get, GetWhileSwapped, Mixed, Put, Swap};
         let mut kinds = Self::layouts(client);
         vary(&mut kinds, &FAULTS, |s, fault| s.fault = Some(fault));
-        vary(&mut kinds, &[Put, Swap, Get, GetWhileSwapped, Mixed], |s, workload| {
-            (s.workload, s.is_cold) = (workload, workload == Mixed);
+        vary(&mut kinds, &WORKLOADS, |s, workload| {
+            (s.workload, s.is_cold) = (workload, workload == Workload::Mixed);
         });
         let mut all = Vec::new();
         for (index, kind) in kinds.iter().enumerate() {
             let sets = minorities(kind.seats);
-            for faulty in sets.iter().cycle().skip(index).take(choices.min(sets.len())) {
+            for faulty in
+                sets.iter().cycle().skip(index + index / WORKLOADS.len()).take(choices.min(sets.len()))
+            {
                 all.push(Self { seed: all.len() as u64, faulty: faulty.clone(), ..kind.clone() });
             }
         }
