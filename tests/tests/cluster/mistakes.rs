@@ -86,7 +86,7 @@ fn commands_do_not_wait_for_a_frozen_first_address() {
     let at = cluster.joins(1, 1..=3);
     let short = |command: &[&str]| {
         let printed = run(&[command, &["--at", &at, "--log=paxoskv_core::driver=debug"]].concat()).done();
-        printed.err.contains("the silent addresses belong to this cluster")
+        printed.err.iter().any(|line| line.contains("the silent addresses belong to this cluster"))
     };
     // On a busy machine, the announcements can come after the longest wait.
     for command in [&["put", "key", "1"][..], &["set", "counter", "1"], &["get", "counter"]] {

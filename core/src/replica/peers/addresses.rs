@@ -4,6 +4,8 @@
 //! whole, and is forwarded, so each announcement circulates once. A seat whose addresses change with each start, such
 //! as a tab, leaves no stale ones behind.
 
+use std::time::Duration;
+
 use super::Peers;
 use super::membership::Membership;
 use crate::replica::runtime::{Context, Output};
@@ -20,6 +22,9 @@ const MAX_ADDRESS_LEN: usize = 512;
 
 /// The maximum number of stores whose addresses are kept. Several stores may claim a seat until it is held.
 const MAX_STORES: usize = 64;
+
+/// How long a meeting with another cluster is remembered. A refused address is dialled again well within this time.
+const DOUBT: Duration = Duration::from_secs(30);
 
 /// The latest announcement of each store, including this one.
 #[derive(Clone, Default)]
@@ -136,15 +141,11 @@ impl Peers {
         self.addresses.0.insert(latest.claim.store, latest);
     }
 
-    /// Forgets the addresses of absent seats if `hello` is from another cluster, which may have taken one over. New
-    /// clients then wait for those addresses, and notice the conflict. The transport still dials them.
+    /// Withholds the addresses of absent seats if `hello` is from another cluster, which may have taken one over. New
+    /// clients then wait for those addresses, and notice the conflict.
     pub(super) fn doubt_addresses(&mut self, cx: &Context, membership: &Membership, hello: &Hello) {
         if hello.cluster_id != membership.cluster_id() && cx.rules.rivals_void_addresses() {
-            let mut known = std::mem::take(&mut self.addresses.0);
-            known.retain(|store, _| {
-                *store == cx.me.store || self.claims(membership).any(|claim| claim.store == *store)
-            });
-            self.addresses.0 = known;
+            self.doubts_until = cx.after(DOUBT);
         }
     }
 
@@ -156,7 +157,13 @@ impl Peers {
     /// Sends a new peer the announcements of all stores that hold a seat or may get one.
     pub(super) fn send_addresses(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
         for latest in self.addresses.0.values().filter(|latest| may_hold(membership, &latest.claim)) {
-            cx.outbox.send(&[link], &latest.message());
+            let is_present = || {
+                cx.me.store == latest.claim.store
+                    || self.claims(membership).any(|claim| claim == latest.claim)
+            };
+            if cx.now >= self.doubts_until || is_present() {
+                cx.outbox.send(&[link], &latest.message());
+            }
         }
     }
 }

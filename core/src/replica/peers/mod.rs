@@ -40,6 +40,8 @@ pub(crate) struct Peers {
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
+    /// Until when the addresses of absent seats are withheld from new peers.
+    doubts_until: Duration,
     voting: Voting,
     /// The time and reason of the first refusal that may still stop this node. See `check_refusal`.
     refused: Option<(Duration, String)>,
