@@ -4,13 +4,13 @@
 use std::ops::BitOrAssign;
 
 use paxoskv_core::paxos::AcceptorState;
-use paxoskv_core::wire::{Message, Outcome, PROTOCOL, Undecided};
+use paxoskv_core::wire::{Message, Op, Outcome, PROTOCOL, Undecided};
 use paxoskv_core::{Error, Generation, Lease};
 
 use super::disk::is_session;
 
 /// The rare paths, in words.
-pub const PATHS: [&str; 27] = [
+pub const PATHS: [&str; 32] = [
     "a seat is sealed while a put is under way",
     "a store votes under a new roster",
     "a store that was taken out hears that nobody needs it",
@@ -38,6 +38,11 @@ pub const PATHS: [&str; 27] = [
     "a TTL session expires",
     "a conditional erase is chosen",
     "a swap is refused until all seats are upgraded",
+    "a seat hedges a put",
+    "a seat hedges a swap",
+    "an observer hedges a put",
+    "an observer hedges a swap",
+    "an observer hedges a get",
 ];
 
 /// What goes on while a message is sent.
@@ -52,7 +57,7 @@ pub(super) struct Meanwhile {
 
 /// The paths that a run has taken.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Taken(u32);
+pub struct Taken(u64);
 
 impl Taken {
     /// A node has sent this.
@@ -87,6 +92,19 @@ impl Taken {
             Message::Paused { step: 5, .. } => 14,
             Message::Paused { .. } => 13,
             Message::Hello { hello } if hello.newest < PROTOCOL => 16,
+            _ => return,
+        };
+        self.0 |= 1 << path;
+    }
+
+    /// A node has sent this in a turn in which it hedged.
+    pub(super) fn record_hedge(&mut self, message: &Message) {
+        let path = match message {
+            Message::Prepare { .. } => 27,
+            Message::PrepareRevision { .. } => 28,
+            Message::Request { op: Op::Put { .. }, .. } => 29,
+            Message::Request { op: Op::Swap { .. }, .. } => 30,
+            Message::Request { op: Op::Get { .. }, .. } => 31,
             _ => return,
         };
         self.0 |= 1 << path;

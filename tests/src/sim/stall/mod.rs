@@ -10,8 +10,9 @@ mod scenario;
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
+use std::pin::pin;
 use std::rc::Rc;
-use std::task::Poll;
+use std::task::ready;
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -92,10 +93,12 @@ impl Run {
             builder = builder.seat(seat).cluster_size(self.scenario.seats);
         }
         let (cluster, driver) = builder.build()?;
-        let (network, mut driver) = (self.network.clone(), Box::pin(driver));
+        let (network, clock, mut driver) = (self.network.clone(), self.clock.clone(), Box::pin(driver));
         self.spawner.spawn_local(poll_fn(move |cx| {
-            let is_frozen = network.borrow().fault_of(host) == Some(Fault::Frozen);
-            if is_frozen { Poll::Pending } else { driver.poll_unpin(cx).map(drop) }
+            if network.borrow().fault_of(host) == Some(Fault::Frozen) {
+                ready!(pin!(clock.sleep_until(network.borrow().fault_time.end)).poll(cx));
+            }
+            driver.poll_unpin(cx).map(drop)
         }))?;
         Ok(cluster)
     }
@@ -144,15 +147,10 @@ impl Run {
     }
 
     async fn measure_fault(&self, workers: Vec<Worker>) -> Checked<String> {
-        let Scenario { links, is_cold, fault, .. } = self.scenario;
+        let Scenario { links, is_cold, lasts, .. } = self.scenario;
         let (start, window) = (self.clock.now(), links.window());
         let fault_at = if is_cold { start } else { start + window };
-        let (network, clock) = (self.network.clone(), self.clock.clone());
-        self.spawner.spawn_local(async move {
-            clock.sleep_until(fault_at).await;
-            network.borrow_mut().fault = fault;
-        })?;
-        self.clock.sleep(1).await;
+        self.network.borrow_mut().fault_time = fault_at..fault_at + lasts;
         let windows = [RECOVERY, RECOVERY + window, LINKS_CLOSED].map(|after| fault_at + after);
         let pause = || {
             let now = self.clock.now();

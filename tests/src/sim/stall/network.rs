@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -56,8 +57,7 @@ pub(super) struct Network {
     scenario: Scenario,
     clock: Clock,
     dice: Dice,
-    /// `None` until the fault starts.
-    pub(super) fault: Option<Fault>,
+    pub(super) fault_time: Range<Duration>,
     hosts: BTreeMap<usize, Host>,
     /// By link and sender.
     pipes: BTreeMap<(LinkId, usize), Pipe>,
@@ -67,12 +67,13 @@ pub(super) struct Network {
 
 impl Network {
     pub(super) fn new(scenario: Scenario, clock: Clock) -> Self {
-        let (hosts, pipes, events) = Default::default();
-        Self { dice: Dice::new(scenario.seed), scenario, clock, fault: None, hosts, pipes, events, serial: 0 }
+        let (fault_time, hosts, pipes, events) = Default::default();
+        Self { dice: Dice::new(scenario.seed), scenario, clock, fault_time, hosts, pipes, events, serial: 0 }
     }
 
     pub(super) fn fault_of(&self, host: usize) -> Option<Fault> {
-        self.fault.filter(|_| self.scenario.faulty.iter().any(|seat| usize::from(*seat) == host))
+        let is_faulty = self.scenario.faulty.iter().any(|seat| usize::from(*seat) == host);
+        self.scenario.fault.filter(|_| is_faulty && self.fault_time.contains(&self.clock.now()))
     }
 
     fn is_cut(&self, from: usize, to: usize) -> bool {
@@ -93,7 +94,7 @@ impl Network {
         self.events.insert((at, self.serial), (host, stage, event));
     }
 
-    /// Takes one round trip, and hangs unless both directions work. Faults are permanent, so nobody dials again.
+    /// Takes one round trip, and hangs unless both directions work.
     fn connect(&mut self, from: usize, to: usize) {
         if self.is_cut(from, to) || self.is_cut(to, from) || self.fault_of(to) == Some(Fault::Frozen) {
             return;
@@ -106,14 +107,14 @@ impl Network {
         }
     }
 
+    /// As with TCP, what is sent during a cut arrives after it.
     fn transmit(&mut self, from: usize, link: LinkId, event: Event) {
-        let Some(pipe) = self.pipes.get_mut(&(link, from)) else { return };
-        let delay = self.scenario.links.delay() + Duration::from_micros(self.dice.below(JITTER));
-        pipe.last_arrival = pipe.last_arrival.max(self.clock.now() + delay);
-        let (at, to) = (pipe.last_arrival, pipe.to);
-        if !self.is_cut(from, to) {
-            self.schedule(at, to, Stage::OnWire, event);
-        }
+        let Some(&Pipe { to, last_arrival }) = self.pipes.get(&(link, from)) else { return };
+        let sent = if self.is_cut(from, to) { self.fault_time.end } else { self.clock.now() };
+        let at = last_arrival
+            .max(sent + self.scenario.links.delay() + Duration::from_micros(self.dice.below(JITTER)));
+        self.pipes.insert((link, from), Pipe { to, last_arrival: at });
+        self.schedule(at, to, Stage::OnWire, event);
     }
 
     fn hiccup(&mut self, per_mille: u64) -> Duration {

@@ -115,6 +115,8 @@ pub struct Scenario {
     pub(super) clients: usize,
     pub(super) workload: Workload,
     pub(super) fault: Option<Fault>,
+    /// How long the fault lasts. It is either brief or outlasts the run, because closed links are not dialled again.
+    pub(super) lasts: Duration,
     /// Seat numbers.
     pub(super) faulty: Vec<u8>,
     /// Whether the clients start only with the fault, so that their nodes know few response times.
@@ -156,6 +158,7 @@ impl Scenario {
             clients: 2,
             workload: Workload::Mixed,
             fault: None,
+            lasts: Duration::from_secs(60),
             faulty: Vec::new(),
             is_cold: false,
             sync: Duration::from_millis(1),
@@ -172,6 +175,8 @@ impl Scenario {
         vary(&mut kinds, &WORKLOADS, |s, workload| {
             (s.workload, s.is_cold) = (workload, workload == Workload::Mixed);
         });
+        let brief = |cold: &Self| Self { lasts: Duration::from_millis(400), is_cold: false, ..cold.clone() };
+        kinds.extend(kinds.iter().filter(|kind| kind.is_cold).map(brief).collect::<Vec<_>>());
         let mut all = Vec::new();
         for (index, kind) in kinds.iter().enumerate() {
             let sets = minorities(kind.seats);

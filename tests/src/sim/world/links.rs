@@ -81,6 +81,9 @@ impl World {
                     self.plan.swarm.aimed_crash.is_some_and(|aim| aim.0 == Class::of(message));
             }
         }
+        if self.has_hedged {
+            messages.iter().for_each(|message| self.paths.record_hedge(message));
+        }
         let count = messages.len();
         if self.faulty && self.now >= self.plan.swarm.warm_up {
             messages.retain(|message| self.escapes_hazards(from, link, to, message));

@@ -143,6 +143,8 @@ pub(super) struct World {
     pub(super) trace: bool,
     /// The host whose frame is being handled.
     sender: Option<usize>,
+    /// Whether the current input has made its node hedge.
+    has_hedged: bool,
     /// A hash of all steps and frames.
     digest: u64,
     steps: u64,
@@ -176,6 +178,7 @@ impl World {
             is_aimed_at: false,
             trace: false,
             sender: None,
+            has_hedged: false,
             digest: 0,
             steps: 0,
             plan,
@@ -373,8 +376,10 @@ impl World {
         };
         let Some(node) = &mut self.hosts[host].node else { return Ok(()) };
         self.steps += 1;
+        let hedged = node.counters().hedged;
         node.handle(now, input);
         node.end_turn();
+        self.has_hedged = node.counters().hedged > hedged;
         while let Some(output) = self.hosts[host].node.as_mut().and_then(Replica::next_output) {
             self.output(host, output)?;
         }
