@@ -160,6 +160,9 @@ impl Watches {
     /// Notifies the watchers of all keys that have changed since the last call.
     pub(crate) fn notify_all(&mut self, cx: &mut Context, registers: &mut Registers) {
         let (changed, mut buckets) = (registers.table.records.take_changed(), Vec::new());
+        if changed.is_empty() {
+            return;
+        }
         for slot in &changed {
             self.notify(cx, &mut registers.table.records, *slot);
             let Some(id) = registers.records().id(*slot).filter(|_| !self.buckets.is_empty()) else {

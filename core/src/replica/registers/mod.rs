@@ -165,7 +165,9 @@ impl Registers {
 
     /// Starts an attempt for each vote that is still undecided at its deadline.
     pub(crate) fn finish_undecided(&mut self, cx: &Context, electorate: &Electorate) {
-        self.undecided.finish_due(cx, electorate, &mut self.table.records, &mut self.attempts);
+        if self.undecided.next_deadline().is_some_and(|deadline| deadline <= cx.now) {
+            self.undecided.finish_due(cx, electorate, &mut self.table.records, &mut self.attempts);
+        }
     }
 
     /// Schedules all attempts to advance.
@@ -192,6 +194,7 @@ impl Registers {
 
     /// The rows to write and to delete in the batch that starts now.
     pub(crate) fn take_writes(&mut self, rules: Rules) -> Writes {
+        self.undecided.drop_decided(rules, &self.table.records);
         let mut writes = self.sweep.delete_found(rules, &mut self.table);
         self.table.take_dirty(rules, &mut writes);
         writes

@@ -14,6 +14,7 @@ use super::attempts::Attempts;
 use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, LONG_MESSAGE, Origin, Slot};
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set};
 use crate::types::{KeyId, KeyVersion, Seat};
 use crate::wire::Undecided;
@@ -27,7 +28,7 @@ const MAX_EXTENSIONS: usize = 30;
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct UndecidedVotes {
-    /// In the order of their deadlines. An item stays until its deadline, even if the entry is learned before.
+    /// In the order of their deadlines. It can include votes whose entries have been learned since.
     queue: VecDeque<Queued>,
 }
 
@@ -39,6 +40,15 @@ struct Queued {
     extensions: usize,
     /// The item does not apply to later revisions, or every swap of a busy key would look overdue.
     revision: u64,
+}
+
+impl Queued {
+    /// The version that still needs finishing, if any.
+    fn unfinished(&self, rules: Rules, records: &Records) -> Option<KeyVersion> {
+        let held = records.get(self.slot)?.held();
+        let version = if rules.finish_tombstones() { held.unfinished() } else { held.voted_version() };
+        version.filter(|version| version.revision <= self.revision)
+    }
 }
 
 /// The cost of a ballot for a key: 1, and 1 more for each 64 KiB of the accepted value that promises carry.
@@ -57,6 +67,13 @@ impl UndecidedVotes {
         let (deadline, extensions) =
             (cx.after(cx.settings.finish_after), (length / LONG_MESSAGE).min(MAX_EXTENSIONS));
         self.queue.push_back(Queued { slot, deadline, extensions, revision });
+    }
+
+    /// Drops decided votes from the front. At their deadlines, each would cost a cache miss and might wake the node.
+    pub(super) fn drop_decided(&mut self, rules: Rules, records: &Records) {
+        while self.queue.front().is_some_and(|queued| queued.unfinished(rules, records).is_none()) {
+            self.queue.pop_front();
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Duration> {
@@ -115,14 +132,10 @@ impl UndecidedVotes {
         let mut finishing = None;
         for _ in 0..self.queue.len() {
             let is_due = |queued: &mut Queued| queued.deadline <= cx.now;
-            let Some(Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due) else {
+            let Some(queued @ Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due) else {
                 return;
             };
-            let unfinished = records.get(slot).and_then(|record| match cx.rules.finish_tombstones() {
-                true => record.held().unfinished(),
-                false => record.held().voted_version(),
-            });
-            let Some(version) = unfinished.filter(|version| version.revision <= revision) else { continue };
+            let Some(version) = queued.unfinished(cx.rules, records) else { continue };
             let generation = version.generation;
             let total = || attempts.finishing().map(|slot| weight(records, slot)).sum::<usize>();
             let mut is_full = || *finishing.get_or_insert_with(total) >= MAX_FINISHING;
