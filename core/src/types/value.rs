@@ -9,6 +9,12 @@ use serde::de::DeserializeOwned;
 use super::{Error, Lease, RequestId};
 use crate::codec::{Malformed, Reader, Wire, Writer, deserialize, well_formed, wire_struct};
 
+/// Shared bytes without a weak count, which would take memory for every stored key. Browsers reuse the code of `Arc`.
+#[cfg(not(target_family = "wasm"))]
+type Bytes = triomphe::Arc<[u8]>;
+#[cfg(target_family = "wasm")]
+type Bytes = Arc<[u8]>;
+
 /// A value: any CBOR data item.
 ///
 /// The caller encodes it once. Nodes store and forward the bytes without decoding them.
@@ -25,8 +31,8 @@ pub struct Value(Repr);
 /// An entry's stamp is kept with its value, so that write-once entries do not pay for it in memory.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Repr {
-    Plain(Arc<[u8]>),
-    Stamped(Arc<(Arc<[u8]>, Stamp)>),
+    Plain(Bytes),
+    Stamped(Arc<(Bytes, Stamp)>),
 }
 
 impl Value {
@@ -37,7 +43,7 @@ impl Value {
     pub fn new<T: Serialize + ?Sized>(value: &T) -> Result<Self, Error> {
         let mut bytes = Vec::with_capacity(128);
         ciborium::into_writer(value, &mut bytes).map_err(|error| Error::unwritable("value", error))?;
-        Ok(Self::plain(bytes))
+        Ok(Self::plain(&bytes))
     }
 
     /// Creates a value from one CBOR data item. The bytes are kept unchanged.
@@ -49,7 +55,7 @@ impl Value {
         let bytes = bytes.into();
         well_formed(&bytes)
             .map_err(|e| Error::invalid(format!("the value is not a single valid CBOR item: {e}")))?;
-        Ok(Self::plain(bytes))
+        Ok(Self::plain(&bytes))
     }
 
     /// Returns the value's CBOR encoding.
@@ -57,11 +63,11 @@ impl Value {
         self.bytes()
     }
 
-    fn plain(bytes: impl Into<Arc<[u8]>>) -> Self {
+    fn plain(bytes: &[u8]) -> Self {
         Self(Repr::Plain(bytes.into()))
     }
 
-    fn bytes(&self) -> &Arc<[u8]> {
+    fn bytes(&self) -> &Bytes {
         match &self.0 {
             Repr::Plain(bytes) => bytes,
             Repr::Stamped(stamped) => &stamped.0,
@@ -82,11 +88,11 @@ impl Value {
 
     /// CBOR `true`: the value of internal registers for which it only matters that they are decided.
     pub(crate) fn yes() -> Self {
-        Self::plain([0xf5].as_slice())
+        Self::plain(&[0xf5])
     }
 
     pub(crate) fn from_wire<T: Wire>(item: &T) -> Self {
-        Self::plain(crate::codec::encode(item))
+        Self::plain(&crate::codec::encode(item))
     }
 }
 
