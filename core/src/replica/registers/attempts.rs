@@ -19,8 +19,8 @@ use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Attempts {
-    /// Indexed by slot. A key with an attempt is pinned.
-    by_slot: Vec<Option<Box<Attempt>>>,
+    /// A key with an attempt is pinned.
+    by_slot: Table<Slot, Box<Attempt>>,
     /// The keys that have an attempt. `Attempt::position` is the index into this.
     slots: Vec<Slot>,
     /// Keys whose attempts have to advance. A slot in here may be stale.
@@ -37,11 +37,11 @@ pub(crate) struct Attempts {
 
 impl Attempts {
     pub(crate) fn get(&self, slot: Slot) -> Option<&Attempt> {
-        self.by_slot.get(slot.place())?.as_deref()
+        self.by_slot.get(&slot).map(Box::as_ref)
     }
 
     pub(super) fn get_mut(&mut self, slot: Slot) -> Option<&mut Attempt> {
-        self.by_slot.get_mut(slot.place())?.as_deref_mut()
+        self.by_slot.get_mut(&slot).map(Box::as_mut)
     }
 
     #[track_caller]
@@ -127,10 +127,7 @@ impl Attempts {
         origin: Origin,
         goal: Goal,
     ) {
-        if self.by_slot.len() <= slot.place() {
-            self.by_slot.resize_with(slot.place() + 1, || None);
-        }
-        let attempt = self.by_slot[slot.place()].get_or_insert_with(|| {
+        let attempt = self.by_slot.entry(slot).or_insert_with(|| {
             records.pin(slot);
             self.slots.push(slot);
             Box::new(Attempt::new(generation, self.slots.len() - 1))
@@ -175,7 +172,7 @@ impl Attempts {
 
     /// Ends an attempt, and closes its key.
     pub(super) fn remove(&mut self, records: &mut Records, slot: Slot) {
-        let Some(attempt) = expected(self.by_slot.get_mut(slot.place()).and_then(Option::take)) else {
+        let Some(attempt) = expected(self.by_slot.remove(&slot)) else {
             return;
         };
         for end in attempt.ends {
