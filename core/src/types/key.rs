@@ -199,6 +199,10 @@ impl KeyId {
     }
 
     fn join(bucket: &str, key: &[u8]) -> Self {
+        #[cfg(not(target_family = "wasm"))]
+        if let Some(bytes) = KeyBytes::inline([&[bucket.len() as u8], bucket.as_bytes(), key]) {
+            return Self(bytes);
+        }
         Self::with_bytes(bucket, key, |bytes| Self(bytes.into()))
     }
 

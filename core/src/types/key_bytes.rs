@@ -32,17 +32,28 @@ impl Inline {
     }
 }
 
+impl KeyBytes {
+    /// The concatenation of `parts`, if it fits inline.
+    #[inline]
+    pub(super) fn inline<const N: usize>(parts: [&[u8]; N]) -> Option<Self> {
+        let total: usize = parts.iter().map(|part| part.len()).sum();
+        let len = NonZeroU8::new(total as u8).filter(|_| total <= INLINE)?;
+        let (mut inline, mut at) = (Inline { bytes: [0; INLINE], len }, 0);
+        for part in parts {
+            // Saves a call for the name of the default bucket.
+            if !part.is_empty() {
+                inline.bytes[at..at + part.len()].copy_from_slice(part);
+                at += part.len();
+            }
+        }
+        Some(Self::Inline(inline))
+    }
+}
+
 impl From<&[u8]> for KeyBytes {
     #[inline]
-    fn from(slice: &[u8]) -> Self {
-        let mut bytes = [0; INLINE];
-        match (bytes.get_mut(..slice.len()), NonZeroU8::new(slice.len() as u8)) {
-            (Some(start), Some(len)) => {
-                start.copy_from_slice(slice);
-                Self::Inline(Inline { bytes, len })
-            }
-            _ => Self::Shared(slice.into()),
-        }
+    fn from(bytes: &[u8]) -> Self {
+        Self::inline([bytes]).unwrap_or_else(|| Self::Shared(bytes.into()))
     }
 }
 
