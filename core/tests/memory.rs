@@ -1,4 +1,4 @@
-//! How much memory nodes take: for calls that are over, and for frames of many short messages.
+//! How much memory nodes take: for stored keys, for calls that are over, and for frames of many short messages.
 #![cfg(not(target_family = "wasm"))] // it counts what the allocator gives
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
@@ -8,10 +8,11 @@ mod stepped;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use paxoskv_core::wire::{Message, Op, write_frame};
-use paxoskv_core::{CallId, Lease};
+use paxoskv_core::replica::{Input, Output, Replica};
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
+use paxoskv_core::{CallId, Lease, Moment, Opening, Seat, Settings};
 use peak_alloc::PeakAlloc;
-use stepped::{UNRECORDED, World, get, hello, key, put};
+use stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
 
 #[global_allocator]
 static ALLOCATOR: PeakAlloc = PeakAlloc;
@@ -92,6 +93,54 @@ fn an_erased_value_takes_no_memory() {
     let before = names(&mut world, 0..100);
     let growth = names(&mut world, 100..1_100).saturating_sub(before) / 3_000;
     assert!(growth < 1_000, "{growth} bytes are left of a name");
+}
+
+/// Handles the inputs with a disk that keeps nothing in memory. Returns the number of puts that won.
+fn turn(seat: &mut Replica, now: Duration, mut inputs: Vec<Input>) -> u64 {
+    let mut won = 0;
+    while !inputs.is_empty() {
+        inputs.drain(..).for_each(|input| seat.handle(Moment { steady: now, unix: now }, input));
+        seat.end_turn();
+        while let Some(output) = seat.next_output() {
+            match output {
+                Output::Persist(_) => inputs.push(Input::Persisted),
+                Output::Reply { outcome: Outcome::Value { won: true, .. }, .. } => won += 1,
+                _ => {}
+            }
+        }
+    }
+    won
+}
+
+/// The allocator's rounding is not counted. A large step means that a collection has moved all its items, during which
+/// the seat answers nothing.
+#[test]
+fn a_million_keys_take_at_most_215_bytes_each_and_the_table_grows_in_small_steps() {
+    const KEYS: u64 = 1_000_000;
+    const PER_TURN: u64 = 100;
+    let _alone = ALONE.lock();
+    let (cluster, settings) = (Some("test".into()), Settings::default());
+    let setup = Setup { cluster, cluster_size: Some(1), seat: Seat::new(1), settings, entropy: [1; 32] };
+    let mut seat = Replica::new(setup, Loaded { opening: Opening(1), records: vec![] }).unwrap();
+    turn(&mut seat, Duration::ZERO, vec![Input::Tick]);
+    let value = "x".repeat(64);
+    let call = |n: u64| {
+        let id = key(&format!("{:016x}", n.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
+        Input::Call { call: CallId(n), op: put(&id, &value, vec![]), timeout: Some(TIMEOUT) }
+    };
+    let (empty, mut won, mut largest_step) = (ALLOCATOR.current_usage(), 0, 0);
+    for n in 0..KEYS / PER_TURN {
+        ALLOCATOR.reset_peak_usage();
+        let before = ALLOCATOR.current_usage();
+        let calls = (n * PER_TURN..(n + 1) * PER_TURN).map(call).collect();
+        won += turn(&mut seat, Duration::from_millis(n), calls);
+        largest_step = largest_step.max(ALLOCATOR.peak_usage().saturating_sub(before));
+    }
+    assert_eq!(won, KEYS);
+    let per_key = (ALLOCATOR.current_usage() - empty) as u64 / KEYS;
+    println!("{per_key} bytes per key, and at most {largest_step} bytes in one step");
+    assert!(per_key <= 215);
+    assert!(largest_step < 3 << 20);
 }
 
 /// How many bytes more than before are allocated at most while a frame of a greeted peer is handled.
