@@ -15,6 +15,9 @@ use crate::transport::LinkId;
 use crate::types::{Register, StoreId};
 use crate::wire::{Claim, Decision, Message};
 
+/// How many keys of a page are looked up together.
+const PREFETCH: usize = 128;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct CatchUp {
@@ -157,14 +160,16 @@ impl CatchUp {
         pull.since = cx.now;
         pull.upto = upto.max(after);
         pull.more = more;
-        let revisions =
+        let mut revisions =
             revisions.into_iter().filter(|_| cx.rules.catch_up_with_revisions()).chain(std::iter::repeat(0));
-        let unknown = items
-            .into_iter()
-            .zip(revisions)
-            .filter(|(item, revision)| !records.knows(&item.register, *revision));
-        pull.wanted =
-            unknown.map(|(item, revision)| (item.register, Wanted { bytes: item.bytes, revision })).collect();
+        for items in items.chunks(PREFETCH) {
+            records.prefetch(items.iter().map(|item| &item.register.id));
+            for (item, revision) in items.iter().zip(&mut revisions) {
+                if !records.knows(&item.register, revision) {
+                    pull.wanted.insert(item.register.clone(), Wanted { bytes: item.bytes, revision });
+                }
+            }
+        }
         pull.fetch(cx, link);
         self.finish_page(cx, store, link);
     }

@@ -1,7 +1,5 @@
 //! Learning that an entry is chosen, a generation is over, or a lease has ended.
 
-use std::ops::RangeInclusive;
-
 use super::answers::answer_absent;
 use super::attempt::Stage;
 use super::attempts::Attempts;
@@ -94,6 +92,7 @@ impl LearnerHandler<'_> {
 
     /// Merges another store's receipts and pages of ended leases into this store's.
     pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) {
+        let mut open_ends = None;
         for row @ EndedLeases { page, places } in pages {
             if let Some(swap) = row.receipt().filter(|_| self.cx.rules.catch_up_with_receipts()) {
                 self.table.record_receipt(self.cx, swap);
@@ -105,7 +104,9 @@ impl LearnerHandler<'_> {
             if self.table.records.learned_once(page).is_some_and(|known| known.value == ended) {
                 continue;
             }
-            for lease in self.leases_in_use(&leases) {
+            let open_ends = open_ends.get_or_insert_with(|| self.open_ends());
+            let open_ends = open_ends.iter().filter(|lease| leases.contains(lease));
+            for lease in self.table.leases.among(&leases).chain(open_ends).cloned().gather() {
                 if Ended::has(&ended, page_of(&lease).1) {
                     let end = self.table.records.open(&lease.end());
                     self.learn(end, Generation(0), Entry::of_end());
@@ -117,12 +118,11 @@ impl LearnerHandler<'_> {
         }
     }
 
-    /// The leases in a range that have attached keys, or whose end registers have a record.
-    fn leases_in_use(&self, leases: &RangeInclusive<Lease>) -> Vec<Lease> {
+    /// The leases whose end registers have a record.
+    fn open_ends(&self) -> Vec<Lease> {
         let first = KeyId::new(Bucket::system(ENDS), Key::from_canonical(Vec::new()));
         let ends = self.table.records.keys_from(first, &|_| true).take_while(|(id, _)| id.is_in(ENDS));
-        let ends = ends.filter_map(|(id, _)| Lease::of_end(id)).filter(|lease| leases.contains(lease));
-        self.table.leases.among(leases).cloned().chain(ends).gather()
+        ends.filter_map(|(id, _)| Lease::of_end(id)).gather()
     }
 
     /// Wakes the attempts that wait for the end of a lease, and those of the keys that are attached to it.

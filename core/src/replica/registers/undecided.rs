@@ -132,7 +132,8 @@ impl UndecidedVotes {
         let mut finishing = None;
         for _ in 0..self.queue.len() {
             let is_due = |queued: &mut Queued| queued.deadline <= cx.now;
-            let Some(queued @ Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due) else {
+            let Some(queued @ Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due)
+            else {
                 return;
             };
             let Some(version) = queued.unfinished(cx.rules, records) else { continue };

@@ -1,7 +1,10 @@
 //! The keys in the order of their latest changes. This serves seats that missed changes, and watches of many keys.
 
-use super::groups::{GROUP, Groups};
+use super::groups::Groups;
 use crate::replica::runtime::Slot;
+
+/// The number of keys in a full group. Changing a key scans the group of its previous change.
+const GROUP: usize = 256;
 
 #[derive(Clone, Default)]
 pub(super) struct Changes {

@@ -6,9 +6,6 @@
 use crate::replica::runtime::Slot;
 use crate::sorted::Map;
 
-/// The number of slots in a full group.
-pub(super) const GROUP: usize = 256;
-
 #[derive(Clone)]
 pub(super) struct Groups<K> {
     /// By inclusive upper bound. None is empty.

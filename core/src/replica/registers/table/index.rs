@@ -41,9 +41,12 @@ impl Index {
         }
     }
 
-    /// The highest bits of a hash select its shard.
+    /// The highest bits of a hash select its shard. Shards of equal size would all double at the same time, so the
+    /// curve (x² + 2x) / 3 gives the first one twice as many keys as the last.
     fn shard(&self, hash: u32) -> usize {
-        ((u64::from(hash) * self.shards.len() as u64) >> u32::BITS) as usize
+        let x = u64::from(hash);
+        let curved = (((x * x) >> u32::BITS) + 2 * x) / 3;
+        ((curved * self.shards.len() as u64) >> u32::BITS) as usize
     }
 
     /// The slot with this hash for which `is_match` returns true.
@@ -51,6 +54,18 @@ impl Index {
         let found =
             self.shards[self.shard(hash)].find(spread(hash), |(at, slot)| *at == hash && is_match(*slot));
         found.map(|(_, slot)| *slot)
+    }
+
+    /// Loads the parts of the index that these keys will need into the CPU's cache. The lookups are close together and
+    /// independent, so their cache misses overlap.
+    pub(super) fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a KeyId>) {
+        if IS_NATIVE {
+            let hashes =
+                ids.map(|id| self.hash(id)).map(|hash| (&self.shards[self.shard(hash)], spread(hash)));
+            for (shard, hash) in hashes.collect::<Vec<_>>() {
+                std::hint::black_box(shard.find(hash, |_| true).copied());
+            }
+        }
     }
 
     pub(super) fn insert(&mut self, hash: u32, slot: Slot) {

@@ -3,10 +3,13 @@
 //! Puts are far more frequent than listings. So a new key is only appended to its group, which reads no other record,
 //! and a listing sorts each group as it reaches it.
 
-use super::groups::{GROUP, Groups};
+use super::groups::Groups;
 use crate::replica::runtime::Slot;
 use crate::sorted::{Gather, sort_by};
 use crate::types::KeyId;
+
+/// The number of keys in a full group. Larger groups are found faster, and slow down short listings.
+const GROUP: usize = 512;
 
 #[derive(Clone, Default)]
 pub(super) struct Order(Groups<KeyId>);
