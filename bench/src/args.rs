@@ -172,7 +172,8 @@ pub(crate) struct Options {
     #[arg(long, global = true, value_name = "S", value_parser = seconds)]
     seconds: Option<Duration>,
     /// Number of turns per system and workload
-    #[arg(long, global = true, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    #[arg(long, global = true, value_name = "N", default_value_t = 3,
+          value_parser = clap::value_parser!(u8).range(1..))]
     rounds: u8,
     /// Warm-up time of ZooKeeper; other systems get a fifth of it
     #[arg(long, global = true, value_name = "S", default_value = "15", value_parser = seconds)]

@@ -1,5 +1,4 @@
-//! What a batch of votes costs that has to be durable before the next one begins: in the log of this project, and in crates
-//! that could be in its place.
+//! The latency of a durable batch of votes, in the log and in embedded databases that could replace it.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -20,7 +19,7 @@ pub(crate) const SIZES: [usize; 3] = [1, 16, 128];
 /// The length of a record's value. With its key of 16 bytes a record is as long as a vote for a short value.
 const VALUE: usize = 104;
 
-/// How long a batch took in each round, in milliseconds, and what went wrong.
+/// How long a batch took in each round, in milliseconds, and any errors.
 #[derive(Default)]
 pub(crate) struct Batches {
     /// For each store, and for each of the [`SIZES`].
@@ -31,10 +30,10 @@ pub(crate) struct Batches {
 /// Writes a batch, and returns when it is durable.
 type Write = Box<dyn FnMut(Vec<Record>) -> Result<()>>;
 
-/// Makes a store in a folder.
+/// Creates a store in a directory.
 type Make = fn(&Path) -> Result<Write>;
 
-/// The stores, and how a new one is made in a folder.
+/// The stores and their constructors.
 const STORES: &[(&str, Make)] = &[
     ("PaxosKV's log", log),
     #[cfg(feature = "others")]
@@ -50,7 +49,7 @@ pub(crate) async fn batches(site: &Site, rounds: Rounds) -> Batches {
     for round in 0..rounds.count {
         for (size, records) in SIZES.into_iter().enumerate() {
             eprintln!("round {} of {}: batches of {records}", round + 1, rounds.count);
-            // Another store is the first in each round.
+            // The order rotates in each round.
             for n in (0..STORES.len()).map(|n| (n + round) % STORES.len()) {
                 let ((store, make), folder) = (STORES[n], site.disk().to_owned());
                 match on_thread(move || turn(make, &folder, records, rounds.time)).await {
@@ -69,7 +68,7 @@ pub(crate) async fn batches(site: &Site, rounds: Rounds) -> Batches {
     batches
 }
 
-/// Writes batches to a new store, one after the other. Gives the median of their times, in milliseconds.
+/// Writes batches to a new store, one after the other. Returns the median latency, in milliseconds.
 fn turn(make: Make, folder: &Path, records: usize, time: Duration) -> Result<f64> {
     let folder = tempfile::tempdir_in(folder)?;
     let mut write = make(folder.path())?;
