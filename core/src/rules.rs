@@ -462,6 +462,8 @@ rules! {
     slow_needs_witnesses: SlowNeedsWitnesses,
     /// A seat's silence counts only from its usual round-trip time.
     distant_is_not_slow: DistantIsNotSlow,
+    /// A seat is not slow while the messages ahead of the probe make progress.
+    busy_is_not_slow: BusyIsNotSlow,
     /// A pause of the probing node uses up only one step of a silent seat's grace period.
     own_pause_is_one_step: OwnPauseIsOneStep,
     /// A seat stays slow for a minimum time, which limits how often requests are hedged.

@@ -249,6 +249,7 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("contended", Message::Contended { id: register().id, revision: 9 }),
         ("probe", Message::Probe {}),
         ("isolated", Message::Isolated {}),
+        ("receiving", Message::Receiving {}),
     ]
 }
 

@@ -62,6 +62,7 @@ const BY_STEPS: &[&str] = &[
     "skip_slow_seats",
     "slow_needs_witnesses",
     "distant_is_not_slow",
+    "busy_is_not_slow",
     "own_pause_is_one_step",
     "slow_seats_stay_slow",
     "seats_probe_with_observers",

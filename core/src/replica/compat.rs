@@ -19,7 +19,7 @@ pub(crate) const HAS_PAGED_STATE: u32 = 8;
 /// The first protocol version with `Message::Voting`.
 pub(crate) const HAS_VOTING: u32 = 8;
 
-/// The first protocol version with `Message::Probe` and `Message::Isolated`.
+/// The first protocol version with `Message::Probe`, `Message::Isolated` and `Message::Receiving`.
 pub(crate) const HAS_PROBES: u32 = 8;
 
 /// The first protocol version with mutable keys and TTL sessions. An older seat would return outdated revisions.

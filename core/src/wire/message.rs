@@ -383,6 +383,8 @@ pub enum Message {
     Probe {},
     /// The sender's seat cannot reach a quorum, so requests should avoid it. Since version 8.
     Isolated {},
+    /// Acknowledges a [`Part`](Self::Part), to show that a long message is making progress. Since version 8.
+    Receiving {},
 }
 
 impl Message {
@@ -482,4 +484,5 @@ wire_enum!(Message, "a message" {
     64 => Contended { id, revision },
     70 => Probe {},
     71 => Isolated {},
+    72 => Receiving {},
 });

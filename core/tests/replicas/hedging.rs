@@ -121,6 +121,22 @@ fn a_distant_seat_is_not_slow() {
 }
 
 #[test]
+fn a_long_value_is_hedged_only_if_its_seat_is_silent() {
+    let mut world = with_observer(World::default());
+    cut_off_3(&mut world);
+    let call = world.call(4, put(&key_at(3), &"x".repeat(100_000), Vec::new()), None);
+    assert!(is_prompt(&mut world, call));
+
+    needs!(BusyIsNotSlow, |world| {
+        let mut world = with_observer(world);
+        world.slow = Some((4, 125));
+        let call = world.call(4, put(&key_at(3), &"x".repeat(100_000), Vec::new()), None);
+        world.pass(3);
+        world.has_value(call) && world.hedged() == 0
+    });
+}
+
+#[test]
 fn a_pause_of_the_whole_machine_makes_no_seat_slow() {
     needs!(OwnPauseIsOneStep, |world| {
         let mut world = world.begin();

@@ -57,6 +57,7 @@ fn links() -> impl Strategy<Value = Message> {
         Just(Message::Copying {}),
         Just(Message::Probe {}),
         Just(Message::Isolated {}),
+        Just(Message::Receiving {}),
         any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),

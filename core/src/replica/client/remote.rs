@@ -66,7 +66,7 @@ struct Call {
 
 impl Call {
     fn schedule_probe(&self, cx: &mut Context) {
-        if self.link.is_some() && is_hedgeable(cx, &self.op, self.since) {
+        if self.link.is_some_and(|link| is_hedgeable(cx, &self.op, link, self.since)) {
             cx.probes.review(self.since);
         }
     }
@@ -311,8 +311,8 @@ impl Remote {
         let ids: Vec<CallId> = self.calls.keys().copied().gather();
         for id in ids {
             if let Some(call) = self.calls.get_mut(&id)
-                && call.link.is_some_and(|link| cx.probes.is_slow(link))
-                && is_hedgeable(cx, &call.op, call.since)
+                && let Some(link) = call.link.filter(|link| cx.probes.is_slow(*link))
+                && is_hedgeable(cx, &call.op, link, call.since)
                 && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
             {
                 call.hedges += 1;

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, slow_link_time};
+use crate::replica::runtime::{Context, FRAME, slow_link_time};
+use crate::transport::LinkId;
 use crate::types::{CallId, NodeId, SESSIONS};
 use crate::wire::Op;
 
@@ -16,11 +17,8 @@ const MAX_SEAT_TIMEOUT: Duration = Duration::from_secs(30);
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The longest value that is hedged, in bytes. On a slow link a longer one would itself make its seat look slow.
-const MAX_HEDGED: usize = 32 << 10;
-
-/// The age from which a waiting put keeps its place in a slow seat's queue.
-const QUEUED_AFTER: Duration = Duration::from_secs(1);
+/// The age from which a request has too much to lose by hedging: its place in a queue, or a partly sent value.
+const SETTLED_AFTER: Duration = Duration::from_secs(1);
 
 /// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
 pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
@@ -75,14 +73,14 @@ fn value_length(op: &Op) -> usize {
     }
 }
 
-/// Whether a request that was sent at `since` should leave its seat if that is slow.
-pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
+/// Whether a request that was sent on `link` at `since` should leave its seat if that is slow.
+pub(super) fn is_hedgeable(cx: &Context, op: &Op, link: LinkId, since: Duration) -> bool {
+    let is_recent = || cx.now.saturating_sub(since) < SETTLED_AFTER;
     match op {
-        Op::Put { turn: Some(_), .. } if cx.now.saturating_sub(since) >= QUEUED_AFTER => {
-            !cx.rules.waiters_keep_their_place()
-        }
-        Op::Put { .. } | Op::Swap { .. } => value_length(op) <= MAX_HEDGED,
-        op => matches!(op, Op::Get { .. } | Op::End { .. } | Op::Clock {}),
+        // A seat of version 7 acknowledges no parts, so the value itself can make it look slow.
+        op if value_length(op) > FRAME => is_recent() && !cx.lacks_swaps(link),
+        Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
+        op => matches!(op, Op::Put { .. } | Op::Swap { .. } | Op::Get { .. } | Op::End { .. } | Op::Clock {}),
     }
 }
 

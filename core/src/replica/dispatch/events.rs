@@ -130,7 +130,7 @@ impl Replica {
     fn handle_linked(&mut self, link: LinkId, hello: &Hello) {
         let (cx, electorate, records) = (&mut self.cx, self.peers.electorate(), self.registers.records());
         self.detector.linked(cx, hello.incarnation());
-        let Some(claim) = hello.claim else { return };
+        let Some(claim) = hello.claim else { return self.report_isolation(link) };
         bootstrap::send_rosters(cx, &self.membership, records, link, hello);
         if cx.has_swaps {
             cx.outbox.send(&[link], &Message::SwapsEnabled {});

@@ -144,6 +144,7 @@ impl Replica {
             }
             Message::Pong { number } => self.handle_pong(link, number),
             Message::Probe {} if self.peers.electorate().may_vote() => cx.probes.request(),
+            Message::Receiving {} => cx.probes.record_progress(link),
             Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {
                 self.peers.record_addresses(
@@ -180,6 +181,7 @@ impl Replica {
 
     fn handle_response(&mut self, link: LinkId, number: u64, outcome: Outcome) {
         let cx = &mut self.cx;
+        cx.probes.record_progress(link);
         self.mailboxes.handle_response(cx, &self.peers, link, number, &outcome);
         let is_from_cluster = self.peers.is_trusted_seat(cx, &self.membership, link);
         let response = Response { link, number, outcome, is_from_cluster };
@@ -224,8 +226,7 @@ impl Replica {
 
     /// Adds a part to a long message, and handles the message once it is complete.
     fn handle_part(&mut self, link: LinkId, header: PartHeader, bytes: &[u8]) {
-        // The answer to a probe may be queued behind this message.
-        self.cx.probes.record_answer(self.cx.now, link);
+        self.acknowledge_part(link);
         let why = match self.peers.record_part(&self.cx, link, header, bytes) {
             Ok(None) => return,
             Ok(Some(whole)) => match decode(&whole) {

@@ -59,6 +59,18 @@ impl Replica {
 
     pub(super) fn send_pong(&mut self, link: LinkId, number: u64) {
         self.cx.outbox.send(&[link], &Message::Pong { number });
+        self.report_isolation(link);
+    }
+
+    /// Pings and their answers queue behind a long message, so both ends count its parts as progress.
+    pub(super) fn acknowledge_part(&mut self, link: LinkId) {
+        self.cx.probes.record_progress(link);
+        if self.cx.me.seat.is_some() {
+            notify(&mut self.cx, &self.peers, &[link], &Message::Receiving {});
+        }
+    }
+
+    pub(super) fn report_isolation(&mut self, link: LinkId) {
         if self.cx.probes.is_isolated() {
             notify(&mut self.cx, &self.peers, &[link], &Message::Isolated {});
         }

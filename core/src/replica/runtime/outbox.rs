@@ -187,6 +187,7 @@ impl Outbox {
             | Message::Pong { .. }
             | Message::Probe {}
             | Message::Isolated {}
+            | Message::Receiving {}
             | Message::Addresses { .. }
             | Message::Part { .. }
             | Message::Prepare { .. }

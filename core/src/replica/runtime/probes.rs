@@ -68,6 +68,12 @@ struct Probed {
     slow_since: Option<Micros>,
 }
 
+impl Probed {
+    fn is_awaited(&self) -> bool {
+        self.is_silent && self.slow_since.is_none()
+    }
+}
+
 #[derive(Clone, Copy)]
 struct Grace {
     step: Micros,
@@ -211,7 +217,7 @@ impl Probes {
         let has_witnesses = self.has_witnesses();
         self.lacks_answers &= !has_witnesses;
         let unknown = if has_witnesses { 0 } else { UNKNOWN_ROUND_TRIP };
-        let awaited = self.seats.iter().filter(|seat| seat.is_silent && seat.slow_since.is_none());
+        let awaited = self.seats.iter().filter(|seat| seat.is_awaited());
         let usual = awaited.map(|seat| seat.round_trip.unwrap_or(unknown)).max();
         if usual.is_none() && has_witnesses {
             return self.finish(now);
@@ -236,16 +242,19 @@ impl Probes {
         let usual = seat.round_trip.map_or(took, |usual| took.min(usual + usual / 8 + 2_000));
         seat.round_trip = Some(usual);
         seat.slow_since.take_if(|since| at >= *since + hold && took <= usual + usual / 8 + PROBE_AFTER);
-        if sent >= started {
-            self.record_answer(now, link);
+        if sent >= started && std::mem::take(&mut seat.is_silent) && self.grace.is_some() {
+            self.restart_grace(at);
         }
         sent == started
     }
 
-    /// Stops waiting for a seat in the current probe.
-    pub(crate) fn record_answer(&mut self, now: Duration, link: LinkId) {
-        if self.seat(link).is_some_and(|seat| std::mem::take(&mut seat.is_silent)) && self.grace.is_some() {
-            self.restart_grace(micros(now));
+    /// Extends the grace period for a seat that is working through the messages ahead of the probe or its answer.
+    pub(crate) fn record_progress(&mut self, link: LinkId) {
+        if let Some(grace) = &mut self.grace
+            && self.seats.iter().any(|seat| seat.link == link && seat.is_awaited())
+            && self.rules.busy_is_not_slow()
+        {
+            grace.steps_left = 2 * STEPS;
         }
     }
 

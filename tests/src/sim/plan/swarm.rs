@@ -65,6 +65,7 @@ impl Class {
             | M::Pong { .. }
             | M::Probe {}
             | M::Isolated {}
+            | M::Receiving {}
             | M::Voting { .. }
             | M::Part { .. } => Self::Link,
             M::Prepare { .. } | M::PrepareRevision { .. } | M::Read { .. } => Self::Query,

@@ -46,7 +46,11 @@ fn first_version(message: &Message) -> u32 {
     match message {
         Message::PrepareRevision { .. } | Message::DecidedRevision { .. } => SWAPS,
         Message::RevisedPage { .. } | Message::SwapsEnabled {} | Message::Contended { .. } => SWAPS,
-        Message::Voting { .. } | Message::AskStatePart { .. } | Message::Probe {} | Message::Isolated {} => 8,
+        Message::Voting { .. }
+        | Message::AskStatePart { .. }
+        | Message::Probe {}
+        | Message::Isolated {}
+        | Message::Receiving {} => 8,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
         _ => OLDEST_PROTOCOL,
     }
