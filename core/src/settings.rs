@@ -64,6 +64,7 @@ pub struct Settings {
     /// Default: 500 ms. Range: 10 ms to 1 day.
     pub suspend_after: Duration,
     /// How long a seat waits for a request that it forwarded to the key's home seat, before proposing it itself.
+    /// It stops waiting much sooner if the home seat answers no pings.
     ///
     /// Default: 500 ms. Range: 1 ms to 1 hour.
     pub forward_timeout: Duration,

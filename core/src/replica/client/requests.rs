@@ -136,7 +136,7 @@ impl Requests {
             Op::Swap { id, expected, value, request, is_retry } => {
                 check_swap(cx, &id, value.as_ref()).map_err(failed)?;
                 let fate = if is_retry { Fate::Unknown } else { Fate::Untried };
-                let not_before = registers.draw_turn(cx, &id, expected.revision);
+                let not_before = registers.draw_turn(cx, &id, expected.revision).filter(|_| !is_retry);
                 Ok(Action::Decide(id, Goal::Swap(Swap { expected, value, request, fate, not_before })))
             }
             Op::Get { id } => {

@@ -144,7 +144,7 @@ impl Replica {
             }
             Message::Pong { number } => self.handle_pong(link, number),
             Message::Probe {} if self.peers.electorate().may_vote() => cx.probes.request(),
-            Message::Receiving {} => cx.probes.record_progress(link),
+            Message::Receiving {} => cx.probes.record_progress(cx.now, link),
             Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {
                 self.peers.record_addresses(
@@ -181,7 +181,7 @@ impl Replica {
 
     fn handle_response(&mut self, link: LinkId, number: u64, outcome: Outcome) {
         let cx = &mut self.cx;
-        cx.probes.record_progress(link);
+        cx.probes.record_progress(cx.now, link);
         self.mailboxes.handle_response(cx, &self.peers, link, number, &outcome);
         let is_from_cluster = self.peers.is_trusted_seat(cx, &self.membership, link);
         let response = Response { link, number, outcome, is_from_cluster };

@@ -64,7 +64,7 @@ impl Replica {
 
     /// Pings and their answers queue behind a long message, so both ends count its parts as progress.
     pub(super) fn acknowledge_part(&mut self, link: LinkId) {
-        self.cx.probes.record_progress(link);
+        self.cx.probes.record_progress(self.cx.now, link);
         if self.cx.me.seat.is_some() {
             notify(&mut self.cx, &self.peers, &[link], &Message::Receiving {});
         }

@@ -60,6 +60,9 @@ impl Replica {
             }
             self.registers.table.records.close(slot);
         } else if let Some(query) = message.replies_to() {
+            if let Some(link) = from.link {
+                self.cx.probes.record_progress(self.cx.now, link);
+            }
             if let Some(slot) = self.registers.attempts.queried(query.number)
                 && query.opening == self.cx.me.opening
             {

@@ -17,6 +17,9 @@ const DRAWS: u64 = 2;
 /// The longest delay, as a multiple of the setting `backoff`.
 const MAX_WINDOW: u32 = 20;
 
+/// The same for seats without delay between them. Two round trips are added to it.
+const LOCAL_WINDOW: u32 = 3;
+
 const MAX_KEYS: usize = 1_024;
 
 /// The latest loss of each contended key. A stale slot only causes a needless delay.
@@ -45,7 +48,10 @@ impl Contention {
             Some(last) if last.period + 1 == period => cx.now.saturating_sub(last.at),
             _ => Duration::ZERO,
         };
-        let window = took.clamp(backoff, backoff.saturating_mul(MAX_WINDOW));
+        // A period also includes the time in which the key was idle.
+        let limit =
+            backoff.saturating_mul(LOCAL_WINDOW).saturating_add(cx.probes.round_trip().saturating_mul(2));
+        let window = took.min(limit).clamp(backoff, backoff.saturating_mul(MAX_WINDOW));
         self.0.insert(slot, Loss { period, at: cx.now, window });
         true
     }

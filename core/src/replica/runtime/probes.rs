@@ -156,12 +156,12 @@ impl Probes {
     }
 
     /// Schedules a probe for a request that has waited for other seats since `since`: when it becomes late, and each
-    /// time that its age has doubled.
+    /// time that its age has grown by half.
     pub(crate) fn review(&mut self, since: Duration) {
-        // There can be many observers, so they wait for as long as a request normally takes.
-        let network = if self.is_voter { self.farthest() / 2 } else { self.farthest() * 2 };
+        // A seat probes earlier, so that it has its result by the time an observer's hedged request arrives.
+        let network = if self.is_voter { self.farthest() / 2 } else { self.farthest() };
         let since = micros(since);
-        self.schedule(since + (PROBE_AFTER + network).max(self.started.saturating_sub(since) * 2));
+        self.schedule(since + (PROBE_AFTER + network).max(self.started.saturating_sub(since) * 3 / 2));
     }
 
     /// Schedules a probe as soon as possible.
@@ -203,7 +203,7 @@ impl Probes {
         if is_due {
             (self.started, self.is_requested) = (now, false);
             self.seats.iter_mut().for_each(|seat| seat.is_silent = true);
-            self.restart_grace(now);
+            self.restart_grace(now, 0);
         }
         is_due
     }
@@ -212,8 +212,9 @@ impl Probes {
         self.seats.iter().filter(|seat| !seat.is_silent).count() >= self.witnesses
     }
 
-    /// Gives the silent seats a full grace period, from now or from when their answers normally arrive.
-    fn restart_grace(&mut self, now: Micros) {
+    /// Gives the silent seats a full grace period, from now or from when their answers normally arrive. It is longer
+    /// if the last answer was `late`, because queues of different lengths are then likely.
+    fn restart_grace(&mut self, now: Micros, late: Micros) {
         let has_witnesses = self.has_witnesses();
         self.lacks_answers &= !has_witnesses;
         let unknown = if has_witnesses { 0 } else { UNKNOWN_ROUND_TRIP };
@@ -223,7 +224,7 @@ impl Probes {
             return self.finish(now);
         }
         let took = usual.filter(|_| self.rules.distant_is_not_slow()).unwrap_or(0).max(now - self.started);
-        let step = (MIN_STEP + took / 16).min(MAX_STEP);
+        let step = (MIN_STEP + took / 16 + late / 4).min(MAX_STEP);
         (self.grace, self.due) = (Some(Grace { step, steps_left: STEPS }), Some(self.started + took + step));
     }
 
@@ -243,15 +244,16 @@ impl Probes {
         seat.round_trip = Some(usual);
         seat.slow_since.take_if(|since| at >= *since + hold && took <= usual + usual / 8 + PROBE_AFTER);
         if sent >= started && std::mem::take(&mut seat.is_silent) && self.grace.is_some() {
-            self.restart_grace(at);
+            self.restart_grace(at, took - usual);
         }
         sent == started
     }
 
     /// Extends the grace period for a seat that is working through the messages ahead of the probe or its answer.
-    pub(crate) fn record_progress(&mut self, link: LinkId) {
+    pub(crate) fn record_progress(&mut self, now: Duration, link: LinkId) {
         if let Some(grace) = &mut self.grace
             && self.seats.iter().any(|seat| seat.link == link && seat.is_awaited())
+            && self.due <= Some(micros(now) + grace.step)
             && self.rules.busy_is_not_slow()
         {
             grace.steps_left = 2 * STEPS;

@@ -4,8 +4,8 @@ use paxoskv_core::{Cluster, Error, KeyVersion};
 
 use super::scenario::Workload;
 
-/// The number of revisions for which clients contend for one key.
-const ROUND: u64 = 4;
+/// The number of revisions for which clients contend for one key. Seats delay one swap in this many, for fairness.
+const ROUND: u64 = 8;
 
 pub(super) struct Worker {
     pub(super) index: usize,
@@ -56,6 +56,16 @@ impl Worker {
                 node.get(&name).await?.is_some_and(|found| found.version() == *version)
             }
         })
+    }
+
+    /// Contends until the delays for fairness have set in, so that they affect the time before the fault too.
+    pub(super) async fn warm_up(&mut self, seat: &Cluster) -> Result<(), Error> {
+        while self.workload == Workload::Contended
+            && self.versions.iter().any(|version| version.revision < 3 * ROUND)
+        {
+            self.contend(seat).await?;
+        }
+        Ok(())
     }
 
     /// Swaps the first key of client 0 that is not known to have finished the current round.

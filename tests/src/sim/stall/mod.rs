@@ -111,6 +111,7 @@ impl Run {
         let keys = 32_usize.div_ceil(clients);
         let mut workers =
             try_join_all((0..clients).map(|index| Worker::new(index, workload, keys, &seats[0]))).await?;
+        try_join_all(workers.iter_mut().map(|worker| worker.warm_up(&seats[0]))).await?;
         let nodes = match client {
             Client::Embedded => {
                 self.scenario.healthy_seats().map(|seat| seats[usize::from(seat) - 1].clone()).collect()
