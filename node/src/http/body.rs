@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::body::{Body, to_bytes};
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Json, Response};
+use axum::response::{IntoResponse, Response};
 use mediatype::{MediaType, ReadParams, names};
 use paxoskv_core::{Found, Value};
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -129,7 +129,7 @@ pub(super) fn json_or_text(name: &str, text: &str) -> Result<Vec<u8>, Problem> {
 
 /// The response to a get.
 pub(super) fn found(found: &Found, request: &HeaderMap) -> Result<Response, Problem> {
-    let response = bare(found, request)?.unwrap_or_else(|| Json(Entry::new(found, None)).into_response());
+    let response = bare(found, request)?.unwrap_or_else(|| entry(found, None));
     Ok(tagged(response, found))
 }
 
@@ -137,9 +137,15 @@ pub(super) fn found(found: &Found, request: &HeaderMap) -> Result<Response, Prob
 pub(super) fn written(found: &Found, won: bool, request: &HeaderMap) -> Response {
     // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
     let bare = bare(found, request).inspect_err(|_| warn("accept", NOT_BYTES)).unwrap_or_default();
-    let mut response = bare.unwrap_or_else(|| Json(Entry::new(found, Some(won))).into_response());
+    let mut response = bare.unwrap_or_else(|| entry(found, Some(won)));
     response.headers_mut().insert(WON, HeaderValue::from_static(if won { "true" } else { "false" }));
     tagged(response, found)
+}
+
+/// An entry as JSON. axum's `Json` writes through a slower buffer.
+fn entry(found: &Found, won: Option<bool>) -> Response {
+    let json = serde_json::to_vec(&Entry::new(found, won)).unwrap_or_default();
+    ([(header::CONTENT_TYPE, const { HeaderValue::from_static(JSON) })], Body::from(json)).into_response()
 }
 
 /// A response whose body is the bare value, with the fencing token in a header, if the client prefers that to JSON.

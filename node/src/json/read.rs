@@ -29,6 +29,7 @@ pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error>
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let refused = |why: String| Err(Error::invalid(format!("{why}: quote it to make it a string")));
     match serde_json::from_str(text) {
+        Ok(Exact(json @ Json::String(_))) => Ok(Ok(json)),
         Ok(Exact(json)) => match numbers(text).find(|number| !keeps_its_value(number)) {
             Some(number) => refused(format!("{number} does not fit in 64 bits")),
             None => Ok(Ok(json)),
@@ -149,6 +150,14 @@ fn digits(number: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_quick_check_rules_out_no_json() {
+        for text in ["true", "false\n", "null ", " true", "\u{feff}null", "-1", "\"a\"", "[]", "{}"] {
+            assert!(may_be_json(text) && matches!(read(text), Ok(Ok(_))), "{text:?}");
+        }
+        assert!(!may_be_json("nullable"));
+    }
     use proptest::prelude::*;
 
     /// Returns the reason why the text is rejected.
