@@ -8,7 +8,8 @@ use std::time::Duration;
 use futures::channel::oneshot;
 
 use super::command::Deadline;
-use crate::sorted::{Set, Table};
+use crate::replica::{Timer, Timers};
+use crate::sorted::Table;
 use crate::types::{CallId, Error, SessionId};
 use crate::wire::Outcome;
 
@@ -31,34 +32,34 @@ impl Reply {
 #[derive(Default)]
 pub(super) struct Pending {
     replies: Table<CallId, (Deadline, Reply)>,
-    /// The calls that have a deadline, earliest first.
-    due: Set<(Duration, CallId)>,
+    due: Timers,
 }
 
 impl Pending {
     pub(super) fn insert(&mut self, call: CallId, due: Deadline, reply: Reply) {
         if let Some(at) = due.at() {
-            self.due.insert((at, call));
+            self.due.set(at, Timer::Call(call));
         }
         self.replies.insert(call, (due, reply));
     }
 
     pub(super) fn remove(&mut self, call: CallId) -> Option<Reply> {
         let (due, reply) = self.replies.remove(&call)?;
-        if let Some(at) = due.at() {
-            self.due.remove(&(at, call));
+        if due.at().is_some() {
+            self.due.cancel(Timer::Call(call));
         }
         Some(reply)
     }
 
-    /// Returns the earliest deadline.
+    /// Returns the earliest deadline, which may be that of a call that has since finished.
     pub(super) fn next_due(&self) -> Option<Duration> {
-        self.due.first().map(|(at, _)| *at)
+        self.due.next()
     }
 
     /// Removes and returns a call whose deadline has passed.
     pub(super) fn take_overdue(&mut self, now: impl FnOnce() -> Duration) -> Option<(CallId, Reply)> {
-        let (_, call) = *self.due.first().filter(|(at, _)| *at <= now())?;
+        self.due.next()?;
+        let Timer::Call(call) = self.due.take_due(now())? else { return None };
         Some((call, self.remove(call)?))
     }
 }

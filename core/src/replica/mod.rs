@@ -70,9 +70,9 @@ use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
 use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
-pub(crate) use runtime::Liveness;
-use runtime::{Context, Event, Outbox, Probes, Timers};
+use runtime::{Context, Event, Outbox, Probes};
 pub use runtime::{Input, Output, Setup};
+pub(crate) use runtime::{Liveness, Timer, Timers};
 
 /// The state machine of one node. See the [module documentation](self) for how to drive it.
 #[derive(Clone)]

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use crate::sorted::{Set, Table};
+use crate::timer::earlier;
 use crate::transport::LinkId;
 use crate::types::CallId;
 
@@ -34,9 +35,15 @@ pub(crate) enum Timer {
     Again(CallId),
 }
 
-/// The pending timers. Both fields hold the same pairs of timer and deadline.
+/// The pending timers.
+///
+/// Nearly all are cancelled long before they expire, so new timers are not sorted until one of them may be due.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers {
+    recent: Table<Timer, Duration>,
+    /// No deadline in `recent` is earlier. `None` if it is empty.
+    sort_at: Option<Duration>,
+    /// The other timers. Both fields hold the same pairs of timer and deadline.
     by_time: Set<(Duration, Timer)>,
     deadlines: Table<Timer, Duration>,
 }
@@ -44,37 +51,51 @@ pub(crate) struct Timers {
 impl Timers {
     /// Sets a timer, replacing its previous deadline.
     pub(crate) fn set(&mut self, at: Duration, timer: Timer) {
-        if let Some(before) = self.deadlines.insert(timer.clone(), at) {
-            self.by_time.remove(&(before, timer.clone()));
-        }
-        self.by_time.insert((at, timer));
+        self.cancel_sorted(timer.clone());
+        self.recent.insert(timer, at);
+        self.sort_at = earlier(self.sort_at, Some(at));
     }
 
     pub(crate) fn cancel(&mut self, timer: Timer) {
+        if self.recent.remove(&timer).is_none() {
+            self.cancel_sorted(timer);
+        } else if self.recent.is_empty() {
+            self.sort_at = None;
+        }
+    }
+
+    fn cancel_sorted(&mut self, timer: Timer) {
         if let Some(at) = self.deadlines.remove(&timer) {
             self.by_time.remove(&(at, timer));
         }
     }
 
-    /// The earliest deadline.
+    /// When to call [`take_due`](Self::take_due): no later than the earliest deadline.
+    #[inline]
     pub(crate) fn next(&self) -> Option<Duration> {
-        self.by_time.first().map(|(at, _)| *at)
+        earlier(self.sort_at, self.by_time.first().map(|(at, _)| *at))
     }
 
     /// Removes and returns the earliest timer, if it has expired.
     pub(crate) fn take_due(&mut self, now: Duration) -> Option<Timer> {
+        if self.sort_at.take_if(|at| *at <= now).is_some() {
+            for (timer, at) in std::mem::take(&mut self.recent) {
+                self.deadlines.insert(timer.clone(), at);
+                self.by_time.insert((at, timer));
+            }
+        }
         let (at, timer) = self.by_time.first()?;
         if *at > now {
             return None;
         }
         let timer = timer.clone();
-        self.cancel(timer.clone());
+        self.cancel_sorted(timer.clone());
         Some(timer)
     }
 
     #[cfg(test)]
     pub(crate) fn len(&self) -> usize {
-        self.deadlines.len()
+        self.recent.len() + self.deadlines.len()
     }
 }
 
@@ -90,12 +111,32 @@ mod tests {
             timers.set(Duration::MAX, Timer::Call(CallId(n)));
             timers.set(secs(n), Timer::Call(CallId(n)));
         }
-        assert_eq!((timers.len(), timers.by_time.len()), (1_000, 1_000));
+        assert_eq!(timers.len(), 1_000);
         timers.cancel(Timer::Call(CallId(0)));
-        assert_eq!(timers.next(), Some(secs(1)));
         assert_eq!(timers.take_due(secs(0)), None);
+        assert_eq!((timers.next(), timers.by_time.len()), (Some(secs(1)), 999));
         assert_eq!(timers.take_due(secs(2)), Some(Timer::Call(CallId(1))));
         (0..1_000).for_each(|n| timers.cancel(Timer::Call(CallId(n))));
         assert_eq!((timers.len(), timers.by_time.len()), (0, 0));
+    }
+
+    #[test]
+    fn timers_fire_as_if_all_were_sorted() {
+        let (mut timers, mut expected) = (Timers::default(), crate::sorted::Map::new());
+        let mut random = crate::random::Random::new([1; 32], 0);
+        for now in (0..5_000).map(Duration::from_secs) {
+            let [set, cancelled] = [(); 2].map(|()| Timer::Call(CallId(random.number() % 20)));
+            let at = now + Duration::from_secs(random.number() % 20);
+            timers.set(at, set.clone());
+            expected.insert(set, at);
+            timers.cancel(cancelled.clone());
+            expected.remove(&cancelled);
+            let due: Vec<_> =
+                expected.iter().filter(|(_, at)| **at <= now).map(|(timer, _)| timer.clone()).collect();
+            assert_eq!(std::iter::from_fn(|| timers.take_due(now)).collect::<Vec<_>>(), due);
+            expected.retain(|_, at| *at > now);
+            assert_eq!(timers.next().is_none(), expected.is_empty());
+            assert!(timers.next().is_none_or(|next| now < next && expected.values().all(|at| next <= *at)));
+        }
     }
 }
