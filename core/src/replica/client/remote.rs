@@ -11,7 +11,7 @@ use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, Event, Output, Timer, own_session};
 use crate::settings::millis;
-use crate::sorted::{Gather, Map};
+use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{CallId, Effect, Error, Generation, Lease, SESSIONS};
 use crate::wire::{Message, Op, Outcome};
@@ -33,8 +33,8 @@ pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
 /// See the [module](self).
 #[derive(Clone)]
 pub(crate) struct Remote {
-    calls: Map<CallId, Call>,
-    by_number: Map<u64, CallId>,
+    calls: Table<CallId, Call>,
+    by_number: Table<u64, CallId>,
     /// The operation of each internal call, kept for retries until it succeeds.
     internal: Map<CallId, Op>,
     next_internal: u64,
@@ -112,8 +112,8 @@ impl Call {
 impl Default for Remote {
     fn default() -> Self {
         Self {
-            calls: Map::new(),
-            by_number: Map::new(),
+            calls: Table::new(),
+            by_number: Table::new(),
             internal: Map::new(),
             next_internal: FIRST_INTERNAL,
             backup: None,
@@ -255,25 +255,21 @@ impl Remote {
         call.sent = call.sent.saturating_add(1);
     }
 
+    /// The calls for which `pick` returns true, in the order of their IDs.
+    fn select(&mut self, pick: &mut dyn FnMut(&mut Call) -> bool) -> Vec<CallId> {
+        self.calls.iter_mut().filter_map(|(id, call)| pick(call).then_some(*id)).gather_keys()
+    }
+
     /// Sends the calls that are at no seat, after the links or the roster have changed.
     pub(crate) fn ask_seats(&mut self, cx: &mut Context, electorate: &Electorate) {
-        let waiting: Vec<CallId> =
-            self.calls.iter().filter(|(_, call)| call.link.is_none()).map(|(id, _)| *id).gather();
-        for call in waiting {
+        for call in self.select(&mut |call| call.link.is_none()) {
             self.send_to_next_seat(cx, electorate, call);
         }
     }
 
     /// Moves the calls on a lost link to other seats.
     pub(crate) fn ask_elsewhere(&mut self, cx: &mut Context, electorate: &Electorate, lost: LinkId) {
-        let mut waiting = Vec::new();
-        for (id, call) in &mut self.calls {
-            if call.link == Some(lost) {
-                call.link = None;
-                waiting.push(*id);
-            }
-        }
-        for call in waiting {
+        for call in self.select(&mut |call| call.link.take_if(|link| *link == lost).is_some()) {
             self.send_to_next_seat(cx, electorate, call);
         }
     }
@@ -283,15 +279,11 @@ impl Remote {
     pub(crate) fn avoid_catching_up(&mut self, cx: &mut Context, peers: &Peers, slow: LinkId) {
         let electorate = peers.electorate();
         let others = electorate.claimants().len().saturating_sub(1);
-        let should_move =
-            |call: &&mut Call| call.link == Some(slow) && call.refused < others && !is_local(&call.op);
-        let mut calls = Vec::new();
-        for (id, call) in &mut self.calls {
-            if let Some(call) = Some(call).filter(should_move) {
-                call.refused += 1;
-                calls.push(*id);
-            }
-        }
+        let calls = self.select(&mut |call| {
+            let moves = call.link == Some(slow) && call.refused < others && !is_local(&call.op);
+            call.refused += usize::from(moves);
+            moves
+        });
         for call in calls {
             self.send_to_next_seat(cx, electorate, call);
         }
@@ -308,7 +300,7 @@ impl Remote {
         if seats.iter().all(|link| cx.avoids(*link)) {
             return;
         }
-        let ids: Vec<CallId> = self.calls.keys().copied().gather();
+        let ids = self.select(&mut |_| true);
         for id in ids {
             if let Some(call) = self.calls.get_mut(&id)
                 && let Some(link) = call.link.filter(|link| cx.probes.is_slow(*link))
@@ -421,7 +413,7 @@ impl Remote {
     /// Removes all calls, and returns those of the handle with their remaining timeouts. The node executes them itself,
     /// because it votes and no other seat is connected.
     pub(crate) fn take_back(&mut self, cx: &mut Context) -> Vec<(CallId, Op, Option<Duration>)> {
-        let calls: Vec<CallId> = self.calls.keys().copied().gather();
+        let calls = self.select(&mut |_| true);
         let mut taken = Vec::new();
         for id in calls {
             let is_from_handle = self.internal.remove(&id).is_none();
@@ -443,7 +435,7 @@ impl Remote {
     }
 
     pub(crate) fn fail_all(&mut self, cx: &mut Context, error: &Error) {
-        let calls: Vec<CallId> = self.calls.keys().copied().gather();
+        let calls = self.select(&mut |_| true);
         for call in calls {
             self.remove_call(cx, call);
             self.finish(cx, call, Outcome::Failed { error: error.clone() });
