@@ -37,21 +37,23 @@ impl Packed {
     fn split(&self) -> (&[u8], &[u8]) {
         self.bytes.split_at(self.key_len as usize)
     }
+
+    /// The table uses both the lowest and the highest bits.
+    fn wide_hash(&self) -> u64 {
+        u64::from(self.hash) * 0x1_0000_0001
+    }
+
+    fn has_key_of(&self, other: &Self) -> bool {
+        self.hash == other.hash && self.split().0 == other.split().0
+    }
 }
 
 impl State {
-    /// Writes a record, or removes it if there is no value.
-    fn set(&mut self, key: &[u8], value: Option<&[u8]>) {
-        let hash = self.hasher.hash_one(key) as u32;
-        // The table uses both the lowest and the highest bits.
-        let widen = |hash: u32| u64::from(hash) * 0x1_0000_0001;
-        let is_it = |record: &Packed| record.hash == hash && record.split().0 == key;
-        if let Some(value) = value {
-            let record = Packed { hash, key_len: key.len() as u32, bytes: [key, value].concat().into() };
-            self.records.entry(widen(hash), is_it, |record| widen(record.hash)).insert(record);
-        } else if let Ok(found) = self.records.find_entry(widen(hash), is_it) {
-            found.remove();
-        }
+    fn pack(&self, key: &[u8], value: &[u8]) -> Packed {
+        let mut bytes = Vec::with_capacity(key.len() + value.len());
+        bytes.extend_from_slice(key);
+        bytes.extend_from_slice(value);
+        Packed { hash: self.hasher.hash_one(key) as u32, key_len: key.len() as u32, bytes: bytes.into() }
     }
 }
 
@@ -79,8 +81,19 @@ impl Storage for MemoryStorage {
         if state.opening != batch.opening {
             return Err(StorageError::TakenOver { found: state.opening, expected: batch.opening });
         }
-        batch.puts.iter().for_each(|record| state.set(&record.key, Some(&record.value)));
-        batch.removes.iter().for_each(|key| state.set(key, None));
+        // Packing all records first lets the cache misses of the lookups overlap.
+        for record in batch.puts.iter().map(|record| state.pack(&record.key, &record.value)).gather() {
+            state
+                .records
+                .entry(record.wide_hash(), |old| old.has_key_of(&record), Packed::wide_hash)
+                .insert(record);
+        }
+        for key in batch.removes {
+            let record = state.pack(&key, &[]);
+            if let Ok(found) = state.records.find_entry(record.wide_hash(), |old| old.has_key_of(&record)) {
+                found.remove();
+            }
+        }
         Ok(())
     }
 }

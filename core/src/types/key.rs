@@ -306,9 +306,13 @@ impl fmt::Debug for KeyId {
 
 impl Wire for KeyId {
     fn write(&self, w: &mut Writer) {
-        w.array(2);
         let (bucket, key) = self.parts();
-        w.utf8(bucket);
+        if bucket.is_empty() {
+            w.raw(&[0x82, 0x60]); // The same as below, in one step.
+        } else {
+            w.array(2);
+            w.utf8(bucket);
+        }
         w.bytes(key);
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {

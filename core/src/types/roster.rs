@@ -396,12 +396,14 @@ impl Roster {
 /// This is rendezvous hashing: each seat's score is the splitmix64 finaliser of `hash` plus the seat's number, and the
 /// highest score wins. All seats must agree on the result, so it is part of the protocol.
 pub(crate) fn home_of(hash: u64, seats: u8) -> Seat {
-    let score = |seat: &Seat| mix(hash.wrapping_add(u64::from(seat.get())));
-    let first = Seat::all(1).next();
-    match Seat::all(seats).max_by_key(score).or(first) {
-        Some(seat) => seat,
-        None => unreachable!("a cluster has a seat"),
+    let (mut home, mut highest) = (1, 0);
+    for seat in 1..seats.min(Seat::MAX) + 1 {
+        let score = mix(hash.wrapping_add(u64::from(seat)));
+        // The comparison is random, so a branch would often be mispredicted.
+        home = std::hint::select_unpredictable(score >= highest, seat, home);
+        highest = highest.max(score);
     }
+    Seat::new(home).unwrap_or_else(|| unreachable!("a cluster has a seat"))
 }
 
 fn mix(n: u64) -> u64 {

@@ -324,6 +324,9 @@ impl Attempt {
 
     /// Makes the queued puts whose entries match `is_concerned` pending.
     pub(super) fn take_queued(&mut self, is_concerned: impl Fn(&Entry) -> bool) {
+        if self.queued.is_empty() {
+            return;
+        }
         let concerned = |pending: &mut Pending| pending.entry().is_some_and(&is_concerned);
         self.pending.extend(self.queued.extract_if(.., concerned));
     }

@@ -143,11 +143,10 @@ impl Attempts {
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
         }
-        let ends: Vec<KeyId> =
-            pending.entry().into_iter().flat_map(|own| &own.leases).map(Lease::end).gather();
+        let leases = pending.entry().map_or(Vec::new(), |own| own.leases.clone());
         attempt.pending.push(pending);
-        for end in ends {
-            self.await_end(records, slot, &end);
+        for lease in leases {
+            self.await_end(records, slot, &lease.end());
         }
     }
 

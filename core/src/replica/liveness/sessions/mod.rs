@@ -354,6 +354,9 @@ impl Sessions {
 
     /// Notifies owners of state changes, and removes the sessions that have ended.
     pub(crate) fn publish(&mut self, cx: &mut Context) {
+        if self.changed.is_empty() {
+            return;
+        }
         let (suspended, suspensions) = (self.suspended, self.suspensions);
         for n in std::mem::take(&mut self.changed) {
             // A session that is still opening has no owner to notify.
