@@ -1,12 +1,14 @@
 //! One client's request loop.
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures::future::{FusedFuture, FutureExt};
 use paxoskv::{Chosen, Cluster, Error, KeyVersion, NativeNode};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, timeout_at};
 
 use super::history::{Answer, Expected, Line, Writer};
 use super::plan::{Call, Calls, Mode, Plan};
@@ -36,15 +38,21 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) async fn run(mut self) {
+    pub(super) async fn run(self) {
         let mut calls = Calls::new(self.plan.clone(), self.number);
-        while Instant::now() < self.end && !*self.stopped.borrow() {
+        let (mut stopped, drain_deadline) = (self.stopped.clone(), self.drain_deadline);
+        // Shared by all requests, since registering a timer for each would distort the measurement.
+        let abandoned = async move {
+            timeout_at(drain_deadline, stopped.wait_for(|stopped| *stopped)).await.ok();
+        };
+        let mut abandoned = pin!(abandoned.fuse());
+        while Instant::now() < self.end && !abandoned.is_terminated() && !*self.stopped.borrow() {
             let call = calls.next();
             let called = Instant::now();
             let result = tokio::select! {
+                biased;
                 result = perform(self.node.cluster(), &call, self.timeout) => result.map_err(|e| e.to_string()),
-                () = sleep_until(self.drain_deadline) => Err("pending at the end".into()),
-                _ = self.stopped.wait_for(|stopped| *stopped) => Err("pending at the end".into()),
+                () = &mut abandoned => Err("pending at the end".into()),
             };
             let returned = Instant::now();
             self.done.fetch_add(1, Ordering::Relaxed);

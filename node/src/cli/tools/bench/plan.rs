@@ -152,7 +152,8 @@ impl Calls {
     fn value(&mut self) -> String {
         self.writes += 1;
         let value = format!("{:016x}-{}-{}-", self.plan.run, self.client, self.writes);
-        format!("{value:.<VALUE_LEN$}")
+        let padding = ".".repeat(VALUE_LEN.saturating_sub(value.len()));
+        value + &padding
     }
 
     fn numbered(&self, n: u64) -> String {
