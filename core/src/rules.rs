@@ -478,6 +478,8 @@ rules! {
     waiters_keep_their_place: WaitersKeepTheirPlace,
     /// After a quorum's inconclusive replies, the other acceptors get only a short time.
     no_wait_for_stragglers: NoWaitForStragglers,
+    /// A home seat passes a rival's decision on to the seats that have forwarded entries to it.
+    home_relays_decisions: HomeRelaysDecisions,
     /// An outbid proposer waits until its rival's Accept can have arrived.
     rivals_get_a_round_trip: RivalsGetARoundTrip,
     /// A restore from several stores takes the latest revision.

@@ -70,6 +70,7 @@ const BY_STEPS: &[&str] = &[
     "hedges_are_limited",
     "waiters_keep_their_place",
     "no_wait_for_stragglers",
+    "home_relays_decisions",
     "rivals_get_a_round_trip",
     "receipts_only_rise",
     "catch_up_with_receipts",

@@ -250,3 +250,16 @@ fn distant_rivals_without_a_home_seat_do_not_duel() {
         calls.iter().all(|call| world.has_value(*call))
     });
 }
+
+#[test]
+fn a_forwarding_seat_learns_the_decision_of_a_rival_that_it_cannot_reach() {
+    needs!(HomeRelaysDecisions, |world| {
+        let mut world = world.begin();
+        world.unlink(1, 2);
+        world.arrives = Some(|from, _, message| from != 3 || !matches!(message, Message::Accept { .. }));
+        let call = put_at_3(&mut world, 1, 0);
+        report_isolated(&mut world, 3, 2);
+        put_at_3(&mut world, 2, 0);
+        world.has_value(call)
+    });
+}

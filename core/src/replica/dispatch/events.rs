@@ -64,6 +64,7 @@ impl Replica {
     }
 
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
+        self.registers.relay_decision(&mut self.cx, self.peers.electorate(), slot, generation);
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
         let stamp = cx.has_swaps.then(|| records.learned(slot, generation)?.stamp()).flatten();
         if let Some(stamp) = stamp {

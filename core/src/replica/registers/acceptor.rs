@@ -144,6 +144,9 @@ impl AcceptorHandler<'_> {
                 _ => Goal::Swap(Swap::of(register.generation, &entry)),
             };
             self.attempts.join(self.cx, records, slot, register.generation, Origin::Cluster, goal);
+            if let Some(attempt) = self.attempts.running_mut(slot) {
+                attempt.forwarders.insert(from.seat);
+            }
         }
     }
 

@@ -140,6 +140,8 @@ pub(crate) struct Attempt {
     pub(super) seen: Round,
     /// Whether the put has been forwarded to the home seat. If that times out, this seat proposes it itself.
     pub(super) forwarded: bool,
+    /// The seats that have forwarded entries to this one since it last announced a decision.
+    pub(super) forwarders: Seats,
     /// The seats that were sent the Accept again after a Fetch, in this stage.
     pub(super) resent: Seats,
     /// The number of inconclusive reads. From two on, the attempt runs a ballot instead.
@@ -189,6 +191,7 @@ impl Hash for Attempt {
             tries,
             seen,
             forwarded,
+            forwarders,
             unsure,
             resent,
             won_in_force,
@@ -201,7 +204,7 @@ impl Hash for Attempt {
             ends: _,
         } = self;
         (generation, stage, query, pending, queued, tries, seen).hash(hasher);
-        (forwarded, unsure, resent, won_in_force, in_force).hash(hasher);
+        (forwarded, forwarders, unsure, resent, won_in_force, in_force).hash(hasher);
     }
 }
 
@@ -219,6 +222,7 @@ impl Attempt {
             tries: 0,
             seen: Round(0),
             forwarded: false,
+            forwarders: Seats::default(),
             resent: Seats::default(),
             unsure: 0,
             won_in_force: None,

@@ -48,7 +48,8 @@ use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::rules::Rules;
 use crate::sorted::sort_by;
-use crate::types::{Entry, KeyId, Lease, Value};
+use crate::types::{Entry, Generation, KeyId, Lease, Register, Value};
+use crate::wire::Message;
 
 use acceptor::AcceptorHandler;
 pub(crate) use acceptor::Query;
@@ -167,6 +168,26 @@ impl Registers {
     pub(crate) fn finish_undecided(&mut self, cx: &Context, electorate: &Electorate) {
         if self.undecided.next_deadline().is_some_and(|deadline| deadline <= cx.now) {
             self.undecided.finish_due(cx, electorate, &mut self.table.records, &mut self.attempts);
+        }
+    }
+
+    /// Passes another proposer's decision on to the seats that have forwarded entries, which may be cut off from it.
+    pub(crate) fn relay_decision(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        slot: Slot,
+        generation: Generation,
+    ) {
+        let Some(attempt) = self.attempts.get_mut(slot).filter(|_| cx.rules.home_relays_decisions()) else {
+            return;
+        };
+        let (forwarders, records) = (attempt.forwarders, &self.table.records);
+        for (_, link) in electorate.voters().iter().filter(|(seat, _)| forwarders.contains(*seat)) {
+            if let Some((id, entry)) = records.id(slot).zip(records.learned(slot, generation)) {
+                let register = Register { id: id.clone(), generation };
+                cx.outbox.send(&[*link], &Message::Chosen { register, entry: entry.clone() });
+            }
         }
     }
 

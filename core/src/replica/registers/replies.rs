@@ -15,7 +15,7 @@ use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Slot};
-use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat};
+use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat, Seats};
 use crate::wire::Message;
 
 /// How long the remaining acceptors have, at least, once a quorum's replies are inconclusive.
@@ -111,6 +111,7 @@ impl ReplyHandler<'_> {
             revision => Message::DecidedRevision { register, revision, ballot, in_force },
         };
         self.cx.outbox.send(self.electorate.others(id), &decided);
+        attempt.forwarders = Seats::default();
         if in_force {
             attempt.record_win(generation, entry.writer());
             // Queued puts need no further read to know that they must wait.
@@ -225,7 +226,7 @@ impl ReplyHandler<'_> {
         // An earlier Prepare would overtake the rival's Accept.
         let is_outbid =
             matches!(attempt.stage, Stage::Proposing { .. }) && cx.rules.rivals_get_a_round_trip();
-        let rival = if is_outbid { cx.probes.round_trip().saturating_mul(3) / 2 } else { Duration::ZERO };
+        let rival = if is_outbid { cx.probes.round_trip() } else { Duration::ZERO };
         cx.jitter(limit).saturating_add(rival.min(cx.settings.retry_after))
     }
 
