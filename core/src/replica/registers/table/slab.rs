@@ -3,7 +3,7 @@
 use crate::replica::runtime::Slot;
 
 /// The number of slots in a chunk.
-const CHUNK: usize = 1 << 14;
+const CHUNK: usize = 1 << 15;
 
 #[derive(Clone)]
 pub(super) struct Slab<T> {
