@@ -81,3 +81,21 @@ fn what_is_sent_at_once_is_in_frames_of_a_bounded_size() {
     assert!(puts.iter().all(|put| world.has_value(*put)));
     assert!((10_000..=16 << 10).contains(&world.packed), "{}", world.packed);
 }
+
+#[test]
+fn a_busy_seat_pulls_short_lists_between_pings() {
+    let mut world = World::new();
+    world.log = Some(Vec::new());
+    for n in 0..1_200 {
+        let call = world.call(1, put(&key(&format!("key {n}")), "value", Vec::new()), None);
+        assert!(world.has_value(call));
+    }
+    world.pass(1);
+    let pages = world.log.iter().flatten().filter_map(|(_, message)| match message {
+        Message::LearnedPage { items, .. } => Some(items.len()),
+        _ => None,
+    });
+    let pages: Vec<usize> = pages.collect();
+    assert_eq!(pages.iter().sum::<usize>(), 6 * 1_200, "each seat lists each key once to both others");
+    assert!(pages.len() <= 6 * 4 && pages.iter().all(|items| *items < 600), "{pages:?}");
+}

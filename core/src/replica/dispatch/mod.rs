@@ -43,7 +43,10 @@ impl Replica {
             Input::Left { incarnation } => cx.emit(Event::Left(incarnation)),
             Input::Frame { link, bytes } => self.handle_frame(link, &bytes),
             Input::Refused { reason } => self.peers.refused_by(cx, &self.membership, reason, false),
-            Input::Persisted => self.handle_persisted(),
+            Input::Persisted => {
+                self.handle_persisted();
+                self.keep_up();
+            }
             Input::PersistFailed { why } => self.stop(Error::Storage { why }),
             Input::Call { call, op, timeout } => self.handle_call(call, op, timeout),
             Input::Cancel { call } => {

@@ -47,6 +47,22 @@ impl Replica {
         }
     }
 
+    /// Under load, pulls the other voters' changes without waiting for their pings.
+    pub(super) fn keep_up(&mut self) {
+        if self.stopped.is_some()
+            || !self.catch_up.take_early_pull(self.registers.table.journal.last_change())
+        {
+            return;
+        }
+        for (_, link) in self.peers.electorate().voters() {
+            let claim = self.peers.hello(*link).and_then(|hello| hello.claim);
+            // The first pull on a link is left to the pings, which check the peer's roster.
+            if let Some(claim) = claim.filter(|claim| self.catch_up.has_caught_up(claim.store, 1)) {
+                self.catch_up.pull_if_behind(&mut self.cx, &self.store, *link, claim, u64::MAX);
+            }
+        }
+    }
+
     /// Enables swaps for the first request that needs them, so that a cluster that never uses them can be downgraded.
     fn advance_upgrade(&mut self) {
         if !self.requests.wants_swaps() {

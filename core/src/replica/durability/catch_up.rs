@@ -15,8 +15,9 @@ use crate::transport::LinkId;
 use crate::types::{Register, StoreId};
 use crate::wire::{Claim, Decision, Message};
 
-/// How many keys of a page are looked up together.
-const PREFETCH: usize = 128;
+/// A seat also pulls after this many changes of its own. The list of a whole ping interval would delay requests, and
+/// its keys would have left the CPU's cache.
+const PULL_EVERY: u64 = 512;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -26,6 +27,8 @@ pub(crate) struct CatchUp {
     /// For each other store, the change number that this seat has caught up to since it started. Only the last page of
     /// a list counts: before that, a key may have changed again and moved to a later page.
     caught_up: Map<StoreId, u64>,
+    /// This seat's own change number at its last early pull.
+    pulled_at: u64,
 }
 
 /// How much a store had learned at some moment.
@@ -90,6 +93,15 @@ impl Pull {
 }
 
 impl CatchUp {
+    /// Returns true once for every [`PULL_EVERY`] changes of this seat.
+    pub(crate) fn take_early_pull(&mut self, last_change: u64) -> bool {
+        let is_due = last_change - self.pulled_at >= PULL_EVERY;
+        if is_due {
+            self.pulled_at = last_change;
+        }
+        is_due
+    }
+
     /// Starts a pull if this seat has not caught up to a peer's last change, `learned`. Restarts a stalled pull.
     pub(crate) fn pull_if_behind(
         &mut self,
@@ -160,14 +172,11 @@ impl CatchUp {
         pull.since = cx.now;
         pull.upto = upto.max(after);
         pull.more = more;
-        let mut revisions =
+        let revisions =
             revisions.into_iter().filter(|_| cx.rules.catch_up_with_revisions()).chain(std::iter::repeat(0));
-        for items in items.chunks(PREFETCH) {
-            records.prefetch(items.iter().map(|item| &item.register.id));
-            for (item, revision) in items.iter().zip(&mut revisions) {
-                if !records.knows(&item.register, revision) {
-                    pull.wanted.insert(item.register.clone(), Wanted { bytes: item.bytes, revision });
-                }
+        for (item, revision) in items.into_iter().zip(revisions) {
+            if !records.knows(&item.register, revision) {
+                pull.wanted.insert(item.register, Wanted { bytes: item.bytes, revision });
             }
         }
         pull.fetch(cx, link);

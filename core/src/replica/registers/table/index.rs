@@ -56,18 +56,6 @@ impl Index {
         found.map(|(_, slot)| *slot)
     }
 
-    /// Loads the parts of the index that these keys will need into the CPU's cache. The lookups are close together and
-    /// independent, so their cache misses overlap.
-    pub(super) fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a KeyId>) {
-        if IS_NATIVE {
-            let hashes =
-                ids.map(|id| self.hash(id)).map(|hash| (&self.shards[self.shard(hash)], spread(hash)));
-            for (shard, hash) in hashes.collect::<Vec<_>>() {
-                std::hint::black_box(shard.find(hash, |_| true).copied());
-            }
-        }
-    }
-
     pub(super) fn insert(&mut self, hash: u32, slot: Slot) {
         if IS_NATIVE && matches!(&self.shards[..], [only] if only.len() >= SPLIT_AT) {
             let all = std::mem::replace(&mut self.shards, vec![HashTable::new(); SHARDS]);

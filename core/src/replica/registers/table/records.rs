@@ -163,11 +163,6 @@ impl Records {
         self.find_hashed(self.index.hash(id), id)
     }
 
-    /// Speeds up the lookups of up to a few hundred keys that follow.
-    pub(crate) fn prefetch<'a>(&self, ids: impl Iterator<Item = &'a KeyId>) {
-        self.index.prefetch(ids);
-    }
-
     fn find_hashed(&self, hash: u32, id: &KeyId) -> Option<Slot> {
         self.index.find(hash, |slot| self.id(slot) == Some(id))
     }
