@@ -106,3 +106,21 @@ fn an_address_that_fails_and_then_answers_counts_once() {
     }
     assert_fails(world.run(client.get("key")), "Refused", "different clusters");
 }
+
+#[test]
+fn a_spare_refuses_a_cluster_that_dials_it_only_if_an_address_stays_silent() {
+    for (dial, is_refused) in [(&[8][..], true), (&[], false)] {
+        let mut world = World::new();
+        let store = MemoryStorage::new();
+        let old = start_on(&mut world, seat(1).cluster_size(1), 7, &[], store.clone());
+        world.run(async move { old.put("key", &1).await }).unwrap();
+        let new = start_on(&mut world, seat(1).cluster_size(1), 1, &[2], MemoryStorage::new());
+        world.run(new.put("key", &2)).unwrap();
+        let spare = start_on(&mut world, seat(1).spare(), 2, dial, store);
+        world.pass(10 * STEP);
+        assert_eq!(
+            world.run(spare.get("key")).err().map(|error| error.code()),
+            is_refused.then_some("Refused")
+        );
+    }
+}

@@ -85,7 +85,8 @@ fn commands_do_not_wait_for_a_frozen_first_address() {
     cluster.node(1).signal(Signal::SIGSTOP);
     let at = cluster.joins(1, 1..=3);
     let short = |command: &[&str]| {
-        let printed = run(&[command, &["--at", &at, "--log=paxoskv_core::driver=debug"]].concat()).done();
+        let printed = run(&[command, &["--at", &at, "--log=paxoskv_core::driver=debug"]].concat());
+        assert_eq!(printed.status, Some(0), "{printed:?}");
         printed.err.iter().any(|line| line.contains("the silent addresses belong to this cluster"))
     };
     // On a busy machine, the announcements can come after the longest wait.

@@ -90,6 +90,9 @@ struct Survey {
     since: Option<Duration>,
     max_delay: Duration,
     conflict: Option<String>,
+    /// A conflict with a node that has dialled this spare. It counts if an address stays silent, because libp2p opens
+    /// no second link to that node.
+    incoming_conflict: Option<String>,
 }
 
 impl Survey {
@@ -112,6 +115,9 @@ impl Survey {
                     {
                         self.tally.record_member(link, claim.seat, *size);
                     }
+                }
+                Message::Hello { hello } if self.is_stored && self.incoming_conflict.is_none() => {
+                    self.incoming_conflict = self.compare(hello);
                 }
                 Message::Addresses { claim, addresses, .. } if self.is_observer => {
                     self.tally.record_announcement(link, claim.seat, addresses);
@@ -201,6 +207,8 @@ impl Gate for Survey {
     }
 
     fn finish(&mut self, replica: &mut Replica) -> Vec<Event> {
+        let incoming = self.incoming_conflict.take().filter(|_| !matches!(self.tally.silent(), Silent::None));
+        self.conflict = self.conflict.take().or(incoming);
         if let Some(why) = self.conflict.clone() {
             replica.stop_refused(Error::Refused { why });
         } else if matches!(self.tally.silent(), Silent::Announced | Silent::Minority) {
