@@ -27,6 +27,7 @@ fn over_libp2p_tcp() {
 
 /// Nothing tells the peers of a killed process that its QUIC connections are dead.
 #[test]
+#[ignore = "long tier: unoptimised QUIC handshakes need the CPU to themselves"]
 fn over_libp2p_quic() {
     over_libp2p(|tcp| tcp.replace("/tcp/", "/udp/") + "/quic-v1");
 }

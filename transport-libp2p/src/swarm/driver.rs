@@ -46,6 +46,8 @@ struct Connection {
     /// The remote address, without the peer ID.
     remote: Multiaddr,
     relayed: bool,
+    /// Whether it stays open without a link, because another connection has one.
+    is_duplicate: bool,
     since: Instant,
     state: Arc<PeerState>,
 }
@@ -103,7 +105,10 @@ impl Driver {
                 Some(report) = reports.recv() => self.handle_report(report),
                 request = dial.recv() => match request {
                     Some(Dial::Address(address)) => self.targets.add(address, true, &self.hub.config),
-                    Some(Dial::Again) => self.targets.redial(),
+                    Some(Dial::Again) => {
+                        let streams = &self.swarm.behaviour().streams;
+                        self.targets.redial(|peer| streams.is_linked(peer, false));
+                    }
                     None => return,
                 },
                 _ = check.tick() => self.check(),
@@ -203,10 +208,11 @@ impl Driver {
         // Outbound addresses end with the peer ID; inbound ones do not.
         let remote = remote.iter().take_while(|part| *part != Protocol::P2p(peer)).collect();
         let state = self.hub.peers.state(peer);
-        let new = Connection { peer, remote, relayed, since: Instant::now(), state };
+        let is_duplicate = endpoint.is_dialer() && self.streams().is_linked(&peer, !relayed);
+        let new = Connection { peer, remote, relayed, is_duplicate, since: Instant::now(), state };
         self.connections.insert(connection, new);
         self.targets.connected(connection, peer);
-        if endpoint.is_dialer() && self.streams().is_linked(&peer, !relayed) {
+        if is_duplicate {
             // No stream is opened here, because an existing link has authenticated both sides.
             if let Some(access) = self.swarm.behaviour().members.access(connection) {
                 access.set_answered();
@@ -327,6 +333,7 @@ impl Driver {
             }
             StreamEnd::Link(link) if link.redial() == Redial::Duplicate => {
                 // Another link is kept. Leave the connection open for the member-only protocols.
+                self.connections.entry(connection).and_modify(|known| known.is_duplicate = true);
                 let is_linked = self.streams().is_linked(&peer, false);
                 let redial = if is_linked { Redial::Duplicate } else { Redial::Backoff };
                 self.targets.settle(connection, Some(peer), redial, &self.hub.config);
@@ -339,9 +346,21 @@ impl Driver {
                     self.targets.reset(peer);
                 }
                 self.targets.settle(connection, Some(peer), link.redial(), &self.hub.config);
+                self.close_duplicates(peer);
             }
         }
         self.swarm.close_connection(connection);
+    }
+
+    /// Over QUIC, the connections of a peer that has exited stay open until they time out. Meanwhile they would count
+    /// towards its limit, and the links that it relayed would look alive.
+    fn close_duplicates(&mut self, peer: PeerId) {
+        if self.streams().is_linked(&peer, false) {
+            return;
+        }
+        for (id, _) in self.connections.iter().filter(|(_, known)| known.peer == peer && known.is_duplicate) {
+            self.swarm.close_connection(*id);
+        }
     }
 
     /// Closes connections that have not authenticated in time, and reserves a relay if one is needed.

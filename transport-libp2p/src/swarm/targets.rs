@@ -91,10 +91,16 @@ impl Targets {
 
     /// Makes the trusted targets due now. A retry in progress is not awaited: over QUIC, one that began while the peer
     /// was down gets no error, and stalls until its next retransmission.
-    pub(super) fn redial(&mut self) {
-        for target in self.targets.values_mut().filter(|target| target.trusted) {
+    pub(super) fn redial(&mut self, is_linked: impl Fn(&PeerId) -> bool) {
+        let named = self.targets.iter().filter(|(key, target)| target.trusted && matches!(key, Key::Peer(_)));
+        let named: Vec<Multiaddr> = named.flat_map(|(_, target)| target.ways.clone()).collect();
+        for (key, target) in &mut self.targets {
+            // An address that is also known with a peer ID needs only one handshake.
+            if !target.trusted || matches!(key, Key::Way(way) if named.contains(way)) {
+                continue;
+            }
             target.recent = RecentFailures::default();
-            if target.failures > 0 && !matches!(target.state, State::Connected(_)) {
+            if target.failures > 0 && !target.peer.as_ref().is_some_and(&is_linked) {
                 target.state = State::Waits(Instant::now());
             }
         }
@@ -290,15 +296,18 @@ mod tests {
         let (key, connection) = (Key::Way(address(1, None).way), ConnectionId::new_unchecked(1));
         targets.add(address(1, None), true, &config);
         targets.dialing(&key, connection);
-        targets.redial();
+        targets.redial(no_link);
         assert!(targets.due(no_link).is_empty(), "the first attempt is left alone");
         targets.settle(connection, None, Redial::Backoff, &config);
         for _ in 0..2 {
             assert!(targets.due(no_link).is_empty());
-            targets.redial();
+            targets.redial(no_link);
             assert_eq!(targets.due(no_link).len(), 1);
             targets.dialing(&key, connection);
         }
+        targets.add(address(1, Some(Identity::generate().peer_id())), true, &config);
+        targets.redial(no_link);
+        assert!(matches!(targets.due(no_link)[..], [(Key::Peer(_), ..)]));
     }
 
     #[test]

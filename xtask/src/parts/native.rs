@@ -103,7 +103,11 @@ pub(super) fn more_transports(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn long_rolling(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, CLUSTER)?.env("PAXOSKV_TEST_LONG", "1").args([ROLLING, "--test-threads=1"]))
+    run(test(binaries, CLUSTER)?.env("PAXOSKV_TEST_LONG", "1").args([
+        ROLLING,
+        "--include-ignored",
+        "--test-threads=1",
+    ]))
 }
 
 pub(super) fn integrations(binaries: &[Binary]) -> Result<(), String> {
