@@ -58,6 +58,7 @@ fn waits_briefly_only_for_addresses_that_the_cluster_accounts_for() {
     for (addresses, answering, millis) in [
         ("seat 1,seat 2,seat 3", &[2, 3][..], 20),
         ("seat 1,seat 2", &[2], 20),
+        ("seat 1,alias 2", &[2], 20),
         ("seat 4,seat 2,seat 3", &[2, 3], 500),
         ("alias 1,alias 2,alias 3", &[2, 3], 20),
         ("alias 1,alias 2", &[2], 500),

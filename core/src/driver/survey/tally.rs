@@ -23,7 +23,7 @@ pub(super) enum Silent {
 
 #[derive(Default)]
 pub(super) struct Tally {
-    targets: usize,
+    targets: Vec<String>,
     /// The targets that the cluster has not announced.
     unannounced: Vec<String>,
     /// The links that have answered and are still up.
@@ -34,6 +34,8 @@ pub(super) struct Tally {
     members: Vec<LinkId>,
     answered_seats: Seats,
     announced_seats: Seats,
+    /// The seats that have announced one of the targets.
+    listed_seats: Seats,
     cluster_size: usize,
 }
 
@@ -54,11 +56,11 @@ impl Tally {
                 targets.push(target);
             }
         }
-        Self { targets: targets.len(), unannounced: targets, ..Self::default() }
+        Self { unannounced: targets.clone(), targets, ..Self::default() }
     }
 
     pub(super) fn targets(&self) -> usize {
-        self.targets
+        self.targets.len()
     }
 
     /// The link may be the retry of any earlier failure. Those count again only when they recur.
@@ -96,22 +98,31 @@ impl Tally {
         for address in addresses {
             let adds_peer_id =
                 |target: &str| address.strip_prefix(target).is_some_and(|rest| rest.starts_with("/p2p/"));
-            self.unannounced.retain(|target| target != target_of(address) && !adds_peer_id(target.as_str()));
+            let is_same = |target: &String| target == target_of(address) || adds_peer_id(target);
+            if self.targets.iter().any(is_same) {
+                self.listed_seats.insert(seat);
+                self.unannounced.retain(|target| !is_same(target));
+            }
         }
     }
 
     pub(super) fn silent(&self) -> Silent {
-        let silent = self.targets.saturating_sub(self.answered.len() + self.failed.len());
+        let silent = self.targets().saturating_sub(self.answered.len() + self.failed.len());
         let is_live = |target: &&String| self.failed.iter().all(|(failed, _)| failed != *target);
         let unannounced = self.unannounced.iter().filter(is_live).count();
-        // If there are more of those than silent ones, a seat has answered at an alias.
-        let is_minority = silent < unannounced.min(self.answered_seats.count())
+        let is_aliased = |seat: &Seat| {
+            self.answered_seats.contains(*seat)
+                && self.announced_seats.contains(*seat)
+                && !self.listed_seats.contains(*seat)
+        };
+        let aliases = (1..=Seat::MAX).filter_map(Seat::new).filter(is_aliased).count();
+        let is_minority = silent < self.answered_seats.count()
             && silent + self.answered_seats.count() <= self.cluster_size
             && self.announced_seats.count() >= self.cluster_size;
-        match (silent, unannounced) {
-            (0, _) => Silent::None,
-            (_, 0) => Silent::Announced,
-            _ if is_minority => Silent::Minority,
+        match silent {
+            0 => Silent::None,
+            _ if unannounced <= aliases => Silent::Announced,
+            _ if aliases > 0 && is_minority => Silent::Minority,
             _ => Silent::Unknown,
         }
     }
