@@ -10,6 +10,9 @@ use super::names::UNFINISHED;
 
 const LOCK: &str = "store.lock";
 
+/// The alignment that direct I/O needs for offsets, lengths and buffers, in bytes.
+pub(super) const BLOCK: usize = 4096;
+
 /// A directory that holds a store's files.
 pub(super) trait Disk: Send + Sync + 'static {
     /// A file's path, for error messages.
@@ -20,6 +23,11 @@ pub(super) trait Disk: Send + Sync + 'static {
 
     /// Creates an empty file, replacing any file of that name.
     fn create(&self, name: &str) -> io::Result<Box<dyn Output>>;
+
+    /// Like `create`, for a file that is written in whole [`BLOCK`]s and need not be cached.
+    fn create_direct(&self, name: &str) -> io::Result<Box<dyn Output>> {
+        self.create(name)
+    }
 
     /// Opens an existing file for overwriting.
     fn open(&self, name: &str) -> io::Result<Box<dyn Output>>;
@@ -56,6 +64,17 @@ impl Output for File {
     fn write_at(&mut self, at: u64, bytes: &[u8]) -> io::Result<()> {
         io::Seek::seek(self, io::SeekFrom::Start(at))?;
         io::Write::write_all(self, bytes)
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        self.sync_data()
+    }
+}
+
+#[cfg(target_os = "linux")]
+impl Output for super::direct::Direct {
+    fn write_at(&mut self, at: u64, bytes: &[u8]) -> io::Result<()> {
+        self.write_all_at(bytes, at)
     }
 
     fn sync(&mut self) -> io::Result<()> {
@@ -148,6 +167,12 @@ impl Disk for Folder {
 
     fn create(&self, name: &str) -> io::Result<Box<dyn Output>> {
         Ok(Box::new(private().create(true).truncate(true).open(self.path.join(name))?))
+    }
+
+    #[cfg(target_os = "linux")]
+    fn create_direct(&self, name: &str) -> io::Result<Box<dyn Output>> {
+        let file = private().create(true).truncate(true).open(self.path.join(name))?;
+        Ok(Box::new(super::direct::Direct::new(file)))
     }
 
     fn open(&self, name: &str) -> io::Result<Box<dyn Output>> {

@@ -143,18 +143,21 @@ pub(super) fn frame_start(end: u64) -> u64 {
     if rest < HEAD as u64 { end + rest } else { end }
 }
 
-/// Encodes a frame to be written at offset `start`.
-pub(super) fn frame(header: &Header, start: u64, body: &Body) -> Vec<u8> {
-    let body = &body.0;
+/// Appends a frame to `bytes`, to be written at file offset `start`.
+pub(super) fn write_frame(bytes: &mut Vec<u8>, header: &Header, start: u64, body: &[u8]) {
     let length = (body.len() as u32).to_le_bytes();
-    let mut bytes = Vec::with_capacity(frame_len(body.len()));
     bytes.extend(length);
     bytes.extend(length);
     bytes.extend(crc32fast::hash(body).to_le_bytes());
+    let at = bytes.len();
     bytes.extend(body);
-    header.mask(start + HEAD as u64, &mut bytes[HEAD..]);
+    header.mask(start + HEAD as u64, &mut bytes[at..]);
     bytes.push(END);
-    bytes
+}
+
+/// The number of bytes that a record takes in a body.
+pub(super) fn put_len(record: &Record) -> usize {
+    9 + record.key.len() + record.value.len()
 }
 
 /// The length of a frame whose body has `body` bytes.
@@ -174,7 +177,8 @@ pub(super) fn read_frame(
     let Some(length) = lengths(&head).and_then(|(a, b)| (a == b && a >= 8).then_some(a)) else {
         return Ok(None);
     };
-    let mut body = Vec::new();
+    // The length may be corrupt, so it must not decide a large allocation.
+    let mut body = Vec::with_capacity(length.min(1 << 20) as usize);
     source.by_ref().take(length).read_to_end(&mut body)?;
     // The last byte's value does not matter here. `tail` uses its position to detect a complete write.
     let ends = source.by_ref().take(1).read_to_end(&mut Vec::new())?;
@@ -253,13 +257,13 @@ impl Body {
         Self(number.to_le_bytes().to_vec())
     }
 
-    /// Wraps a body that was read from disk.
-    pub(super) fn whole(body: Vec<u8>) -> Self {
-        Self(body)
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.0
     }
 
     pub(super) fn of(number: u64, batch: &Batch) -> Self {
         let mut body = Self::new(number);
+        body.0.reserve(batch.puts.iter().map(put_len).sum());
         batch.removes.iter().for_each(|key| body.add(&Change::Remove(key)));
         batch.puts.iter().for_each(|Record { key, value }| body.add(&Change::Put(key, value)));
         body

@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use paxoskv_core::Opening;
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
 
-use super::disk::Disk;
+use super::disk::{BLOCK, Disk};
 use super::frame::{Body, SECTOR, frame_len};
+use super::live::Live;
 use super::names::{Files, Name, Place, UNFINISHED};
 use super::read::{Extent, failed, make_durable, read_records};
 use super::segment::Segment;
@@ -22,7 +23,11 @@ pub(super) struct Plan {
     pub(super) largest_segment: u64,
     /// A log shorter than this is not rewritten.
     pub(super) rewrite_at: u64,
-    /// Having more closed segments than this triggers a rewrite, whatever their size.
+    /// A store smaller than this multiple of its live records is not rewritten.
+    pub(super) amplification: u64,
+    /// The live bytes per sampled record. With 1, the estimate is exact.
+    pub(super) grain: u64,
+    /// Having this many more closed segments than their contents need triggers a rewrite. Each opening adds some.
     pub(super) most_segments: usize,
     /// Run background work synchronously, on the caller's thread.
     pub(super) inline: bool,
@@ -34,6 +39,9 @@ impl Default for Plan {
             first_segment: 1 << 20,
             largest_segment: 16 << 20,
             rewrite_at: 4 << 20,
+            // A key is written once as a vote and once as a decision, so new keys alone reach a little over 2.
+            amplification: 3,
+            grain: 16 << 10,
             most_segments: 32,
             inline: false,
         }
@@ -53,7 +61,8 @@ pub(super) struct Log {
     /// The files before the active segment.
     closed: Files,
     extent: Extent,
-    /// The log is rewritten when its closed segments are longer than this.
+    live: Live,
+    /// The log is not rewritten while its closed segments are shorter than this.
     rewrite_at: u64,
     rewriting: Option<Rewriting>,
 }
@@ -64,6 +73,8 @@ struct Rewriting {
     /// The files being rewritten. `segments` is the total length of the segments among them, in bytes.
     files: Files,
     segments: u64,
+    /// The number of the first batch after these files.
+    next: u64,
 }
 
 impl Drop for Rewriting {
@@ -100,6 +111,7 @@ impl Log {
             next: extent.next,
             closed: Files { replaced: Vec::new(), ..files },
             extent,
+            live: Live::new(plan.grain, &records),
             rewrite_at: plan.rewrite_at.max(extent.snapshot),
             rewriting: None,
         };
@@ -116,12 +128,13 @@ impl Log {
             return Ok(());
         }
         let body = Body::of(self.next, batch);
-        let room = (2 * SECTOR + frame_len(body.len())) as u64;
+        let room = (2 * SECTOR + frame_len(body.len())).next_multiple_of(BLOCK) as u64;
         while !self.active.has_room(&body) {
             self.begin_segment(room)?;
         }
         self.active.append(&body)?;
         self.next += 1;
+        self.live.apply(batch);
         if self.spare.is_none() {
             self.make_spare();
         }
@@ -157,17 +170,26 @@ impl Log {
         self.spare = Some(Task::start(self.plan.inline, move || Segment::create(&*disk, at, length, next)));
     }
 
+    fn is_old(&self) -> bool {
+        let Extent { snapshot, segments, .. } = self.extent;
+        // Any two consecutive full segments hold at least one segment's worth of batches.
+        let needed = 2 * (segments / self.plan.largest_segment) as usize;
+        self.closed.segments.len() > needed + self.plan.most_segments
+            || segments >= self.rewrite_at
+                && snapshot + segments >= self.plan.amplification * self.live.bytes()
+    }
+
     fn rewrite_if_old(&mut self) {
-        let is_old =
-            self.extent.segments >= self.rewrite_at || self.closed.segments.len() > self.plan.most_segments;
-        if !is_old || self.rewriting.is_some() || self.closed.segments.is_empty() {
+        if !self.is_old() || self.rewriting.is_some() || self.closed.segments.is_empty() {
             return;
         }
         let (files, stop) = (self.closed.clone(), Arc::new(AtomicBool::new(false)));
-        let (disk, its_files, its_stop, next) = (self.disk.clone(), files.clone(), stop.clone(), self.next);
+        let (disk, its_files, its_stop) = (self.disk.clone(), files.clone(), stop.clone());
+        let batches = self.extent.first..self.next;
         let task =
-            Task::start(self.plan.inline, move || snapshot::rewrite(&*disk, &its_files, next, &its_stop));
-        self.rewriting = Some(Rewriting { task, stop, files, segments: self.extent.segments });
+            Task::start(self.plan.inline, move || snapshot::rewrite(&*disk, &its_files, batches, &its_stop));
+        self.rewriting =
+            Some(Rewriting { task, stop, files, segments: self.extent.segments, next: self.next });
         self.rewritten();
     }
 
@@ -184,6 +206,7 @@ impl Log {
                 self.closed.segments.drain(..count);
                 self.extent.segments -= rewriting.segments;
                 self.extent.snapshot = length;
+                self.extent.first = rewriting.next;
                 self.rewrite_at = self.plan.rewrite_at.max(length);
             }
             Err(error) => {

@@ -13,18 +13,23 @@
 //! | `read` | Recovery |
 //! | `segment` | Appending to one log file |
 //! | `snapshot` | Rewriting the log as a snapshot |
+//! | `live` | Estimating how much of the log is still needed |
 //! | `log` | Openings, batches and segment rotation |
 //! | `task` | Background work |
 //! | `worker` | The storage thread |
 //! | `disk` | The file system interface and the directory lock |
+//! | `direct` | Bypassing the page cache |
 //! | `aside` | Moving a store aside |
 //! | `convert` | Converting the redb stores of earlier releases |
 
 mod aside;
 #[cfg(feature = "redb")]
 mod convert;
+#[cfg(target_os = "linux")]
+mod direct;
 mod disk;
 mod frame;
+mod live;
 mod log;
 mod names;
 mod read;
@@ -49,9 +54,9 @@ use paxoskv_core::Opening;
 /// A durable store backed by a write-ahead log in its own directory.
 ///
 /// The directory holds log segments (`store-*.log`), a snapshot of older segments (`store-*.snapshot`) and a lock file
-/// (`store.lock`). The log is rewritten as a new snapshot once its closed segments exceed both the current snapshot and
-/// 4 MiB, or number more than 32. Segments are preallocated: 3 MiB in total at first, growing to 32 MiB. A batch that
-/// does not fit waits for a larger segment.
+/// (`store.lock`). The log is rewritten as a new snapshot once about two thirds of the store are obsolete and its
+/// closed segments exceed both the current snapshot and 4 MiB, or once restarts have left many short segments. Segments
+/// are preallocated: 3 MiB in total at first, growing to 32 MiB. A batch that does not fit waits for a larger segment.
 ///
 /// Writes run on a dedicated thread. Dropping the store blocks until that thread exits, and releases the directory
 /// lock.

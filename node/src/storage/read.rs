@@ -6,7 +6,7 @@ use hashbrown::HashMap;
 use paxoskv_core::storage::{Record, StorageError};
 
 use super::disk::Disk;
-use super::frame::{Body, Change, Header, SECTOR, frame, frame_start, read_body, read_frame, tail};
+use super::frame::{Change, Header, SECTOR, frame_start, read_body, read_frame, tail, write_frame};
 use super::names::{Files, Kind, Name, Place};
 
 /// The error for a store that cannot be used.
@@ -25,6 +25,8 @@ pub(super) fn failed(doing: &str, place: &str, error: &std::io::Error) -> Storag
 /// The sizes and end position of a store's files, as found by reading them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Extent {
+    /// The number of the first batch after the snapshot.
+    pub(super) first: u64,
     /// The next batch number.
     pub(super) next: u64,
     /// The snapshot's length in bytes.
@@ -35,18 +37,8 @@ pub(super) struct Extent {
     pub(super) last: Option<(Place, u64)>,
 }
 
-/// Reads all changes that these files hold, in order.
-pub(super) fn read_changes(
-    disk: &dyn Disk,
-    files: &Files,
-    visit: &mut dyn FnMut(Change<'_>) -> Result<(), StorageError>,
-) -> Result<Extent, StorageError> {
-    let extent = read_base(disk, files, visit)?;
-    read_log(disk, files, extent, visit)
-}
-
 /// Reads the snapshot, if there is one. It has at most one change per record.
-fn read_base(
+pub(super) fn read_base(
     disk: &dyn Disk,
     files: &Files,
     visit: &mut dyn FnMut(Change<'_>) -> Result<(), StorageError>,
@@ -58,23 +50,23 @@ fn read_base(
         let name = Name(Kind::Segment, place.next()).to_string();
         return Err(damaged(&disk.place(&name), "it is missing"));
     }
-    Ok(Extent { next, snapshot, ..Extent::default() })
+    Ok(Extent { first: next, next, snapshot, ..Extent::default() })
 }
 
 /// Reads the segments after the snapshot.
-fn read_log(
+pub(super) fn read_log(
     disk: &dyn Disk,
     files: &Files,
     mut extent: Extent,
     visit: &mut dyn FnMut(Change<'_>) -> Result<(), StorageError>,
 ) -> Result<Extent, StorageError> {
-    let mut previous = files.snapshot;
+    let (mut previous, mut buffer) = (files.snapshot, Vec::new());
     for place in &files.segments {
         if place.index > 1 && previous.map(Place::next) != Some(*place) {
             let name = Name(Kind::Segment, *place).to_string();
             return Err(damaged(&disk.place(&name), "the segment before it is missing"));
         }
-        read_segment(disk, *place, &mut extent, visit)?;
+        read_segment(disk, *place, &mut buffer, &mut extent, visit)?;
         previous = Some(*place);
     }
     Ok(extent)
@@ -145,10 +137,11 @@ fn read_snapshot(
     }
 }
 
-/// Reads a segment and advances `extent`.
+/// Reads a segment and advances `extent`. `bytes` is a reusable buffer.
 fn read_segment(
     disk: &dyn Disk,
     at: Place,
+    bytes: &mut Vec<u8>,
     extent: &mut Extent,
     visit: &mut dyn FnMut(Change<'_>) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
@@ -156,15 +149,15 @@ fn read_segment(
     let (place, mut file) = open(disk, name)?;
     let damage = |why: &str| damaged(&place, why);
     let disk_failed = |error: std::io::Error| failed("read", &place, &error);
-    let mut bytes = Vec::new();
-    file.by_ref().take(SECTOR as u64).read_to_end(&mut bytes).map_err(disk_failed)?;
+    bytes.clear();
+    file.by_ref().take(SECTOR as u64).read_to_end(bytes).map_err(disk_failed)?;
     if bytes.is_empty() {
         return Err(damage("the file is empty"));
     }
-    let header = Header::read(&mut &*bytes, name).map_err(|why| damage(&why))?;
-    file.take(header.length.saturating_sub(SECTOR as u64) + 1)
-        .read_to_end(&mut bytes)
-        .map_err(disk_failed)?;
+    let header = Header::read(&mut bytes.as_slice(), name).map_err(|why| damage(&why))?;
+    // The limit guards against a corrupt length. The extra byte detects a file that was extended.
+    bytes.reserve_exact(header.length.min(16 << 20) as usize + 1);
+    file.take(header.length.saturating_sub(SECTOR as u64) + 1).read_to_end(bytes).map_err(disk_failed)?;
     if bytes.len() as u64 != header.length {
         return Err(damage("it was truncated or extended"));
     }
@@ -177,7 +170,7 @@ fn read_segment(
         let mut rest = bytes.get(start as usize..).unwrap_or_default();
         let frame = read_frame(&mut rest, &header, start).map_err(disk_failed)?;
         let Some((body, frame_end)) = frame else {
-            tail(&bytes, start, &header).map_err(damage)?;
+            tail(bytes, start, &header).map_err(damage)?;
             extent.segments += end;
             return Ok(());
         };
@@ -206,8 +199,10 @@ pub(super) fn make_durable(disk: &dyn Disk, extent: &Extent) -> Result<(), Stora
     let Some((body, _)) = found else {
         return Err(StorageError::Failed(format!("the disk lost data in {place} between two reads")));
     };
+    let mut frame = Vec::new();
+    write_frame(&mut frame, &header, start, &body);
     let written = disk.open(&name.to_string()).and_then(|mut file| {
-        file.write_at(start, &frame(&header, start, &Body::whole(body)))?;
+        file.write_at(start, &frame)?;
         file.sync()
     });
     written.map_err(|error| failed("write", &place, &error))

@@ -2,8 +2,8 @@
 
 use paxoskv_core::storage::StorageError;
 
-use super::disk::{Disk, Output, publish, unfinished};
-use super::frame::{Body, Header, SECTOR, frame, frame_len, frame_start};
+use super::disk::{BLOCK, Disk, Output, publish, unfinished};
+use super::frame::{Body, Header, SECTOR, frame_len, frame_start, write_frame};
 use super::names::{Kind, Name, Place};
 use super::read::failed;
 
@@ -17,6 +17,10 @@ pub(super) struct Segment {
     place: String,
     /// The end of the last frame.
     end: u64,
+    /// The bytes from the last block boundary to `end`. The next write repeats them, as the page cache would.
+    partial: Vec<u8>,
+    /// Reused for each write.
+    buffer: Vec<u8>,
 }
 
 impl Segment {
@@ -35,21 +39,22 @@ impl Segment {
             let _ = disk.remove(&unfinished(&name));
             failed("create", &place, &error)
         })?;
-        Ok(Self { file, header, place, end: SECTOR as u64 })
+        let partial = header.encode().to_vec();
+        Ok(Self { file, header, place, end: SECTOR as u64, partial, buffer: Vec::new() })
     }
 
     fn reserve(disk: &dyn Disk, header: &Header, name: &str) -> std::io::Result<Box<dyn Output>> {
-        let mut file = disk.create(name)?;
-        let zeros = vec![0; PIECE];
-        let mut reserved = 0;
-        while reserved < header.length {
-            let piece = (header.length - reserved).min(PIECE as u64);
-            file.write_at(reserved, zeros.get(..piece as usize).unwrap_or(&zeros))?;
+        let mut file = disk.create_direct(name)?;
+        let mut buffer = Vec::new();
+        let padding = align(&mut buffer, PIECE);
+        buffer.extend(header.encode());
+        buffer.resize(padding + PIECE, 0);
+        let piece = &mut buffer[padding..];
+        for at in (0..header.length).step_by(PIECE) {
+            file.write_at(at, &piece[..(header.length - at).min(PIECE as u64) as usize])?;
             file.sync()?;
-            reserved += piece;
+            piece[..SECTOR].fill(0);
         }
-        file.write_at(0, &header.encode())?;
-        file.sync()?;
         Ok(file)
     }
 
@@ -77,11 +82,30 @@ impl Segment {
             return Err(StorageError::Failed("a batch is larger than 4 GiB".into()));
         }
         let start = frame_start(self.end);
-        let bytes = frame(&self.header, start, body);
+        let end = start + frame_len(body.len()) as u64;
+        let from = self.end - self.partial.len() as u64;
+        let to = end.next_multiple_of(BLOCK as u64).min(self.header.length);
+        let padding = align(&mut self.buffer, (to - from) as usize);
+        let index = |offset: u64| padding + (offset - from) as usize;
+        self.buffer.extend(&self.partial);
+        self.buffer.resize(index(start), 0);
+        write_frame(&mut self.buffer, &self.header, start, body.bytes());
+        self.buffer.resize(index(to), 0);
         let disk_failed = |error: std::io::Error| failed("write", &self.place, &error);
-        self.file.write_at(start, &bytes).map_err(disk_failed)?;
+        self.file.write_at(from, &self.buffer[padding..]).map_err(disk_failed)?;
         self.file.sync().map_err(disk_failed)?;
-        self.end = start + bytes.len() as u64;
+        self.buffer[index(end - end % BLOCK as u64)..index(end)].clone_into(&mut self.partial);
+        self.end = end;
         Ok(())
     }
+}
+
+/// Resets `buffer` so that the next `length` bytes appended start at a block boundary in memory. Returns their index.
+fn align(buffer: &mut Vec<u8>, length: usize) -> usize {
+    buffer.clear();
+    buffer.shrink_to(2 * length.max(PIECE));
+    buffer.reserve(BLOCK + length);
+    let address = buffer.as_ptr().addr();
+    buffer.resize(address.next_multiple_of(BLOCK) - address, 0);
+    buffer.len()
 }

@@ -1,5 +1,6 @@
 //! Snapshots, which replace a mostly obsolete log with one file of live records.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hashbrown::HashMap;
@@ -8,9 +9,9 @@ use paxoskv_core::storage::Record;
 use paxoskv_core::storage::StorageError;
 
 use super::disk::{Disk, Output, publish, unfinished};
-use super::frame::{Body, Change, Header, frame, frame_start};
+use super::frame::{Body, Change, Header, frame_start, write_frame};
 use super::names::{Files, Kind, Name, Place};
-use super::read::{failed, read_changes};
+use super::read::{Extent, failed, read_base, read_log};
 
 /// The target size of a frame body in bytes.
 const FRAME: usize = 64 << 10;
@@ -27,7 +28,6 @@ struct Snapshot<'a> {
     pending: Vec<u8>,
     written: u64,
     body: Body,
-    records: u64,
 }
 
 impl<'a> Snapshot<'a> {
@@ -37,11 +37,10 @@ impl<'a> Snapshot<'a> {
         let place = disk.place(&name);
         let file = disk.create(&unfinished(&name)).map_err(|error| failed("create", &place, &error))?;
         let pending = header.encode().to_vec();
-        Ok(Self { disk, file, header, place, pending, written: 0, body: Body::new(0), records: 0 })
+        Ok(Self { disk, file, header, place, pending, written: 0, body: Body::new(0) })
     }
 
     fn add(&mut self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
-        self.records += 1;
         self.body.add(&Change::Put(key, value));
         if self.body.len() >= FRAME { self.end_frame() } else { Ok(()) }
     }
@@ -63,7 +62,7 @@ impl<'a> Snapshot<'a> {
         }
         let start = frame_start(self.written + self.pending.len() as u64);
         self.pending.resize((start - self.written) as usize, 0);
-        self.pending.extend(frame(&self.header, start, &body));
+        write_frame(&mut self.pending, &self.header, start, body.bytes());
         if self.pending.len() >= PIECE { self.write() } else { Ok(()) }
     }
 
@@ -103,50 +102,51 @@ fn write(
     })
 }
 
-/// Replaces `files`, which hold the batches before `next`, with a snapshot and returns its length. Fails as soon as
-/// `stop` is set.
+/// Replaces `files`, whose segments hold `batches`, with a snapshot and returns its length. Fails as soon as `stop` is
+/// set.
 ///
-/// The files are read twice, so that only keys need to be in memory to find each record's last value.
+/// The segments are read twice, so that only the keys that changed since the previous snapshot need to be in memory.
 pub(super) fn rewrite(
     disk: &dyn Disk,
     files: &Files,
-    next: u64,
+    batches: Range<u64>,
     stop: &AtomicBool,
 ) -> Result<u64, StorageError> {
     let go_on = || match stop.load(Ordering::Relaxed) {
         true => Err(StorageError::Failed("the store is being closed".into())),
         false => Ok(()),
     };
-    let (mut puts, mut newest) = (0_u64, HashMap::new());
-    let extent = read_changes(disk, files, &mut |change| {
-        match change {
-            Change::Put(key, _) => {
-                puts += 1;
-                match newest.get_mut(key) {
-                    Some(put) => *put = puts,
-                    None => drop(newest.insert(key.to_vec(), puts)),
-                }
+    // For each changed key, the position of its last change.
+    let (mut position, mut newest) = (0_u64, HashMap::<Box<[u8]>, u64>::new());
+    let start = Extent { next: batches.start, ..Extent::default() };
+    let indexed = read_log(disk, files, start, &mut |change| {
+        position += 1;
+        if let Change::Put(key, _) | Change::Remove(key) = change {
+            match newest.get_mut(key) {
+                Some(last) => *last = position,
+                None => drop(newest.insert(key.into(), position)),
             }
-            Change::Remove(key) => drop(newest.remove(key)),
-            Change::End { .. } => {}
         }
         go_on()
     })?;
     let last = files.segments.last().copied().max(files.snapshot);
     let last = last.ok_or_else(|| StorageError::Failed("an empty store cannot be rewritten".into()))?;
     let length = write(disk, last, |snapshot| {
-        puts = 0;
-        read_changes(disk, files, &mut |change| {
+        let mut copy = |change: Change<'_>, position: Option<u64>| {
             go_on()?;
-            let Change::Put(key, value) = change else { return Ok(()) };
-            puts += 1;
-            if newest.get(key) == Some(&puts) { snapshot.add(key, value) } else { Ok(()) }
-        })?;
-        if extent.next != next || snapshot.records != newest.len() as u64 {
+            match change {
+                Change::Put(key, value) if newest.get(key).copied() == position => snapshot.add(key, value),
+                _ => Ok(()),
+            }
+        };
+        let base = read_base(disk, files, &mut |change| copy(change, None))?;
+        let mut positions = 1..;
+        let copied = read_log(disk, files, start, &mut |change| copy(change, positions.next()))?;
+        if (base.next..copied.next) != batches || copied != indexed {
             let why = "the log differs from what was written: the disk lost data, or another program changed the store";
             return Err(StorageError::Failed(why.into()));
         }
-        Ok(next)
+        Ok(batches.end)
     })?;
     let old = files.snapshot.map(|place| Name(Kind::Snapshot, place));
     let segments = files.segments.iter().map(|place| Name(Kind::Segment, *place));

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use fastrand::Rng;
 
-use super::super::disk::{Disk, Output};
+use super::super::disk::{BLOCK, Disk, Output};
 use super::super::frame::SECTOR;
 
 /// A fault that happens at a step.
@@ -34,6 +34,8 @@ struct State {
     durable: BTreeMap<String, usize>,
     pending: Vec<(String, Option<usize>)>,
     steps: usize,
+    /// The number of writes that direct I/O would refuse.
+    misaligned: usize,
     fault: Option<(usize, Fault)>,
     /// Renaming a file to a name with this suffix fails.
     forbidden: Option<String>,
@@ -79,6 +81,10 @@ impl Faulty {
     /// The number of attempted write operations.
     pub(super) fn steps(&self) -> usize {
         self.state().steps
+    }
+
+    pub(super) fn misaligned(&self) -> usize {
+        self.state().misaligned
     }
 
     /// Clears the fault. After a power cut, this also discards a random part of the unsynced data.
@@ -262,6 +268,9 @@ impl Output for Handle {
         let mut state = self.disk.state();
         state.ended()?;
         state.step()?;
+        let is_aligned =
+            [at as usize, bytes.len(), bytes.as_ptr().addr()].iter().all(|n| n.is_multiple_of(BLOCK));
+        state.misaligned += usize::from(!is_aligned);
         let (file, range) = (&mut state.files[self.file], at as usize..at as usize + bytes.len());
         file.now.resize(file.now.len().max(range.end), 0);
         file.now[range.clone()].copy_from_slice(bytes);

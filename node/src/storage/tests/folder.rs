@@ -7,11 +7,11 @@ use paxoskv_core::storage::StorageError;
 use super::super::disk::Folder;
 use super::super::log::Plan;
 use super::super::worker::Store;
-use super::{Records, SMALL, after, batch, records};
+use super::{Records, after, batch, realistic, records};
 
 fn open(dir: &tempfile::TempDir) -> Store {
     let folder = Folder::open(dir.path()).expect("a folder");
-    Store::new(Arc::new(folder), Plan { inline: false, ..SMALL })
+    Store::new(Arc::new(folder), Plan { inline: false, ..realistic() })
 }
 
 #[test]

@@ -20,8 +20,21 @@ use faulty::Faulty;
 type Records = BTreeMap<Vec<u8>, Vec<u8>>;
 
 /// Small files, so that there are many of them after a few batches.
-const SMALL: Plan =
-    Plan { first_segment: 2048, largest_segment: 4096, rewrite_at: 3000, most_segments: 4, inline: true };
+const SMALL: Plan = Plan {
+    first_segment: 2048,
+    largest_segment: 4096,
+    rewrite_at: 3000,
+    amplification: 0,
+    grain: 1,
+    most_segments: 4,
+    inline: true,
+};
+
+/// Segments of several blocks, rewritten under the same condition as in production.
+fn realistic() -> Plan {
+    let Plan { amplification, .. } = Plan::default();
+    Plan { first_segment: 8192, largest_segment: 16_384, amplification, ..SMALL }
+}
 
 /// Whether this is the long tier, which tries more cases.
 fn is_long_tier() -> bool {
@@ -29,7 +42,11 @@ fn is_long_tier() -> bool {
 }
 
 fn store(disk: &Faulty) -> Store {
-    Store::new(Arc::new(disk.clone()), SMALL)
+    store_with(disk, SMALL)
+}
+
+fn store_with(disk: &Faulty, plan: Plan) -> Store {
+    Store::new(Arc::new(disk.clone()), plan)
 }
 
 fn records(loaded: &Loaded) -> Records {

@@ -4,8 +4,9 @@ use fastrand::Rng;
 use paxoskv_core::Opening;
 use paxoskv_core::storage::{Batch, StorageError};
 
+use super::super::log::Plan;
 use super::faulty::{Fault, Faulty};
-use super::{Records, after, batch, is_long_tier, records, store};
+use super::{Records, SMALL, after, batch, is_long_tier, realistic, records, store, store_with};
 
 /// Random puts and removes of a few keys, some of them long.
 fn random_batch(random: &mut Rng, opening: Opening) -> Batch {
@@ -27,13 +28,13 @@ fn random_batch(random: &mut Rng, opening: Opening) -> Batch {
 }
 
 /// Runs a store repeatedly, ending each run with one of the faults. Returns the number of acknowledged batches.
-fn runs(seed: u64, faults: &[Fault]) -> usize {
+fn runs(seed: u64, plan: Plan, faults: &[Fault]) -> usize {
     let (mut random, disk) = (Rng::with_seed(seed), Faulty::default());
     // The possible sets of records, and the last reported opening.
     let (mut possible, mut opening, mut acknowledged) = (vec![Records::new()], Opening::default(), 0);
     for run in 0..8 {
         disk.fail_after(random.usize(0..90), faults[random.usize(..faults.len())]);
-        let mut store = store(&disk);
+        let mut store = store_with(&disk, plan);
         match store.open() {
             Ok(loaded) => {
                 assert!(loaded.opening > opening, "seed {seed}, run {run}: the opening is not counted up");
@@ -67,7 +68,7 @@ fn runs(seed: u64, faults: &[Fault]) -> usize {
 /// Runs `seeds` seeds, which must acknowledge more than `batches`. Outside the long tier, both are a fifth.
 fn many_runs(seeds: u64, faults: &[Fault], batches: usize) {
     let (seeds, batches) = if is_long_tier() { (seeds, batches) } else { (seeds / 5, batches / 5) };
-    let acknowledged: usize = (0..seeds).map(|seed| runs(seed, faults)).sum();
+    let acknowledged: usize = (0..seeds).map(|seed| runs(seed, SMALL, faults)).sum();
     assert!(acknowledged > batches, "{acknowledged}");
 }
 
@@ -88,6 +89,78 @@ fn what_was_acknowledged_survives_a_full_disk_at_any_step() {
 fn what_was_acknowledged_survives_all_faults_in_any_order() {
     let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
     many_runs(3000, &faults, 10_000);
+}
+
+#[test]
+#[ignore = "slow without optimisation; `cargo xtask test` runs it"]
+fn acknowledged_batches_survive_all_faults_in_segments_of_several_blocks() {
+    let faults = [Fault::PowerCut, Fault::Kill, Fault::Full, Fault::SyncFails];
+    let acknowledged: usize = (0..200).map(|seed| runs(seed, realistic(), &faults)).sum();
+    assert!(acknowledged > 10_000, "{acknowledged}");
+}
+
+#[test]
+fn a_power_cut_spares_the_acknowledged_batch_in_the_same_block() {
+    // The first batch ends at each offset around a block boundary.
+    for length in 3530..3570 {
+        let (disk, mut random) = (Faulty::default(), Rng::with_seed(length as u64));
+        let mut store = store_with(&disk, realistic());
+        let opening = store.open().unwrap().opening;
+        let [first, second] = [b"a", b"b"].map(|key| batch(opening, &[(key, &vec![1; length])], &[]));
+        store.apply(&first).unwrap();
+        disk.fail_after(1, Fault::PowerCut);
+        store.apply(&second).unwrap_err();
+        let acknowledged = after(&Records::new(), &first);
+        let possible = [after(&acknowledged, &second), acknowledged];
+        for _ in 0..4 {
+            let copy = disk.copy();
+            copy.recover(&mut random);
+            assert!(possible.contains(&super::content(&copy).unwrap()), "length {length}");
+        }
+    }
+}
+
+#[test]
+fn segments_are_written_in_aligned_blocks() {
+    let disk = Faulty::default();
+    let mut store = store_with(&disk, realistic());
+    let opening = store.open().unwrap().opening;
+    for (key, length) in (0..).zip([1, 500, 5000, 600_001, 3]) {
+        store.apply(&batch(opening, &[(&[key], &vec![1; length])], &[])).unwrap();
+    }
+    assert_eq!(disk.misaligned(), 0);
+    assert_eq!(super::content(&disk).unwrap().len(), 5);
+}
+
+#[test]
+fn the_log_is_rewritten_only_once_it_is_mostly_obsolete() {
+    let disk = Faulty::default();
+    let has_snapshot = || disk.list().iter().any(|name| name.ends_with(".snapshot"));
+    let write_each_key_twice = || {
+        let mut store = store_with(&disk, realistic());
+        let opening = store.open().unwrap().opening;
+        assert!(!has_snapshot());
+        for n in 0..200_u8 {
+            store.apply(&batch(opening, &[(&[n / 2], &[n; 800])], &[])).unwrap();
+        }
+    };
+    write_each_key_twice();
+    assert!(!has_snapshot() && disk.list().len() > 2 * SMALL.most_segments, "{:?}", disk.list());
+    write_each_key_twice();
+    assert!(has_snapshot());
+    let expected: Records = (0..100).map(|key| (vec![key], vec![2 * key + 1; 800])).collect();
+    assert!(super::content(&disk).unwrap() == expected);
+}
+
+#[test]
+fn restarts_do_not_accumulate_segments() {
+    let disk = Faulty::default();
+    for n in 0..20 {
+        let mut store = store_with(&disk, realistic());
+        let opening = store.open().unwrap().opening;
+        store.apply(&batch(opening, &[(&[n], &[n; 100])], &[])).unwrap();
+        assert!(disk.list().len() <= SMALL.most_segments + 3, "{:?}", disk.list());
+    }
 }
 
 #[test]
