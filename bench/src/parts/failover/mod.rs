@@ -112,7 +112,9 @@ impl Seats {
     async fn start(site: &Site, directory: &str, link: Link) -> Result<Self> {
         let cluster = Cluster::new(site, Place::Disk, directory, link, 3)?;
         let seats = vec![cluster.start(1)?, cluster.start(2)?, cluster.start_shell(3)?];
-        let client = timeout(LIMIT, cluster.observer()).await.context("the seats did not connect")??;
+        let client = timeout(LIMIT, cluster.observer()).await;
+        seats.iter().try_for_each(Process::check)?;
+        let client = client.context("the seats did not connect")??;
         Ok(Self { cluster, seats, client })
     }
 }
