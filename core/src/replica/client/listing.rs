@@ -1,6 +1,7 @@
 //! Reads that one seat answers from what it has learned, without a quorum.
 
 use super::watches::has_prefix;
+use crate::codec::Reader;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Page, Slot};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Value};
@@ -8,6 +9,9 @@ use crate::wire::{Listed, Outcome};
 
 /// The maximum number of keys on a page of a listing.
 const MAX_PAGE_KEYS: usize = 1_000;
+
+/// A listing seeks ahead after this many keys without its prefix. A seek costs about as much as visiting them.
+const SEEK_AFTER: usize = 512;
 
 /// The entry that this seat has learned for a key and does not know to have ended.
 fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
@@ -39,16 +43,10 @@ pub(super) fn list(
     prefix: &str,
     after: Option<Key>,
 ) -> Outcome {
-    let first = after.clone().unwrap_or_else(|| Key::from_canonical(Vec::new()));
-    let from = KeyId::new(bucket.clone(), first);
     let mut items = Vec::new();
-    // A key of another bucket ends the listing.
-    let is_wanted = |id: &KeyId| has_prefix(id.key(), prefix) || !id.is_in(bucket.name());
-    for (id, slot) in records.keys_from(from, &is_wanted) {
-        if !id.is_in(bucket.name()) {
-            break;
-        }
-        if after.as_ref().is_some_and(|after| after.cbor() == id.key()) {
+    let first = after.as_ref().map_or(&[][..], Key::cbor);
+    for (id, slot) in candidates(records, bucket, prefix, first) {
+        if id.key() == first || !has_prefix(id.key(), prefix) {
             continue;
         }
         let Some((entry, generation)) = known_entry(records, slot) else { continue };
@@ -58,4 +56,64 @@ pub(super) fn list(
         items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });
     }
     Outcome::Keys { items, more: false }
+}
+
+/// The bucket's keys from `first` onwards. Skips long runs without the prefix, because a scan would pause the seat.
+fn candidates<'a>(
+    records: &'a Records,
+    bucket: &Bucket,
+    prefix: &str,
+    first: &[u8],
+) -> impl Iterator<Item = (&'a KeyId, Slot)> {
+    let seek = move |key: Vec<u8>| records.keys_from(KeyId::of(bucket, &Key::from_canonical(key)));
+    let (mut keys, mut misses) = (seek(first.to_vec()), 0);
+    std::iter::from_fn(move || {
+        let (id, slot) = keys.next().filter(|(id, _)| id.is_in(bucket.name()))?;
+        misses += usize::from(!has_prefix(id.key(), prefix));
+        if misses == SEEK_AFTER {
+            (keys, misses) = (seek(next_possible_match(id.key(), prefix)), 0);
+        }
+        Some((id, slot))
+    })
+}
+
+/// Bytes that sort after `key`, which lacks the prefix, but not after the next key that has it.
+///
+/// Encoded keys sort by type, and strings then by length, so the matches form one run for each length.
+fn next_possible_match(key: &[u8], prefix: &str) -> Vec<u8> {
+    const EMPTY_TEXT: &[u8] = &[0x60];
+    // Neither a key nor UTF-8 can start with this.
+    const END: &[u8] = &[0xff];
+    let parts: [&[u8]; 2] = match Reader::new(key).text() {
+        Ok(text) => [&key[..key.len() - text.len()], if text < prefix { prefix.as_bytes() } else { END }],
+        Err(_) => [&[], if key < EMPTY_TEXT { EMPTY_TEXT } else { END }],
+    };
+    parts.concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replica::registers::Registers;
+
+    #[test]
+    fn finds_all_keys_with_a_prefix_without_visiting_most_others() {
+        let (bucket, mut records) = (Bucket::default(), Registers::new("test".into(), 3).table.records);
+        records.open(&KeyId::new(Bucket::new("other").unwrap(), Key::new("25").unwrap()));
+        for n in 0..5_000 {
+            for key in [Key::new(&n), Key::new(&n.to_string()), Key::new(&format!("{n:<30}")), Key::new(&[n])]
+            {
+                records.open(&KeyId::of(&bucket, &key.unwrap()));
+            }
+        }
+        let all: Vec<&KeyId> =
+            records.iter().map(|(_, record)| record.id()).filter(|id| id.is_in("")).collect();
+        for prefix in ["", "!", "0", "25", "4999", "777  ", "9", "é"] {
+            let matches = |id: &&KeyId| has_prefix(id.key(), prefix);
+            let visited = candidates(&records, &bucket, prefix, &[]).map(|(id, _)| id);
+            let (found, others): (Vec<_>, Vec<_>) = visited.partition(matches);
+            assert!(found.into_iter().eq(all.iter().copied().filter(matches)), "{prefix}");
+            assert!(others.len() <= 8 * SEEK_AFTER, "{prefix}: {}", others.len());
+        }
+    }
 }

@@ -121,7 +121,7 @@ impl LearnerHandler<'_> {
     /// The leases whose end registers have a record.
     fn open_ends(&self) -> Vec<Lease> {
         let first = KeyId::new(Bucket::system(ENDS), Key::from_canonical(Vec::new()));
-        let ends = self.table.records.keys_from(first, &|_| true).take_while(|(id, _)| id.is_in(ENDS));
+        let ends = self.table.records.keys_from(first).take_while(|(id, _)| id.is_in(ENDS));
         ends.filter_map(|(id, _)| Lease::of_end(id)).gather()
     }
 

@@ -51,7 +51,7 @@ impl Order {
         self.0.remove(id, slot);
     }
 
-    /// The keys from `first` onwards, in listing order. Skips those for which `id_of` returns `None`.
+    /// The keys from `first` onwards, in listing order.
     pub(super) fn from<'a>(
         &self,
         first: KeyId,

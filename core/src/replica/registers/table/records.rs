@@ -252,16 +252,12 @@ impl Records {
     /// All records, in listing order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Slot, &KeyRecord)> {
         let first = KeyId::new(Bucket::default(), Key::from_canonical(Vec::new()));
-        self.keys_from(first, &|_| true).filter_map(|(_, slot)| Some((slot, self.get(slot)?)))
+        self.keys_from(first).filter_map(|(_, slot)| Some((slot, self.get(slot)?)))
     }
 
-    /// The wanted keys from `first` onwards, in listing order. Filtering them here saves sorting the others.
-    pub(crate) fn keys_from<'a>(
-        &'a self,
-        first: KeyId,
-        is_wanted: &'a dyn Fn(&KeyId) -> bool,
-    ) -> impl Iterator<Item = (&'a KeyId, Slot)> {
-        self.order.from(first, |slot| self.id(slot).filter(|id| is_wanted(id)))
+    /// The keys from `first` onwards, in listing order.
+    pub(crate) fn keys_from(&self, first: KeyId) -> impl Iterator<Item = (&KeyId, Slot)> {
+        self.order.from(first, |slot| self.id(slot))
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -441,7 +437,7 @@ mod tests {
             assert!((0..20_000).map(id).all(|id| records.find(&id) == model.get(&id).copied()));
             assert!(records.iter().map(|(_, record)| record.id()).eq(model.keys()));
             for first in (0..100).map(id) {
-                let listed = records.keys_from(first.clone(), &|_| true).map(|(id, _)| id);
+                let listed = records.keys_from(first.clone()).map(|(id, _)| id);
                 assert!(listed.take(200).eq(model.range(first..).map(|(id, _)| id).take(200)));
             }
         }
