@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_tests::http::ask;
-use paxoskv_tests::processes::{Cluster, Process, Signal, run, until, write_secret};
+use paxoskv_tests::processes::{Cluster, Process, Signal, run, write_secret};
 
 /// Longer than a bootstrap, or a command that does not wait, takes.
 const A_WHILE: Duration = Duration::from_secs(2);
@@ -75,25 +75,6 @@ fn a_client_warns_of_a_cluster_that_answers_late() {
     assert!(watch.logs("different clusters with the same name").contains("WARN"));
     cluster.run(2, &["put", "other", "1"]).done();
     assert!(watch.is_running());
-}
-
-/// The simulation checks the times. This checks that the real transports' addresses are recognised.
-#[test]
-fn commands_do_not_wait_for_a_frozen_first_address() {
-    let cluster = Cluster::up(&[]);
-    cluster.run(2, &["set", "counter", "0"]).done();
-    cluster.node(1).signal(Signal::SIGSTOP);
-    let at = cluster.joins(1, 1..=3);
-    let short = |command: &[&str]| {
-        let printed = run(&[command, &["--at", &at, "--log=paxoskv_core::driver=debug"]].concat());
-        assert_eq!(printed.status, Some(0), "{printed:?}");
-        printed.err.iter().any(|line| line.contains("the silent addresses belong to this cluster"))
-    };
-    // On a busy machine, the announcements can come after the longest wait.
-    for command in [&["put", "key", "1"][..], &["set", "counter", "1"], &["get", "counter"]] {
-        until("a command that skips the frozen seat", || short(command).then_some(()));
-    }
-    assert_eq!(cluster.run(3, &["get", "counter"]).done().line(), "1");
 }
 
 #[test]

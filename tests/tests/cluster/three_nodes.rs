@@ -1,6 +1,6 @@
 //! Three processes are one store: what is put at one of them, all of them answer, on the command line.
 
-use paxoskv_tests::processes::Cluster;
+use paxoskv_tests::processes::{Cluster, Signal, run, until};
 use serde_json::json;
 
 #[test]
@@ -127,4 +127,23 @@ fn the_status_names_every_seat() {
     }
     let text = cluster.run(1, &["status"]).done().text();
     assert!(text.starts_with("[quorum:yes] 3 of 3 seats"), "{text}");
+}
+
+/// The simulation checks the times. This checks that the real transports' addresses are recognised.
+#[test]
+fn commands_do_not_wait_for_a_frozen_first_address() {
+    let cluster = Cluster::up(&[]);
+    cluster.run(2, &["set", "counter", "0"]).done();
+    cluster.node(1).signal(Signal::SIGSTOP);
+    let at = cluster.joins(1, 1..=3);
+    let short = |command: &[&str]| {
+        let printed = run(&[command, &["--at", &at, "--log=paxoskv_core::driver=debug"]].concat());
+        assert_eq!(printed.status, Some(0), "{printed:?}");
+        printed.err.iter().any(|line| line.contains("the silent addresses belong to this cluster"))
+    };
+    // On a busy machine, the announcements can come after the longest wait.
+    for command in [&["put", "key", "1"][..], &["set", "counter", "1"], &["get", "counter"]] {
+        until("a command that skips the frozen seat", || short(command).then_some(()));
+    }
+    assert_eq!(cluster.run(3, &["get", "counter"]).done().line(), "1");
 }
