@@ -480,6 +480,8 @@ rules! {
     no_wait_for_stragglers: NoWaitForStragglers,
     /// A home seat passes a rival's decision on to the seats that have forwarded entries to it.
     home_relays_decisions: HomeRelaysDecisions,
+    /// A revision that a slow seat has proposed is finished without reading it first.
+    finish_for_slow_seats: FinishForSlowSeats,
     /// An outbid proposer waits until its rival's Accept can have arrived.
     rivals_get_a_round_trip: RivalsGetARoundTrip,
     /// A restore from several stores takes the latest revision.

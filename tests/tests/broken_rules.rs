@@ -71,6 +71,7 @@ const BY_STEPS: &[&str] = &[
     "waiters_keep_their_place",
     "no_wait_for_stragglers",
     "home_relays_decisions",
+    "finish_for_slow_seats",
     "rivals_get_a_round_trip",
     "receipts_only_rise",
     "catch_up_with_receipts",

@@ -62,11 +62,12 @@ impl Replica {
         self.report_isolation(link);
     }
 
-    /// Pings and their answers queue behind a long message, so both ends count its parts as progress.
+    /// Pings and their answers queue behind a long message, so its parts count as progress.
     pub(super) fn acknowledge_part(&mut self, link: LinkId) {
-        self.cx.probes.record_progress(self.cx.now, link);
-        if self.cx.me.seat.is_some() {
-            notify(&mut self.cx, &self.peers, &[link], &Message::Receiving {});
+        match self.cx.me.seat {
+            Some(_) => notify(&mut self.cx, &self.peers, &[link], &Message::Receiving {}),
+            // Unlike a seat, an observer gets only what it has requested, which shows that the sender can receive.
+            None => self.cx.probes.record_progress(self.cx.now, link),
         }
     }
 

@@ -256,6 +256,11 @@ impl Attempt {
             }
             let generation = self.generation;
             self.swaps().for_each(|swap| swap.settle(generation, entry));
+            // Hedged swaps arrive in any order, but the losers of this revision are older than swaps of the next.
+            let mut leading = self.pending.iter().map_while(Pending::swap);
+            if let Some(loser) = leading.position(|swap| swap.fate == Fate::Lost) {
+                self.pending.swap(0, loser);
+            }
         }
     }
 

@@ -17,7 +17,7 @@ const DRAWS: u64 = 2;
 /// The longest delay, as a multiple of the setting `backoff`.
 const MAX_WINDOW: u32 = 20;
 
-/// The same for seats without delay between them. Two round trips are added to it.
+/// The same for seats without delay between them. A round trip and a quarter is added to it.
 const LOCAL_WINDOW: u32 = 3;
 
 const MAX_KEYS: usize = 1_024;
@@ -50,7 +50,7 @@ impl Contention {
         };
         // A period also includes the time in which the key was idle.
         let limit =
-            backoff.saturating_mul(LOCAL_WINDOW).saturating_add(cx.probes.round_trip().saturating_mul(2));
+            backoff.saturating_mul(LOCAL_WINDOW).saturating_add(cx.probes.round_trip().saturating_mul(5) / 4);
         let window = took.min(limit).clamp(backoff, backoff.saturating_mul(MAX_WINDOW));
         self.0.insert(slot, Loss { period, at: cx.now, window });
         true

@@ -139,7 +139,7 @@ impl ProposerHandler<'_> {
         let Some(own) = oldest.swap().and_then(|swap| swap.candidate(rules, attempt.generation, entry))
         else {
             let is_blocked = oldest.fresh_from > Some(entry.revision()) && attempt.unsure > 1;
-            return if is_blocked || oldest.finishes() {
+            return if is_blocked || oldest.finishes() || self.has_orphaned_vote(record) {
                 Step::Ballot(None)
             } else {
                 Step::Read(Some(entry.clone()))
@@ -158,6 +158,15 @@ impl ProposerHandler<'_> {
             oldest.origin != Origin::Cluster && oldest.swap().is_some_and(|swap| swap.fate == Fate::Untried);
         let home = self.electorate.voter(record.home()).filter(|_| is_first);
         self.forward_or_ballot(attempt, own, home)
+    }
+
+    /// Whether the last ballot that this seat has seen is a slow seat's, and got its vote. A read would only find that
+    /// it has to be finished.
+    fn has_orphaned_vote(&self, record: &KeyRecord) -> bool {
+        let held = record.held();
+        let vote = held.accepted().filter(|(ballot, _)| held.promised() == Some(*ballot));
+        let proposer = vote.and_then(|(ballot, _)| self.electorate.voter(ballot.seat));
+        proposer.is_some_and(|link| self.cx.probes.is_slow(link)) && self.cx.rules.finish_for_slow_seats()
     }
 
     fn forward_or_ballot(&self, attempt: &Attempt, own: Entry, home: Option<LinkId>) -> Step {

@@ -223,10 +223,13 @@ impl ReplyHandler<'_> {
             let took = cx.now.saturating_sub(attempt.since);
             limit = limit.max(took.min(cx.settings.retry_after.saturating_mul(8)).saturating_mul(4));
         }
-        // An earlier Prepare would overtake the rival's Accept.
-        let is_outbid =
-            matches!(attempt.stage, Stage::Proposing { .. }) && cx.rules.rivals_get_a_round_trip();
-        let rival = if is_outbid { cx.probes.round_trip() } else { Duration::ZERO };
+        // An earlier try would outbid the rival, or find the same vote again. Its decision ends the wait.
+        let has_rival = match attempt.stage {
+            Stage::Proposing { .. } => cx.rules.rivals_get_a_round_trip(),
+            Stage::Reading { .. } => false,
+            _ => self.table.records.get(slot).is_some_and(|record| record.held().accepted().is_some()),
+        };
+        let rival = if has_rival { cx.probes.round_trip() } else { Duration::ZERO };
         cx.jitter(limit).saturating_add(rival.min(cx.settings.retry_after))
     }
 

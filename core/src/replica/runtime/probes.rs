@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::rules::Rules;
 use crate::transport::LinkId;
 
-/// How long a request waits, beyond its round trips, before it starts a probe.
+/// How long a request waits, beyond a round trip at an observer, before it starts a probe.
 const PROBE_AFTER: Micros = 20_000;
 
 /// The shortest time from one probe to the next.
@@ -159,7 +159,7 @@ impl Probes {
     /// time that its age has grown by half.
     pub(crate) fn review(&mut self, since: Duration) {
         // A seat probes earlier, so that it has its result by the time an observer's hedged request arrives.
-        let network = if self.is_voter { self.farthest() / 2 } else { self.farthest() };
+        let network = if self.is_voter { 0 } else { self.farthest() };
         let since = micros(since);
         self.schedule(since + (PROBE_AFTER + network).max(self.started.saturating_sub(since) * 3 / 2));
     }
@@ -224,7 +224,7 @@ impl Probes {
             return self.finish(now);
         }
         let took = usual.filter(|_| self.rules.distant_is_not_slow()).unwrap_or(0).max(now - self.started);
-        let step = (MIN_STEP + took / 16 + late / 4).min(MAX_STEP);
+        let step = (MIN_STEP + took / 32 + late / 4).min(MAX_STEP);
         (self.grace, self.due) = (Some(Grace { step, steps_left: STEPS }), Some(self.started + took + step));
     }
 

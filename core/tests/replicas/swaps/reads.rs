@@ -2,7 +2,7 @@
 
 use paxoskv_core::wire::{Message, Op, write_frame};
 
-use super::{swap, version, with_key};
+use super::{is_decision, swap, version, with_key};
 use crate::rules::needs;
 use crate::stepped::{World, get, key_at};
 
@@ -61,5 +61,18 @@ fn a_watcher_is_notified_of_a_swap() {
         let watch = world.call(2, Op::WatchRevision { id: key_at(1), after: version(0) }, None);
         assert!(world.wins(1, swap(0, 1)));
         world.revision_of(watch) == Some(1)
+    });
+}
+
+#[test]
+fn a_revision_of_a_slow_seat_is_finished_at_once() {
+    needs!(FinishForSlowSeats, |world| {
+        let mut world = with_key(world);
+        world.arrives = Some(|_, _, message| !is_decision(message));
+        world.call(1, swap(0, 1), None);
+        world.arrives = Some(|from, _, _| from != 1);
+        world.frame(1, 2, write_frame(&[Message::Isolated {}]));
+        let next = world.call(2, swap(1, 2), None);
+        world.has_won(next)
     });
 }

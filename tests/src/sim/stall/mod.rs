@@ -27,7 +27,7 @@ use super::dice::Dice;
 use clients::Worker;
 use network::{Network, Ports, address};
 pub use scenario::{Client, Scenario};
-use scenario::{Fault, Links};
+use scenario::{Fault, Links, Workload};
 
 type Checked<T = ()> = Result<T, Box<dyn std::error::Error>>;
 
@@ -149,7 +149,9 @@ impl Run {
 
     async fn measure_fault(&self, workers: Vec<Worker>) -> Checked<String> {
         let Scenario { links, is_cold, lasts, .. } = self.scenario;
-        let (start, window) = (self.clock.now(), links.window());
+        // Contending clients need longer to visit the keys of all seats.
+        let is_uneven = (links, self.scenario.workload) == (Links::Loopback, Workload::Contended);
+        let (start, window) = (self.clock.now(), links.window() * if is_uneven { 2 } else { 1 });
         let fault_at = if is_cold { start } else { start + window };
         self.network.borrow_mut().fault_time = fault_at..fault_at + lasts;
         let windows = [RECOVERY, RECOVERY + window, LINKS_CLOSED].map(|after| fault_at + after);
