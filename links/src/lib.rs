@@ -56,6 +56,8 @@ pub mod settings;
 #[cfg(feature = "testing")]
 pub mod testing;
 pub mod ticket;
+#[cfg(feature = "tasks")]
+mod woken;
 
 pub use end::{LinkEnd, Redial};
 pub use goodbye::{CloseCode, Goodbye};

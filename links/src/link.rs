@@ -12,6 +12,7 @@ use crate::handshake::{Established, Failure, Handshake, Next, Proofs};
 use crate::hub::{Hub, OpenLink};
 use crate::outbox::Outbox;
 use crate::runtime::{timeout, timeout_at};
+use crate::woken::when_woken;
 
 /// The maximum number of frames written between flushes.
 const FLUSH_EVERY: usize = 32;
@@ -110,10 +111,11 @@ async fn transfer<T>(
     let (end, goodbye) = {
         let reading = read_all(hub, link, outbox, &mut reader);
         let writing = write_all(hub, outbox, &mut writer);
-        pin!(reading, writing);
+        let (overdue, stopped) = (outbox.overdue(allowed), hub.stopped());
+        pin!(reading, writing, overdue, stopped);
         tokio::select! {
-            ended = &mut reading => ended,
-            written = &mut writing => match written {
+            ended = when_woken(reading.as_mut()) => ended,
+            written = when_woken(writing) => match written {
                 Ok(()) if outbox.closing() == Some(CloseReason::restarted()) => (LinkEnd::Broken("closed".into()), None),
                 // The goodbye is out; see `FrameReader::drain`.
                 Ok(()) => {
@@ -124,8 +126,8 @@ async fn transfer<T>(
                 // The other side's goodbye may have arrived before the connection broke.
                 Err(error) => timeout(allowed, reading).await.unwrap_or((LinkEnd::Broken(error), None)),
             },
-            () = outbox.overdue(allowed) => (LinkEnd::Broken("closed".into()), None),
-            () = hub.stopped() => leaving(),
+            () = when_woken(overdue) => (LinkEnd::Broken("closed".into()), None),
+            () = when_woken(stopped) => leaving(),
         }
     };
     if let Some(goodbye) = goodbye {
@@ -147,6 +149,7 @@ async fn read_all<T>(hub: &Hub<T>, link: LinkId, outbox: &Outbox, reader: &mut i
             Incoming::Frame(_) if outbox.closing().is_some() => {} // Discard: the link is closing.
             Incoming::Frame(bytes) => {
                 tokio::select! {
+                    biased;
                     notified = hub.notify(Event::Frame { link, bytes }) => if notified.is_err() {
                         return leaving();
                     },
