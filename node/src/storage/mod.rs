@@ -40,7 +40,9 @@ mod task;
 mod tests;
 mod worker;
 
+use std::future::poll_fn;
 use std::path::Path;
+use std::task::Poll;
 
 use futures::channel::oneshot;
 use worker::{Job, Worker};
@@ -195,6 +197,16 @@ fn needs_redb(folder: &disk::Folder) -> StorageError {
     ))
 }
 
+/// Lets other ready tasks run. Tokio's `yield_now` would hang under another executor that blocks a Tokio thread.
+async fn yield_once() {
+    poll_fn(|cx| {
+        cx.waker().wake_by_ref();
+        Poll::Ready(())
+    })
+    .await;
+    futures::pending!();
+}
+
 impl paxoskv_core::Storage for LogStorage {
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         let loaded = self.run(Job::Open).await?;
@@ -209,6 +221,8 @@ impl paxoskv_core::Storage for LogStorage {
         if is_empty && self.opening == Some(batch.opening) {
             return Ok(());
         }
+        // Let the links send this turn's Accepts first: the storage thread may preempt this one when it wakes up.
+        yield_once().await;
         let applied = self.run(|reply| Job::Apply(batch, reply)).await;
         if applied.is_err() {
             self.opening = None;
