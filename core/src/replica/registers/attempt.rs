@@ -333,7 +333,8 @@ impl Attempt {
 
     /// Makes the queued puts whose entries match `is_concerned` pending.
     pub(super) fn take_queued(&mut self, is_concerned: impl Fn(&Entry) -> bool) {
-        if self.queued.is_empty() {
+        // Usually none matches, and a plain scan is cheaper than an extraction.
+        if !self.queued.iter().filter_map(Pending::entry).any(&is_concerned) {
             return;
         }
         let concerned = |pending: &mut Pending| pending.entry().is_some_and(&is_concerned);
