@@ -22,7 +22,7 @@ const WORK: &str = "PAXOSKV_TEST_WORK";
 /// What is done, and how many instructions one of it may take in all three seats together. Where a change needs more with
 /// good reason, its commit raises the limit; where it needs far fewer, it lowers it.
 const LIMITS: [(&str, u64); 3] =
-    [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 28_500)];
+    [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 25_000)];
 
 /// So many at a time.
 const AT_A_TIME: u64 = 64;
