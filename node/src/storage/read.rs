@@ -1,8 +1,9 @@
 //! Reading a store's files.
 
+use std::hash::BuildHasher;
 use std::io::{BufReader, Read};
 
-use hashbrown::HashMap;
+use hashbrown::{DefaultHashBuilder, HashTable};
 use paxoskv_core::storage::{Record, StorageError};
 
 use super::disk::Disk;
@@ -72,6 +73,34 @@ pub(super) fn read_log(
     Ok(extent)
 }
 
+/// The last change of each key, in order of first appearance.
+///
+/// That is roughly the order of allocation. A loader that frees records in it empties whole pages, and can reuse them.
+#[derive(Default)]
+struct Changed {
+    /// A removed key has no value.
+    list: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    /// Positions in `list`.
+    index: HashTable<usize>,
+    hasher: DefaultHashBuilder,
+}
+
+impl Changed {
+    fn find(&self, key: &[u8]) -> Option<usize> {
+        self.index.find(self.hasher.hash_one(key), |at| self.list[*at].0 == key).copied()
+    }
+
+    fn set(&mut self, key: &[u8], value: Option<Vec<u8>>) {
+        if let Some(at) = self.find(key) {
+            self.list[at].1 = value;
+            return;
+        }
+        let rehash = |at: &usize| self.hasher.hash_one(&self.list[*at].0);
+        self.index.insert_unique(self.hasher.hash_one(key), self.list.len(), rehash);
+        self.list.push((key.to_vec(), value));
+    }
+}
+
 /// Returns the live records, starting with the snapshot's unchanged ones. Only keys changed since the snapshot are
 /// indexed, which takes a fraction of the time and memory of indexing them all.
 pub(super) fn read_records(disk: &dyn Disk, files: &Files) -> Result<(Vec<Record>, Extent), StorageError> {
@@ -82,23 +111,23 @@ pub(super) fn read_records(disk: &dyn Disk, files: &Files) -> Result<(Vec<Record
         }
         Ok(())
     })?;
-    let mut changed: HashMap<Vec<u8>, Option<Vec<u8>>> = HashMap::new();
+    let mut changed = Changed::default();
     let extent = read_log(disk, files, extent, &mut |change| {
-        let (key, value) = match change {
-            Change::Put(key, value) => (key, Some(value.to_vec())),
-            Change::Remove(key) => (key, None),
-            Change::End { .. } => return Ok(()),
-        };
-        match changed.get_mut(key) {
-            Some(newest) => *newest = value,
-            None => drop(changed.insert(key.to_vec(), value)),
+        match change {
+            Change::Put(key, value) => changed.set(key, Some(value.to_vec())),
+            Change::Remove(key) => changed.set(key, None),
+            Change::End { .. } => {}
         }
         Ok(())
     })?;
-    if !changed.is_empty() {
-        records.retain(|record| !changed.contains_key(&record.key));
+    records.retain(|record| changed.find(&record.key).is_none());
+    let newer = changed.list.into_iter().filter_map(|(key, value)| Some(Record { key, value: value? }));
+    if records.is_empty() {
+        // Unlike `extend`, this reuses the list's memory.
+        records = newer.collect();
+    } else {
+        records.extend(newer);
     }
-    records.extend(changed.into_iter().filter_map(|(key, value)| Some(Record { key, value: value? })));
     Ok((records, extent))
 }
 
