@@ -140,7 +140,7 @@ fn a_million_keys_take_at_most_215_bytes_each_and_the_table_grows_in_small_steps
     let per_key = (ALLOCATOR.current_usage() - empty) as u64 / KEYS;
     println!("{per_key} bytes per key, and at most {largest_step} bytes in one step");
     assert!(per_key <= 215);
-    assert!(largest_step < 4 << 20);
+    assert!(largest_step < 2 << 20);
 }
 
 /// How many bytes more than before are allocated at most while a frame of a greeted peer is handled.

@@ -2,9 +2,6 @@
 
 use crate::replica::runtime::Slot;
 
-/// The number of slots in a chunk.
-const CHUNK: usize = 1 << 15;
-
 #[derive(Clone)]
 pub(super) struct Slab<T> {
     /// All but the last are full.
@@ -14,21 +11,25 @@ pub(super) struct Slab<T> {
 }
 
 impl<T> Slab<T> {
+    /// The number of slots in a chunk. mimalloc packs blocks of 64 KiB without gaps, which huge pages would make
+    /// resident.
+    const CHUNK: usize = (64 << 10) / size_of::<Option<T>>();
+
     pub(super) fn new() -> Self {
         Self { chunks: Vec::new(), free: Vec::new(), capacity: 0 }
     }
 
     pub(super) fn insert(&mut self, item: T) -> Slot {
         if let Some(slot) = self.free.pop() {
-            self.chunks[slot.place() / CHUNK][slot.place() % CHUNK] = Some(item);
+            self.chunks[slot.place() / Self::CHUNK][slot.place() % Self::CHUNK] = Some(item);
             return slot;
         }
         let at = self.capacity;
-        if at.is_multiple_of(CHUNK) {
+        if at.is_multiple_of(Self::CHUNK) {
             // The first chunk grows on demand, so that a small table stays small.
-            self.chunks.push(Vec::with_capacity(at.min(CHUNK)));
+            self.chunks.push(Vec::with_capacity(at.min(Self::CHUNK)));
         }
-        self.chunks[at / CHUNK].push(Some(item));
+        self.chunks[at / Self::CHUNK].push(Some(item));
         self.capacity += 1;
         Slot::new(at)
     }
@@ -39,7 +40,7 @@ impl<T> Slab<T> {
 
     #[inline]
     pub(super) fn get(&self, slot: Slot) -> Option<&T> {
-        self.chunks.get(slot.place() / CHUNK)?.get(slot.place() % CHUNK)?.as_ref()
+        self.chunks.get(slot.place() / Self::CHUNK)?.get(slot.place() % Self::CHUNK)?.as_ref()
     }
 
     pub(super) fn get_mut(&mut self, slot: Slot) -> Option<&mut T> {
@@ -47,7 +48,7 @@ impl<T> Slab<T> {
     }
 
     fn cell(&mut self, slot: Slot) -> Option<&mut Option<T>> {
-        self.chunks.get_mut(slot.place() / CHUNK)?.get_mut(slot.place() % CHUNK)
+        self.chunks.get_mut(slot.place() / Self::CHUNK)?.get_mut(slot.place() % Self::CHUNK)
     }
 
     pub(super) fn len(&self) -> usize {
