@@ -263,3 +263,13 @@ fn a_forwarding_seat_learns_the_decision_of_a_rival_that_it_cannot_reach() {
         world.has_value(call)
     });
 }
+
+#[test]
+fn a_call_sent_while_all_seats_are_slow_moves_when_one_recovers() {
+    let mut world = with_observer(World::default());
+    (1..=3).for_each(|seat| report_isolated(&mut world, seat, 4));
+    cut_off_3(&mut world);
+    let call = put_at_3(&mut world, 4, 0);
+    world.pass_milliseconds(600);
+    assert!(world.has_value(call));
+}
