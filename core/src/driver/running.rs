@@ -113,7 +113,9 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
 
     fn finish_survey(&mut self) {
         if let Some(mut survey) = self.survey.take() {
+            self.replica.defer_calls(true);
             survey.finish(&mut self.replica).into_iter().for_each(|event| self.take_event(event));
+            self.replica.defer_calls(false);
             self.finished_survey = Some(survey);
         }
     }

@@ -125,3 +125,17 @@ fn a_spare_refuses_a_cluster_that_dials_it_only_if_an_address_stays_silent() {
         );
     }
 }
+
+#[test]
+fn puts_made_before_connecting_go_to_their_home_seats() {
+    let mut world = World::new();
+    let seats = three(&mut world);
+    let forwarded = || seats.each_ref().map(|seat| seat.counters().forwarded);
+    let before = forwarded();
+    let (client, connect) = observer(&mut world, "seat 1,seat 2,seat 3", None);
+    let puts: Vec<_> = (0..10).map(|key| world.begin(client.put(&key, &1))).collect();
+    (1..=3).for_each(connect);
+    world.pass(STEP);
+    assert!(puts.iter().all(|put| put.take().unwrap().won()));
+    assert_eq!(forwarded(), before);
+}

@@ -40,6 +40,8 @@ pub(crate) struct Remote {
     next_internal: u64,
     /// The number of the last backup, and the link to the seat that has it.
     backup: Option<(u64, LinkId)>,
+    /// Whether unsent calls wait, because more seats are about to be linked.
+    pub(crate) is_deferred: bool,
 }
 
 /// A forwarded call that has no outcome yet.
@@ -117,6 +119,7 @@ impl Default for Remote {
             internal: Map::new(),
             next_internal: FIRST_INTERNAL,
             backup: None,
+            is_deferred: false,
         }
     }
 }
@@ -262,8 +265,14 @@ impl Remote {
 
     /// Sends the calls that are at no seat, after the links or the roster have changed.
     pub(crate) fn ask_seats(&mut self, cx: &mut Context, electorate: &Electorate) {
-        for call in self.select(&mut |call| call.link.is_none()) {
-            self.send_to_next_seat(cx, electorate, call);
+        if self.is_deferred {
+            return;
+        }
+        for id in self.select(&mut |call| call.link.is_none()) {
+            if let Some(call) = self.calls.get_mut(&id).filter(|call| call.sent == 0) {
+                call.next_seat = first_seat(electorate, cx.me.incarnation().node, id, &call.op);
+            }
+            self.send_to_next_seat(cx, electorate, id);
         }
     }
 

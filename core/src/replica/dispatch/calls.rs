@@ -31,6 +31,12 @@ impl Replica {
         }
     }
 
+    /// Holds back unsent calls while several seats greet this node, or all would go to the first.
+    pub(crate) fn defer_calls(&mut self, is_deferred: bool) {
+        self.remote.is_deferred = is_deferred;
+        self.remote.ask_seats(&mut self.cx, self.peers.electorate());
+    }
+
     /// Moves pending calls between this node and other seats when its role changes.
     pub(in crate::replica) fn hand_over_calls(&mut self) {
         if self.requests.has_early() && !self.membership.may_bootstrap() {
