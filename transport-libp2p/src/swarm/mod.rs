@@ -8,6 +8,7 @@
 //! | `config` | Configuration |
 //! | `driver` | The task that runs the swarm |
 //! | `native`, `browser` | Each platform's behaviours and transports |
+//! | `handshakes` | The limit on incoming handshakes |
 //! | `events` | Behaviour events for the driver |
 //! | `socket` | A libp2p transport over browser WebSockets |
 //! | `targets` | Dial targets and their schedule |
@@ -18,6 +19,8 @@
 mod config;
 mod driver;
 mod events;
+#[cfg(not(target_family = "wasm"))]
+mod handshakes;
 mod hub;
 mod link;
 #[cfg(target_family = "wasm")]

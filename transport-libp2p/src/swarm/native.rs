@@ -16,6 +16,7 @@ use libp2p::{
 
 use super::config::{Libp2pConfig, SetupError};
 use super::events::DriverEvent;
+use super::handshakes::Handshakes;
 use crate::address::is_loopback;
 use crate::members::Members;
 use crate::peers::Peers;
@@ -83,6 +84,7 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let key = config.identity.key_pair();
     let transport = transport(key, peers).map_err(|error| failed("Noise", &error))?;
+    let transport = Handshakes::new(transport, config.link.max_handshakes);
     let Ok(builder) =
         SwarmBuilder::with_existing_identity(key.clone()).with_tokio().with_other_transport(|_| transport);
     let builder = builder
@@ -155,7 +157,8 @@ fn behaviour(
     let links = u32::try_from(config.link.max_links).unwrap_or(u32::MAX);
     let handshakes = u32::try_from(config.link.max_handshakes).unwrap_or(u32::MAX);
     let limits = ConnectionLimits::default()
-        .with_max_pending_incoming(Some(handshakes))
+        // `Handshakes` limits the sockets. This also covers relayed connections, and leaves room for replacements.
+        .with_max_pending_incoming(Some(handshakes.saturating_mul(2)))
         .with_max_established_per_peer(Some(MAX_PER_PEER))
         .with_max_established(Some(links.saturating_mul(2).saturating_add(handshakes)));
     let key = config.identity.key_pair().public();

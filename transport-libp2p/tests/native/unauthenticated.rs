@@ -99,6 +99,24 @@ async fn more_unauthenticated_peers_than_may_be_are_turned_away_and_members_come
     link(&mut member, &mut node).await;
 }
 
+#[tokio::test]
+async fn idle_connections_give_way_to_a_member() {
+    let config = limited(|link| {
+        link.max_handshakes = 3;
+        link.handshake_timeout = 10 * PATIENCE;
+    });
+    let mut node = Node::listening(TCP, config).await;
+    let port: u16 = node.address().await.split('/').nth(4).unwrap().parse().unwrap();
+    let idle: Vec<_> = (0..20).map(|_| std::net::TcpStream::connect(("127.0.0.1", port)).unwrap()).collect();
+    let mut member = Node::dialing(quick()).await;
+    timeout(PATIENCE, link(&mut member, &mut node)).await.expect("a link before the idle ones time out");
+    let is_open = |socket: &&std::net::TcpStream| {
+        socket.set_nonblocking(true).unwrap();
+        socket.peek(&mut [0]).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+    };
+    assert!(idle.iter().filter(is_open).count() < 3);
+}
+
 /// Speaks on the stream of links what it likes.
 mod raw {
     use super::*;
