@@ -14,6 +14,7 @@ pub mod release;
 pub mod run;
 pub mod serve;
 pub mod setup;
+mod shrink;
 pub mod structure;
 pub mod summary;
 pub mod tools;

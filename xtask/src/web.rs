@@ -9,6 +9,7 @@ use flate2::write::GzEncoder;
 
 use crate::run::{cargo_command, command, output, root, run, target};
 use crate::setup::{self, WASM};
+use crate::shrink;
 use crate::tools::{NODE, NPM, WASM_BINDGEN};
 
 /// A build of the crate: an entry of the package, with a folder of its own.
@@ -61,6 +62,10 @@ pub fn folder() -> PathBuf {
 /// A step failed, or a build is too large.
 pub fn build() -> Result<(), String> {
     assemble()?;
+    if !shrink::is_available() {
+        println!("Install Node.js and npm to make the WebAssembly smaller, and to check its size.");
+        return Ok(());
+    }
     check_sizes()
 }
 
@@ -97,6 +102,9 @@ pub(crate) fn check_sizes() -> Result<(), String> {
 fn compile(wanted: &Build) -> Result<PathBuf, String> {
     let made = target().join("web/made").join(wanted.folder);
     compile_in(root(), &[&["--locked"], wanted.features].concat(), &made)?;
+    if shrink::is_available() {
+        shrink::shrink(&made.join("paxoskv_bg.wasm"))?;
+    }
     Ok(made)
 }
 

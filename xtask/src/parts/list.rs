@@ -99,7 +99,7 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(&[NODE, NGINX])])
         .after(&[Build::Package]),
     Part::new("browser/sizes", Binaries::None, |_| web::check_sizes())
-        .needs(&[Wasm, BINDGEN])
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
         .after(&[Build::Package]),
     Part::new("browser/tabs", Binaries::One(BROWSER), native::tabs)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
