@@ -8,8 +8,9 @@ use std::path::Path;
 use crate::run::{command, run};
 use crate::tools::{NODE, NPM};
 
-/// The download is compressed, so a repeated expression costs less than a local variable or a large function.
-const OPTIONS: &str = "-Oz -Oz --skip-pass=local-cse --one-caller-inline-max-function-size=30";
+/// The download is compressed, so repeated code is cheap, especially if similar functions are neighbours.
+const OPTIONS: &str = "--reorder-functions-by-name -Oz -Oz --strip-debug --skip-pass=local-cse \
+                       --skip-pass=merge-similar-functions --one-caller-inline-max-function-size=30";
 
 const LOCK_FILE: &str = include_str!("../../web/shrink/package-lock.json");
 

@@ -125,8 +125,9 @@ pub(crate) fn compile_in(source: &Path, arguments: &[&str], made: &Path) -> Resu
 fn bind(built: &Path, made: &Path) -> Result<(), String> {
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "paxoskv"])
-        // With the names of functions the download would be half as large again.
-        .args(["--remove-name-section", "--remove-producers-section", "--out-dir"])
+        // With the names of functions the download would be half as large again. `wasm-opt` sorts by them first.
+        .args((!shrink::is_available()).then_some("--remove-name-section"))
+        .args(["--remove-producers-section", "--out-dir"])
         .arg(made)
         .arg(built))?;
     ["paxoskv.js", "paxoskv_bg.wasm"].map(|name| made.join(name)).iter().try_for_each(|file| {
