@@ -144,8 +144,18 @@ impl Peers {
     /// Withholds the addresses of absent seats if `hello` is from another cluster, which may have taken one over. New
     /// clients then wait for those addresses, and notice the conflict.
     pub(super) fn doubt_addresses(&mut self, cx: &Context, membership: &Membership, hello: &Hello) {
-        if hello.cluster_id != membership.cluster_id() && cx.rules.rivals_void_addresses() {
-            self.doubts_until = cx.after(DOUBT);
+        let is_rival = hello.cluster_id.is_some() && hello.cluster_id != membership.cluster_id();
+        if is_rival && cx.rules.rivals_void_addresses() {
+            self.doubts_until = Some(cx.after(DOUBT));
+        }
+    }
+
+    /// Sends the withheld addresses once the doubt has passed. Their seats may never announce them again.
+    pub(super) fn end_doubt(&mut self, cx: &mut Context, membership: &Membership) {
+        if self.doubts_until.take_if(|until| *until <= cx.now).is_some() {
+            for link in self.greeted_links() {
+                self.send_addresses(cx, membership, link);
+            }
         }
     }
 
@@ -161,7 +171,7 @@ impl Peers {
                 cx.me.store == latest.claim.store
                     || self.claims(membership).any(|claim| claim == latest.claim)
             };
-            if cx.now >= self.doubts_until || is_present() {
+            if self.doubts_until.is_none() || is_present() {
                 cx.outbox.send(&[link], &latest.message());
             }
         }

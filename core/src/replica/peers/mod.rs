@@ -41,7 +41,7 @@ pub(crate) struct Peers {
     electorate: Electorate,
     addresses: Addresses,
     /// Until when the addresses of absent seats are withheld from new peers.
-    doubts_until: Duration,
+    doubts_until: Option<Duration>,
     voting: Voting,
     /// The time and reason of the first refusal that may still stop this node. See `check_refusal`.
     refused: Option<(Duration, String)>,
@@ -213,7 +213,7 @@ impl Peers {
     fn lost(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, old: &Link) {
         cx.outbox.forget(link);
         // A peer whose link broke gets the whole grace period to reconnect, and so does one that is known to be alive.
-        let timed_out = !old.attested && cx.now >= old.heard.saturating_add(cx.settings.peer_timeout);
+        let timed_out = !old.attested && cx.now >= old.heard.saturating_add(shortest_timeout(&cx.settings));
         let silent_since = if timed_out && cx.rules.silence_from_last_frame() { old.heard } else { cx.now };
         cx.emit(Event::LinkLost(link, old.hello.clone(), silent_since));
         self.review(cx, membership);
@@ -399,6 +399,7 @@ impl Peers {
     pub(crate) fn ping(&mut self, cx: &mut Context, membership: &Membership, durably_learned: u64) {
         let Settings { heartbeat, peer_timeout, .. } = cx.settings;
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
+        self.end_doubt(cx, membership);
         let mut pinged = Vec::new();
         for name in self.links() {
             let is_seated = self.held_seat(cx, membership, name).is_some();
@@ -409,7 +410,7 @@ impl Peers {
                 false if link.hello.is_none() && self.links.len() > cx.settings.max_links => {
                     peer_timeout.min(CROWDED_TIMEOUT)
                 }
-                false => peer_timeout.max(heartbeat * 3 / 2) + (2 * link.round_trip).min(2 * peer_timeout),
+                false => shortest_timeout(&cx.settings) + (2 * link.round_trip).min(2 * peer_timeout),
             };
             if cx.now >= link.heard.saturating_add(timeout) {
                 let silence = format!("received nothing for {} ms", millis(timeout));
@@ -471,4 +472,9 @@ impl Peers {
 /// Keeps the latest link of each seat, sorted by seat.
 fn latest_of_each(seats: Vec<(Seat, LinkId)>) -> Vec<(Seat, LinkId)> {
     seats.into_iter().collect::<Map<_, _>>().into_iter().gather()
+}
+
+/// The silence after which a fast link is closed. A healthy link is silent between heartbeats.
+fn shortest_timeout(settings: &Settings) -> Duration {
+    settings.peer_timeout.max(settings.heartbeat * 3 / 2)
 }
