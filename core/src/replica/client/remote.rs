@@ -73,14 +73,14 @@ impl Call {
         }
     }
 
-    /// Replaces an error that says that nothing happened, if that only holds for the last try of a swap.
+    /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
     fn overall(&self, outcome: Outcome) -> Outcome {
         let is_misleading = match (&self.op, &outcome) {
             (Op::Swap { value: Some(_), .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => true,
             // A session whose ID nobody has received can only expire.
             (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
             (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
-                compat::needs_swaps(&self.op)
+                self.hedges > 0 || compat::needs_swaps(&self.op)
             }
             _ => false,
         };
@@ -306,7 +306,7 @@ impl Remote {
     /// Moves calls from slow seats to others. Each move discards a seat's work, so their number is limited.
     pub(crate) fn hedge(&mut self, cx: &mut Context, electorate: &Electorate) {
         let seats = electorate.claimant_links();
-        if seats.iter().all(|link| cx.avoids(*link)) {
+        if seats.iter().all(|link| cx.avoids(*link)) || !seats.iter().any(|link| cx.probes.is_slow(*link)) {
             return;
         }
         let ids = self.select(&mut |_| true);
