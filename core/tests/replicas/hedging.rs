@@ -273,3 +273,20 @@ fn a_call_sent_while_all_seats_are_slow_moves_when_one_recovers() {
     world.pass_milliseconds(600);
     assert!(world.has_value(call));
 }
+
+#[test]
+fn an_isolated_seat_delays_an_observers_ballot_once() {
+    needs!(IsolatedSeatsWait, |world| {
+        let mut world = with_observer(world);
+        world.arrives = Some(|_, to, _| to != 2);
+        world.frame(4, 2, write_frame(&[Message::Probe {}]));
+        world.pass_milliseconds(200);
+        report_isolated(&mut world, 3, 2);
+        let request =
+            Message::Request { number: 1_000, op: put(&key_at(3), "x", Vec::new()), patience: None };
+        let at_once = sent_by(&mut world, 2, |world| world.frame(4, 2, write_frame(&[request])));
+        let later = sent_by(&mut world, 2, |world| world.pass_milliseconds(40));
+        let is_prepare = |message: &Message| matches!(message, Message::Prepare { .. });
+        !at_once.iter().any(is_prepare) && later.iter().any(is_prepare)
+    });
+}

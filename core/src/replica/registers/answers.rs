@@ -172,6 +172,32 @@ pub(super) fn answer_from_quorum(
     to_end
 }
 
+/// Answers observers' gets and losing swaps that arrived before the Accept, once a quorum has voted for `entry` without
+/// flags. Returns whether a swap has lost.
+///
+/// The voters had not learned this revision, so none had voted for the next. A read would show no more than that.
+pub(super) fn answer_from_votes(cx: &mut Context, attempt: &mut Attempt, entry: &Entry) -> bool {
+    if entry.revision() == 0 || entry.is_tombstone() || !cx.rules.votes_replace_a_read() {
+        return false;
+    }
+    let (generation, mut has_loser) = (attempt.generation, false);
+    retain(&mut attempt.pending, &mut |pending| {
+        let has_lost = pending.swap().is_some_and(|swap| {
+            swap.expected.next() == entry.version_in(generation) && swap.request != entry.writer()
+        });
+        let is_answered = (has_lost || matches!(pending.goal, Goal::Get))
+            // A local loser would swap again before the rival seat has the decision, and prolong their duel.
+            && matches!(pending.origin, Origin::Observer(..))
+            && (pending.precedes_accept || !cx.rules.votes_follow_the_request());
+        if is_answered {
+            has_loser |= has_lost;
+            cx.emit(Event::Answer(pending.origin, value(pending, generation, entry, false)));
+        }
+        !is_answered
+    });
+    has_loser
+}
+
 /// Answers the requests that arrived before the query, numbered `query`, in which a quorum found nothing.
 pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64) {
     let generation = attempt.generation;

@@ -139,7 +139,7 @@ impl Attempts {
             attempt.stage = Stage::Idle;
         }
         self.woken.push_back(slot);
-        let pending = Pending { origin, goal, joined: cx.query, fresh_from: None };
+        let pending = Pending { origin, goal, joined: cx.query, fresh_from: None, precedes_accept: false };
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
         }

@@ -75,6 +75,7 @@ impl ProposerHandler<'_> {
                 Step::WaitForEnd(entry) => self.wait_for_end(slot, &entry),
                 Step::WaitForTurn(at) => self.attempts.start(self.cx, slot, Stage::Waiting, at - self.cx.now),
                 Step::Read(known) => self.read(slot, register, known),
+                Step::Ballot(_) if self.delay_if_isolated(slot) => {}
                 Step::Ballot(own) => self.prepare(slot, register, own),
                 Step::RoundZero(own) => self.propose_in_round_zero(slot, register, own),
                 Step::Forward(home, own) => self.forward(slot, register, home, own),
@@ -212,6 +213,23 @@ impl ProposerHandler<'_> {
         broadcast(self.cx, self.electorate, Message::Read { query, epoch, register, asked: asked.clone() });
         let reader = Reader::new(self.electorate.quorum(), epoch, known);
         self.attempts.start_waiting_for_quorum(self.cx, slot, Stage::Reading { reader, asked });
+    }
+
+    /// An isolated seat may still be able to send, and would outbid the seat to which its observers move. So its first
+    /// try waits until they can have cancelled their requests. Returns whether it waits.
+    fn delay_if_isolated(&mut self, slot: Slot) -> bool {
+        let cx = &mut *self.cx;
+        let Some(attempt) = self.attempts.running_mut(slot) else { return false };
+        let waits = attempt.tries == 0
+            && cx.probes.is_isolated()
+            && matches!(attempt.pending.first(), Some(Pending { origin: Origin::Observer(..), .. }))
+            && cx.rules.isolated_seats_wait();
+        if waits {
+            attempt.tries = 1;
+            let delay = cx.probes.round_trip().saturating_add(cx.settings.backoff);
+            self.attempts.start(cx, slot, Stage::BackingOff, delay);
+        }
+        waits
     }
 
     /// Phase 1a, with a ballot above every round that this seat has used or seen.

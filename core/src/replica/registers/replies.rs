@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::answers::{answer_absent, answer_from_quorum};
+use super::answers::{answer_absent, answer_from_quorum, answer_from_votes};
 use super::attempt::{Attempt, Pending, Stage, retain};
 use super::attempts::Attempts;
 use super::contention::Contention;
@@ -63,6 +63,7 @@ impl ReplyHandler<'_> {
             Step::Wait if proposer.is_split() => self.limit_wait(slot),
             Step::Wait => {}
             Step::Accept(entry) => {
+                attempt.pending.iter_mut().for_each(|pending| pending.precedes_accept = base.is_some());
                 let query = QueryId { number, ..reply.query };
                 let register = Register { id: record.id().clone(), generation };
                 broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
@@ -116,6 +117,9 @@ impl ReplyHandler<'_> {
             attempt.record_win(generation, entry.writer());
             // Queued puts need no further read to know that they must wait.
             attempt.in_force = reply.query.number;
+            if answer_from_votes(self.cx, attempt, &entry) {
+                self.record_loss(reply.slot, entry.revision());
+            }
         }
         self.learn(reply.slot, generation, entry);
     }
@@ -178,11 +182,7 @@ impl ReplyHandler<'_> {
         let records = &mut self.table.records;
         let Some((attempt, id)) = self.attempts.running_mut(slot).zip(records.id(slot)) else { return };
         let revision = entry.revision();
-        if attempt.swaps().any(|swap| swap.expected.revision < revision)
-            && self.contention.record_loss(self.cx, slot, revision)
-        {
-            self.cx.outbox.send(self.electorate.others(id), &Message::Contended { id: id.clone(), revision });
-        }
+        let has_loser = attempt.swaps().any(|swap| swap.expected.revision < revision);
         let flagged =
             answer_from_quorum(self.cx, attempt, &reader, entry, records.next_generation(id, generation));
         let learned = records.learned(slot, generation).map_or(u64::MAX, Entry::revision);
@@ -190,6 +190,18 @@ impl ReplyHandler<'_> {
             self.attempts.end_leases(self.cx, records, slot, &flagged);
         } else if attempt.pending.iter().any(|pending| pending.fresh_from > Some(learned)) {
             self.handle_unsure(slot);
+        }
+        if has_loser {
+            self.record_loss(slot, revision);
+        }
+    }
+
+    /// A swap has lost against `revision`.
+    fn record_loss(&mut self, slot: Slot, revision: u64) {
+        if let Some(id) = self.table.records.id(slot)
+            && self.contention.record_loss(self.cx, slot, revision)
+        {
+            self.cx.outbox.send(self.electorate.others(id), &Message::Contended { id: id.clone(), revision });
         }
     }
 

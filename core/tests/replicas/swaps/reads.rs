@@ -1,9 +1,9 @@
 //! Reads and watches of a key that changes.
 
-use paxoskv_core::wire::{Message, Op, write_frame};
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
-use super::{is_decision, swap, version, with_key};
-use crate::rules::needs;
+use super::{is_decision, retry, swap, version, with_key};
+use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get, key_at};
 
 #[test]
@@ -74,5 +74,45 @@ fn a_revision_of_a_slow_seat_is_finished_at_once() {
         world.frame(1, 2, write_frame(&[Message::Isolated {}]));
         let next = world.call(2, swap(1, 2), None);
         world.has_won(next)
+    });
+}
+
+/// Seat 2 starts both phases for revision 1. The others vote after 300 ms, and it has their votes after 400 ms.
+fn with_distant_ballot(world: World) -> World {
+    let mut world = with_key(world);
+    world.start(4);
+    world.link(4, 2);
+    world.distant = Some((2, 100));
+    world.call(2, retry(0, 1), None);
+    world
+}
+
+/// Delivers an observer's request to seat 2. Returns the revision that it finds in that time, unless it wins.
+fn found_within(world: &mut World, op: Op, milliseconds: u64) -> Option<u64> {
+    world.frame(4, 2, write_frame(&[Message::Request { number: 1_000, op, patience: None }]));
+    let sent = sent_by(world, 2, |world| world.pass_milliseconds(milliseconds));
+    sent.into_iter().find_map(|message| match message {
+        Message::Response { outcome: Outcome::Value { entry, won: false, .. }, .. } => Some(entry.revision()),
+        _ => None,
+    })
+}
+
+#[test]
+fn a_ballot_answers_the_gets_and_losing_swaps_behind_it() {
+    needs!(VotesReplaceARead, |world| {
+        found_within(&mut with_distant_ballot(world), get(&key_at(1)), 400) == Some(1)
+    });
+    needs!(VotesReplaceARead, |world| {
+        found_within(&mut with_distant_ballot(world), retry(0, 2), 400) == Some(1)
+    });
+}
+
+#[test]
+fn votes_do_not_answer_a_later_get() {
+    needs!(VotesFollowTheRequest, |world| {
+        let mut world = with_distant_ballot(world);
+        world.pass_milliseconds(300);
+        assert!(world.wins(1, swap(1, 2)));
+        found_within(&mut world, get(&key_at(1)), 1_000) == Some(2)
     });
 }
