@@ -2,7 +2,7 @@
 
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 
-use super::{is_decision, retry, swap, version, with_key};
+use super::{erasable, is_decision, replace, retry, swap, version, with_key};
 use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get, key_at};
 
@@ -79,20 +79,31 @@ fn a_revision_of_a_slow_seat_is_finished_at_once() {
 
 /// Seat 2 starts both phases for revision 1. The others vote after 300 ms, and it has their votes after 400 ms.
 fn with_distant_ballot(world: World) -> World {
-    let mut world = with_key(world);
+    start_distant_ballot(with_key(world), retry(0, 1))
+}
+
+fn start_distant_ballot(mut world: World, op: Op) -> World {
     world.start(4);
     world.link(4, 2);
     world.distant = Some((2, 100));
-    world.call(2, retry(0, 1), None);
+    world.call(2, op, None);
     world
 }
 
-/// Delivers an observer's request to seat 2. Returns the revision that it finds in that time, unless it wins.
+/// The revision that an observer's request finds in that time, unless it wins.
 fn found_within(world: &mut World, op: Op, milliseconds: u64) -> Option<u64> {
+    let Outcome::Value { entry, won: false, .. } = outcome_within(world, op, milliseconds)? else {
+        return None;
+    };
+    Some(entry.revision())
+}
+
+/// Delivers an observer's request to seat 2.
+fn outcome_within(world: &mut World, op: Op, milliseconds: u64) -> Option<Outcome> {
     world.frame(4, 2, write_frame(&[Message::Request { number: 1_000, op, patience: None }]));
     let sent = sent_by(world, 2, |world| world.pass_milliseconds(milliseconds));
     sent.into_iter().find_map(|message| match message {
-        Message::Response { outcome: Outcome::Value { entry, won: false, .. }, .. } => Some(entry.revision()),
+        Message::Response { outcome, .. } => Some(outcome),
         _ => None,
     })
 }
@@ -115,4 +126,36 @@ fn votes_do_not_answer_a_later_get() {
         assert!(world.wins(1, swap(1, 2)));
         found_within(&mut world, get(&key_at(1)), 1_000) == Some(2)
     });
+}
+
+#[test]
+fn votes_do_not_make_a_copy_of_the_winner_lose() {
+    let outcome = outcome_within(&mut with_distant_ballot(World::default()), retry(0, 1), 3_000);
+    assert!(matches!(outcome, Some(Outcome::Value { won: true, .. })), "{outcome:?}");
+}
+
+#[test]
+fn votes_do_not_make_the_retry_of_an_earlier_winner_lose() {
+    let mut world = with_key(World::default());
+    assert!(world.wins(1, swap(0, 1)) && world.wins(1, swap(1, 2)));
+    let outcome = outcome_within(&mut start_distant_ballot(world, retry(2, 3)), retry(0, 1), 3_000);
+    assert!(matches!(outcome, Some(Outcome::Value { won: true, .. })), "{outcome:?}");
+}
+
+#[test]
+fn votes_for_a_tombstone_are_no_value() {
+    let mut world = start_distant_ballot(with_key(World::default()), replace(0, None, true));
+    let outcome = outcome_within(&mut world, get(&key_at(1)), 3_000);
+    assert!(matches!(outcome, Some(Outcome::Absent { .. })), "{outcome:?}");
+}
+
+#[test]
+fn flagged_votes_answer_no_get() {
+    let mut world = with_key(World::default());
+    world.arrives = Some(|_, to, message| to != 2 && !is_decision(message));
+    assert!(world.wins(3, Op::End { lease: erasable().leases.remove(0) }));
+    world.kill(3);
+    world.arrives = None;
+    let outcome = outcome_within(&mut start_distant_ballot(world, retry(0, 1)), get(&key_at(1)), 3_000);
+    assert!(matches!(outcome, Some(Outcome::Absent { .. })), "{outcome:?}");
 }
