@@ -35,9 +35,16 @@ pub fn package() -> Result<(), String> {
     let source = folder().join("source");
     let list = ["ls-files", "--cached", "--others", "--exclude-standard"];
     let files = output(git().args(list)).ok_or("`git ls-files` failed")?;
-    for file in files.lines().filter(|file| root().join(file).is_file()) {
+    let files: Vec<&str> = files.lines().filter(|file| root().join(file).is_file()).collect();
+    // A leftover of a renamed module would break the build.
+    let listed = folder().join("files");
+    if !fs::read_to_string(&listed).is_ok_and(|old| old.lines().all(|file| files.contains(&file))) {
+        fs::remove_dir_all(&source).ok();
+    }
+    for file in &files {
         copy(file, &source)?;
     }
+    fs::write(&listed, files.join("\n")).map_err(|error| format!("{}: {error}", listed.display()))?;
     before::package_from(&source, &package_folder())
 }
 
