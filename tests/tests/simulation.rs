@@ -17,7 +17,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[test]
 fn no_schedule_breaks_a_promise() {
     let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
-    let schedules = by_tier(2_800, 28_000);
+    // Few schedules have both locks and compactions, and in few of those do they coincide.
+    let rare = (plan::FORGETTING..).filter(|seed| plan::Plan::new(*seed).lockers).take(400);
+    let seeds: Vec<u64> = (0..by_tier(2_800, 28_000)).map(plan::nth).chain(rare).collect();
+    let schedules = seeds.len();
     let paths = Mutex::new(Taken::default());
     let jobs = std::thread::available_parallelism().map_or(2, usize::from);
     std::thread::scope(|scope| {
@@ -25,10 +28,7 @@ fn no_schedule_breaks_a_promise() {
             scope.spawn(|| {
                 loop {
                     let n = next.fetch_add(1, Ordering::Relaxed);
-                    if n >= schedules {
-                        return;
-                    }
-                    let seed = plan::nth(n);
+                    let Some(&seed) = seeds.get(n as usize) else { return };
                     let report = sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("{what}"));
                     *paths.lock().unwrap() |= report.paths;
                     answered.fetch_add(report.answered as u64, Ordering::Relaxed);
