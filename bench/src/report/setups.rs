@@ -81,7 +81,7 @@ fn setup_of_other(name: Name) -> Option<Setup> {
         Name::Zookeeper | Name::ZookeeperLeader => Setup {
             title: "ZooKeeper",
             version: version(ZOOKEEPER, "version"),
-            servers: "three processes, with the sample configuration",
+            servers: "three processes, tuned for few cores",
             durable: "synced on two of three nodes",
             client: "zookeeper-client, one session per server; a put is `create`, a get is \
                      pipelined `sync` and `getData`",

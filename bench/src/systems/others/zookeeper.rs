@@ -17,7 +17,12 @@ use crate::servers::{Place, Process, Site, free_ports};
 use crate::systems::Name;
 use crate::systems::system::until_up;
 
-/// Starts three servers with the sample configuration, unless the layout asks for quick elections.
+/// Settings for few cores: no worker pools, a throughput collector, no digests and fewer snapshots.
+const TUNING: &str = "JAVA_TOOL_OPTIONS=-XX:+UseParallelGC -Xms1000m -Dzookeeper.commitProcessor.numWorkerThreads=0 \
+                      -Dzookeeper.nio.numWorkerThreads=0 -Dzookeeper.digest.enabled=false \
+                      -Dzookeeper.snapCount=1000000";
+
+/// Starts three servers with the sample timeouts, unless the layout asks for quick elections.
 fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
     let folder = site.folder(Place::Disk, &layout.directory)?;
     let ports = free_ports(6)?;
@@ -36,8 +41,13 @@ fn launch(site: &Site, layout: &Layout) -> Result<(Vec<Process>, Vec<String>)> {
         );
         fs::write(&config, settings)?;
         let script = ZOOKEEPER.need().map_err(anyhow::Error::msg)?;
-        let args =
-            ["JMXDISABLE=true".as_ref(), script.as_os_str(), "start-foreground".as_ref(), config.as_os_str()];
+        let args = [
+            TUNING.as_ref(),
+            "JMXDISABLE=true".as_ref(),
+            script.as_os_str(),
+            "start-foreground".as_ref(),
+            config.as_os_str(),
+        ];
         Process::start(&format!("ZooKeeper {}", n + 1), "env", args, &folder)
     };
     let servers = (0..3).map(start).collect::<Result<_>>().context("ZooKeeper cannot be started")?;
