@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::wire::{OLDEST_PROTOCOL, PREVIOUS_PROTOCOL};
+use crate::wire::OLDEST_PROTOCOL;
 
 /// The limits and timeouts of a node.
 ///
@@ -114,7 +114,7 @@ pub struct Settings {
     ///
     /// Default: `false`.
     pub yields_to_newer: bool,
-    /// Whether this node supports protocol version 6, in addition to versions 7 and 8. Disable it if your program
+    /// Whether this node supports protocol version 6, in addition to versions 7 to 9. Disable it if your program
     /// cannot work alongside nodes of version 6. They are then refused, or [stop](Self::yields_to_newer).
     ///
     /// Default: `true`.
@@ -174,7 +174,7 @@ impl Settings {
 
     /// The oldest version of the protocol that this node speaks.
     pub(crate) fn oldest_protocol(&self) -> u32 {
-        if self.speaks_version_before { OLDEST_PROTOCOL } else { PREVIOUS_PROTOCOL }
+        if self.speaks_version_before { OLDEST_PROTOCOL } else { OLDEST_PROTOCOL + 1 }
     }
 
     /// How often a seat checks for expired leases.

@@ -17,10 +17,7 @@ pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 
 /// The newest protocol version that this release supports. A link uses the newest that both sides support.
-pub const PROTOCOL: u32 = 8;
+pub const PROTOCOL: u32 = 9;
 
 /// The oldest protocol version that this release supports. Nodes with no version in common refuse each other.
 pub const OLDEST_PROTOCOL: u32 = 6;
-
-/// The newest version of the previous release. Every node supports it, which allows rolling upgrades.
-pub(crate) const PREVIOUS_PROTOCOL: u32 = PROTOCOL - 1;

@@ -269,8 +269,8 @@ fn another_version_is_refused_for_what_it_is() {
         &mut node,
         Input::LinkUp { link: LinkId(1), dialed: false, attested: false, addresses: Vec::new() },
     );
-    // A Hello of version 9, of a shape that this version does not know.
-    let bytes = vec![0x81, 0x82, 0x00, 0x82, 0x09, 0x61, 0x78];
+    // A Hello of version 23, of a shape that this version does not know.
+    let bytes = vec![0x81, 0x82, 0x00, 0x82, 0x17, 0x61, 0x78];
     let sent = outputs(&mut node, Input::Frame { link: LinkId(1), bytes });
     let refusal = sent.iter().find_map(|output| match output {
         Output::Send { frame, .. } => {
@@ -281,5 +281,5 @@ fn another_version_is_refused_for_what_it_is() {
         }
         _ => None,
     });
-    assert_eq!(refusal.unwrap(), format!("protocol versions differ: 9 and {PROTOCOL}"));
+    assert_eq!(refusal.unwrap(), format!("protocol versions differ: 23 and {PROTOCOL}"));
 }
