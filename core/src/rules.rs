@@ -194,11 +194,19 @@ rules! {
     /// * A peer sends Hello before any bootstrap and then joins another cluster. Its votes there are counted here.
     /// * An observer is linked to seats of two clusters of one name, and gets answers from each in turn.
     one_bootstrap: OneBootstrap,
-    /// A store that has met a seat of an existing cluster takes no part in a bootstrap.
+    /// A store that has met a seat of an existing cluster takes no part in the bootstrap of another.
     ///
     /// Counterexample: two wiped seats of five are configured for a size of three, and bootstrap a second cluster
     /// before the rosters of the first arrive.
     no_bootstrap_after_meeting: NoBootstrapAfterMeeting,
+    /// A store that may not propose a new cluster still finishes the bootstrap that it has met or voted for.
+    ///
+    /// Counterexample: only seat 1 learns the decision, and dies after its Hello. The other two wait for ever.
+    finish_bootstrap: FinishBootstrap,
+    /// A store votes durably for its bootstrap before sending it, and never proposes another.
+    ///
+    /// Counterexample: two joiners choose seat 1's value. It restarts, and proposes another to two other joiners.
+    one_bootstrap_per_founder: OneBootstrapPerFounder,
     /// Two new stores that claim one seat use different ballots, also after they were outbid.
     ///
     /// Counterexample: seat 1 has promised round r, and rejects two stores that claim seat 2. Both continue with round

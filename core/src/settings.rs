@@ -104,7 +104,7 @@ pub struct Settings {
     pub keep_names_for: Duration,
     /// Whether only seat 1 bootstraps the cluster, using its own cluster size, while other nodes join the cluster that
     /// they find. This is for nodes that can take any seat, such as browser tabs. Nodes with fixed seats would have to
-    /// wait for seat 1.
+    /// wait for seat 1. One store in seat 1 creates at most one cluster, even if other nodes take the same seats.
     ///
     /// Default: `false`.
     pub first_seat_founds: bool,

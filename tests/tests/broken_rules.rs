@@ -48,6 +48,8 @@ const BY_STEPS: &[&str] = &[
     "rosters_before_refusals",
     "rivals_void_addresses",
     "no_bootstrap_after_meeting",
+    "finish_bootstrap",
+    "one_bootstrap_per_founder",
     "current_holder_only",
     "persist_bound",
     "numbers_go_on",

@@ -15,6 +15,7 @@ mod bootstraps;
 mod catch_up;
 mod duplicate_links;
 mod forgetting;
+mod founders;
 mod full;
 mod hedging;
 mod hostile;

@@ -6,7 +6,7 @@ use crate::paxos::QueryId;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
 use crate::replica::liveness::failure_detector;
 use crate::replica::maintenance::{Ack, Deferred, Step};
-use crate::replica::reconfig::{Head, Part};
+use crate::replica::reconfig::{Head, Part, bootstrap};
 use crate::replica::registers::{Query, Reply};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::replica::{Replica, compat};
@@ -53,7 +53,10 @@ impl Replica {
                     | Message::Decided { .. }
                     | Message::DecidedRevision { .. }
             );
-            if needs_no_vote || self.peers.electorate().votes_on(id) {
+            if needs_no_vote
+                || self.peers.electorate().votes_on(id)
+                || bootstrap::helps_finish(&self.cx, &self.membership, self.registers.records(), message)
+            {
                 self.handle_register(from, slot, message);
             } else if let (Message::Forward { .. }, Some(link)) = (&message, from.link) {
                 self.peers.send_catching_up(&mut self.cx, &self.membership, link);

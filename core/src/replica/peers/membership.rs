@@ -29,6 +29,8 @@ pub(crate) struct Membership {
     configured: Option<u8>,
     /// Whether this node has met a seat of an existing cluster of this name. If so, it must not bootstrap another.
     has_met_cluster: bool,
+    /// The ID of the last such cluster that had one.
+    met_cluster: Option<ClusterId>,
     /// The latest known roster.
     roster: Roster,
     /// The previous roster, until a quorum is known to vote under the latest.
@@ -44,6 +46,7 @@ impl Membership {
             name,
             configured: size,
             has_met_cluster: false,
+            met_cluster: None,
             roster: Roster::empty(size.unwrap_or(1)),
             previous: None,
             voted_in: Epoch(0),
@@ -132,7 +135,14 @@ impl Membership {
         // A single-seat cluster is about to bootstrap, even if it has no ID yet.
         let is_alone = hello.cluster_size == Some(1) && self.configured != Some(1);
         let has_cluster = hello.cluster_id.is_some() || is_alone;
-        self.has_met_cluster |= has_same_name && hello.claim.is_some() && has_cluster;
+        if has_same_name && hello.claim.is_some() && has_cluster {
+            self.has_met_cluster = true;
+            self.met_cluster = hello.cluster_id.or(self.met_cluster);
+        }
+    }
+
+    pub(crate) fn met_cluster(&self) -> Option<ClusterId> {
+        self.met_cluster
     }
 
     /// Whether a cluster of this name exists, and this node is not in it.

@@ -5,6 +5,10 @@
 //! in one bootstrapped cluster. Two bootstraps under one name, possible only if a seat was given to two stores,
 //! therefore share no store: they are two clusters, which refuse each other with an error.
 //!
+//! Nodes that choose their own seats may choose the same one, so their quorums need not intersect. They are *joiners*:
+//! they vote, and finish a bootstrap that they have accepted, but only a *founder* proposes a new value. It records
+//! that value before sending it and never proposes a second, so one founder creates at most one cluster.
+//!
 //! A peer's messages count only once its Hello names the same cluster. It may have learned of another cluster since its
 //! last Hello, and its messages then refer to that one.
 //!
@@ -43,12 +47,11 @@ impl Bootstrapper {
         peers: &Peers,
         registers: &mut Registers,
     ) {
-        let Some(seat) = cx.me.seat.filter(|_| membership.may_bootstrap()) else { return };
-        if cx.settings.first_seat_founds && seat.get() > 1 {
+        if cx.me.seat.is_none() || membership.cluster_id().is_some() {
             return;
         }
         let id = Bootstrap::register();
-        let Some(bootstrap) = present(cx, membership, peers) else {
+        let Some(bootstrap) = proposal(cx, membership, peers, registers.records()) else {
             self.since = None;
             // Otherwise the promises of disconnected stores could still complete a proposal that gives them seats.
             if let Some((slot, attempt)) = registers.attempt_at(&id)
@@ -70,7 +73,56 @@ impl Bootstrapper {
         if !(leads && is_complete) && cx.now < since + wait {
             return;
         }
+        let records = registers.records();
+        let promised = records.find(&id).and_then(|slot| records.get(slot)?.held().promised());
+        if let Some(promised) = promised.filter(|_| cx.rules.one_bootstrap_per_founder()) {
+            // This store's own acceptor has to record the proposal, so it must not reject the ballot.
+            cx.next_bootstrap_round(promised.round);
+        }
         registers.propose(cx, &id, Value::from_wire(&bootstrap));
+    }
+}
+
+/// The bootstrap that this store may propose now: the one that it has accepted, or else a new one if it is a founder.
+fn proposal(cx: &Context, membership: &Membership, peers: &Peers, records: &Records) -> Option<Bootstrap> {
+    let is_joiner = cx.settings.first_seat_founds && cx.me.seat != Seat::new(1);
+    let is_founder = membership.may_bootstrap() && !is_joiner;
+    let resumes = if is_founder { cx.rules.one_bootstrap_per_founder() } else { cx.rules.finish_bootstrap() };
+    let Some(accepted) = accepted(records).filter(|_| resumes) else {
+        return present(cx, membership, peers).filter(|_| is_founder);
+    };
+    let may_finish = membership.size().map(u32::from) == Some(accepted.cluster_size)
+        && (membership.may_bootstrap() || membership.met_cluster() == Some(accepted.id()));
+    let has_quorum = peers.electorate().claimants().len() + 1 >= membership.roster().quorum();
+    ((is_founder || may_finish) && has_quorum).then_some(accepted)
+}
+
+/// The bootstrap for which this store has voted, while it has not learned the decision.
+fn accepted(records: &Records) -> Option<Bootstrap> {
+    let (_, entry) = records.get(records.find(&Bootstrap::register())?)?.held().accepted()?;
+    Bootstrap::from_value(&entry.value)
+}
+
+/// Whether a store that may not bootstrap a new cluster still answers a query, to finish the bootstrap of the cluster
+/// that it has met or voted for. The only seat that has learned the decision may be down.
+pub(crate) fn helps_finish(
+    cx: &Context,
+    membership: &Membership,
+    records: &Records,
+    query: &Message,
+) -> bool {
+    if membership.cluster_id().is_some() || !cx.rules.finish_bootstrap() {
+        return false;
+    }
+    let Some(cluster) = membership.met_cluster().or_else(|| Some(accepted(records)?.id())) else {
+        return false;
+    };
+    match query {
+        Message::Prepare { register, .. } => Bootstrap::decides(&register.id),
+        Message::Accept { register, entry, .. } if Bootstrap::decides(&register.id) => {
+            Bootstrap::from_value(&entry.value).is_some_and(|proposed| proposed.id() == cluster)
+        }
+        _ => false,
     }
 }
 

@@ -22,6 +22,7 @@ use crate::rules::Rules;
 use crate::sorted::{Gather, Map};
 use crate::storage::Batch;
 use crate::transport::{CloseReason, LinkId};
+use crate::types::Bootstrap;
 use crate::wire::Message;
 
 /// The largest frame, in bytes, into which messages are packed. A longer message is split into parts.
@@ -177,6 +178,10 @@ impl Outbox {
             | Message::ClockReply { .. } => self.rules.persist_before_answer(),
             Message::State { .. } => self.rules.persist_before_answer() && self.rules.seal_before_state(),
             Message::ReadReply { .. } => self.rules.persist_before_answer() && self.rules.durable_reads(),
+            // The founder's own vote is its only record of what it has proposed.
+            Message::Accept { register, .. } if Bootstrap::decides(&register.id) => {
+                self.rules.one_bootstrap_per_founder()
+            }
             Message::Hello { .. }
             | Message::Refuse { .. }
             | Message::Removed { .. }
