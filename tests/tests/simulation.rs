@@ -19,7 +19,7 @@ fn no_schedule_breaks_a_promise() {
     let (next, answered, operations) = (AtomicU64::new(0), AtomicU64::new(0), AtomicU64::new(0));
     // Few schedules have both locks and compactions, and in few of those do they coincide.
     let rare = (plan::FORGETTING..).filter(|seed| plan::Plan::new(*seed).lockers).take(400);
-    let seeds: Vec<u64> = (0..by_tier(2_800, 28_000)).map(plan::nth).chain(rare).collect();
+    let seeds: Vec<u64> = (0..by_tier(6_000, 60_000)).map(plan::nth).chain(rare).collect();
     let schedules = seeds.len();
     let paths = Mutex::new(Taken::default());
     let jobs = std::thread::available_parallelism().map_or(2, usize::from);
@@ -47,10 +47,15 @@ fn no_schedule_breaks_a_promise() {
 
 #[test]
 fn a_seed_is_the_same_run_every_time() {
-    for seed in (0..28).map(plan::nth) {
+    for seed in (0..60).map(plan::nth) {
         let [one, two] = [(); 2].map(|()| sim::run(seed, Rules::default()).map(|report| report.digest));
         assert_eq!(one, two, "seed {seed}");
     }
+}
+
+#[test]
+fn a_quarter_of_the_schedules_have_lasting_faults() {
+    assert!((0..6_000).map(plan::nth).filter(|seed| plan::has_lasting_faults(*seed)).count() >= 1_500);
 }
 
 fn assert_within_bounds(scenarios: &[Scenario]) {

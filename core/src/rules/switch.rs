@@ -69,10 +69,16 @@ impl Rules {
 
     /// Returns whether `test` panics when the nodes and restores of this thread follow these rules.
     pub fn fail(self, test: fn()) -> bool {
+        self.on_thread(|| std::panic::catch_unwind(test)).is_err()
+    }
+
+    /// Calls `run` while the nodes and restores of this thread follow these rules.
+    #[doc(hidden)]
+    pub fn on_thread<T>(self, run: impl FnOnce() -> T + std::panic::UnwindSafe) -> T {
         let before = OF_THREAD.replace(self);
-        let result = std::panic::catch_unwind(test);
+        let result = std::panic::catch_unwind(run);
         OF_THREAD.set(before);
-        result.is_err()
+        result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
     /// The same rules with an outbox of `bytes`, so that a test can fill it with small values.

@@ -4,7 +4,7 @@ use paxoskv_core::Rules;
 use paxoskv_tests::sim::{self, plan};
 
 /// Enough to include each kind of schedule.
-const SCHEDULES: u64 = 42;
+const SCHEDULES: u64 = 74;
 
 /// Runs every second schedule, so that two tests share the work.
 fn run_half(first: u64) {

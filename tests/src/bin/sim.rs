@@ -80,6 +80,7 @@ fn one(seed: u64, rules: Rules, trace: bool) -> ExitCode {
 fn many(args: &Args, rules: Rules) -> ExitCode {
     let paths = Mutex::new(Taken::default());
     let (next, operations, failed) = (AtomicU64::new(args.from), AtomicU64::new(0), AtomicU64::new(0));
+    let seed = |n| args.kind.map_or_else(|| plan::nth(n), |kind| (1 << kind) + n);
     let end = Instant::now() + Duration::from_secs_f64(args.minutes * 60.0);
     std::thread::scope(|scope| {
         for _ in 0..args.jobs {
@@ -92,7 +93,7 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
                     if n > args.from && n.is_multiple_of(PROGRESS) {
                         eprintln!("at schedule {n}");
                     }
-                    match sim::run(args.kind.map_or_else(|| plan::nth(n), |kind| (1 << kind) + n), rules) {
+                    match sim::run(seed(n), rules) {
                         Ok(report) => {
                             operations.fetch_add(report.operations as u64, Ordering::Relaxed);
                             *paths.lock().unwrap_or_else(PoisonError::into_inner) |= report.paths;
@@ -107,9 +108,11 @@ fn many(args: &Args, rules: Rules) -> ExitCode {
         }
     });
     let failed = failed.into_inner();
+    let done = args.from..next.into_inner().min(args.to);
+    let lasting = done.clone().filter(|n| plan::has_lasting_faults(seed(*n))).count();
     println!(
-        "{} schedules, {} operations, {failed} failures",
-        next.into_inner().min(args.to).saturating_sub(args.from),
+        "{} schedules, {lasting} with lasting faults, {} operations, {failed} failures",
+        done.count(),
         operations.into_inner()
     );
     for path in paths.into_inner().unwrap_or_else(PoisonError::into_inner).missing() {

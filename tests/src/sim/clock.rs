@@ -34,6 +34,10 @@ impl Clock {
         time.now
     }
 
+    pub(super) fn micros(&self) -> u64 {
+        self.now().as_micros() as u64
+    }
+
     pub(super) fn sleep(&self, micros: u64) -> impl Future<Output = ()> {
         self.sleep_until(self.now() + Duration::from_micros(micros))
     }

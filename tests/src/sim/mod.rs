@@ -13,18 +13,18 @@
 //! | [`dice`] | randomness |
 //! | [`disk`] | a disk and its decoded rows |
 //! | `world` | hosts, links, faults, clients, and the queue of events |
-//! | [`recipes`] | whole nodes that take, share and steal a lock, and increment a counter |
+//! | [`api`] | whole nodes, used through the public API, under transient and lasting faults |
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
+pub mod api;
 mod clock;
 pub mod dice;
 pub mod disk;
 pub mod oracle;
 pub mod paths;
 pub mod plan;
-pub mod recipes;
 pub mod stall;
 mod world;
 
@@ -65,14 +65,14 @@ pub fn run(seed: u64, rules: Rules) -> Result<Report, String> {
 /// # Errors
 /// As [`run`].
 pub fn run_traced(seed: u64, rules: Rules, trace: bool) -> Result<Report, String> {
-    let plan = (!(plan::RECIPES..plan::SWAPS).contains(&seed)).then(|| Plan::new(seed));
+    let plan = (!(plan::API..plan::SWAPS).contains(&seed)).then(|| Plan::new(seed));
     let result = catch_unwind(|| match plan.clone() {
         Some(plan) => {
             let mut world = World::new(plan, rules);
             world.trace = trace;
             world.run()
         }
-        None => recipes::run(seed, trace),
+        None => rules.on_thread(|| api::run(seed, trace)),
     });
     let result = result.unwrap_or_else(|panic| {
         let message = panic.downcast_ref::<String>().map(String::as_str);

@@ -48,13 +48,13 @@ pub const CYCLES: u64 = 1 << 50;
 /// From here on, rosters change while disks are slow and many large values are undecided.
 pub const BACKLOGS: u64 = 1 << 51;
 
-/// From here on, whole nodes take, share and steal a lock: see [`recipes`](super::recipes).
-pub const RECIPES: u64 = 1 << 52;
+/// From here on, clients use whole nodes through the public API: see [`api`](super::api).
+pub const API: u64 = 1 << 52;
 
-/// From here on, whole nodes hold that lock through TTL sessions, and increment a counter.
-pub const TTL_RECIPES: u64 = 1 << 53;
+/// From here on, whole nodes must make progress while faults last.
+pub const LASTING: u64 = 1 << 53;
 
-/// From here on, runs of all kinds before [`RECIPES`] also have swaps and conditional erases.
+/// From here on, runs of all kinds before [`API`] also have swaps and conditional erases.
 pub const SWAPS: u64 = 1 << 54;
 
 /// From here on, many clients swap one or two keys.
@@ -78,12 +78,17 @@ const KINDS: [(u64, u64); 18] = [
     (EVERYTHING, 2),
     (CYCLES, 3),
     (BACKLOGS, 1),
-    (RECIPES, 1),
-    (TTL_RECIPES, 1),
     (SWAPS, 3),
     (HOT_KEYS, 2),
     (TTL_SESSIONS, 1),
+    (API, 18),
+    (LASTING, 16),
 ];
+
+/// Whether some faults of this seed never heal.
+pub fn has_lasting_faults(seed: u64) -> bool {
+    (LASTING..SWAPS).contains(&seed)
+}
 
 /// The seed of run `n` when all kinds take turns.
 pub fn nth(n: u64) -> u64 {

@@ -1,6 +1,6 @@
 //! The kinds of runs with mutable keys and TTL sessions.
 
-use super::{CYCLES, Dice, EVERYTHING, FORGETTING, KINDS, LATE_ANSWERS, LEASES, Plan, RECIPES, RESIZES};
+use super::{API, CYCLES, Dice, EVERYTHING, FORGETTING, KINDS, LATE_ANSWERS, LEASES, Plan, RESIZES};
 
 /// How clients use mutable keys. Chances are in thousandths.
 #[derive(Clone, Copy, Debug)]
@@ -37,8 +37,7 @@ impl Plan {
 
     /// A run of any kind of write-once keys, with swaps added.
     pub(super) fn any_with_swaps(seed: u64, dice: &mut Dice) -> Self {
-        let kinds: Vec<u64> =
-            KINDS.iter().map(|(first, _)| *first).filter(|first| *first < RECIPES).collect();
+        let kinds: Vec<u64> = KINDS.iter().map(|(first, _)| *first).filter(|first| *first < API).collect();
         Self::with_swaps(seed, dice.pick(&kinds).unwrap_or(0), dice)
     }
 

@@ -1,0 +1,243 @@
+//! Whole nodes in virtual time, whose clients use only the public API.
+//!
+//! Clients work while transient faults strike. Then either all faults heal, or only those of one quorum, and every
+//! call at a node that reaches that quorum must finish in bounded time. Times are in microseconds.
+//!
+//! | Module | Subject |
+//! |---|---|
+//! | `scenario` | The cluster, delays and workload of a seed |
+//! | `network`, `nodes`, `faults` | Links, disks and processes, and how they fail |
+//! | `embedded`, `remote`, `keys` | Clients with guards, with only a session's ID, and with plain keys |
+//! | `oracle` | Safety of locks and sessions |
+//! | `progress`, `restore` | The checks at the end |
+
+mod embedded;
+mod faults;
+mod keys;
+mod network;
+mod nodes;
+mod oracle;
+mod progress;
+mod remote;
+mod restore;
+mod scenario;
+
+use std::cell::{Cell, RefCell, RefMut};
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::pin::pin;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::executor::{LocalPool, LocalSpawner};
+use futures::future::{Either, select, try_join, try_join_all};
+use futures::task::LocalSpawnExt;
+use paxoskv_core::{Error, Session};
+
+use super::Report;
+use super::clock::Clock;
+use super::dice::Dice;
+use keys::Keys;
+use network::Network;
+use nodes::Node;
+use oracle::Oracle;
+use scenario::{MS, SECOND, Scenario};
+
+/// A call may take this long, for the timeouts that detect faults, plus [`BOUND_PHASES`].
+const BOUND: u64 = 20 * SECOND;
+const BOUND_PHASES: u64 = 50;
+
+/// The error describes a violation.
+type Checked<T = ()> = Result<T, String>;
+
+/// What the tasks of a run share.
+struct Run {
+    scenario: Scenario,
+    clock: Clock,
+    dice: RefCell<Dice>,
+    network: Rc<RefCell<Network>>,
+    spawner: LocalSpawner,
+    nodes: RefCell<BTreeMap<usize, Node>>,
+    oracle: RefCell<Oracle>,
+    keys: RefCell<Keys>,
+    /// Sessions that outlive their clients.
+    open_sessions: RefCell<Vec<Session>>,
+    /// Whether the transient faults are over.
+    is_settled: Cell<bool>,
+    verdict: RefCell<Option<Checked>>,
+    trace: bool,
+}
+
+/// Runs the schedule of one seed.
+pub(super) fn run(seed: u64, trace: bool) -> Checked<Report> {
+    let (mut pool, clock, scenario) = (LocalPool::new(), Clock::default(), Scenario::new(seed));
+    let run = Rc::new(Run {
+        dice: RefCell::new(Dice::new(seed)),
+        network: Rc::new(RefCell::new(Network::new(&scenario, clock.clone(), Dice::new(!seed), trace))),
+        spawner: pool.spawner(),
+        nodes: RefCell::default(),
+        oracle: RefCell::new(Oracle::new(clock.clone())),
+        keys: RefCell::default(),
+        open_sessions: RefCell::default(),
+        is_settled: Cell::new(false),
+        verdict: RefCell::default(),
+        scenario,
+        clock,
+        trace,
+    });
+    run.background(run.clone().play());
+    let (mut steps, mut now) = (0, 0);
+    loop {
+        pool.run_until_stalled();
+        if let Some(verdict) = run.verdict.take() {
+            verdict.map_err(|what| format!("{what}, at {now}\nplan: {:?}", run.scenario))?;
+            break;
+        }
+        let mut network = run.network.borrow_mut();
+        now = run.clock.advance(network.next_event().map_or(Duration::MAX, Duration::from_micros)).as_micros()
+            as u64;
+        network.deliver(now);
+        steps += 1;
+    }
+    let tokens = run.oracle().tokens();
+    Ok(Report {
+        digest: BuildHasherDefault::<DefaultHasher>::default().hash_one((&tokens, now, steps)),
+        steps,
+        answered: tokens.iter().flatten().count(),
+        operations: tokens.len(),
+        seconds: now / SECOND,
+        paths: super::paths::Taken::default(),
+    })
+}
+
+impl Run {
+    async fn play(self: Rc<Self>) -> Checked {
+        self.heal();
+        if !self.scenario.is_early {
+            let has_formed = self.until(|| self.scenario.nodes().all(|node| self.at(node).id().is_some()));
+            self.at_most(3 * SECOND, has_formed).await;
+        }
+        let count = if self.scenario.lasting.is_some() { self.below(3) } else { 2 + self.below(3) };
+        let clients = try_join_all((0..count).map(async |_| match self.below(5) {
+            0 => self.key_client().await,
+            1 | 2 => self.embedded_client().await,
+            _ => self.remote_client().await,
+        }));
+        let extra = 120 * SECOND + BOUND_PHASES * self.scenario.phase();
+        let work =
+            async { self.bounded("the clients' work", extra, try_join(clients, self.backup())).await? };
+        let ((_, backup), ()) = try_join(work, self.faults_and_progress()).await?;
+        self.check_all_free().await?;
+        if self.scenario.lasting.is_none() {
+            self.check_counter().await?;
+        }
+        if let Some(keys) = backup {
+            self.bounded("the restore", 0, self.check_restore(keys)).await??;
+        }
+        self.verdict.borrow_mut().get_or_insert(Ok(()));
+        Ok(())
+    }
+
+    async fn faults_and_progress(self: &Rc<Self>) -> Checked {
+        self.transient_faults().await;
+        if self.scenario.is_lossy {
+            self.pause(3 * SECOND).await;
+            self.network.borrow_mut().is_lossy = false;
+        }
+        self.is_settled.set(true);
+        let Some(lasting) = &self.scenario.lasting else {
+            self.heal();
+            return Ok(());
+        };
+        self.lasting_faults(lasting).await?;
+        self.check_progress().await
+    }
+
+    /// Spawns a task that need not finish.
+    fn background(self: &Rc<Self>, task: impl Future<Output = Checked> + 'static) {
+        let run = self.clone();
+        let task = task.map(move |result| {
+            if result.is_err() {
+                run.verdict.replace(Some(result));
+            }
+        });
+        self.spawner.spawn_local(task).unwrap_or_else(|_| unreachable!("the pool outlives the run"));
+    }
+
+    fn oracle(&self) -> RefMut<'_, Oracle> {
+        self.oracle.borrow_mut()
+    }
+
+    fn log(&self, line: std::fmt::Arguments<'_>) {
+        if self.trace {
+            println!("{:>9} {line}", self.clock.micros());
+        }
+    }
+
+    fn chance(&self, per_mille: u64) -> bool {
+        self.dice.borrow_mut().chance(per_mille)
+    }
+
+    fn below(&self, n: u64) -> u64 {
+        self.dice.borrow_mut().below(n)
+    }
+
+    fn pick<T: Copy>(&self, of: &[T]) -> T {
+        of[self.dice.borrow_mut().index(of.len())]
+    }
+
+    /// A node that will either serve or die. One that stayed half connected could rightly keep a lock for ever.
+    fn any_node(&self) -> usize {
+        let mut nodes = self.scenario.served();
+        nodes.extend(self.scenario.lasting.as_ref().and_then(|lasting| lasting.doomed));
+        let running: Vec<usize> =
+            nodes.iter().copied().filter(|node| self.network.borrow().hosts[*node].is_up).collect();
+        self.pick(if running.is_empty() { &nodes } else { &running })
+    }
+
+    /// A client makes a few steps, and more while transient faults strike. It stops once the cluster is slow.
+    fn rounds(&self) -> impl Iterator<Item = u64> {
+        let least = if self.scenario.is_slow() { 0 } else { 3 };
+        (0..6).take_while(move |round| *round < least || !self.is_settled.get())
+    }
+
+    /// How long a client waits for one node before it tries another.
+    fn timeout(&self) -> Duration {
+        Duration::from_micros(SECOND + BOUND_PHASES * self.network.borrow().delays.phase())
+    }
+
+    async fn pause(&self, longest: u64) {
+        self.clock.sleep(1 + self.below(longest)).await;
+    }
+
+    async fn until(&self, holds: impl Fn() -> bool) {
+        while !holds() {
+            self.clock.sleep(50 * MS).await;
+        }
+    }
+
+    /// Cancels `task` after `time`.
+    async fn at_most<T>(&self, time: u64, task: impl Future<Output = T>) -> Option<T> {
+        match select(Box::pin(task), pin!(self.clock.sleep(time))).await {
+            Either::Left((done, _)) => Some(done),
+            Either::Right(_) => None,
+        }
+    }
+
+    /// Requires `task` to finish within the bound of a call, plus `extra`.
+    async fn bounded<T>(&self, what: &str, extra: u64, task: impl Future<Output = T>) -> Checked<T> {
+        let bound = BOUND + BOUND_PHASES * self.scenario.phase() + extra;
+        self.log(format_args!("waiting for {what}"));
+        self.at_most(bound, task).await.ok_or_else(|| format!("{what} does not finish: {} s", bound / SECOND))
+    }
+}
+
+/// Turns the errors that crashes and timeouts cause into `None`.
+fn tolerated<T>(result: Result<T, Error>) -> Checked<Option<T>> {
+    match result {
+        Ok(value) => Ok(Some(value)),
+        Err(Error::Closed | Error::Timeout { .. } | Error::NoQuorum { .. }) => Ok(None),
+        Err(other) => Err(format!("a call fails: {other}")),
+    }
+}

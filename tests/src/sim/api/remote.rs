@@ -1,0 +1,230 @@
+//! Clients without a node, like those of HTTP. They know only a session's ID, and use any node for each call.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId};
+
+use super::embedded::{Limit, Request};
+use super::oracle::{Belief, Target};
+use super::scenario::{MS, SECOND};
+use super::{Checked, Run, tolerated};
+
+/// A client's current session.
+struct Client {
+    id: SessionId,
+    ttl: u64,
+    /// A client with one thread does not renew while it waits for a lock.
+    is_blocked: Rc<Cell<bool>>,
+    /// Whether the session was opened by itself and has no key.
+    is_bare: bool,
+    held: Vec<Held>,
+}
+
+struct Held {
+    number: usize,
+    target: Target,
+    token: Generation,
+}
+
+impl Run {
+    pub(super) async fn remote_client(self: &Rc<Self>) -> Checked {
+        let mut current: Option<Client> = None;
+        for _ in self.rounds().chain(self.rounds().take(2)) {
+            self.pause(self.scenario.pause / 2).await;
+            if let Some(gone) = current.take_if(|client| self.oracle().is_gone(client.id)) {
+                self.use_gone_session(self.any_node(), gone.id).await?;
+            }
+            let Some(client) = &mut current else {
+                current = self.new_client().await?;
+                continue;
+            };
+            match self.below(20) {
+                0 => self.close(client.id).await?,
+                1 => {
+                    self.freeze(client);
+                    return Ok(());
+                }
+                2 => {
+                    client.is_bare = false;
+                    self.attach_key(self.any_node(), client.id).await?;
+                }
+                3..11 if !client.held.is_empty() => self.release_any(client).await?,
+                _ => self.request_in_session(client).await?,
+            }
+        }
+        let Some(mut client) = current else { return Ok(()) };
+        while !client.held.is_empty() {
+            self.release_any(&mut client).await?;
+        }
+        // Otherwise the session stays open, and must not keep any claim.
+        client.is_blocked.set(self.scenario.is_slow());
+        Ok(())
+    }
+
+    /// Opens a session, by itself or with a claim.
+    async fn new_client(self: &Rc<Self>) -> Checked<Option<Client>> {
+        let (ttl, sent) = (self.any_ttl(), self.clock.micros());
+        let (id, held) = if self.chance(500) {
+            let open = self.at(self.any_node()).open_session().ttl(Duration::from_micros(ttl));
+            let Some(session) = tolerated(open.timeout(Duration::from_secs(2)).await)? else {
+                return Ok(None);
+            };
+            self.oracle().opened(session.id());
+            (session.detach(), Vec::new())
+        } else {
+            match self.delegate(self.any_request(false), None, ttl).await? {
+                Ok(Some((id, held))) => (id, vec![held]),
+                Err(Error::LeaseEnded) if !self.scenario.is_calm() => return Ok(None),
+                failed => return tolerated(failed).map(|_| None),
+            }
+        };
+        self.oracle().renewed(id, sent, ttl)?;
+        let client = Client { id, ttl, is_blocked: Rc::default(), is_bare: held.is_empty(), held };
+        self.background(self.clone().keep_renewing(id, ttl, client.is_blocked.clone()));
+        Ok(Some(client))
+    }
+
+    async fn keep_renewing(self: Rc<Self>, id: SessionId, ttl: u64, is_blocked: Rc<Cell<bool>>) -> Checked {
+        while !self.oracle().is_gone(id) {
+            self.clock.sleep(ttl / 3).await;
+            if !is_blocked.get() {
+                self.at_most(ttl / 3, self.renew(self.any_node(), id)).await.transpose()?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn renew(&self, node: usize, id: SessionId) -> Checked {
+        let sent = self.clock.micros();
+        let result = self.at(node).renew_session(id).timeout(self.timeout()).await;
+        self.log(format_args!("renewal of {id} at node {node}: {result:?}"));
+        match result {
+            Ok(ttl) => self.oracle().renewed(id, sent, ttl.as_micros() as u64),
+            Err(Error::LeaseEnded) => self.oracle().gone(id),
+            failed => tolerated(failed).map(drop),
+        }
+    }
+
+    async fn close(&self, id: SessionId) -> Checked {
+        self.oracle().closing(id);
+        self.log(format_args!("closing {id}"));
+        while tolerated(self.at(self.any_node()).end_session(id).await)?.is_none() {
+            self.pause(100 * MS).await;
+        }
+        self.oracle().gone(id)
+    }
+
+    /// The client stops for good in the middle of a request, perhaps for a lock that it holds itself.
+    fn freeze(self: &Rc<Self>, client: &Client) {
+        self.log(format_args!("the client of {} freezes", client.id));
+        client.is_blocked.set(true);
+        let (run, id, ttl) = (self.clone(), client.id, client.ttl);
+        let request = Request::waiting(self.pick(&self.scenario.targets));
+        self.background(async move { run.delegate(request, Some(id), ttl).await.map(drop) });
+    }
+
+    async fn request_in_session(&self, client: &mut Client) -> Checked {
+        let request = self.any_request(!client.held.is_empty());
+        let is_patient = client.is_bare && client.held.is_empty() && matches!(request.limit, Limit::Never);
+        client.is_blocked.set(is_patient && self.chance(500));
+        let result = self.delegate(request, Some(client.id), client.ttl).await?;
+        client.is_blocked.set(false);
+        match result {
+            Ok(granted) => client.held.extend(granted.map(|(_, held)| held)),
+            Err(Error::LeaseEnded) if is_patient && self.scenario.is_calm() => {
+                return Err(format!("a waiter that holds nothing loses its session: {}", client.id));
+            }
+            Err(Error::LeaseEnded) => self.renew(self.any_node(), client.id).await?,
+            Err(Error::Timeout { effect: Effect::None } | Error::NoQuorum { effect: Effect::None, .. }) => {}
+            unknown => {
+                tolerated(unknown)?;
+                self.give_up_all(client, request.target);
+                while self.release_for(request.target, client.id, None).await? {}
+            }
+        }
+        Ok(())
+    }
+
+    fn give_up_all(&self, client: &mut Client, target: Target) {
+        client
+            .held
+            .extract_if(.., |held| held.target == target)
+            .for_each(|held| self.oracle().give_up(held.number));
+    }
+
+    async fn release_any(&self, client: &mut Client) -> Checked {
+        let held = client.held.remove(self.dice.borrow_mut().index(client.held.len()));
+        let token = self.chance(600).then_some(held.token);
+        let was_certain = self.oracle().is_certain(held.number);
+        self.oracle().give_up(held.number);
+        if token.is_none() {
+            self.give_up_all(client, held.target);
+        }
+        if !self.release_for(held.target, client.id, token).await? && was_certain && self.scenario.is_calm() {
+            return Err(format!("a release does not find its claim: request {}", held.number));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn attach_key(&self, node: usize, id: SessionId) -> Checked {
+        let sent = self.clock.micros();
+        let result =
+            self.at(node).put(&self.below(SECOND), &1).bound_to_peer(id).timeout(self.timeout()).await;
+        self.log(format_args!("a key in {id} at node {node}: {result:?}"));
+        match result {
+            Ok(chosen) if chosen.won() => self.oracle().won(id, sent),
+            Err(Error::LeaseEnded) => self.oracle().gone(id),
+            other => tolerated(other).map(drop),
+        }
+    }
+
+    /// No use of a session brings it back.
+    pub(super) async fn use_gone_session(&self, node: usize, id: SessionId) -> Checked {
+        self.attach_key(node, id).await?;
+        self.pause(self.scenario.pause).await;
+        self.renew(node, id).await
+    }
+
+    /// Has a node acquire a claim, in `session` or in a new one.
+    async fn delegate(
+        &self,
+        request: Request,
+        session: Option<SessionId>,
+        ttl: u64,
+    ) -> Checked<Result<Option<(SessionId, Held)>, Error>> {
+        let (node, number) = (self.any_node(), self.oracle().request(request.target, request.mode, session));
+        self.log(format_args!(
+            "request {number}, remote at node {node}: {request:?}, {:?}",
+            session.map(|id| id.to_string())
+        ));
+        let call = call(self.at(node), request, session, Duration::from_micros(ttl));
+        let result = match request.limit {
+            Limit::Cancel(time) => self.at_most(time, call).await.unwrap_or(Err(Error::Closed)),
+            _ => call.await,
+        };
+        self.log(format_args!("request {number}: {result:?}"));
+        self.oracle().returned(number);
+        let Ok(Some((id, token))) = result else { return Ok(result.map(|_| None)) };
+        self.oracle().granted(number, id, token, Belief::Ttl)?;
+        Ok(Ok(Some((id, Held { number, target: request.target, token }))))
+    }
+}
+
+async fn call(
+    cluster: Cluster,
+    request: Request,
+    session: Option<SessionId>,
+    ttl: Duration,
+) -> Result<Option<(SessionId, Generation)>, Error> {
+    use super::embedded::Tenure;
+    let session = match session {
+        Some(id) => Some(cluster.resume_session(id).await?),
+        None => None,
+    };
+    let tenure = session.as_ref().map_or(Tenure::Ttl(ttl.as_micros() as u64), Tenure::Within);
+    let Some(guard) = super::embedded::call(&cluster, request, tenure).await? else { return Ok(None) };
+    let token = guard.token();
+    Ok(Some((guard.detach(), token)))
+}
