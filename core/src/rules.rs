@@ -294,6 +294,16 @@ rules! {
     latest_contact_counts: LatestContactCounts,
     /// An unconfirmed suspicion query is sent again at each check.
     resend_suspicion_queries: ResendSuspicionQueries,
+    /// A seat confirms a suspicion even if only the querying seat has a quorum.
+    any_voter_confirms: AnyVoterConfirms,
+    /// A clock's reading counts even if the query has been repeated since.
+    late_clock_replies_count: LateClockRepliesCount,
+    /// Timeouts and backoff last at least a few times as long as a quorum currently takes to reply.
+    ///
+    /// Counterexample: syncs take a second, and three seats outbid one another for ever to finish one swap.
+    timeouts_follow_pace: TimeoutsFollowPace,
+    /// The timeout for a Hello doubles when it expires, so that a slow link can be established.
+    hello_timeout_grows: HelloTimeoutGrows,
     /// An acceptor votes for a revision only after it has learned the one before.
     ///
     /// Counterexample: a quorum skips a revision, and so lacks its receipt. The retry of that swap is told that it
@@ -383,6 +393,8 @@ rules! {
     distant_is_not_slow: DistantIsNotSlow,
     /// A seat is not slow while the messages ahead of the probe make progress.
     busy_is_not_slow: BusyIsNotSlow,
+    /// No seat counts as slow or isolated just after the probing node, or a whole quorum, was delayed.
+    overload_is_not_slow: OverloadIsNotSlow,
     /// A pause of the probing node uses up only one step of a silent seat's grace period.
     own_pause_is_one_step: OwnPauseIsOneStep,
     /// A seat stays slow for a minimum time, which limits how often requests are hedged.

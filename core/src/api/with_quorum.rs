@@ -13,8 +13,10 @@ use crate::types::{Error, SeatState};
 /// How often a node without a seat asks a seat for its status.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long such a node may get no answer before it counts as having no quorum.
+/// How long such a node may get no answer before it counts as having no quorum. On a slow link it is twice
+/// the duration of the previous poll, up to the maximum.
 const POLL_TIMEOUT: Duration = Duration::from_secs(3);
+const MAX_POLL_TIMEOUT: Duration = Duration::from_secs(24);
 
 /// An item of [`WithQuorum`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,14 +74,17 @@ impl Cluster {
 
 /// An observer's own status counts its links. A watch needs only one, to a seat that reaches the others.
 fn poll_seat(cluster: Cluster) -> impl Stream<Item = bool> {
-    stream::unfold((cluster, Duration::ZERO), |(cluster, mut next)| async move {
+    stream::unfold((cluster, Duration::ZERO, POLL_TIMEOUT), |(cluster, mut next, mut timeout)| async move {
         loop {
             cluster.shared.sleep_until(next).await.ok()?;
-            let status = cluster.status().timeout(POLL_TIMEOUT).await;
-            next = cluster.shared.published.now().saturating_add(POLL_INTERVAL);
+            let sent = cluster.shared.published.now();
+            let status = cluster.status().timeout(timeout).await;
+            let now = cluster.shared.published.now();
+            timeout = now.saturating_sub(sent).saturating_mul(2).clamp(POLL_TIMEOUT, MAX_POLL_TIMEOUT);
+            next = now.saturating_add(POLL_INTERVAL);
             match status {
-                Ok(status) => return Some((status.quorum, (cluster, next))),
-                Err(Error::NoQuorum { .. }) => return Some((false, (cluster, next))),
+                Ok(status) => return Some((status.quorum, (cluster, next, timeout))),
+                Err(Error::NoQuorum { .. }) => return Some((false, (cluster, next, timeout))),
                 Err(_) => {}
             }
         }

@@ -70,7 +70,7 @@ use maintenance::{Backups, Compaction, Pause};
 use peers::{Membership, Peers};
 use reconfig::{Bootstrapper, Snapshots, Spare, StateTransfer};
 use registers::{Registers, rosters};
-use runtime::{Context, Event, Outbox, Probes};
+use runtime::{Context, Event, Outbox, Pace, Probes};
 pub use runtime::{Input, Output, Setup};
 pub(crate) use runtime::{Liveness, Timer, Timers};
 
@@ -158,6 +158,7 @@ impl Replica {
             counters: Counters::default(),
             copying: Vec::new(),
             probes: Probes::new(rules),
+            pace: Pace::default(),
             has_swaps: store.has_swaps(),
             without_swaps: Vec::new(),
             settings,
@@ -241,6 +242,7 @@ impl Replica {
     /// Starts a batch if one is needed and none is in progress. Messages that depend on state which is not yet durable
     /// stay in the outbox.
     pub fn end_turn(&mut self) {
+        self.cx.probes.end_turn();
         loop {
             let works = self.cx.me.seat.is_some() && !matches!(self.stopped, Some(Error::Storage { .. }));
             if works && !self.cx.outbox.is_persisting() {

@@ -6,7 +6,9 @@
 
 use std::time::Duration;
 
-use super::routing::{first_seat, is_hedgeable, is_local, is_renewal, seat_timeout};
+use super::routing::{
+    SEAT_PACES, first_seat, is_hedgeable, is_local, is_renewal, seat_timeout, waits_by_design,
+};
 use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, Event, Output, Timer, own_session};
@@ -24,7 +26,7 @@ const FIRST_INTERNAL: u64 = 1 << 63;
 pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
     let limit = cx.settings.max_requests;
     limit.saturating_add(match op {
-        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } | Op::Put { turn: Some(_), .. } => 0,
+        op if waits_by_design(op) => 0,
         op if is_renewal(op) => limit,
         _ => limit / 8,
     })
@@ -298,6 +300,11 @@ impl Remote {
         }
     }
 
+    /// Whether a call waits for a quorum.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.calls.values().any(|call| !waits_by_design(&call.op) && !is_local(&call.op))
+    }
+
     /// Schedules the next probe for the calls that wait for a seat.
     pub(crate) fn schedule_probe(&self, cx: &mut Context) {
         self.calls.values().for_each(|call| call.schedule_probe(cx));
@@ -326,6 +333,9 @@ impl Remote {
     /// Tries the next seat when [`Timer::TryAnotherSeat`] expires.
     pub(crate) fn ask_another(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
         if let Some(call) = self.calls.get_mut(&id) {
+            if let Some(at) = call.link.and_then(|_| cx.postponed(call.since, SEAT_PACES)) {
+                return cx.timers.set(at, Timer::TryAnotherSeat(id));
+            }
             // A call that all seats have refused has no link, and its delay does not count as a timeout.
             call.timeouts = call.timeouts.saturating_add(call.link.is_some().into());
             self.send_to_next_seat(cx, electorate, id);

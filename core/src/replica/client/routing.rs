@@ -8,10 +8,13 @@ use crate::transport::LinkId;
 use crate::types::{CallId, NodeId, SESSIONS};
 use crate::wire::Op;
 
-/// The timeout of the first seat. It doubles with each seat that times out, up to [`MAX_SEAT_TIMEOUT`]: the reply of an
-/// abandoned seat is discarded, so on a slow link a fixed timeout could expire every time.
+/// The timeout of the first seat. It doubles with each seat that times out, but by at most [`MAX_GROWTH`] on average:
+/// the reply of an abandoned seat is discarded, so in a slow cluster any fixed timeout could expire every time.
 const SEAT_TIMEOUT: Duration = Duration::from_secs(2);
-const MAX_SEAT_TIMEOUT: Duration = Duration::from_secs(30);
+const MAX_GROWTH: Duration = Duration::from_secs(7);
+
+/// How many of the cluster's paces a seat has at least: enough to read, end a lease and run both phases.
+pub(super) const SEAT_PACES: u32 = 8;
 
 /// The timeouts of requests that wait by design. They are finite because the seat may be cut off from the others.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -31,9 +34,17 @@ pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
         op => {
             // A large value takes time on a slow link, and a retry would send it twice.
             let first = SEAT_TIMEOUT + slow_link_time(value_length(op));
-            first.saturating_mul(2u32.saturating_pow(timeouts)).min(MAX_SEAT_TIMEOUT.max(first))
+            first.saturating_mul(2u32.saturating_pow(timeouts)).min(first + MAX_GROWTH * timeouts)
         }
     }
+}
+
+/// Whether an operation can take any time, however fast the cluster is.
+pub(super) fn waits_by_design(op: &Op) -> bool {
+    matches!(
+        op,
+        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } | Op::Put { turn: Some(_), .. }
+    )
 }
 
 pub(super) fn is_renewal(op: &Op) -> bool {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::replica::Replica;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
-use crate::replica::runtime::{Event, Origin, Output, Sender, Slot};
+use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register, SessionId};
 use crate::wire::{Hello, Message, Op, Version};
@@ -14,6 +14,9 @@ impl Replica {
     pub(super) fn handle_event(&mut self, mut event: Event) {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         match event {
+            Event::ToSelf(Message::HeartbeatAck { number: number @ FIRST_ECHO.., seat, .. }) => {
+                self.record_echo(number, seat);
+            }
             Event::ToSelf(Message::HeartbeatAck { number, seat, terms }) => {
                 self.sessions.handle_ack(cx, number, seat, terms);
             }

@@ -6,7 +6,7 @@ use crate::codec::{Malformed, decode};
 use crate::replica::client::{Request, Response};
 use crate::replica::peers::{GreetedAs, SeatAddresses};
 use crate::replica::reconfig::bootstrap;
-use crate::replica::runtime::{Event, Origin, PartHeader, Sender};
+use crate::replica::runtime::{Event, FIRST_ECHO, Origin, PartHeader, Sender};
 use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Error, Seat};
@@ -130,6 +130,9 @@ impl Replica {
                     number,
                     &relay,
                 );
+            }
+            Message::HeartbeatAck { number: number @ FIRST_ECHO.., seat, .. } => {
+                self.record_echo(number, seat)
             }
             Message::HeartbeatAck { number, seat, terms } => {
                 if self.peers.is_trusted_seat(cx, &self.membership, link) {

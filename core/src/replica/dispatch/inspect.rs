@@ -71,6 +71,7 @@ impl Replica {
             // Only attempts have timers that fire in a model, and they store their own.
             timers: _,
             probes: _,
+            pace: _,
             // Reseeded for each input.
             random: _,
             // They do not affect behaviour.

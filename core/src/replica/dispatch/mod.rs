@@ -16,6 +16,7 @@
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
 mod calls;
+mod echoes;
 mod events;
 mod frames;
 mod hedging;

@@ -25,9 +25,8 @@ impl Replica {
         let has_quorum =
             self.peers.electorate().has_quorum() && !self.membership.waits(self.cx.rules, &self.cx.me);
         let is_new = has_quorum && !self.detector.has_quorum();
-        self.detector.set_quorum(has_quorum);
+        self.detector.set_quorum(&self.cx, has_quorum);
         if is_new {
-            self.detector.restart_grace(&self.cx);
             self.expiry.resume(&self.cx, self.registers.records());
             self.registers.wake_all();
             self.process_events();

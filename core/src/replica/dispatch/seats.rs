@@ -252,7 +252,7 @@ impl Replica {
                 failure_detector::handle_relayed_ack(cx, &self.peers, seat, incarnation, number, terms);
             }
             Message::SuspicionQuery { query, incarnation } => {
-                self.detector.handle_query(cx, electorate, link, query, incarnation);
+                self.detector.handle_query(cx, &self.peers, link, query, incarnation);
             }
             Message::SuspicionReply { query, lost_for } => {
                 self.detector.handle_reply(cx, electorate, registers, seat, query, lost_for);

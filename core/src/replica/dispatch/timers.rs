@@ -56,6 +56,7 @@ impl Replica {
                 if self.detector.has_quorum() {
                     self.expiry.check(cx, electorate, &mut self.registers, &self.watches);
                 }
+                self.send_echo(self.cx.settings.look_every());
             }
             Timer::TryAnotherSeat(call) => {
                 self.remote.ask_another(cx, electorate, call);
@@ -83,8 +84,10 @@ impl Replica {
         if cx.me.seat.is_some() {
             let electorate = self.peers.electorate();
             self.compaction.handler(cx, &mut self.registers, &self.membership, electorate).tick(&self.pause);
+        } else {
+            self.send_echo(self.cx.settings.heartbeat);
         }
-        let deferred = self.pause.tick(cx, &mut self.registers);
+        let deferred = self.pause.tick(&self.cx, &mut self.registers);
         self.replay(deferred);
     }
 

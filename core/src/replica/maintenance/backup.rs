@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::coordinator::{Ack, Coordinator};
-use super::pause::{MAX_PAUSE, Step};
+use super::pause::{Step, max_pause};
 use crate::replica::client::Requests;
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::Electorate;
@@ -118,7 +118,11 @@ impl BackupHandler<'_> {
     pub(crate) fn tick(&mut self, pending: &Requests) {
         let (now, backups) = (self.cx.now, &mut *self.backups);
         backups.copies.retain(|copy| now < copy.last_read.saturating_add(RETENTION));
-        if backups.pause.as_ref().is_none_or(|pause| now >= pause.since.saturating_add(MAX_PAUSE * 2)) {
+        if backups
+            .pause
+            .as_ref()
+            .is_none_or(|pause| now >= pause.since.saturating_add(max_pause(self.cx) * 2))
+        {
             backups.requests.retain(|origin| pending.has(*origin));
             self.start();
         }
@@ -129,7 +133,7 @@ impl BackupHandler<'_> {
         let Some(pause) = &mut self.backups.pause else { return };
         let (cx, electorate) = (&mut *self.cx, self.electorate);
         let elapsed = cx.now.saturating_sub(pause.since);
-        if elapsed >= MAX_PAUSE {
+        if elapsed >= max_pause(cx) {
             return;
         }
         let (quorum, skips_waiting) = (electorate.quorum(), !cx.rules.pause_for_backup());
@@ -137,7 +141,10 @@ impl BackupHandler<'_> {
             Step::Drain => {
                 // A linked seat that is still draining may need the votes of the others.
                 let has_all = pause.acks.len() > electorate.voters().len();
-                if has_all || elapsed >= DRAIN_TIMEOUT && pause.acks.len() >= quorum || skips_waiting {
+                if has_all
+                    || elapsed >= cx.paced(DRAIN_TIMEOUT, 3) && pause.acks.len() >= quorum
+                    || skips_waiting
+                {
                     pause.request(cx, electorate, Step::Hold);
                 }
             }

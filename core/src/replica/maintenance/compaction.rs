@@ -10,12 +10,12 @@ use std::time::Duration;
 use tracing::info;
 
 use super::coordinator::{Ack, Coordinator};
-use super::pause::{MAX_PAUSE, Pause, Step};
+use super::pause::{Pause, Step, max_pause};
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::{Electorate, Membership};
 use crate::replica::registers::{Registers, Vacant};
 use crate::replica::runtime::Context;
-use crate::types::{Generation, NextRoster};
+use crate::types::{Generation, NextRoster, SessionId};
 
 /// The delay between failed compactions doubles at most this many times.
 const MAX_DOUBLINGS: u32 = 8;
@@ -101,13 +101,16 @@ impl CompactionHandler<'_> {
     pub(crate) fn advance(&mut self, catch_up: &CatchUp) {
         let Some(pause) = &mut self.compaction.pause else { return };
         let (cx, electorate) = (&mut *self.cx, self.electorate);
-        // No put completes meanwhile. And if a step is slow, the reconfiguration would suspend sessions.
+        // No put completes meanwhile. And if a step is slow, the reconfiguration would suspend sessions, so the
+        // limits follow the pace only if no key depends on heartbeats.
+        let has_holders = self.registers.table.leases.owners().any(|owner| owner.boot != SessionId::TTL_BOOT);
+        let paces = if has_holders { 0 } else { 5 };
         let timeout = match pause.step {
-            Step::DrainToFreeze => cx.settings.suspend_after,
-            Step::Hold => cx.settings.suspend_after / 4,
-            _ => MAX_PAUSE,
+            Step::DrainToFreeze => cx.paced(cx.settings.suspend_after, paces),
+            Step::Hold => cx.paced(cx.settings.suspend_after / 4, paces),
+            _ => Duration::MAX,
         };
-        if cx.now.saturating_sub(pause.since) >= timeout.min(MAX_PAUSE) {
+        if cx.now.saturating_sub(pause.since) >= timeout.min(max_pause(cx)) {
             info!("compaction postponed: not all seats paused in time");
             pause.request(cx, electorate, Step::Resume);
             self.compaction.pause = None;

@@ -15,7 +15,9 @@ use crate::wire::Message;
 
 /// The longest pause, however many coordinators overlap. After one that long, no other starts for the same time. A
 /// coordinator normally ends its pause much sooner.
-pub(super) const MAX_PAUSE: Duration = Duration::from_secs(1);
+pub(super) fn max_pause(cx: &Context) -> Duration {
+    cx.paced(Duration::from_secs(1), 10)
+}
 
 /// The most proposals of other seats that are kept until a pause ends. Proposers resend the rest.
 const MAX_DEFERRED: usize = 4_096;
@@ -138,13 +140,17 @@ impl Pause {
         registers.set_paused(true);
     }
 
+    pub(crate) fn is_active(&self) -> bool {
+        !self.requests.is_empty() || self.is_frozen()
+    }
+
     pub(crate) fn is_frozen(&self) -> bool {
         self.frozen_since.is_some()
     }
 
     /// Whether this seat has been frozen for so long that the coordinator must have failed.
     pub(super) fn is_abandoned(&self, cx: &Context) -> bool {
-        self.frozen_since.is_some_and(|since| cx.now >= since.saturating_add(MAX_PAUSE))
+        self.frozen_since.is_some_and(|since| cx.now >= since.saturating_add(max_pause(cx)))
     }
 
     /// Acknowledges the steps that are complete.
@@ -207,10 +213,10 @@ impl Pause {
 
     /// Ends a pause that has lasted too long, and returns the deferred proposals.
     pub(crate) fn tick(&mut self, cx: &Context, registers: &mut Registers) -> Vec<Deferred> {
-        if self.requests.is_empty() || self.is_frozen() || cx.now < self.since.saturating_add(MAX_PAUSE) {
+        if self.requests.is_empty() || self.is_frozen() || cx.now < self.since.saturating_add(max_pause(cx)) {
             return Vec::new();
         }
-        self.not_before = cx.after(MAX_PAUSE);
+        self.not_before = cx.after(max_pause(cx));
         self.end(registers)
     }
 

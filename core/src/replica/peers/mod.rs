@@ -7,6 +7,7 @@ mod addresses;
 mod electorate;
 mod greeting;
 mod membership;
+mod silence;
 mod spares;
 mod voting;
 
@@ -25,15 +26,8 @@ pub(crate) use membership::Membership;
 use addresses::Addresses;
 pub(crate) use addresses::SeatAddresses;
 pub(crate) use electorate::Electorate;
+use silence::{HelloTimeout, shortest_timeout};
 use voting::Voting;
-
-/// The time that a peer has for its `Hello` while there are more than `max_links` links. The places beyond that limit
-/// must free up quickly, because a seat needs one to introduce itself.
-const CROWDED_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// The timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that stays
-/// unresponsive must not block the others.
-const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
 
 #[derive(Clone, Default)]
 pub(crate) struct Peers {
@@ -43,6 +37,7 @@ pub(crate) struct Peers {
     /// Until when the addresses of absent seats are withheld from new peers.
     doubts_until: Option<Duration>,
     voting: Voting,
+    hello_timeout: HelloTimeout,
     /// The time and reason of the first refusal that may still stop this node. See `check_refusal`.
     refused: Option<(Duration, String)>,
     /// Whether the status has to be recomputed.
@@ -58,6 +53,9 @@ struct Link {
     attested: bool,
     /// The peer's `Hello`, once it has been accepted.
     hello: Option<Hello>,
+    up_since: Duration,
+    /// How often the timeout for its `Hello` is doubled.
+    doublings: u32,
     /// When the last frame arrived. Frames before the `Hello` do not count.
     heard: Duration,
     /// The peak round-trip time of recent pings. It decays by an eighth with each pong.
@@ -164,6 +162,8 @@ impl Peers {
             relayed: false,
             attested,
             hello: None,
+            up_since: cx.now,
+            doublings: self.hello_timeout.doublings(cx),
             heard,
             round_trip,
             greeted,
@@ -254,6 +254,9 @@ impl Peers {
         let from = self.links.get_mut(&link)?;
         if from.hello.is_some() {
             from.heard = cx.now;
+        } else if cx.rules.hello_timeout_grows() {
+            // The wait for the `Hello` is the only estimate until the first pong.
+            from.round_trip = cx.now.saturating_sub(from.up_since);
         }
         let limit = match from.hello {
             Some(_) => cx.settings.max_frame,
@@ -402,21 +405,9 @@ impl Peers {
         self.end_doubt(cx, membership);
         let mut pinged = Vec::new();
         for name in self.links() {
+            self.close_if_silent(cx, membership, name);
             let is_seated = self.held_seat(cx, membership, name).is_some();
             let Some(link) = self.links.get(&name) else { continue };
-            // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout.
-            let timeout = match link.attested {
-                true => ATTESTED_TIMEOUT_FACTOR * peer_timeout,
-                false if link.hello.is_none() && self.links.len() > cx.settings.max_links => {
-                    peer_timeout.min(CROWDED_TIMEOUT)
-                }
-                false => shortest_timeout(&cx.settings) + (2 * link.round_trip).min(2 * peer_timeout),
-            };
-            if cx.now >= link.heard.saturating_add(timeout) {
-                let silence = format!("received nothing for {} ms", millis(timeout));
-                self.close(cx, membership, name, CloseReason::Faulty(silence));
-                continue;
-            }
             let Some(hello) = &link.hello else {
                 self.send_hello(cx, membership, name);
                 continue;
@@ -446,24 +437,6 @@ impl Peers {
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });
     }
 
-    /// Extends the timeouts after a pause of this process. Half of it counts as silence on links that are not attested,
-    /// so that a node whose timers are always late still closes dead ones.
-    pub(crate) fn discount_pause(&mut self, cx: &Context, pause: Duration) {
-        for link in self.links.values_mut() {
-            link.heard = if link.attested { cx.now } else { link.heard + pause / 2 };
-        }
-    }
-
-    /// `sent` is when this node sent the ping.
-    pub(crate) fn record_pong(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
-        cx.outbox.record_arrival(link, sent);
-        // Probes can be frequent, and would make the peak decay too soon.
-        let eighths = 7 + u32::from(cx.probes.record_pong(cx.now, link, sent));
-        if let Some(link) = self.links.get_mut(&link) {
-            link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * eighths / 8);
-        }
-    }
-
     pub(crate) fn send_goodbye(&self, cx: &mut Context) {
         cx.outbox.send(&self.greeted_links(), &Message::Goodbye {});
     }
@@ -472,9 +445,4 @@ impl Peers {
 /// Keeps the latest link of each seat, sorted by seat.
 fn latest_of_each(seats: Vec<(Seat, LinkId)>) -> Vec<(Seat, LinkId)> {
     seats.into_iter().collect::<Map<_, _>>().into_iter().gather()
-}
-
-/// The silence after which a fast link is closed. A healthy link is silent between heartbeats.
-fn shortest_timeout(settings: &Settings) -> Duration {
-    settings.peer_timeout.max(settings.heartbeat * 3 / 2)
 }

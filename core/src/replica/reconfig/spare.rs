@@ -12,8 +12,12 @@ use crate::settings::millis;
 use crate::types::{Entry, Generation, NextRoster, RequestId, StoreId};
 use crate::wire::{Message, Op};
 
-/// How long a seat has to perform the replacement before the request goes to another.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a seat has to perform the replacement before the request goes to another. It grows with each
+/// request, so that a slow cluster can meet it.
+fn request_timeout(cx: &Context, earlier: usize) -> Duration {
+    let growth = u32::try_from(earlier).ok().filter(|_| cx.rules.timeouts_follow_pace()).unwrap_or(0);
+    cx.paced(Duration::from_secs(2).saturating_mul(growth.saturating_add(1)), 4)
+}
 
 /// The progress of a spare towards replacing the holder of its seat.
 #[derive(Clone, Default)]
@@ -72,7 +76,7 @@ impl Spare {
     ) {
         let (last, count) = self.requested.unwrap_or_default();
         let voters = peers.electorate().voter_links();
-        if voters.is_empty() || count > 0 && cx.now < last.saturating_add(REQUEST_TIMEOUT) {
+        if voters.is_empty() || count > 0 && cx.now < last.saturating_add(request_timeout(cx, count - 1)) {
             return;
         }
         self.requested = Some((cx.now, count + 1));
@@ -82,7 +86,7 @@ impl Spare {
         let id = NextRoster::register(membership.epoch());
         let op = Op::Put { id, entry, within: Some(Generation(0)), turn: None };
         // The reply is not needed: this node learns the decision from all seats.
-        let (number, patience) = (cx.next_query().number, Some(millis(REQUEST_TIMEOUT)));
+        let (number, patience) = (cx.next_query().number, Some(millis(request_timeout(cx, count))));
         cx.outbox.send(&[voters[count % voters.len()]], &Message::Request { number, op, patience });
     }
 }

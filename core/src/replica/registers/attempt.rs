@@ -374,6 +374,21 @@ impl Attempt {
         base + cx.jitter(base / 4)
     }
 
+    /// How many of the cluster's paces must pass in this stage before a retry can help.
+    pub(super) fn paces(&self, cx: &Context, quorum: usize) -> u32 {
+        // In a fast cluster the random backoff soon outlasts a rival's ballot, and a failed rival costs less.
+        let yields = self.tries > 4 || cx.paces(3) > cx.settings.retry_after;
+        let rival = 2 * self.tries.clamp(1, 4);
+        match &self.stage {
+            Stage::Idle | Stage::Waiting => 0,
+            Stage::BackingOff => u32::from(yields) * rival,
+            Stage::Proposing { proposer, .. } if proposer.is_refused() => u32::from(yields) * (2 + rival),
+            Stage::Reading { reader, .. } if reader.answered() >= quorum => 0,
+            Stage::Reading { .. } | Stage::Proposing { .. } => 3,
+            Stage::Forwarded { .. } | Stage::Ending => 4,
+        }
+    }
+
     /// The query that is in progress, to be sent again.
     pub(super) fn current_query(&self, cx: &Context, id: &KeyId) -> Option<Message> {
         let register = Register { id: id.clone(), generation: self.generation };

@@ -85,6 +85,11 @@ impl Attempts {
         })
     }
 
+    /// Whether any attempt has a timeout that follows the cluster's pace.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.by_slot.values().any(|attempt| !matches!(attempt.stage, Stage::Idle | Stage::Waiting))
+    }
+
     /// From now on this seat uses round 0 for the keys whose home it is.
     pub(crate) fn allow_round_zero(&mut self) {
         self.may_skip_phase_1 = true;

@@ -207,6 +207,11 @@ impl Registers {
         votes.any(|(_, record)| !record.is_roster())
     }
 
+    /// Whether an attempt or a vote depends on the replies of other seats.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.attempts.is_waiting() || self.undecided.iter(self.records(), &self.attempts).next().is_some()
+    }
+
     /// Queries and fences are valid for one epoch, so a new epoch discards them.
     pub(crate) fn start_epoch(&mut self) {
         self.attempts.restart_all(&self.table.records);

@@ -309,6 +309,9 @@ impl ProposerHandler<'_> {
             return;
         };
         let since = attempt.since;
+        if let Some(at) = cx.postponed(since, attempt.paces(cx, self.electorate.quorum())) {
+            return self.attempts.set_timer(slot, at);
+        }
         let has_failed = match &attempt.stage {
             Stage::Reading { reader, .. } if reader.answered() >= self.electorate.quorum() => {
                 attempt.unsure += 1;

@@ -25,6 +25,9 @@ const MAX_FINISHING: usize = 64;
 /// The most extra periods that the proposer of a long value is given.
 const MAX_EXTENSIONS: usize = 30;
 
+/// How many of the cluster's paces a proposer has to announce its decision.
+const PROPOSER_PACES: u32 = 4;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct UndecidedVotes {
@@ -36,6 +39,8 @@ pub(crate) struct UndecidedVotes {
 struct Queued {
     slot: Slot,
     deadline: Duration,
+    /// When the vote was cast, if its proposer may still be at work.
+    since: Option<Duration>,
     /// How many more times the deadline is extended.
     extensions: usize,
     /// The item does not apply to later revisions, or every swap of a busy key would look overdue.
@@ -59,14 +64,14 @@ pub(super) fn weight(records: &Records, slot: Slot) -> usize {
 
 impl UndecidedVotes {
     pub(super) fn add(&mut self, slot: Slot, deadline: Duration) {
-        self.queue.push_back(Queued { slot, deadline, extensions: 0, revision: u64::MAX });
+        self.queue.push_back(Queued { slot, deadline, since: None, extensions: 0, revision: u64::MAX });
     }
 
     /// Adds a vote whose proposer is still sending a value of `length` bytes to other seats.
     pub(crate) fn add_new(&mut self, cx: &Context, slot: Slot, revision: u64, length: usize) {
         let (deadline, extensions) =
             (cx.after(cx.settings.finish_after), (length / LONG_MESSAGE).min(MAX_EXTENSIONS));
-        self.queue.push_back(Queued { slot, deadline, extensions, revision });
+        self.queue.push_back(Queued { slot, deadline, since: Some(cx.now), extensions, revision });
     }
 
     /// Drops decided votes from the front. At their deadlines, each would cost a cache miss and might wake the node.
@@ -115,7 +120,13 @@ impl UndecidedVotes {
             .filter_map(|(slot, record)| Some((slot, (record.id().clone(), record.held().voted_version()?))))
             .collect();
         for slot in registers.keys() {
-            self.queue.push_front(Queued { slot: *slot, deadline: now, extensions: 0, revision: u64::MAX });
+            self.queue.push_front(Queued {
+                slot: *slot,
+                deadline: now,
+                since: None,
+                extensions: 0,
+                revision: u64::MAX,
+            });
         }
         registers.into_values().gather()
     }
@@ -132,7 +143,7 @@ impl UndecidedVotes {
         let mut finishing = None;
         for _ in 0..self.queue.len() {
             let is_due = |queued: &mut Queued| queued.deadline <= cx.now;
-            let Some(queued @ Queued { slot, extensions, revision, .. }) = self.queue.pop_front_if(is_due)
+            let Some(queued @ Queued { slot, since, extensions, .. }) = self.queue.pop_front_if(is_due)
             else {
                 return;
             };
@@ -144,14 +155,10 @@ impl UndecidedVotes {
             // mutation removes both.
             let is_left_behind = !cx.rules.nothing_by_generation()
                 && attempts.get(slot).is_some_and(|attempt| attempt.generation < generation);
-            if extensions > 0 || is_left_behind || !electorate.has_quorum() || is_full() {
+            let is_early = since.is_some_and(|since| cx.postponed(since, PROPOSER_PACES).is_some());
+            if extensions > 0 || is_early || is_left_behind || !electorate.has_quorum() || is_full() {
                 let deadline = cx.after(cx.settings.finish_after);
-                self.queue.push_back(Queued {
-                    slot,
-                    deadline,
-                    extensions: extensions.saturating_sub(1),
-                    revision,
-                });
+                self.queue.push_back(Queued { deadline, extensions: extensions.saturating_sub(1), ..queued });
                 continue;
             }
             finishing = finishing.map(|total| total + weight(records, slot));

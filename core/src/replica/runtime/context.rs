@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::ids::{Origin, Slot};
 use super::outbox::Outbox;
+use super::pace::Pace;
 use super::probes::Probes;
 use super::timers::Timers;
 use crate::paxos::QueryId;
@@ -101,6 +102,7 @@ pub(crate) struct Context {
     /// The links to seats that have reported that they are catching up, and when each report expires.
     pub(crate) copying: Vec<(LinkId, Duration)>,
     pub(crate) probes: Probes,
+    pub(crate) pace: Pace,
     /// Whether this store has enabled swaps. That is permanent, and precedes any state that concerns revisions.
     pub(crate) has_swaps: bool,
     /// The links to peers whose release has no swaps.
@@ -178,6 +180,32 @@ impl Context {
         self.now.saturating_add(time)
     }
 
+    /// How long a quorum has recently taken to reply.
+    pub(crate) fn recent_pace(&self) -> Duration {
+        match self.rules.timeouts_follow_pace() {
+            true => self.pace.peak().max(self.probes.quorum_round_trip()),
+            false => Duration::ZERO,
+        }
+    }
+
+    /// How long this many successive replies of a quorum take. It keeps growing while no quorum replies.
+    pub(crate) fn paces(&self, count: u32) -> Duration {
+        self.recent_pace().max(self.pace.outstanding(self.now)).saturating_mul(count)
+    }
+
+    /// A timeout of `floor` in a fast cluster, and of `count` [paces](Self::paces) in a slow one.
+    pub(crate) fn paced(&self, floor: Duration, count: u32) -> Duration {
+        floor.max(self.paces(count))
+    }
+
+    /// The new deadline for an expired timer, if fewer than `count` paces have passed since `since`. It is at most
+    /// `retry_after` away, because the pace can recover.
+    pub(crate) fn postponed(&self, since: Duration, count: u32) -> Option<Duration> {
+        let until = since.saturating_add(self.paces(count));
+        (self.now < until)
+            .then(|| until.min(self.after(self.settings.retry_after.max(Duration::from_millis(1)))))
+    }
+
     pub(crate) fn unix_ms(&self) -> u64 {
         millis(self.unix)
     }
@@ -216,6 +244,7 @@ impl Context {
             counters: Counters::default(),
             copying: Vec::new(),
             probes: Probes::new(rules),
+            pace: Pace::default(),
             has_swaps: false,
             without_swaps: Vec::new(),
             settings,

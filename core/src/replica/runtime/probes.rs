@@ -24,6 +24,11 @@ const MAX_STEP: Micros = 50_000;
 /// The shortest time for which a seat stays slow. It limits how often requests are moved.
 const HOLD: Micros = 250_000;
 
+/// A delay of this node, or of a whole quorum, that shows overload. No seat is then judged for four times as long, up
+/// to the maximum.
+const OVERLOAD: Micros = 50_000;
+const MAX_RESPITE: Micros = 4_000_000;
+
 /// How long a seat waits for a quorum whose round-trip times it does not know yet.
 const UNKNOWN_ROUND_TRIP: Micros = 500_000;
 
@@ -54,6 +59,10 @@ pub(crate) struct Probes {
     is_requested: bool,
     /// Whether a grace period has passed without enough answers, and they have not arrived since.
     lacks_answers: bool,
+    /// The time of this turn's first input. No ping leaves before the turn ends.
+    turn_started: Option<Micros>,
+    /// No grace period ends before this time.
+    respite_until: Micros,
 }
 
 /// A linked seat.
@@ -62,6 +71,8 @@ struct Probed {
     link: LinkId,
     /// The usual round-trip time. It falls at once but rises slowly, so that a stall does not pass for distance.
     round_trip: Option<Micros>,
+    /// The round-trip time of the last ping, or 0.
+    latest: Micros,
     /// Whether it has yet to answer the last probe.
     is_silent: bool,
     /// When it was last found to be slow, for as long as it is.
@@ -105,6 +116,7 @@ impl Probes {
             seats.push(known.unwrap_or(Probed {
                 link,
                 round_trip: None,
+                latest: 0,
                 is_silent: false,
                 slow_since: None,
             }));
@@ -139,6 +151,14 @@ impl Probes {
         Duration::from_micros(self.farthest())
     }
 
+    /// The time within which enough seats for a quorum have answered their last pings.
+    pub(super) fn quorum_round_trip(&self) -> Duration {
+        let times = self.seats.iter().map(|seat| seat.latest);
+        let needed = if self.is_voter { self.witnesses } else { 1 };
+        let is_enough = |time: &Micros| times.clone().filter(|other| other <= time).count() >= needed;
+        Duration::from_micros(times.clone().filter(is_enough).min().unwrap_or(0))
+    }
+
     fn farthest(&self) -> Micros {
         let usable = self.seats.iter().filter(|seat| seat.slow_since.is_none());
         usable.fold(0, |longest, seat| longest.max(seat.round_trip.unwrap_or(0)))
@@ -170,10 +190,24 @@ impl Probes {
         self.schedule(0);
     }
 
+    pub(crate) fn end_turn(&mut self) {
+        self.turn_started = None;
+    }
+
+    fn record_delay(&mut self, now: Micros, delay: Micros) {
+        if delay > OVERLOAD && self.rules.overload_is_not_slow() {
+            self.respite_until = self.respite_until.max(now + (4 * delay).min(MAX_RESPITE));
+        }
+    }
+
     /// Advances the timer, if it has expired.
     pub(crate) fn take_due(&mut self, now: Duration) -> Option<ProbeTask> {
         let now = micros(now);
+        let turn_started = *self.turn_started.get_or_insert(now);
         let due = self.due.take_if(|due| *due <= now)?;
+        // Between probes, the timer can be set to a time in the past.
+        let expected = if self.grace.is_some() && self.rules.own_pause_is_one_step() { due } else { now };
+        self.record_delay(now, now - expected.min(turn_started));
         let Some(grace) = &mut self.grace else {
             if self.is_requested {
                 self.schedule(0);
@@ -182,6 +216,10 @@ impl Probes {
         };
         if grace.steps_left > 1 && (self.rules.own_pause_is_one_step() || now < due + grace.step * 2) {
             grace.steps_left -= 1;
+            self.due = Some(now + grace.step);
+            return None;
+        }
+        if now < self.respite_until {
             self.due = Some(now + grace.step);
             return None;
         }
@@ -241,9 +279,12 @@ impl Probes {
         let Some(seat) = self.seat(link) else { return false };
         let took = at.saturating_sub(sent);
         let usual = seat.round_trip.map_or(took, |usual| took.min(usual + usual / 8 + 2_000));
-        seat.round_trip = Some(usual);
+        (seat.round_trip, seat.latest) = (Some(usual), took);
         seat.slow_since.take_if(|since| at >= *since + hold && took <= usual + usual / 8 + PROBE_AFTER);
         if sent >= started && std::mem::take(&mut seat.is_silent) && self.grace.is_some() {
+            if self.seats.iter().filter(|seat| !seat.is_silent).count() == self.witnesses {
+                self.record_delay(at, took - usual);
+            }
             self.restart_grace(at, took - usual);
         }
         sent == started

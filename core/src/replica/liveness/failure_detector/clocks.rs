@@ -6,35 +6,36 @@ use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::Context;
-use crate::types::{Seat, Seats};
+use crate::types::Seat;
 use crate::wire::Message;
 
-/// The latest clock query, with the times reported so far.
+/// The other seats' clocks, for as long as a deadline has passed on the local one.
 #[derive(Clone, Default)]
-pub(super) struct Clocks(Option<Query>);
-
-#[derive(Clone)]
-struct Query {
-    number: u64,
-    at: Duration,
-    seats: Seats,
-    unix_ms: Vec<u64>,
+pub(super) struct Clocks {
+    /// The number of the first query since then. A late reply to any later one still shows what a clock has passed.
+    first: Option<u64>,
+    /// No query is sent before this time.
+    not_before: Duration,
+    /// The last time that each linked seat has reported, in Unix milliseconds.
+    readings: Vec<(Seat, u64)>,
 }
 
 impl Clocks {
     /// Queries the seats' clocks if a deadline has passed on the local clock.
     pub(super) fn check(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
-        let unix_ms = cx.unix_ms();
-        if registers.table.leases.next_deadline().is_none_or(|next| next > unix_ms) {
+        if registers.table.leases.next_deadline().is_none_or(|next| next > cx.unix_ms()) {
+            self.first = None;
             return;
         }
-        let recent = |query: &Query| cx.now < query.at.saturating_add(cx.settings.retry_after);
-        if self.0.as_ref().is_some_and(recent) {
+        if cx.now < self.not_before {
             return;
         }
+        self.not_before = cx.after(cx.settings.retry_after);
         let query = cx.next_query();
-        let seats = electorate.own().into_iter().collect();
-        self.0 = Some(Query { number: query.number, at: cx.now, seats, unix_ms: vec![unix_ms] });
+        if self.first.is_none() || !cx.rules.late_clock_replies_count() {
+            self.first = Some(query.number);
+            self.readings.clear();
+        }
         cx.outbox.send(electorate.voter_links(), &Message::ClockQuery { query });
         self.end_deadlines(cx, electorate, registers);
     }
@@ -48,12 +49,9 @@ impl Clocks {
         query: QueryId,
         unix_ms: u64,
     ) {
-        if let Some(asked) = &mut self.0
-            && query.opening == cx.me.opening
-            && asked.number == query.number
-            && asked.seats.insert(seat)
-        {
-            asked.unix_ms.push(unix_ms);
+        if query.opening == cx.me.opening && self.first.is_some_and(|first| first <= query.number) {
+            self.readings.retain(|(other, _)| *other != seat);
+            self.readings.push((seat, unix_ms));
             self.end_deadlines(cx, electorate, registers);
         }
     }
@@ -61,10 +59,10 @@ impl Clocks {
     /// Proposes the end of every deadline that a quorum's clocks have passed.
     fn end_deadlines(&mut self, cx: &mut Context, electorate: &Electorate, registers: &mut Registers) {
         let needed = if cx.rules.suspicion_of_quorum() { electorate.quorum() } else { 1 };
-        let Some(asked) = &self.0 else { return };
-        let times = asked.unix_ms.iter();
-        let is_past = |time: &&u64| times.clone().filter(|other| other >= time).count() >= needed;
-        let Some(agreed) = times.clone().filter(is_past).max().copied() else { return };
+        self.readings.retain(|(seat, _)| electorate.voter(*seat).is_some());
+        let times = self.readings.iter().map(|(_, unix_ms)| *unix_ms).chain([cx.unix_ms()]);
+        let is_past = |time: &u64| times.clone().filter(|other| other >= time).count() >= needed;
+        let Some(agreed) = times.clone().filter(is_past).max() else { return };
         for lease in registers.table.leases.deadlines_until(agreed) {
             registers.propose_end(cx, &lease);
         }

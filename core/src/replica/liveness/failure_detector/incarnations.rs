@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::replica::runtime::Context;
 use crate::sorted::{Gather, Map};
+use crate::timer::earlier;
 use crate::types::{Incarnation, NodeId};
 
 /// The minimum time for which a silent incarnation without attached keys is remembered.
@@ -18,10 +19,10 @@ pub(super) struct Incarnations {
     known: Map<Incarnation, Known>,
     /// The latest known boot of each node.
     latest: Map<NodeId, u64>,
-    /// The earliest time from which silence counts. Since then this seat has had a quorum and has not been paused.
+    /// The earliest time from which silence counts. Since then this seat has had its vote and has not been paused.
     counting_since: Duration,
-    /// Whether this seat had a quorum at the last check. A seat that has only just gained one is not counting yet.
-    had_quorum: bool,
+    /// Since when this seat has had a quorum.
+    quorum_since: Option<Duration>,
 }
 
 #[derive(Clone)]
@@ -45,11 +46,11 @@ impl Incarnations {
     }
 
     pub(super) fn has_quorum(&self) -> bool {
-        self.had_quorum
+        self.quorum_since.is_some()
     }
 
-    pub(super) fn set_quorum(&mut self, has_quorum: bool) {
-        self.had_quorum = has_quorum;
+    pub(super) fn set_quorum(&mut self, cx: &Context, has_quorum: bool) {
+        self.quorum_since = has_quorum.then(|| self.quorum_since.unwrap_or(cx.now));
     }
 
     /// Records a new link. Returns the node's earlier incarnations, which the link proves to have left.
@@ -91,6 +92,17 @@ impl Incarnations {
     /// How long an incarnation has been silent: `Duration::MAX` if it has left, and `None` if it is linked or this seat
     /// cannot judge.
     pub(super) fn silent_for(&self, cx: &Context, incarnation: &Incarnation) -> Option<Duration> {
+        self.silence(cx, incarnation, None)
+    }
+
+    /// Like [`silent_for`](Self::silent_for), but it also counts from `linked_since`, the start of a link to a seat
+    /// that has a quorum. That seat would have relayed the heartbeats.
+    pub(super) fn silence(
+        &self,
+        cx: &Context,
+        incarnation: &Incarnation,
+        linked_since: Option<Duration>,
+    ) -> Option<Duration> {
         if *incarnation == cx.me.incarnation() {
             return None;
         }
@@ -104,12 +116,16 @@ impl Incarnations {
             return None;
         }
         let known = self.known.get(incarnation);
-        let counts = self.had_quorum || !cx.rules.grace_from_quorum();
-        if known.is_some_and(|known| known.links > 0) || !counts {
+        let connected = if cx.rules.grace_from_quorum() {
+            earlier(self.quorum_since, linked_since)?
+        } else {
+            Duration::ZERO
+        };
+        if known.is_some_and(|known| known.links > 0) {
             return None;
         }
         let heard = known.map_or(Duration::ZERO, |known| known.heard);
-        Some(cx.now.saturating_sub(heard.max(self.counting_since)))
+        Some(cx.now.saturating_sub(heard.max(self.counting_since).max(connected)))
     }
 
     pub(super) fn suspects(&self, cx: &Context, incarnation: &Incarnation) -> bool {

@@ -51,8 +51,28 @@ struct SuspicionQuery {
     /// The sessions known when the query was sent, by which time their owner was suspended. Sessions that it opens
     /// after returning must not be ended.
     leases: Vec<Lease>,
-    /// Each reply with its expiry time, after which the owner may have recovered.
-    replies: Vec<(Seat, Duration)>,
+    replies: Vec<Confirmation>,
+    /// How much longer than usual it stays open, because replies to earlier queries came too late.
+    extension: Duration,
+    /// The number of the first unconfirmed query about this incarnation.
+    first: u64,
+    /// Whether a reply has arrived that may be to one of those earlier queries.
+    has_late_reply: bool,
+}
+
+#[derive(Clone)]
+struct Confirmation {
+    seat: Seat,
+    received: Duration,
+    /// After this time the owner may have recovered.
+    until: Duration,
+}
+
+impl SuspicionQuery {
+    /// How long replies may take. The query and the reply each wait for a disk.
+    fn timeout(&self, cx: &Context, floor: Duration) -> Duration {
+        floor.max(cx.recent_pace().saturating_mul(3)).saturating_add(self.extension)
+    }
 }
 
 /// Whether an incarnation only names TTL sessions, which send no heartbeats. If such a session exists, every quorum has
@@ -72,8 +92,13 @@ impl FailureDetector {
     }
 
     /// Records whether a quorum of seats is linked.
-    pub(crate) fn set_quorum(&mut self, has_quorum: bool) {
-        self.incarnations.set_quorum(has_quorum);
+    pub(crate) fn set_quorum(&mut self, cx: &Context, has_quorum: bool) {
+        self.incarnations.set_quorum(cx, has_quorum);
+    }
+
+    /// Whether a suspicion waits for confirmation.
+    pub(crate) fn is_waiting(&self) -> bool {
+        !self.queries.is_empty()
     }
 
     /// Drops all queries, because replies under the previous roster must not count.
@@ -150,14 +175,15 @@ impl FailureDetector {
     }
 
     /// Sends an open query again: it may have been lost, or have arrived before the others suspected the node. It keeps
-    /// its number, so that replies on slow links still count. Those received so far must be given again.
+    /// its number, so that replies on slow links still count. Older replies must be given again.
     fn resend_query(&mut self, cx: &mut Context, electorate: &Electorate, incarnation: Incarnation) {
         let Some(asked) = self.queries.get_mut(&incarnation) else { return };
-        if cx.now >= asked.sent.saturating_add(cx.settings.look_every())
+        if cx.now >= asked.sent.saturating_add(cx.settings.look_every().max(cx.recent_pace()))
             && cx.rules.resend_suspicion_queries()
         {
             asked.sent = cx.now;
-            asked.replies.clear();
+            let oldest = cx.now.saturating_sub(asked.timeout(cx, Duration::ZERO));
+            asked.replies.retain(|reply| reply.received > oldest);
             let query = QueryId { opening: cx.me.opening, number: asked.number };
             cx.outbox.send(electorate.voter_links(), &Message::SuspicionQuery { query, incarnation });
         }
@@ -181,16 +207,29 @@ impl FailureDetector {
             return;
         }
         let retry_interval = cx.settings.session_grace.max(cx.settings.retry_after);
-        let recent = |query: &SuspicionQuery| cx.now < query.at.saturating_add(retry_interval);
+        let recent =
+            |query: &SuspicionQuery| cx.now < query.at.saturating_add(query.timeout(cx, retry_interval));
         if self.overlooked.contains(&incarnation) || self.queries.get(&incarnation).is_some_and(recent) {
             return;
         }
-        let old = self.drop_query(cx, &incarnation).filter(|_| !cx.rules.suspicion_is_fresh());
-        let replies = old.map_or_else(Vec::new, |old| old.replies);
-        let query = cx.next_query();
+        let (old, query) = (self.drop_query(cx, &incarnation), cx.next_query());
+        // The seats that can confirm may be slower than the quorum that sets the pace.
+        let (first, extension) = old.as_ref().map_or((query.number, Duration::ZERO), |old| {
+            (old.first, old.extension.saturating_add(retry_interval * u32::from(old.has_late_reply)))
+        });
+        let replies = old.filter(|_| !cx.rules.suspicion_is_fresh()).map_or_else(Vec::new, |old| old.replies);
         let mut leases = registers.table.leases.sessions_of(&incarnation);
         leases.extend(watches.monitored_sessions(&incarnation));
-        let asked = SuspicionQuery { number: query.number, at: cx.now, sent: cx.now, leases, replies };
+        let asked = SuspicionQuery {
+            number: query.number,
+            at: cx.now,
+            sent: cx.now,
+            leases,
+            replies,
+            extension,
+            first,
+            has_late_reply: false,
+        };
         self.queries.insert(incarnation, asked);
         self.by_number.insert(query.number, incarnation);
         cx.outbox.send(electorate.voter_links(), &Message::SuspicionQuery { query, incarnation });
@@ -223,21 +262,21 @@ impl FailureDetector {
         }
     }
 
-    /// Replies only if this seat also suspects the incarnation.
+    /// Replies only if this seat also suspects the incarnation. It needs no quorum of its own for that.
     pub(crate) fn handle_query(
         &self,
         cx: &mut Context,
-        electorate: &Electorate,
+        peers: &Peers,
         link: LinkId,
         query: QueryId,
         incarnation: Incarnation,
     ) {
-        let silent = self.incarnations.silent_for(cx, &incarnation);
+        let linked_since = peers.up_since(link).filter(|_| cx.rules.any_voter_confirms());
+        let silent = self.incarnations.silence(cx, &incarnation, linked_since);
         let silent = silent.filter(|silent| *silent >= cx.settings.session_grace);
         if let Some(silent) = silent
             && !is_exempt(cx, incarnation)
-            && electorate.may_vote()
-            && electorate.has_quorum()
+            && peers.electorate().may_vote()
         {
             let lost_for = millis(silent);
             cx.outbox.send(&[link], &Message::SuspicionReply { query, lost_for });
@@ -257,15 +296,20 @@ impl FailureDetector {
         if query.opening != cx.me.opening {
             return;
         }
-        let Some(incarnation) = self.by_number.get(&query.number).copied() else { return };
+        let Some(incarnation) = self.by_number.get(&query.number).copied() else {
+            for open in self.queries.values_mut().filter(|_| cx.rules.timeouts_follow_pace()) {
+                open.has_late_reply |= (open.first..open.number).contains(&query.number);
+            }
+            return;
+        };
         let Some(asked) = self.queries.get_mut(&incarnation) else { return };
         // The reply is valid for as long as the owner had already been suspended, counted from the query.
         let silent = Duration::from_millis(silent_ms).saturating_sub(cx.settings.suspend_after);
         // With no grace period the owner gets no advance warning, and only fencing tokens protect.
         let counts = cx.rules.suspicion_is_fresh() && !cx.settings.session_grace.is_zero();
         let until = if counts { asked.at.saturating_add(silent) } else { Duration::MAX };
-        asked.replies.retain(|(replied, _)| *replied != seat);
-        asked.replies.push((seat, until));
+        asked.replies.retain(|reply| reply.seat != seat);
+        asked.replies.push(Confirmation { seat, received: cx.now, until });
         self.tally(cx, electorate, registers, incarnation);
     }
 
@@ -280,7 +324,7 @@ impl FailureDetector {
         let Some(query) = self.queries.get(&incarnation) else { return };
         let needed = if cx.rules.suspicion_of_quorum() { electorate.quorum() } else { 1 };
         // This seat, plus the replies that have not expired.
-        let suspect = 1 + query.replies.iter().filter(|(_, until)| cx.now <= *until).count();
+        let suspect = 1 + query.replies.iter().filter(|reply| cx.now <= reply.until).count();
         let still = self.incarnations.suspects(cx, &incarnation) || !cx.rules.suspicion_is_fresh();
         if suspect < needed || !still {
             return;
@@ -352,7 +396,7 @@ impl FailureDetector {
         }
         for (incarnation, query) in &self.queries {
             (incarnation, query.number, &query.leases).hash(hasher);
-            query.replies.iter().for_each(|(seat, _)| seat.hash(hasher));
+            query.replies.iter().for_each(|reply| reply.seat.hash(hasher));
         }
     }
 }
@@ -387,7 +431,7 @@ mod tests {
         let slot = registers.table.records.open(&KeyId::new(Bucket::default(), Key::new("key").unwrap()));
         registers.learner(&mut cx).learn(slot, Generation(0), entry);
         let mut detector = FailureDetector::default();
-        detector.set_quorum(true);
+        detector.set_quorum(&cx, true);
         detector.restart_grace(&cx);
         cx.now += cx.settings.session_grace;
         (detector, cx, electorate, registers, owner)

@@ -1,0 +1,35 @@
+//! The echoes that measure the cluster's pace.
+
+use std::time::Duration;
+
+use crate::replica::Replica;
+use crate::types::Seat;
+use crate::wire::Message;
+
+impl Replica {
+    /// Sends an echo if this node waits for anything. `period` is the interval of the timer that calls this.
+    pub(super) fn send_echo(&mut self, period: Duration) {
+        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
+        let (links, _) = electorate.probed();
+        // An outage says nothing about the pace after it.
+        let is_linked = if electorate.may_vote() { electorate.has_quorum() } else { !links.is_empty() };
+        let is_waiting = self.registers.is_waiting()
+            || self.remote.is_waiting()
+            || self.detector.is_waiting()
+            || self.pause.is_active();
+        let is_needed = is_linked && is_waiting && cx.rules.timeouts_follow_pace();
+        let Some(number) = cx.pace.next_echo(cx.now, period, is_needed) else { return };
+        cx.outbox.send(links, &Message::Heartbeat { number, relay: Vec::new() });
+        // Before the bootstrap no peer replies, and this store's disk stands for theirs.
+        if let Some(seat) = cx.me.seat.filter(|_| electorate.may_vote() || !electorate.is_bootstrapped()) {
+            cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
+        }
+    }
+
+    /// A node without a vote needs only one working seat, so it measures the fastest.
+    pub(super) fn record_echo(&mut self, number: u64, seat: Seat) {
+        let electorate = self.peers.electorate();
+        let needed = if electorate.may_vote() { electorate.quorum() } else { 1 };
+        self.cx.pace.record(self.cx.now, number, seat, needed);
+    }
+}

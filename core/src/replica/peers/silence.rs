@@ -1,0 +1,92 @@
+//! How long a link may be silent before it is closed.
+
+use std::time::Duration;
+
+use super::{Link, Membership, Peers};
+use crate::replica::runtime::Context;
+use crate::settings::{Settings, millis};
+use crate::transport::{CloseReason, LinkId};
+
+/// The time that a peer has for its `Hello` while there are more than `max_links` links. The places beyond that limit
+/// must free up quickly, because a seat needs one to introduce itself.
+const CROWDED_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that stays
+/// unresponsive must not block the others.
+const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
+
+/// The timeout for a `Hello` doubles at most this many times.
+const MAX_DOUBLINGS: u32 = 4;
+
+/// How long a missed `Hello` extends the timeout of new links.
+const EXTENSION_PERIOD: Duration = Duration::from_secs(60);
+
+/// The timeout for the `Hello` on new links. They have no round-trip time yet, so it doubles whenever it expires.
+#[derive(Clone, Default)]
+pub(super) struct HelloTimeout {
+    doublings: u32,
+    until: Duration,
+}
+
+impl HelloTimeout {
+    pub(super) fn doublings(&self, cx: &Context) -> u32 {
+        if cx.now < self.until && cx.rules.hello_timeout_grows() { self.doublings } else { 0 }
+    }
+}
+
+impl Peers {
+    pub(crate) fn up_since(&self, link: LinkId) -> Option<Duration> {
+        self.links.get(&link).map(|link| link.up_since)
+    }
+
+    fn timeout(&self, cx: &Context, link: &Link) -> Duration {
+        let (settings, peer_timeout) = (&cx.settings, cx.settings.peer_timeout);
+        match link.hello {
+            _ if link.attested => ATTESTED_TIMEOUT_FACTOR * peer_timeout,
+            None if self.links.len() > settings.max_links => peer_timeout.min(CROWDED_TIMEOUT),
+            None => shortest_timeout(settings) * (1 << link.doublings),
+            // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout. So do all links
+            // of a slow cluster, because a new link repeats every query.
+            Some(_) => {
+                shortest_timeout(settings) + 2 * link.round_trip.min(peer_timeout).max(cx.recent_pace())
+            }
+        }
+    }
+
+    pub(super) fn close_if_silent(&mut self, cx: &mut Context, membership: &Membership, name: LinkId) {
+        let Some(link) = self.links.get(&name) else { return };
+        let timeout = self.timeout(cx, link);
+        if cx.now < link.heard.saturating_add(timeout) {
+            return;
+        }
+        if link.hello.is_none() && self.links.len() <= cx.settings.max_links {
+            let doublings = (link.doublings + 1).clamp(self.hello_timeout.doublings(cx), MAX_DOUBLINGS);
+            self.hello_timeout = HelloTimeout { doublings, until: cx.after(EXTENSION_PERIOD) };
+        }
+        let silence = format!("received nothing for {} ms", millis(timeout));
+        self.close(cx, membership, name, CloseReason::Faulty(silence));
+    }
+
+    /// Extends the timeouts after a pause of this process. Half of it counts as silence on links that are not attested,
+    /// so that a node whose timers are always late still closes dead ones.
+    pub(crate) fn discount_pause(&mut self, cx: &Context, pause: Duration) {
+        for link in self.links.values_mut() {
+            link.heard = if link.attested { cx.now } else { link.heard + pause / 2 };
+        }
+    }
+
+    /// `sent` is when this node sent the ping.
+    pub(crate) fn record_pong(&mut self, cx: &mut Context, link: LinkId, sent: Duration) {
+        cx.outbox.record_arrival(link, sent);
+        // Probes can be frequent, and would make the peak decay too soon.
+        let eighths = 7 + u32::from(cx.probes.record_pong(cx.now, link, sent));
+        if let Some(link) = self.links.get_mut(&link) {
+            link.round_trip = cx.now.saturating_sub(sent).max(link.round_trip * eighths / 8);
+        }
+    }
+}
+
+/// The silence after which a fast link is closed. A healthy link is silent between heartbeats.
+pub(super) fn shortest_timeout(settings: &Settings) -> Duration {
+    settings.peer_timeout.max(settings.heartbeat * 3 / 2)
+}

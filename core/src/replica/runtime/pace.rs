@@ -1,0 +1,133 @@
+//! How long a quorum currently takes to reply (`docs/internals/protocol.md#timeouts`).
+//!
+//! A node that waits for anything sends *echoes*: heartbeats that belong to no session. Their acknowledgements pass
+//! through the same links, queues and disks as votes. Each has its own number, so a lost one does not look slow.
+//!
+//! This affects only when work is retried. Neither agreement nor the exclusion of lock holders depends on it.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use crate::types::{Seat, Seats};
+
+/// Heartbeats with this number or a higher one are echoes.
+pub(crate) const FIRST_ECHO: u64 = 1 << 62;
+
+/// The shortest time from one echo to the next.
+const MIN_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The most unanswered echoes that are remembered.
+const MAX_PENDING: usize = 256;
+
+/// The longest time for which a slow reply outweighs faster ones.
+const MAX_HOLD: Duration = Duration::from_secs(8);
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Pace {
+    /// The echoes since the last one that enough seats have answered, oldest first.
+    pending: VecDeque<Echo>,
+    /// The number of echoes sent.
+    count: u64,
+    /// When the last echo was sent, or found to be unnecessary.
+    checked: Duration,
+    /// The longest recent reply time. An echo that finds the disks idle is faster than a vote would be.
+    peak: Duration,
+    /// From when a faster reply replaces `peak`.
+    peak_until: Duration,
+}
+
+#[derive(Clone)]
+struct Echo {
+    number: u64,
+    /// When it should have been sent. A node whose timers are late has unread replies too.
+    due: Duration,
+    sent: Duration,
+    seats: Seats,
+}
+
+impl Pace {
+    pub(super) fn peak(&self) -> Duration {
+        self.peak
+    }
+
+    /// How long a reply has been outstanding.
+    pub(super) fn outstanding(&self, now: Duration) -> Duration {
+        self.pending.front().map_or(Duration::ZERO, |oldest| now.saturating_sub(oldest.due))
+    }
+
+    /// Returns the number of an echo to send, if one is needed. Call this at least once per `period`.
+    pub(crate) fn next_echo(&mut self, now: Duration, period: Duration, is_waiting: bool) -> Option<u64> {
+        if now < self.checked.saturating_add(MIN_INTERVAL) {
+            return None;
+        }
+        let due = std::mem::replace(&mut self.checked, now).saturating_add(period.max(MIN_INTERVAL)).min(now);
+        if !is_waiting {
+            self.pending.clear();
+            if now >= self.peak_until {
+                self.peak = Duration::ZERO;
+            }
+            return None;
+        }
+        if self.pending.len() == MAX_PENDING {
+            self.pending.pop_front();
+        }
+        self.count += 1;
+        let number = FIRST_ECHO + self.count;
+        self.pending.push_back(Echo { number, due, sent: now, seats: Seats::default() });
+        Some(number)
+    }
+
+    /// Records a seat's acknowledgement. The echo is answered once it has `needed` of them.
+    pub(crate) fn record(&mut self, now: Duration, number: u64, seat: Seat, needed: usize) {
+        let Some(index) = self.pending.iter().position(|echo| echo.number == number) else { return };
+        let echo = &mut self.pending[index];
+        echo.seats.insert(seat);
+        if echo.seats.count() < needed {
+            return;
+        }
+        let took = now.saturating_sub(echo.sent);
+        if took >= self.peak || now >= self.peak_until {
+            (self.peak, self.peak_until) = (took, now.saturating_add(took.saturating_mul(4).min(MAX_HOLD)));
+        }
+        self.pending.retain(|echo| echo.number > number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ms(time: u64) -> Duration {
+        Duration::from_millis(time)
+    }
+
+    fn send(pace: &mut Pace, at: u64) -> u64 {
+        pace.next_echo(ms(at), ms(250), true).unwrap()
+    }
+
+    fn answer(pace: &mut Pace, at: u64, number: u64, seats: u8) {
+        Seat::all(seats).for_each(|seat| pace.record(ms(at), number, seat, 2));
+    }
+
+    #[test]
+    fn a_lost_echo_counts_only_until_a_quorum_answers_a_later_one() {
+        let mut pace = Pace::default();
+        send(&mut pace, 250);
+        let second = send(&mut pace, 500);
+        answer(&mut pace, 501, second, 1);
+        assert_eq!(pace.outstanding(ms(501)), ms(251));
+        answer(&mut pace, 502, second, 2);
+        assert_eq!((pace.outstanding(ms(600)), pace.peak()), (ms(0), ms(2)));
+    }
+
+    #[test]
+    fn a_slow_reply_outweighs_fast_ones_for_a_while() {
+        let mut pace = Pace::default();
+        for (sent, took, expected) in [(250, 1_000, 1_000), (2_000, 1, 1_000), (6_000, 1, 1)] {
+            let number = send(&mut pace, sent);
+            answer(&mut pace, sent + took, number, 2);
+            assert_eq!(pace.peak(), ms(expected));
+        }
+    }
+}
