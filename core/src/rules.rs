@@ -383,6 +383,22 @@ rules! {
     gone_sessions_stay_gone: GoneSessionsStayGone,
     /// A node renews a TTL session for as long as it holds or waits for anything with it.
     renew_while_waiting: RenewWhileWaiting,
+    /// A node renews a waiting client's session only while that holds nothing. The client may be frozen.
+    holders_renew_themselves: HoldersRenewThemselves,
+    /// A TTL session that the cluster does not have, as after a restore, gets no keys and no state that can be renewed.
+    unknown_sessions_are_gone: UnknownSessionsAreGone,
+    /// No claim is attached to a session that has been suspended. An old proposal to end it could win at any time.
+    claims_avoid_late_ends: ClaimsAvoidLateEnds,
+    /// Releasing a shared request at the gate ends the request. If only the gate ended, it would still take a place.
+    releases_end_whole_claims: ReleasesEndWholeClaims,
+    /// Releasing the claim that opened a TTL session does not end the session while that has further claims.
+    releases_keep_other_claims: ReleasesKeepOtherClaims,
+    /// A further claim renews such a session after its intent, so that a release that has missed it cannot close it.
+    further_claims_renew: FurtherClaimsRenew,
+    /// A request within a TTL session puts an intent first. Otherwise its put could be chosen after a release.
+    requests_announce_intents: RequestsAnnounceIntents,
+    /// A scan of a session's keys needs a quorum, because one seat may have missed some.
+    scans_ask_a_quorum: ScansAskAQuorum,
     /// Requests that wait for a slow seat move to another.
     hedge_at_slow_seats: HedgeAtSlowSeats,
     /// New requests avoid a slow seat.

@@ -253,12 +253,28 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn scan_messages() -> Vec<(&'static str, Message)> {
+    let query = QueryId { opening: Opening(3), number: 4 };
+    let (session, id) = ("09090909090909090909090909090909.0.5".parse().unwrap(), register().id);
+    let outcome = Outcome::Attached { keys: vec![id.clone()], more: false };
+    vec![
+        (
+            "request attached",
+            Message::Request { number: 1, op: Op::Attached { session, after: None }, patience: None },
+        ),
+        ("response attached", Message::Response { number: 1, outcome }),
+        ("scan", Message::Scan { query, session, after: Some(id.clone()) }),
+        ("scanned", Message::Scanned { query, epoch: Epoch(2), keys: vec![id] }),
+    ]
+}
+
 #[test]
 fn each_message_has_its_bytes() {
     let golden = include_str!("golden-messages.txt");
     let written: String = messages()
         .iter()
         .chain(&swap_messages())
+        .chain(&scan_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))
         .collect();
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN") {

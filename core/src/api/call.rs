@@ -270,6 +270,22 @@ pub(super) fn unexpected(outcome: &Outcome) -> Error {
     Error::invalid(format!("unexpected response from a seat: {what}"))
 }
 
+impl Cluster {
+    /// Reads the node's steady clock.
+    pub(crate) fn now(&self) -> Duration {
+        self.shared.published.now()
+    }
+
+    /// Waits for a time on that clock. Fails if the node stops.
+    pub(crate) fn sleep_until(&self, at: Duration) -> impl Future<Output = Result<(), Error>> {
+        self.shared.sleep_until(at)
+    }
+
+    pub(crate) fn new_latch(&self) -> Lease {
+        Lease::Latch { nonce: self.name_of_lease() }
+    }
+}
+
 impl super::Shared {
     pub(super) fn next_call(&self) -> CallId {
         CallId(self.next_call.fetch_add(1, std::sync::atomic::Ordering::Relaxed))

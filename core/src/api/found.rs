@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
+use crate::rules::Rules;
 use crate::types::{Entry, Error, Generation, KeyVersion, Lease, SessionId, Value};
 use crate::wire::Version;
 
@@ -69,7 +70,16 @@ impl Found {
 
     /// Returns the session that the entry is attached to, if any.
     pub fn owner(&self) -> Option<SessionId> {
-        self.entry.leases.iter().find_map(Lease::session)
+        self.entry.leases.iter().find_map(Lease::session).map(SessionId::principal)
+    }
+
+    /// The latch that ends the claim to which this entry belongs, if it has one.
+    pub(crate) fn claim_latch(&self) -> Option<Lease> {
+        // The entry's own latch would end only this entry. Of nested claims' latches, the innermost was named last.
+        let own =
+            Rules::of_thread().releases_end_whole_claims().then(|| Lease::own_latch(self.entry.request));
+        let latches = self.leases().iter().filter(|lease| matches!(lease, Lease::Latch { .. }));
+        latches.filter(|latch| Some(*latch) != own.as_ref()).max().cloned()
     }
 
     /// Returns when the entry was put, as time since the Unix epoch by the writer's clock.

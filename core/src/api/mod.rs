@@ -9,6 +9,7 @@
 mod admission;
 mod ambiguous_keys;
 mod argument;
+mod attached;
 mod backup;
 mod bucket;
 mod builder;
@@ -50,6 +51,7 @@ pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;
 pub(crate) use argument::sealed::Sealed;
 pub use argument::{IntoKey, IntoValue};
+pub(crate) use attached::{Attached, release_opener};
 pub use backup::Backup;
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
@@ -157,6 +159,8 @@ pub(crate) struct Shared {
     settings: Settings,
     published: Arc<Published>,
     own_session: OwnSession,
+    opened: renewal::Opened,
+    releases: session::Releases,
     known: Known,
     key_warnings: KeyWarnings,
     #[cfg(feature = "admission")]
@@ -189,6 +193,8 @@ impl Cluster {
             settings,
             published,
             own_session: OwnSession::default(),
+            opened: renewal::Opened::default(),
+            releases: session::Releases::default(),
             known: Known::default(),
             key_warnings: KeyWarnings::default(),
             #[cfg(feature = "admission")]
@@ -422,6 +428,7 @@ impl Cluster {
     ///
     /// This ends the node's sessions, and so releases its locks. Later calls on any handle fail with [`Error::Closed`].
     pub async fn leave(&self) {
+        self.shared.releases.finish(self).await;
         let (done, left) = oneshot::channel();
         // Both fail only if the driver has already stopped.
         self.shared.send(Command::Leave { done }).ok();

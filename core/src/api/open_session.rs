@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::channel::oneshot;
 
 use super::call::{BoxFuture, Caller, due_method, timeout_method};
-use super::renewal::Renewal;
+use super::renewal::{Purpose, Renewal};
 use super::session::Session;
 use super::{IntoValue, Shared};
 use crate::driver::Command;
@@ -81,7 +81,7 @@ impl OpenSession {
             (Some(ttl), label) => {
                 return Ok(Session::renewing(
                     &call.cluster,
-                    Box::pin(Renewal::open(&call, ttl, label)).await?,
+                    Box::pin(Renewal::open(&call, ttl, label, Purpose::Any)).await?,
                     true,
                 ));
             }

@@ -36,6 +36,8 @@ pub struct Put {
     /// Set only if a lease is named after the request.
     request: Option<RequestId>,
     leases: Vec<Lease>,
+    /// The TTL sessions among the leases that were given by ID, and so may not exist.
+    unchecked: Vec<SessionId>,
     parents: Vec<Target>,
     /// The time to live, measured from when a seat's clock is read.
     lasts: Option<Duration>,
@@ -59,6 +61,7 @@ impl Put {
             value,
             request: None,
             leases: Vec::new(),
+            unchecked: Vec::new(),
             parents: Vec::new(),
             lasts: None,
             turn: None,
@@ -106,6 +109,7 @@ impl Put {
     /// Like [`bound_to`](Self::bound_to), but takes the ID of a session, which can belong to any node.
     pub fn bound_to_peer(mut self, session: SessionId) -> Self {
         self.leases.push(session.lease());
+        self.unchecked.extend(session.has_ttl().then_some(session));
         self
     }
 
@@ -158,6 +162,9 @@ impl Put {
         let id = call.key_id(self.target)?;
         let value = self.value?;
         check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        for session in self.unchecked {
+            Box::pin(call.cluster.shared.opened.check(&call, session)).await?;
+        }
         for parent in self.parents {
             let id = call.key_id(parent)?;
             match call.state(Op::Get { id }).await?.found {

@@ -1,5 +1,6 @@
 //! Opening and renewing TTL sessions (`docs/internals/protocol.md#ttl-sessions`).
 
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use super::Cluster;
@@ -20,6 +21,17 @@ const RETRY: Duration = Duration::from_millis(100);
 /// How often the wall clock is checked, because the steady clock may stop while the machine sleeps.
 const MAX_SLEEP: Duration = Duration::from_secs(1);
 
+/// The number of sessions that a node remembers to have been opened.
+const MAX_OPENED: usize = 256;
+
+/// What a TTL session is opened for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Any,
+    /// One lock, leadership or name.
+    Claim,
+}
+
 /// The latest successful renewal of a TTL session, or its opening.
 pub(super) struct Renewal {
     pub(super) id: SessionId,
@@ -29,13 +41,18 @@ pub(super) struct Renewal {
 }
 
 impl Renewal {
-    pub(super) async fn open(call: &Call, ttl: Duration, label: Option<Value>) -> Result<Self, Error> {
+    pub(super) async fn open(
+        call: &Call,
+        ttl: Duration,
+        label: Option<Value>,
+        purpose: Purpose,
+    ) -> Result<Self, Error> {
         if !TTLS.contains(&ttl) {
             return Err(Error::invalid("a session's TTL must be from 1 second to 24 hours"));
         }
         check_size("label", label.as_ref().map_or(0, |label| label.cbor().len()), MAX_LABEL)?;
         loop {
-            let (id, sent) = (new_id(&call.cluster), call.cluster.shared.published.moment());
+            let (id, sent) = (new_id(&call.cluster, purpose), call.cluster.shared.published.moment());
             let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
             match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
                 Ok(Outcome::Value { entry, generation, won: true }) => {
@@ -72,7 +89,7 @@ impl Renewal {
                 return Ok(Self { id, state, sent });
             }
             let chosen = chosen.ok_or(Error::LeaseEnded)?;
-            state = chosen.found().clone();
+            state = unless_closed(call, id, Some(chosen.found().clone())).await?.ok_or(Error::LeaseEnded)?;
             if chosen.won() {
                 return Ok(Self { id, state, sent });
             }
@@ -128,12 +145,40 @@ pub(super) async fn read(call: &Call, id: SessionId) -> Result<Option<Found>, Er
     if !id.has_ttl() {
         return Err(Error::invalid("this session has no TTL: it lasts as long as its node's connection"));
     }
-    Ok(call.state(Op::Get { id: id.state_key() }).await?.found)
+    unless_closed(call, id, call.state(Op::Get { id: id.state_key() }).await?.found).await
+}
+
+/// Ends a session whose state is closed, so that it holds nothing by the time it is reported as gone.
+async fn unless_closed(call: &Call, id: SessionId, state: Option<Found>) -> Result<Option<Found>, Error> {
+    if state.as_ref().is_some_and(|state| state.cbor() == SessionInfo::closed().cbor()) {
+        return call.end(id.lease()).await.map(|()| None).map_err(|error| error.with_effect(Effect::None));
+    }
+    Ok(state)
+}
+
+/// TTL sessions that are known to have been opened in this cluster, so that seats flag their ends.
+#[derive(Default)]
+pub(super) struct Opened(Mutex<Vec<SessionId>>);
+
+impl Opened {
+    /// Fails for a TTL session that this cluster does not have, such as one from before a restore.
+    pub(super) async fn check(&self, call: &Call, id: SessionId) -> Result<(), Error> {
+        let known = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if known().contains(&id) || !Rules::of_thread().unknown_sessions_are_gone() {
+            return Ok(());
+        }
+        read(call, id).await?.ok_or(Error::LeaseEnded)?;
+        let mut known = known();
+        known.truncate(MAX_OPENED - 1);
+        known.insert(0, id);
+        Ok(())
+    }
 }
 
 /// A node numbers its TTL sessions like its other leases, so that their ends share pages.
-fn new_id(cluster: &Cluster) -> SessionId {
+fn new_id(cluster: &Cluster, purpose: Purpose) -> SessionId {
     let name = u128::from_be_bytes(cluster.name_of_lease());
     let node = NodeId((name & !u128::from(u32::MAX)).to_be_bytes());
-    SessionId { incarnation: Incarnation { node, boot: SessionId::TTL_BOOT }, n: u64::from(name as u32) }
+    let n = u64::from(name as u32) | if purpose == Purpose::Claim { SessionId::FOR_CLAIM } else { 0 };
+    SessionId { incarnation: Incarnation { node, boot: SessionId::TTL_BOOT }, n }
 }

@@ -3,7 +3,7 @@
 use std::future::IntoFuture;
 use std::time::Duration;
 
-use super::call::{BoxFuture, Call, Caller, timeout_method};
+use super::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use super::renewal::{Renewal, read};
 use super::{Cluster, Session};
 use crate::types::{Error, SessionId, SessionInfo};
@@ -61,6 +61,7 @@ impl<T> SessionCall<T> {
     }
 
     timeout_method!(caller);
+    due_method!(caller);
 }
 
 impl<T: 'static> IntoFuture for SessionCall<T> {

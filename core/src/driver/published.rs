@@ -14,7 +14,7 @@ use crate::replica::Liveness;
 use crate::settings::millis;
 use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
-use crate::types::{ClusterId, Counters, Effect, Error, SessionState, Status};
+use crate::types::{ClusterId, Counters, Effect, Error, SessionId, SessionState, Status};
 
 /// Reads the node's timer from any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;
@@ -46,7 +46,7 @@ pub(crate) struct State {
     version: u64,
     refused: Option<Error>,
     closed: bool,
-    sessions: Map<u64, SessionState>,
+    sessions: Map<u64, NodeSession>,
     ttl_sessions: Map<u64, TtlSession>,
     liveness: Liveness,
     /// Whether a handle has seen the deadline of `liveness` pass. Remembered because the wall clock may be set back.
@@ -58,6 +58,15 @@ pub(crate) struct State {
     /// The wakers, by topic and slot number.
     waiting: Map<(Topic, u64), Waker>,
     last_slot: u64,
+}
+
+/// A session that is tied to this node.
+struct NodeSession {
+    state: SessionState,
+    /// The node's number of suspensions when the session was opened.
+    suspensions_at_opening: u64,
+    /// The sessions that hold claims in its place.
+    stand_ins: Vec<SessionId>,
 }
 
 /// A TTL session that this node renews. It is removed when it ends.
@@ -99,7 +108,7 @@ impl State {
         if let Some(session) = self.ttl_sessions.get(&n).filter(|_| !self.closed) {
             return session.state(now);
         }
-        let Some(state) = self.sessions.get(&n) else {
+        let Some(NodeSession { state, .. }) = self.sessions.get(&n) else {
             return SessionState { suspended: true, suspensions: 0, ended: true };
         };
         let Liveness { deadline, suspensions } = self.liveness;
@@ -164,8 +173,26 @@ impl Published {
 
     pub(super) fn set_session(&self, n: u64, session: SessionState) {
         self.change(Some(Topic::Session(n)), |state| {
-            state.sessions.insert(n, session);
+            let suspensions_at_opening = session.suspensions + state.missed_suspensions;
+            let new = NodeSession { state: session, suspensions_at_opening, stand_ins: Vec::new() };
+            state.sessions.entry(n).or_insert(new).state = session;
         });
+    }
+
+    /// `None` for a TTL session, or one that has ended.
+    pub(crate) fn suspensions_at_opening(&self, n: u64) -> Option<u64> {
+        self.state().sessions.get(&n).map(|session| session.suspensions_at_opening)
+    }
+
+    /// Returns whether the stand-in is new.
+    pub(crate) fn add_stand_in(&self, n: u64, stand_in: SessionId) -> bool {
+        let mut state = self.state();
+        let session = state.sessions.get_mut(&n).filter(|session| !session.stand_ins.contains(&stand_in));
+        session.map(|session| session.stand_ins.push(stand_in)).is_some()
+    }
+
+    pub(crate) fn stand_ins(&self, n: u64) -> Vec<SessionId> {
+        self.state().sessions.get(&n).map_or(Vec::new(), |session| session.stand_ins.clone())
     }
 
     pub(crate) fn open_ttl(&self, n: u64, deadline: Moment) {

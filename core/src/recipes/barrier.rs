@@ -9,7 +9,7 @@ use futures::future::{Either, select};
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
 use crate::api::{Cluster, Get, Put, Session};
 use crate::driver::Deadline;
-use crate::types::{Effect, Error, Generation, Grant, Key, SessionId};
+use crate::types::{Effect, Error, Generation, Key, SessionId};
 
 /// The maximum number of parties.
 const PARTIES: u32 = 4_096;
@@ -109,7 +109,7 @@ impl Party {
     async fn run(self) -> Result<Generation, Error> {
         loop {
             let session = self.cluster.open_session().due(self.due).await?;
-            let Some(grant) = Grant::new(session.state()) else { continue };
+            let Some(grant) = session.grant() else { continue };
             let passed = {
                 let lost = pin!(session.until(move |state| grant.loss(state)));
                 match select(pin!(self.wait_with(&session)), lost).await {

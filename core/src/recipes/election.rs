@@ -2,12 +2,13 @@
 
 use std::future::IntoFuture;
 
-use super::holding::{Try, holding};
-use super::taking::{Otherwise, take_in};
-use super::tenure::{Tenure, release, tenure_methods};
-use crate::api::call::{BoxFuture, Caller, timeout_method};
+use super::holding::{Holding, holding};
+use super::release::release;
+use super::taking::{Otherwise, request_key};
+use super::tenure::{Tenure, tenure_methods};
+use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
 use crate::api::{Cluster, Found, Get, IntoValue, Keys, SessionCall, Watch};
-use crate::types::{Effect, Error, Generation, Key, SessionId, Value};
+use crate::types::{Error, Generation, SessionId, Value};
 
 holding! {
     /// The leadership of an election. Created by awaiting [`Election::campaign`].
@@ -88,9 +89,9 @@ impl Election {
 
     /// Resigns on behalf of `session`, as [`Lock::release_for`](super::Lock::release_for) releases a lock.
     pub fn resign_for(&self, session: SessionId, token: Option<Generation>) -> SessionCall<bool> {
-        let leader = self.leader();
+        let name = self.name.clone();
         SessionCall::new(&self.cluster, move |call| async move {
-            release(&call, leader.due(call.due).await?, session, token).await
+            release(&call, "$election", &name, session, token).await
         })
     }
 
@@ -161,11 +162,12 @@ pub struct Campaign {
     caller: Caller,
     name: String,
     value: Result<Value, Error>,
-    tenure: Tenure,
+    pub(super) tenure: Tenure,
 }
 
 impl Campaign {
     timeout_method!(caller);
+    due_method!(caller);
     tenure_methods!();
 
     /// Becomes the leader ahead of other candidates, by ending the current leader's session.
@@ -176,24 +178,18 @@ impl Campaign {
     /// # Errors
     /// The errors of [`Election::campaign`].
     pub async fn steal(self) -> Result<Leadership, Error> {
-        self.boxed(Otherwise::Steal).await.map_err(|error| error.with_effect(Effect::Unknown))
+        self.boxed(Otherwise::Steal).await
     }
 
     /// Avoids duplicating the code in every caller.
     fn boxed(self, otherwise: Otherwise) -> BoxFuture<Leadership> {
-        Box::pin(self.run(otherwise))
+        // Only campaigns write this key, and their entries are never permanent.
+        let permanent = || Error::invalid("cannot campaign: this election has a permanent leader");
+        Box::pin(async move { self.run(otherwise).await?.map(Leadership).ok_or_else(permanent) })
     }
 
-    async fn run(self, otherwise: Otherwise) -> Result<Leadership, Error> {
-        let value = self.value?;
-        let call = self.caller.begin();
-        let put = call.cluster.put(&self.name, value).library("$election");
-        match take_in("$election", &call, &self.tenure, Key::new(&self.name)?, put, otherwise).await {
-            Ok(Try::Granted(holding)) => Ok(Leadership(holding)),
-            Err(error) => Err(self.tenure.failed(&call, error).await),
-            // Only campaigns write this key, and their entries are never permanent.
-            _ => Err(Error::invalid("cannot campaign: this election has a permanent leader")),
-        }
+    pub(super) async fn run(self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
+        request_key(self.caller.begin(), self.tenure, "$election", self.name, self.value?, otherwise).await
     }
 }
 
@@ -225,7 +221,7 @@ impl CallLeader {
             else {
                 return Err(Error::invalid("cannot call the leader: its entry has no session"));
             };
-            if leader.leases().len() > 1 {
+            if leader.leases().len() > 1 && !session.has_ttl() {
                 // Another claim within that session could receive the request.
                 return Err(Error::Refused {
                     why: "a leader that shares its session cannot receive requests".into(),

@@ -1,6 +1,7 @@
 //! The common part of locks, leaderships and names: each is held through a session.
 
 use std::future::IntoFuture;
+use std::pin::Pin;
 use std::sync::{Mutex, PoisonError};
 
 use futures::StreamExt;
@@ -10,7 +11,7 @@ use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Messages, Put, Session};
 use crate::driver::Deadline;
-use crate::types::{Effect, Error, Generation, Grant, Loss, SessionId, SessionState};
+use crate::types::{Effect, Error, Generation, Grant, KeyId, Loss, SessionId, SessionState};
 
 /// A claim that is held through its own session until it is released, dropped or lost.
 ///
@@ -31,10 +32,10 @@ impl Holding {
 
     /// Wraps a session for use in a custom recipe. The holding is lost as soon as the session is suspended or ends.
     ///
-    /// Returns `None` if the session is already suspended or has ended. The [`token`](Self::token) is 0, so the recipe
-    /// must provide its own fencing tokens.
+    /// Returns `None` if the session is suspended or has ended, or if it has no TTL and was ever suspended: its end may
+    /// then be under way. The [`token`](Self::token) is 0, so the recipe must provide its own fencing tokens.
     pub fn by(session: Session) -> Option<Self> {
-        Grant::new(session.state()).map(|grant| Self::new(session, grant, Generation(0)))
+        session.grant().map(|grant| Self::new(session, grant, Generation(0)))
     }
 
     pub(super) fn with_token(self, token: Generation) -> Self {
@@ -168,6 +169,30 @@ macro_rules! holding {
 
 pub(super) use holding;
 
+/// Runs the `attempts` of a request for `claim`, and sets the effect of their failure.
+pub(super) async fn request(
+    call: &Call,
+    tenure: &Tenure,
+    claim: KeyId,
+    attempts: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
+) -> Result<Option<Holding>, Error> {
+    let harmless = |error: Error| error.with_effect(Effect::None);
+    let Some(announced) = tenure.announce(call, &claim).await.map_err(harmless)? else {
+        let mut holding = attempts.await.map_err(harmless)?;
+        holding.iter_mut().for_each(|holding| holding.session.mark_granted());
+        return Ok(holding);
+    };
+    let error = match attempts.await {
+        Ok(Some(won)) => match announced.grant(call).await {
+            Ok(grant) => return Ok(Some(Holding::new(announced.part, grant, won.token))),
+            Err(error) => Some(error),
+        },
+        other => other.err(),
+    };
+    let effect = announced.withdraw(call).await;
+    error.map_or(Ok(None), |error| Err(error.with_effect(effect)))
+}
+
 /// The outcome of one acquisition attempt.
 pub(super) enum Try {
     Granted(Holding),
@@ -175,6 +200,12 @@ pub(super) enum Try {
     Taken(Chosen),
     /// The attempt's session was suspended or ended.
     Interrupted,
+}
+
+impl Try {
+    pub(super) fn granted(self) -> Option<Holding> {
+        if let Self::Granted(holding) = self { Some(holding) } else { None }
+    }
 }
 
 /// The outcome of an attempt whose put has returned.
@@ -201,7 +232,7 @@ pub(super) type Opened = Mutex<Option<SessionId>>;
 /// Makes one attempt: opens a session and runs `put` attached to it.
 pub(super) async fn try_for(call: &Call, tenure: &Tenure, opened: &Opened, put: Put) -> Result<Try, Error> {
     let session = tenure.open(call).await?;
-    let Some(grant) = Grant::new(session.state()) else { return Ok(Try::Interrupted) };
+    let Some(grant) = session.grant() else { return Ok(Try::Interrupted) };
     *opened.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.id());
     let put = put.bound_to(&session).due(call.due);
     #[cfg(test)]

@@ -1,14 +1,16 @@
 //! Locks.
 
 use std::future::IntoFuture;
+use std::pin::pin;
 
-use super::holding::{Try, holding};
-use super::shared::{Shareable, holder, holders, sharer};
+use super::holding::{Holding, Try, holding, request};
+use super::release::release;
+use super::shared::{Shareable, holder, sharer};
 use super::taking::{BUCKET, Otherwise, take};
-use super::tenure::{Tenure, release, tenure_methods};
-use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
+use super::tenure::{Tenure, tenure_methods};
+use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Chosen, Cluster, IntoValue, Keys, Put};
-use crate::types::{Effect, Error, Generation, Key, SessionId, Value};
+use crate::types::{Bucket, Error, Generation, Key, KeyId, SessionId, Value};
 use crate::wire::Turn;
 
 holding! {
@@ -29,7 +31,7 @@ pub struct Lock {
     name: String,
     holder: Result<Value, Error>,
     shared: bool,
-    tenure: Tenure,
+    pub(super) tenure: Tenure,
 }
 
 impl Cluster {
@@ -103,6 +105,7 @@ impl Cluster {
 
 impl Lock {
     timeout_method!(caller);
+    due_method!(caller);
     tenure_methods!();
 
     /// Sets the description of the holder that [`Cluster::locks`] shows. The default is the value `true`.
@@ -133,7 +136,7 @@ impl Lock {
     /// # Errors
     /// The errors of [`Cluster::lock`].
     pub async fn try_now(self) -> Result<Option<LockGuard>, Error> {
-        self.run(Otherwise::GiveUp).await
+        Ok(self.run(Otherwise::GiveUp).await?.map(LockGuard))
     }
 
     /// Takes the lock from its current holders by ending their sessions.
@@ -146,55 +149,46 @@ impl Lock {
     /// # Errors
     /// The errors of [`Cluster::lock`], and [`Error::InvalidArgument`] if the request is [shared](Self::shared).
     pub async fn steal(self) -> Result<LockGuard, Error> {
-        if self.shared {
-            return Err(Error::invalid("cannot steal a lock in shared mode"));
-        }
-        granted(self.run(Otherwise::Steal).await.map_err(|error| error.with_effect(Effect::Unknown))?)
+        granted(self.run(Otherwise::Steal).await?)
     }
 
     /// Releases the lock on behalf of `session`, from any node. Returns `false` if that session does not hold it.
     ///
     /// This is for a guard that was [detached](LockGuard::detach). Pass its fencing token, so that a delayed call
-    /// cannot release a later acquisition by the same session. A session that was opened for this lock alone ends with
-    /// it.
+    /// cannot release a later acquisition by the same session. A session that was opened for this lock ends with it,
+    /// unless it has a TTL and further claims.
     ///
-    /// If a node fails while it requests a lock [within](Self::bound_to) a TTL session, the session may hold the lock.
-    /// Release it without a token before requesting it again.
+    /// If a node fails while it requests a lock [within](Self::bound_to) a TTL session, the session may hold the lock,
+    /// or get it later. Release it without a token: if the session does not hold the lock, that withdraws its pending
+    /// requests for it, which fail with [`Error::LeaseEnded`].
     ///
     /// # Errors
     /// The errors of [`Cluster::lock`].
     pub async fn release_for(self, session: SessionId, token: Option<Generation>) -> Result<bool, Error> {
-        let call = self.caller.begin();
-        let found = call.cluster.get(&self.name).library(BUCKET).due(call.due).await?;
-        if found.as_ref().is_none_or(|found| found.owner().is_some()) {
-            return release(&call, found, session, token).await;
-        }
-        let mut released = false;
-        for holder in holders(&call, &self.name).await? {
-            released |= release(&call, Some(holder), session, token).await?;
-        }
-        Ok(released)
+        release(&self.caller.begin(), BUCKET, &self.name, session, token).await
     }
 
     /// Boxed to avoid duplicating the code in every caller.
-    fn run(self, otherwise: Otherwise) -> BoxFuture<Option<LockGuard>> {
+    pub(super) fn run(self, otherwise: Otherwise) -> BoxFuture<Option<Holding>> {
         Box::pin(async move {
-            let call = self.caller.clone().begin();
-            match self.take(&call, otherwise).await {
-                Err(error) => Err(self.tenure.failed(&call, error).await),
-                taken => taken,
+            if self.shared && otherwise == Otherwise::Steal {
+                return Err(Error::invalid("cannot steal a lock in shared mode"));
             }
+            let (call, claim) =
+                (self.caller.clone().begin(), KeyId::new(Bucket::system(BUCKET), Key::new(&self.name)?));
+            let taken = request(&call, &self.tenure, claim, pin!(self.take(&call, otherwise))).await;
+            taken.map_err(|error| otherwise.failed(error))
         })
     }
 
-    async fn take(&self, call: &Call, otherwise: Otherwise) -> Result<Option<LockGuard>, Error> {
+    async fn take(&self, call: &Call, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         let holder = self.holder.clone()?;
         let put = |holder: Value| call.cluster.put(&self.name, holder).library(BUCKET);
         let taken = if self.shared {
             make_shareable(put(Value::yes()).due(call.due), otherwise).await?
         } else {
             match take(call, &self.tenure, Key::new(&self.name)?, put(holder.clone()), otherwise).await? {
-                Try::Granted(holding) => return Ok(Some(LockGuard(holding))),
+                Try::Granted(holding) => return Ok(Some(holding)),
                 Try::Taken(taken) => taken,
                 Try::Interrupted => return Ok(None),
             }
@@ -204,9 +198,7 @@ impl Lock {
         }
         let first_token = taken.generation().0.saturating_add(1);
         let lock = Shareable { call, tenure: &self.tenure, name: &self.name, holder, first_token };
-        let holding =
-            if self.shared { lock.with_others(otherwise).await } else { lock.alone(otherwise).await };
-        Ok(holding?.map(LockGuard))
+        if self.shared { lock.with_others(otherwise).await } else { lock.alone(otherwise).await }
     }
 }
 
@@ -224,8 +216,10 @@ async fn make_shareable(put: Put, otherwise: Otherwise) -> Result<Chosen, Error>
 }
 
 /// Unwraps the result of a wait, which is `None` only if the lock can never be released.
-fn granted(guard: Option<LockGuard>) -> Result<LockGuard, Error> {
-    guard.ok_or_else(|| Error::invalid("this lock is held permanently and cannot be acquired"))
+fn granted(holding: Option<Holding>) -> Result<LockGuard, Error> {
+    holding
+        .map(LockGuard)
+        .ok_or_else(|| Error::invalid("this lock is held permanently and cannot be acquired"))
 }
 
 impl IntoFuture for Lock {

@@ -24,10 +24,14 @@
 //! because it lost contact with a quorum, the wait restarts at the back of the queue.
 
 mod barrier;
+#[doc(hidden)]
+pub mod delegated;
 mod election;
 mod holding;
+mod intent;
 mod lock;
 mod name;
+mod release;
 mod shared;
 mod taking;
 mod tenure;

@@ -1,11 +1,11 @@
 //! Unique names.
 
-use super::holding::{Try, holding};
-use super::taking::{Otherwise, take};
+use super::holding::holding;
+use super::taking::{Otherwise, request_key};
 use super::tenure::{Tenure, tenure_methods};
 use crate::api::call::{Caller, timeout_method};
 use crate::api::{Cluster, Get, IntoValue};
-use crate::types::{Error, Key, Value};
+use crate::types::{Error, Value};
 
 holding! {
     /// A registered name, held until it is released, dropped or lost. Created by [`Registering::try_now`].
@@ -51,13 +51,9 @@ impl Registering {
     /// [`Error::InvalidArgument`] if the value cannot be encoded as CBOR, or [`Error::TooLarge`] if it or the name is
     /// too large.
     pub async fn try_now(self) -> Result<Option<NameRegistration>, Error> {
-        let value = self.value?;
         let call = self.caller.begin();
-        let put = call.cluster.put(&self.name, value).library("$name");
-        match take(&call, &self.tenure, Key::new(&self.name)?, put, Otherwise::GiveUp).await {
-            Ok(Try::Granted(holding)) => Ok(Some(NameRegistration(holding))),
-            Ok(Try::Taken(_) | Try::Interrupted) => Ok(None),
-            Err(error) => Err(self.tenure.failed(&call, error).await),
-        }
+        let holding =
+            request_key(call, self.tenure, "$name", self.name, self.value?, Otherwise::GiveUp).await?;
+        Ok(holding.map(NameRegistration))
     }
 }

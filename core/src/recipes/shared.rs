@@ -9,7 +9,7 @@ use std::pin::pin;
 use futures::future::{Either, select};
 
 use super::holding::{Holding, Try, put_unless_lost};
-use super::taking::{BUCKET, Otherwise, take};
+use super::taking::{BUCKET, Otherwise, depose, take};
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Found, Listed, Put, Session, State};
@@ -59,7 +59,7 @@ impl Shareable<'_> {
     pub(super) async fn with_others(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
         loop {
             let session = self.tenure.open(self.call).await?;
-            let Some(grant) = Grant::new(session.state()) else { continue };
+            let Some(grant) = session.grant() else { continue };
             let mut put = self.put_gate()?.erasable().bound_to(&session).due(self.call.due);
             if otherwise != Otherwise::GiveUp {
                 put = put.in_turn(Turn::Last);
@@ -86,7 +86,7 @@ impl Shareable<'_> {
     /// Waits until another sharer's entry has left the gate. Its latch alone does not tell: a sharer that is cancelled
     /// or lost never opens the latch, and leaves when its session ends.
     async fn wait_for_gate(&self, taken: &Chosen) -> Result<(), Error> {
-        let id = KeyId::new(Bucket::system(BUCKET), self.gate()?);
+        let id = gate(self.name)?;
         let after = Version { generation: taken.generation(), valued: true };
         self.call.state(Op::Watch { id, after }).await.map(drop)
     }
@@ -109,10 +109,10 @@ impl Shareable<'_> {
     async fn leave_places(&self, otherwise: Otherwise) -> Result<bool, Error> {
         for (place, mut state) in self.places().await?.into_iter().enumerate() {
             while let Some(found) = &state.found {
-                match (otherwise, found.owner()) {
-                    (Otherwise::GiveUp, _) => return Ok(false),
-                    (Otherwise::Steal, Some(holder)) => self.call.end(holder.lease()).await?,
-                    _ => {}
+                match otherwise {
+                    Otherwise::GiveUp => return Ok(false),
+                    Otherwise::Steal => depose(self.call, found).await?,
+                    Otherwise::Wait => {}
                 }
                 state = self.call.state(Op::Watch { id: self.place(place)?, after: state.version() }).await?;
             }
@@ -146,22 +146,35 @@ impl Shareable<'_> {
     }
 }
 
-/// Reads the holders of a shareable lock from a quorum, each with its fencing token as generation. A request that
-/// is still entering has the generation 0, which is no token of such a lock.
-pub(super) async fn holders(call: &Call, name: &str) -> Result<Vec<Found>, Error> {
+pub(super) fn gate(name: &str) -> Result<KeyId, Error> {
+    Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(name,))?))
+}
+
+/// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has its
+/// fencing token as generation, except for a shared request at the gate.
+pub(super) async fn holders(call: &Call, name: &str, mut state: State) -> Result<Vec<Found>, Error> {
     let (mut holders, mut key) = (Vec::new(), Key::new(&(name,))?);
     for place in 0_usize.. {
-        let state = call.state(Op::Get { id: KeyId::new(Bucket::system(BUCKET), key.clone()) }).await?;
         if state.version() == Version::default() {
             break;
         }
-        holders.extend(state.found.map(|found| match holder(Listed { key, found: found.clone() }) {
-            Some(listed) => listed.found,
-            None => found.with_token(Generation(0)),
-        }));
+        let with_token =
+            |found: Found| holder(Listed { key, found: found.clone() }).map_or(found, |held| held.found);
+        holders.extend(state.found.map(with_token));
         key = Key::new(&(name, place))?;
+        state = call.state(Op::Get { id: KeyId::new(Bucket::system(BUCKET), key.clone()) }).await?;
     }
     Ok(holders)
+}
+
+/// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.
+pub(super) async fn is_waiting_at_gate(call: &Call, id: &KeyId) -> Result<bool, Error> {
+    let mut key = Reader::new(id.key());
+    let Some(name) = key.array_of(1).and_then(|()| key.text()).ok().filter(|_| id.is_in(BUCKET)) else {
+        return Ok(false);
+    };
+    let holders = holders(call, name, call.state(Op::Get { id: id.clone() }).await?).await?;
+    Ok(!matches!(&holders[..], [only] if !only.entry().is_erasable()))
 }
 
 /// Encodes `[number, holder]`. The holder's fencing token is derived from `number`.

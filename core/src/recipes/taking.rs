@@ -8,11 +8,11 @@ use std::task::Poll;
 use futures::StreamExt;
 use futures::future::{Either, select};
 
-use super::holding::{Opened, Try, wait_for};
+use super::holding::{Holding, Opened, Try, request, wait_for};
 use super::tenure::Tenure;
-use crate::api::Put;
 use crate::api::call::Call;
-use crate::types::{Error, Key};
+use crate::api::{Found, Put};
+use crate::types::{Bucket, Effect, Error, Key, KeyId, Lease, Value};
 use crate::wire::Turn;
 
 /// The system bucket for locks.
@@ -20,10 +20,20 @@ pub(super) const BUCKET: &str = "$lock";
 
 /// What to do if someone else holds the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Otherwise {
+pub enum Otherwise {
+    /// Queue for it.
     Wait,
+    /// Return at once.
     GiveUp,
+    /// End the holder's session.
     Steal,
+}
+
+impl Otherwise {
+    /// The error of a failed request. A thief may have ended sessions before it failed.
+    pub(super) fn failed(self, error: Error) -> Error {
+        if self == Self::Steal { error.with_effect(Effect::Unknown) } else { error }
+    }
 }
 
 /// Acquires the lock's `key` exclusively with `put`.
@@ -37,8 +47,24 @@ pub(super) fn take(
     take_in(BUCKET, call, tenure, key, put, otherwise)
 }
 
+/// Requests a claim that has only one key: a leadership or a name.
+pub(super) async fn request_key(
+    call: Call,
+    tenure: Tenure,
+    bucket: &'static str,
+    name: String,
+    value: Value,
+    otherwise: Otherwise,
+) -> Result<Option<Holding>, Error> {
+    let (key, put) = (Key::new(&name)?, call.cluster.put(&name, value).library(bucket));
+    let claim = KeyId::of(&Bucket::system(bucket), &key);
+    let attempts =
+        pin!(async { take_in(bucket, &call, &tenure, key, put, otherwise).await.map(Try::granted) });
+    request(&call, &tenure, claim, attempts).await.map_err(|error| otherwise.failed(error))
+}
+
 /// Acquires `key` of a system bucket exclusively with `put`.
-pub(super) async fn take_in(
+async fn take_in(
     bucket: &'static str,
     call: &Call,
     tenure: &Tenure,
@@ -69,9 +95,9 @@ async fn end_holders(call: &Call, bucket: &'static str, key: Key, own: &Opened) 
     poll_fn(|_| if own().is_some() { Poll::Ready(()) } else { Poll::Pending }).await;
     let mut states = call.cluster.watch(key).library(bucket);
     while let Some(state) = states.next().await {
-        let holder = state.map(|state| state.found.and_then(|found| found.owner()));
+        let holder = state.map(|state| state.found);
         let ended = match holder {
-            Ok(Some(holder)) if Some(holder) != own() => call.end(holder.lease()).await,
+            Ok(Some(holder)) if holder.owner() != own() => depose(call, &holder).await,
             other => other.map(drop),
         };
         if let Err(error) = ended {
@@ -79,4 +105,13 @@ async fn end_holders(call: &Call, bucket: &'static str, key: Key, own: &Opened) 
         }
     }
     Error::Closed
+}
+
+/// Ends a holder's session, and the stand-in that may hold the claim for it.
+pub(super) async fn depose(call: &Call, holder: &Found) -> Result<(), Error> {
+    let Some(session) = holder.leases().iter().find_map(Lease::session) else { return Ok(()) };
+    if session != session.principal() {
+        call.end(session.principal().lease()).await?;
+    }
+    call.end(session.lease()).await
 }

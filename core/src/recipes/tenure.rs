@@ -1,14 +1,18 @@
 //! The session through which a lock, a leadership or a name is held.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::OnceLock;
 use std::time::Duration;
 
+use super::intent::announce;
+use crate::api::Session;
 use crate::api::call::{Call, Caller, Limit};
-use crate::api::{Found, Session};
-use crate::types::{Effect, Error, Generation, Lease, SessionId, Value};
+use crate::types::{Effect, Error, Grant, KeyId, Lease, Value};
 
-/// How long a failed request waits to be sure that it holds nothing.
+/// How long a failed request waits to be sure that it holds nothing, in addition to the measured time of a few writes.
 const WITHDRAWAL: Duration = Duration::from_secs(1);
+
+/// A write that took longer than this has waited for a quorum, which says nothing about the next one.
+const MAX_WRITE_TIME: Duration = Duration::from_secs(20);
 
 /// A request's choice of session. By default it opens one that is tied to the node's connection.
 #[derive(Default)]
@@ -16,52 +20,76 @@ pub(super) struct Tenure {
     pub(super) ttl: Option<Duration>,
     pub(super) label: Option<Result<Value, Error>>,
     pub(super) within: Option<Session>,
-    /// The latest attempt's latch, if it is within a TTL session.
-    latch: Mutex<Option<Lease>>,
+    /// The latch of a request within a TTL session, if the caller has chosen it.
+    pub(super) latch: Option<Lease>,
+    /// A view of the part that all attempts within a TTL session use, so that one withdrawal ends them all.
+    announced: OnceLock<Session>,
 }
 
 impl Tenure {
-    /// Sets the effect of a request that has failed.
-    ///
-    /// Its put may have won. The node withdraws that in the background, but a TTL session can outlive the node, and would
-    /// then keep the claim. So there the effect is unknown until the withdrawal is chosen.
-    pub(super) async fn failed(&self, call: &Call, error: Error) -> Error {
-        let latch = self.latch.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(latch) = latch {
-            let call = Caller { cluster: call.cluster.clone(), limit: Limit::Within(WITHDRAWAL) }.begin();
-            if call.end(latch).await.is_err() {
-                return error.with_effect(Effect::Unknown);
-            }
+    /// Precedes the first attempt. Returns the request if it is within a TTL session.
+    pub(super) async fn announce(&self, call: &Call, claim: &KeyId) -> Result<Option<Announced>, Error> {
+        if self.within.is_some() && (self.ttl.is_some() || self.label.is_some()) {
+            return Err(Error::invalid(
+                "give either a TTL or a session, not both: a session keeps its TTL and label",
+            ));
         }
-        error.with_effect(Effect::None)
+        let Some(session) = self.within.as_ref().filter(|session| session.ttl().is_some()) else {
+            return Ok(None);
+        };
+        let part = session.open_part(call, self.latch.clone()).await?;
+        let started = call.cluster.now();
+        announce(call, &part, claim).await?;
+        self.announced.get_or_init(|| part.waiting_view());
+        Ok(Some(Announced { part, took: call.cluster.now().saturating_sub(started) }))
     }
 
     /// Opens the session of one attempt. Ending it gives up exactly what that attempt has acquired.
     pub(super) async fn open(&self, call: &Call) -> Result<Session, Error> {
-        let mut open = call.cluster.open_session().due(call.due);
-        if let Some(label) = self.label.clone() {
-            open = open.label(label?);
+        if let Some(part) = self.announced.get() {
+            return if part.state().ended { Err(Error::LeaseEnded) } else { Ok(part.waiting_view()) };
         }
-        match (self.ttl, &self.within) {
-            (None, None) => open.await,
-            (Some(ttl), None) => open.ttl(ttl).await,
-            (None, Some(session)) if self.label.is_none() => {
-                let part = session.open_part(call).await?;
-                *self.latch.lock().unwrap_or_else(PoisonError::into_inner) =
-                    part.ttl().map(|_| part.own_lease());
-                Ok(part)
+        match (&self.within, self.ttl, self.label.clone().transpose()?) {
+            (Some(session), ..) => session.open_part(call, None).await,
+            (None, Some(ttl), label) => Session::open_for_claim(call, ttl, label).await,
+            (None, None, Some(_)) => Err(Error::invalid("only a session with a TTL can have a label")),
+            (None, None, None) => call.cluster.open_session().due(call.due).await,
+        }
+    }
+}
+
+/// A request within a TTL session. Dropping it withdraws it in the background.
+pub(super) struct Announced {
+    pub(super) part: Session,
+    /// The time that the announcement took.
+    took: Duration,
+}
+
+impl Announced {
+    /// Starts the grant of a request that has won, as soon as its session is not suspended.
+    pub(super) async fn grant(&self, call: &Call) -> Result<Grant, Error> {
+        loop {
+            self.part.until_active(call).await?;
+            if let Some(grant) = self.part.grant() {
+                return Ok(grant);
             }
-            (_, Some(_)) => Err(Error::invalid(
-                "give either a TTL or a session, not both: a session keeps its TTL and label",
-            )),
         }
+    }
+
+    /// Returns the effect of a request that has failed. Its put may have won, and the session can outlive this node, so
+    /// the effect is unknown until the withdrawal is chosen.
+    pub(super) async fn withdraw(self, call: &Call) -> Effect {
+        let limit = Limit::Within(WITHDRAWAL + self.took.min(MAX_WRITE_TIME) * 3);
+        let due = Caller { cluster: call.cluster.clone(), limit }.begin().due;
+        self.part.close_until(due).await.map_or(Effect::Unknown, |()| Effect::None)
     }
 }
 
 /// Defines a builder's `ttl`, `label` and `bound_to` methods.
 macro_rules! tenure_methods {
     () => {
-        /// Holds the claim through a new [TTL session](crate::OpenSession::ttl), which ends on release.
+        /// Holds the claim through a new [TTL session](crate::OpenSession::ttl). That ends on release, unless it
+        /// was [resumed](crate::Cluster::resume_session) and has further claims.
         ///
         /// The claim then survives a disconnection or a pause, but passes on only after the TTL if this node fails.
         pub fn ttl(mut self, ttl: std::time::Duration) -> Self {
@@ -80,8 +108,10 @@ macro_rules! tenure_methods {
         /// Releasing the claim keeps the session, but [stealing](crate::recipes::Lock::steal) it ends the session. The
         /// request fails with [`Error::LeaseEnded`](crate::Error::LeaseEnded) if the session ends first.
         ///
-        /// Within a TTL session, a request that times out takes up to a second more to withdraw. If its
+        /// Within a TTL session, a request that times out takes about a second more to withdraw. If its
         /// [effect](crate::Effect) is still unknown, the session may hold the claim: release it or close the session.
+        ///
+        /// A claim within the `session()` of another claim is lost when that one is released.
         pub fn bound_to(mut self, session: &$crate::api::Session) -> Self {
             self.tenure.within = Some(session.view());
             self
@@ -90,18 +120,3 @@ macro_rules! tenure_methods {
 }
 
 pub(super) use tenure_methods;
-
-/// Ends the claim `held` if it belongs to `session` and has `token`. Returns whether it does.
-pub(super) async fn release(
-    call: &Call,
-    held: Option<Found>,
-    session: SessionId,
-    token: Option<Generation>,
-) -> Result<bool, Error> {
-    let is_meant =
-        |held: &Found| held.owner() == Some(session) && token.is_none_or(|token| token == held.generation());
-    let Some(held) = held.filter(is_meant) else { return Ok(false) };
-    // A claim within another claim has both latches. Its own was named later.
-    let latch = held.leases().iter().filter(|lease| matches!(lease, Lease::Latch { .. })).max();
-    call.end(latch.cloned().unwrap_or(session.lease())).await.map(|()| true)
-}

@@ -32,6 +32,15 @@ pub(crate) fn swaps_unsupported(obstacle: &str) -> Error {
     Error::Unsupported { why }
 }
 
+/// The first protocol version with `Op::Attached` and `Message::Scan`.
+pub(crate) const HAS_SCANS: u32 = 9;
+
+pub(crate) fn scans_unsupported() -> Error {
+    let why = "seats run an older release, so releases and waits ignore a session's other locks and requests: \
+               upgrade all seats";
+    Error::Unsupported { why: why.into() }
+}
+
 /// Whether only a seat with swaps can execute an operation.
 pub(crate) fn needs_swaps(op: &Op) -> bool {
     match op {

@@ -161,6 +161,7 @@ impl Replica {
             pace: Pace::default(),
             has_swaps: store.has_swaps(),
             without_swaps: Vec::new(),
+            without_scans: Vec::new(),
             settings,
         };
         let mut replica = Self {

@@ -106,10 +106,23 @@ pub struct SessionId {
 
 wire_struct!(SessionId { incarnation, n });
 
+/// The lowest number of a stand-in. No node opens that many sessions.
+const FIRST_STAND_IN: u64 = 1 << 44;
+
 impl SessionId {
     /// Returns this session as a lease.
     pub fn lease(self) -> Lease {
         Lease::Session { node: self.incarnation.node, boot: self.incarnation.boot, n: self.n }
+    }
+
+    /// The session that holds claims for this one after this many suspensions, unless that number is too high.
+    pub(crate) fn stand_in(self, suspensions: u64) -> Option<Self> {
+        Some(Self { n: self.n | suspensions.checked_mul(FIRST_STAND_IN)?, ..self })
+    }
+
+    /// The session that this one stands in for, or itself.
+    pub(crate) fn principal(self) -> Self {
+        Self { n: self.n % FIRST_STAND_IN, ..self }
     }
 }
 

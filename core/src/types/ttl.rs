@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::key::SESSIONS;
-use super::{Bucket, Entry, Key, KeyId, RequestId, SessionId, Value};
+use super::{Bucket, Entry, Key, KeyId, Lease, RequestId, SessionId, Value};
 use crate::codec::{decode, encode, wire_struct};
 
 /// The shortest and the longest TTL.
@@ -34,11 +34,25 @@ impl SessionInfo {
             decode(state.value.cbor()).unwrap_or(Stored { ttl_ms: 0, label: None });
         Self { ttl: Duration::from_millis(ttl_ms).clamp(*TTLS.start(), *TTLS.end()), label }
     }
+
+    /// The state of a session that cannot be renewed, and whose lease is about to end.
+    pub(crate) fn closed() -> Value {
+        Value::from_wire(&Stored { ttl_ms: 0, label: None })
+    }
 }
 
 impl SessionId {
     /// The boot number in the ID of a TTL session. Nodes count their boots from 1.
     pub const TTL_BOOT: u64 = 0;
+
+    /// Set in the number of a TTL session that was opened for a claim.
+    pub(crate) const FOR_CLAIM: u64 = 1 << 32;
+
+    /// The latch of the claim for which this TTL session was opened, if any. It has the same name as the session.
+    pub(crate) fn opener_latch(self) -> Option<Lease> {
+        let name = u128::from_be_bytes(self.incarnation.node.0) | u128::from(self.n as u32);
+        (self.has_ttl() && self.n & Self::FOR_CLAIM != 0).then(|| Lease::Latch { nonce: name.to_be_bytes() })
+    }
 
     /// Returns whether this session has a [TTL](crate::OpenSession::ttl), and so belongs to no node.
     pub fn has_ttl(self) -> bool {

@@ -3,7 +3,7 @@
 use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Terms, Undecided};
 use crate::codec::wire_enum;
 use crate::paxos::{AcceptorState, QueryId};
-use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat};
+use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, SessionId};
 
 /// One message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -385,51 +385,24 @@ pub enum Message {
     Isolated {},
     /// Acknowledges a [`Part`](Self::Part), to show that a long message is making progress. Since version 8.
     Receiving {},
-}
-
-impl Message {
-    /// Returns the register that a Paxos message names, if any.
-    pub fn register(&self) -> Option<&Register> {
-        match self {
-            Self::Prepare { register, .. }
-            | Self::PrepareRevision { register, .. }
-            | Self::Accept { register, .. }
-            | Self::Stale { register, .. }
-            | Self::Read { register, .. }
-            | Self::Decided { register, .. }
-            | Self::DecidedRevision { register, .. }
-            | Self::Chosen { register, .. }
-            | Self::Forward { register, .. } => Some(register),
-            _ => None,
-        }
-    }
-
-    /// Returns whether this is a query, which only a seat of the sender's epoch may answer.
-    pub fn is_query(&self) -> bool {
-        matches!(
-            self,
-            Self::Prepare { .. }
-                | Self::PrepareRevision { .. }
-                | Self::Accept { .. }
-                | Self::Read { .. }
-                | Self::Fence { .. }
-                | Self::Pause { .. }
-                | Self::Bind { .. }
-                | Self::SuspicionQuery { .. }
-                | Self::ClockQuery { .. }
-        )
-    }
-
-    /// Returns the query that this message answers, if it is an acceptor's reply.
-    pub fn replies_to(&self) -> Option<QueryId> {
-        match self {
-            Self::Promise { query, .. }
-            | Self::Accepted { query, .. }
-            | Self::Rejected { query, .. }
-            | Self::ReadReply { query, .. } => Some(*query),
-            _ => None,
-        }
-    }
+    /// Requests the first keys whose accepted or learned entries name a session. Since version 9.
+    Scan {
+        /// The query.
+        query: QueryId,
+        /// The session.
+        session: SessionId,
+        /// Only keys after this one.
+        after: Option<KeyId>,
+    },
+    /// The reply to a [`Scan`](Self::Scan). Since version 9.
+    Scanned {
+        /// The query.
+        query: QueryId,
+        /// The epoch in which the sender votes.
+        epoch: Epoch,
+        /// The first 16 keys in listing order, or all if there are fewer.
+        keys: Vec<KeyId>,
+    },
 }
 
 wire_enum!(Message, "a message" {
@@ -485,4 +458,6 @@ wire_enum!(Message, "a message" {
     70 => Probe {},
     71 => Isolated {},
     72 => Receiving {},
+    80 => Scan { query, session, after },
+    81 => Scanned { query, epoch, keys },
 });

@@ -6,6 +6,7 @@ mod failure;
 mod frame;
 mod hello;
 mod items;
+mod kinds;
 mod message;
 mod op;
 

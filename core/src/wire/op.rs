@@ -110,6 +110,13 @@ pub enum Op {
         /// The version of the entry that the caller already knows.
         after: KeyVersion,
     },
+    /// Lists the keys that a quorum reports as attached to a session. Since version 9.
+    Attached {
+        /// The session.
+        session: SessionId,
+        /// Only keys after this one.
+        after: Option<KeyId>,
+    },
 }
 
 /// Where a waiting put joins the queue.
@@ -186,6 +193,7 @@ wire_enum!(Op, "an operation" {
     12 => Answer { number, value },
     13 => Swap { id, expected, value, request, is_retry },
     14 => WatchRevision { id, after },
+    15 => Attached { session, after },
 });
 
 /// The result of an [`Op`].
@@ -264,6 +272,13 @@ pub enum Outcome {
     },
     /// A message was not relayed, because the seat has no link to the recipient's node.
     Unreachable {},
+    /// One page of a session's keys. It can include keys whose entries are not in force.
+    Attached {
+        /// The keys, in listing order.
+        keys: Vec<KeyId>,
+        /// Whether there may be more after the last of these.
+        more: bool,
+    },
     /// The operation failed.
     Failed {
         /// The cause.
@@ -285,6 +300,7 @@ wire_enum!(Outcome, "an outcome" {
     10 => Received { number, from, value },
     11 => Answered { value },
     12 => Unreachable {},
+    13 => Attached { keys, more },
 });
 
 /// A key in a listing.

@@ -119,13 +119,12 @@ fn dropping_a_claim_releases_it_and_keeps_its_session() {
 }
 
 #[test]
-fn a_key_of_a_session_that_was_never_opened_expires() {
+fn a_session_that_was_never_opened_gets_no_key() {
     let mut world = World::new();
     let nodes = nodes(&mut world);
     let real = world.run(nodes[0].open_session().ttl(TTL)).unwrap();
     let made_up = SessionId { n: 999, ..real.id() };
-    world.run(nodes[0].put("a", &1).bound_to_peer(made_up)).unwrap();
-    world.pass(2 * TTL);
+    assert_eq!(world.run(nodes[0].put("a", &1).bound_to_peer(made_up)), Err(Error::LeaseEnded));
     assert_eq!(world.run(nodes[1].get("a")), Ok(None));
     assert!(!real.state().ended);
 }
@@ -217,8 +216,11 @@ fn a_failed_request_says_whether_its_session_may_hold_the_lock() {
     let _held = world.run(nodes[3].lock("a")).unwrap();
     let lock = |name| nodes[2].lock(name).bound_to(&session).timeout(SECOND);
     assert_eq!(world.run(lock("a")).unwrap_err(), Error::Timeout { effect: Effect::None });
+    let waiting = world.begin(lock("a"));
     nodes[..2].iter().for_each(|seat| leave(&mut world, seat));
-    assert!(matches!(world.run(lock("b")), Err(Error::NoQuorum { effect: Effect::Unknown, .. })));
+    world.pass(3 * SECOND);
+    assert!(matches!(waiting.take(), Err(Error::NoQuorum { effect: Effect::Unknown, .. })));
+    assert!(matches!(world.run(lock("b")), Err(Error::NoQuorum { effect: Effect::None, .. })));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Acquiring and releasing locks and leaderships.
+//! Acquiring and releasing locks and leaderships. The rules are in [`delegated`], and this module translates them.
 
 use std::time::Duration;
 
@@ -6,7 +6,8 @@ use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Effect, Error, Generation, Session, SessionId, Value};
+use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Through};
+use paxoskv_core::{Error, Generation, SessionId, Value};
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -21,9 +22,6 @@ use crate::pass::Action;
 
 /// A request with a shorter `wait` than this tries once and does not queue.
 const NO_WAIT: Duration = Duration::from_secs(1);
-
-/// A request that took longer than this renews its session before it responds, so that the client gets a full TTL.
-const PROMPT: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -88,21 +86,7 @@ pub(super) async fn campaign(
         .await
 }
 
-/// The session through which a claim is held.
-#[derive(Clone, Copy)]
-enum Through<'a> {
-    /// A new TTL session, which ends with the claim.
-    Own(&'a Label),
-    /// The client's session, which outlasts the claim.
-    Given(&'a Session),
-    /// A new session that is tied to this node.
-    Node,
-}
-
-/// A request for a lock or leadership. Its session is renewed while it waits.
-///
-/// If the client disconnects, dropping the request releases what it acquired. A repeated request must therefore never
-/// adopt a claim that its session already holds.
+/// A request for a lock or leadership. If the client disconnects, dropping the request releases what it acquired.
 struct Claim<'a> {
     served: &'a Shared,
     kind: Kind,
@@ -149,16 +133,17 @@ impl Claim<'_> {
     async fn with_new_session(&self) -> Result<Response, Problem> {
         let (Shared { cluster, quota, held, .. }, ttl) = (self.served, self.query.ttl());
         quota.check(cluster, self.deadline()).await?;
-        match self.acquire(Through::Own(&Label::new(self.kind.noun(), &self.rights))).await {
+        let label = Some(Value::new(&Label::new(self.kind.noun(), &self.rights))?);
+        match self.acquire(Through::New { ttl, label }).await {
             Err(error) if falls_back(&error) => {
                 held.check_room()?;
-                let holding = self.acquire(Through::Node).await?.ok_or_else(|| self.taken())?;
+                let holding = self.holding(self.acquire(Through::Node).await?)?;
                 let (token, path) = (holding.token(), self.kind.path(&self.name));
                 Ok(granted(token, held.keep(path, self.rights.owner(), What::Holding(holding), ttl), ttl))
             }
             Err(Error::LeaseEnded) => Err(ended()),
-            holding => {
-                let holding = holding?.ok_or_else(|| self.taken())?;
+            answer => {
+                let holding = self.holding(answer?)?;
                 quota.add(holding.session().id());
                 Ok(granted(holding.token(), holding.detach(), ttl))
             }
@@ -171,74 +156,41 @@ impl Claim<'_> {
                        once all seats are upgraded";
             return Err(Problem::new(StatusCode::CONFLICT, "Unsupported", why));
         }
-        let cluster = &self.served.cluster;
-        authorise(cluster, id, &self.rights, self.deadline(), ended).await?;
-        let session = match cluster.resume_session(id).timeout(self.deadline().left()).await {
+        authorise(&self.served.cluster, id, &self.rights, self.deadline(), ended).await?;
+        let through = Through::Given { session: id, ttl: self.query.ttl.map(|_| self.query.ttl()) };
+        let holding = match self.acquire(through).await {
             Err(Error::LeaseEnded) => return Err(ended()),
-            session => session?,
+            answer => self.holding(answer.map_err(Problem::of_change)?)?,
         };
-        let ttl = session.ttl().unwrap_or_default();
-        if self.query.ttl.is_some() && self.query.ttl() != ttl {
-            let why = format!("this session has a TTL of {ttl:?}, which cannot change: omit ttl");
-            return Err(Problem::new(StatusCode::CONFLICT, "InvalidArgument", why));
-        }
-        let holding = match self.acquire(Through::Given(&session)).await {
-            Err(Error::LeaseEnded) => return Err(ended()),
-            holding => holding.map_err(Problem::of_change)?.ok_or_else(|| self.taken())?,
-        };
+        let ttl = holding.session().ttl().unwrap_or_default();
         Ok(granted(holding.token(), holding.detach(), ttl))
     }
 
-    /// Returns `None` if someone else still holds the claim after the wait.
-    async fn acquire(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
-        let holding = match self.kind {
-            Kind::Lock => self.lock(through).await?,
-            Kind::Election => self.campaign(through).await?,
+    async fn acquire(&self, through: Through) -> Result<Answer, Error> {
+        let kind = match self.kind {
+            Kind::Lock if self.query.shared.0 => delegated::Kind::SharedLock,
+            Kind::Lock => delegated::Kind::Lock,
+            Kind::Election => delegated::Kind::Leadership,
         };
-        let id = holding.as_ref().map(|holding| holding.session().id());
-        if let Some(id) = id.filter(|id| id.has_ttl() && self.started.elapsed() > PROMPT) {
-            self.served.cluster.renew_session(id).timeout(TIMEOUT).await.map_err(|error| match error {
-                Error::LeaseEnded => error,
-                // The claim was granted, and its release may fail too.
-                _ => Error::Timeout { effect: Effect::Unknown },
-            })?;
-        }
-        Ok(holding)
+        let otherwise = match (self.query.steal.0, self.queues()) {
+            (true, _) => Otherwise::Steal,
+            (false, true) => Otherwise::Wait,
+            (false, false) => Otherwise::GiveUp,
+        };
+        let (name, value, timeout) = (self.name.clone(), self.value.clone(), self.deadline().left());
+        delegated::Request { kind, name, value, through, otherwise, timeout }
+            .acquire(&self.served.cluster)
+            .await
     }
 
-    async fn lock(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
-        let lock = self.served.cluster.lock(&self.name).held_by(self.value.clone());
-        let lock = if self.query.shared.0 { lock.shared() } else { lock }.timeout(self.deadline().left());
-        let lock = match through {
-            Through::Own(label) => lock.ttl(self.query.ttl()).label(label),
-            Through::Given(session) => lock.bound_to(session),
-            Through::Node => lock,
-        };
-        if self.query.steal.0 {
-            Ok(Some(lock.steal().await?.into()))
-        } else if self.queues() {
-            unless_timed_out(lock.await)
-        } else {
-            Ok(lock.try_now().await?.map(Holding::from))
-        }
-    }
-
-    async fn campaign(&self, through: Through<'_>) -> Result<Option<Holding>, Error> {
-        let election = self.served.cluster.election(&self.name);
-        let tries_once = !self.queues() && !self.query.steal.0;
-        if tries_once && election.leader().timeout(self.deadline().left()).await?.is_some() {
-            return Ok(None);
-        }
-        let campaign = election.campaign(self.value.clone()).timeout(self.deadline().left());
-        let campaign = match through {
-            Through::Own(label) => campaign.ttl(self.query.ttl()).label(label),
-            Through::Given(session) => campaign.bound_to(session),
-            Through::Node => campaign,
-        };
-        if self.query.steal.0 {
-            Ok(Some(campaign.steal().await?.into()))
-        } else {
-            unless_timed_out(campaign.await)
+    fn holding(&self, answer: Answer) -> Result<Holding, Problem> {
+        match answer {
+            Answer::Granted(holding) => Ok(holding),
+            Answer::Taken => Err(self.taken()),
+            Answer::OtherTtl(ttl) => {
+                let why = format!("this session has a TTL of {ttl:?}, which cannot change: omit ttl");
+                Err(Problem::new(StatusCode::CONFLICT, "InvalidArgument", why))
+            }
         }
     }
 
@@ -263,19 +215,14 @@ impl Claim<'_> {
     }
 }
 
-fn unless_timed_out(result: Result<impl Into<Holding>, Error>) -> Result<Option<Holding>, Error> {
-    match result {
-        Err(Error::Timeout { effect: Effect::None }) => Ok(None),
-        guard => Ok(Some(guard?.into())),
-    }
-}
-
 fn granted(token: Generation, id: SessionId, ttl: Duration) -> Response {
     Json(json!({ "token": token, "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
 }
 
 fn ended() -> Problem {
-    Problem::new(StatusCode::CONFLICT, "LeaseEnded", "the session has ended: try again with a new one")
+    let why = "the session has ended, or a release withdrew this request: try again with a new session, and keep \
+               renewing one that holds anything while you wait";
+    Problem::new(StatusCode::CONFLICT, "LeaseEnded", why)
 }
 
 /// Releases a lock.

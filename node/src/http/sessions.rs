@@ -8,7 +8,8 @@ use std::time::Duration;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
-use paxoskv_core::{Effect, Error, SessionId};
+use paxoskv_core::recipes::delegated::close_session;
+use paxoskv_core::{Error, SessionId};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -133,10 +134,9 @@ pub(super) async fn close(
     }
     let _room = served.room.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;
-    // Ending an ID that was never issued would store an end for it.
-    served.cluster.session_info(id).timeout(deadline.left()).await?.ok_or_else(gone)?;
-    let ended = tokio::time::timeout(deadline.left(), served.cluster.end_session(id)).await;
-    ended.unwrap_or(Err(Error::Timeout { effect: Effect::Unknown })).map_err(Problem::of_change)?;
+    if !close_session(&served.cluster, id, deadline.left()).await.map_err(Problem::of_change)? {
+        return Err(gone());
+    }
     served.quota.remove(id);
     Ok(StatusCode::NO_CONTENT)
 }

@@ -3,6 +3,7 @@
 //! Large and much-used strategies are boxed, or unoptimised builds would overflow the stack.
 #![allow(clippy::unwrap_used)]
 
+mod scans;
 mod swaps;
 
 use paxoskv_core::paxos::{AcceptorState, QueryId};
@@ -23,7 +24,14 @@ use proptest::{prop_compose, prop_oneof};
 
 /// Any message.
 pub fn message() -> impl Strategy<Value = Message> {
-    prop_oneof![links(), votes().boxed(), swaps::messages(), incarnations(), requests().boxed()]
+    prop_oneof![
+        links(),
+        votes().boxed(),
+        swaps::messages(),
+        scans::messages(),
+        incarnations(),
+        requests().boxed()
+    ]
 }
 
 /// A frame's messages.

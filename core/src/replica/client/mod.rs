@@ -6,6 +6,7 @@
 //! | `remote` | Requests that this node sends to a seat, because it has no vote itself |
 //! | `routing` | Which seat gets such a request, and for how long |
 //! | `listing` | Reads that one seat answers without a quorum |
+//! | `scans` | Quorum reads of the keys that are attached to a session |
 //! | `watches` | Requests that wait for a key or a bucket to change |
 //! | `status` | The cluster's status as this node sees it |
 
@@ -13,6 +14,7 @@ mod listing;
 mod remote;
 mod requests;
 mod routing;
+pub(crate) mod scans;
 pub(crate) mod status;
 mod watches;
 

@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use super::routing::{
-    SEAT_PACES, first_seat, is_hedgeable, is_local, is_renewal, seat_timeout, waits_by_design,
+    SEAT_PACES, can_execute, first_seat, is_hedgeable, is_local, is_renewal, seat_timeout, unsupported,
+    waits_by_design,
 };
 use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
@@ -229,13 +230,13 @@ impl Remote {
             None if uses_first_link => first,
             None => seats[call.next_seat % seats.len()].1,
         };
-        let is_able = |link: &LinkId| !cx.lacks_swaps(*link) || !compat::needs_swaps(&call.op);
+        let is_able = |link: &LinkId| can_execute(cx, *link, &call.op);
         let Some(link) = [link].into_iter().chain(seats.iter().map(|(_, link)| *link)).find(is_able) else {
             // A call that is under way waits for an upgraded seat to return.
             if call.sent == 0 && !matches!(call.op, Op::WatchRevision { .. })
                 || seats.len() >= electorate.quorum()
             {
-                let error = compat::swaps_unsupported("the connected seats run an older release");
+                let error = unsupported(&call.op);
                 call.sent = call.sent.saturating_add(1);
                 let outcome = call.overall(Outcome::Failed { error });
                 self.remove_call(cx, id);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::listing;
 use super::remote::request_limit;
+use super::scans::Scans;
 use super::watches::{Seen, Watches};
 use crate::codec::Quoted;
 use crate::replica::compat;
@@ -12,7 +13,9 @@ use crate::replica::registers::{Fate, Goal, Registers, Swap};
 use crate::replica::runtime::{Context, Event, Origin, Output, Page, Timer};
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Bucket, CallId, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, Value};
+use crate::types::{
+    Bootstrap, Bucket, CallId, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, SessionId, Value,
+};
 use crate::wire::{Cursor, Message, Op, Outcome, Version};
 
 /// The maximum number of leases on one entry.
@@ -30,6 +33,7 @@ enum Action {
     Decide(KeyId, Goal),
     Watch(KeyId, Seen),
     WatchBucket(Bucket, String, Option<Cursor>),
+    Scan(SessionId, Option<KeyId>),
     Backup,
 }
 
@@ -43,6 +47,7 @@ pub(crate) struct Requests {
     gated: Vec<(Origin, KeyId, Goal)>,
     /// The highest request number of a swap or a mutable put on each observer's link.
     last_swap: Map<LinkId, u64>,
+    pub(crate) scans: Scans,
 }
 
 /// What a request waits for.
@@ -50,6 +55,7 @@ pub(crate) struct Requests {
 enum Waiting {
     Key(KeyId),
     Bucket(Bucket),
+    Scan(u64),
     Backup,
 }
 
@@ -103,6 +109,10 @@ impl Requests {
             Action::WatchBucket(bucket, prefix, after) => {
                 self.waiting.insert(origin, Waiting::Bucket(bucket.clone()));
                 watches.watch_many(cx, registers, origin, &bucket, prefix, after);
+            }
+            Action::Scan(session, after) => {
+                self.waiting
+                    .insert(origin, Waiting::Scan(self.scans.start(cx, electorate, origin, session, after)));
             }
             Action::Backup => {
                 self.waiting.insert(origin, Waiting::Backup);
@@ -171,6 +181,7 @@ impl Requests {
                 &prefix,
                 after,
             ))),
+            Op::Attached { session, after } => Ok(Action::Scan(session, after)),
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
             // `dispatch` answers some of these, and the others are only for this node's own handle.
@@ -214,7 +225,11 @@ impl Requests {
         if let Origin::Own(call) = origin {
             self.early.remove(&call);
         }
-        self.waiting.remove(&origin)
+        let waiting = self.waiting.remove(&origin);
+        if let Some(Waiting::Scan(number)) = waiting {
+            self.scans.cancel(number);
+        }
+        waiting
     }
 
     /// Keeps a copy of a waiting call while it is unknown whether this node will execute it or has to forward it.
@@ -256,7 +271,7 @@ impl Requests {
             cx.timers.cancel(timer);
         }
         match waiting {
-            Waiting::Backup => {}
+            Waiting::Backup | Waiting::Scan(_) => {}
             Waiting::Bucket(bucket) => watches.forget_many(&bucket, origin),
             Waiting::Key(id) => {
                 self.gated.retain(|(gated, ..)| *gated != origin);

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use crate::replica::compat;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, FRAME, slow_link_time};
 use crate::transport::LinkId;
-use crate::types::{CallId, NodeId, SESSIONS};
+use crate::types::{CallId, Error, NodeId, SESSIONS};
 use crate::wire::Op;
 
 /// The timeout of the first seat. It doubles with each seat that times out, but by at most [`MAX_GROWTH`] on average:
@@ -45,6 +46,22 @@ pub(super) fn waits_by_design(op: &Op) -> bool {
         op,
         Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } | Op::Put { turn: Some(_), .. }
     )
+}
+
+/// Whether the release of the seat on `link` has the operation.
+pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
+    match op {
+        Op::Attached { .. } => !cx.without_scans.contains(&link),
+        op => !cx.lacks_swaps(link) || !compat::needs_swaps(op),
+    }
+}
+
+/// The error for an operation that no connected seat can execute.
+pub(super) fn unsupported(op: &Op) -> Error {
+    match op {
+        Op::Attached { .. } => compat::scans_unsupported(),
+        _ => compat::swaps_unsupported("the connected seats run an older release"),
+    }
 }
 
 pub(super) fn is_renewal(op: &Op) -> bool {
@@ -91,6 +108,7 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, link: LinkId, since: Duration)
         // A seat of version 7 acknowledges no parts, so the value itself can make it look slow.
         op if value_length(op) > FRAME => is_recent() && !cx.lacks_swaps(link),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
+        Op::Attached { .. } => true,
         op => matches!(op, Op::Put { .. } | Op::Swap { .. } | Op::Get { .. } | Op::End { .. } | Op::Clock {}),
     }
 }

@@ -64,6 +64,7 @@ impl Replica {
             started: _,
             unix: _,
             without_swaps: _,
+            without_scans: _,
             // No seat is catching up in a model.
             copying: _,
             // Empty between inputs.

@@ -3,6 +3,7 @@
 use std::mem::{replace, take};
 
 use crate::paxos::QueryId;
+use crate::replica::client::scans;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
 use crate::replica::liveness::failure_detector;
 use crate::replica::maintenance::{Ack, Deferred, Step};
@@ -73,6 +74,8 @@ impl Replica {
             }
         } else if matches!(message, Message::Pause { .. } | Message::Paused { .. } | Message::Bind { .. }) {
             self.handle_pause(from, message);
+        } else if matches!(message, Message::Scan { .. } | Message::Scanned { .. }) {
+            self.handle_scan(from, message);
         } else if let Some(link) = from.link {
             self.handle_other(link, from, replace(message, Message::Goodbye {}));
         }
@@ -197,6 +200,20 @@ impl Replica {
             Message::Rejected { promised, .. } => replies.handle_rejected(reply, *promised),
             Message::ReadReply { state, ended, .. } => {
                 replies.handle_read_reply(reply, state.clone(), take(ended))
+            }
+            _ => {}
+        }
+    }
+
+    fn handle_scan(&mut self, from: Sender, message: &mut Message) {
+        let (cx, electorate) = (&mut self.cx, self.peers.electorate());
+        match message {
+            Message::Scan { query, session, after } if electorate.may_vote() => {
+                let keys = scans::attached(&self.registers.table, *session, after.as_ref());
+                from.reply(cx, Message::Scanned { query: *query, epoch: electorate.epoch(), keys });
+            }
+            Message::Scanned { query, epoch, keys } => {
+                self.requests.scans.handle_reply(cx, electorate, from.seat, *query, *epoch, take(keys));
             }
             _ => {}
         }

@@ -77,6 +77,7 @@ impl Replica {
         self.spare.tick(cx, &self.membership, &self.peers);
         self.transfer.request_states(cx, &self.membership, &self.peers);
         self.snapshots.expire(cx);
+        self.requests.scans.tick(cx, self.peers.electorate());
         self.mailboxes.pacing.tick(cx);
         self.round_zero.request_fences(cx, self.peers.electorate());
         self.peers.check_refusal(cx, &self.membership);

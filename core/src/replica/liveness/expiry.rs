@@ -108,10 +108,11 @@ fn expire(cx: &mut Context, registers: &mut Registers, session: SessionId) {
         Some(expected) => {
             Goal::Swap(Swap { expected, value: None, request, fate: Fate::Untried, not_before: None })
         }
-        // A client may have named a session that was never opened. Unless this put finds a state, it creates one that
-        // expires soon.
+        // A client may have named a session that was never opened. Unless this put finds a state, it creates a closed
+        // one, which nobody can renew.
         None => {
-            Goal::Put { entry: session.state_entry(*TTLS.start(), None, request), within: None, turn: None }
+            let ttl = if cx.rules.unknown_sessions_are_gone() { Duration::ZERO } else { *TTLS.start() };
+            Goal::Put { entry: session.state_entry(ttl, None, request), within: None, turn: None }
         }
     };
     registers.submit(cx, &id, Origin::Cluster, goal);

@@ -7,7 +7,9 @@ use tracing::{debug, info, warn};
 use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
-use crate::replica::compat::{HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_SWAPS, versions_differ};
+use crate::replica::compat::{
+    HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_SCANS, HAS_SWAPS, versions_differ,
+};
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Epoch, Error, Generation, StoreId};
@@ -264,6 +266,9 @@ impl Peers {
         }
         if hello.newest < HAS_SWAPS {
             cx.without_swaps.push(link);
+        }
+        if hello.newest < HAS_SCANS {
+            cx.without_scans.push(link);
         }
         self.review(cx, membership);
         // `review` may have closed the link: what an observer has just adopted can invalidate the peer's claim.

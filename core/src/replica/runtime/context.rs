@@ -107,6 +107,8 @@ pub(crate) struct Context {
     pub(crate) has_swaps: bool,
     /// The links to peers whose release has no swaps.
     pub(crate) without_swaps: Vec<LinkId>,
+    /// The links to peers whose release has no scans.
+    pub(crate) without_scans: Vec<LinkId>,
 }
 
 impl Context {
@@ -247,6 +249,7 @@ impl Context {
             pace: Pace::default(),
             has_swaps: false,
             without_swaps: Vec::new(),
+            without_scans: Vec::new(),
             settings,
         }
     }

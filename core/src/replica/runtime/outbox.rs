@@ -167,6 +167,7 @@ impl Outbox {
             Message::Promise { .. }
             | Message::Accepted { .. }
             | Message::Fenced { .. }
+            | Message::Scanned { .. }
             | Message::Paused { .. }
             | Message::LearnedPage { .. }
             | Message::RevisedPage { .. }
@@ -202,6 +203,7 @@ impl Outbox {
             | Message::Contended { .. }
             | Message::Accept { .. }
             | Message::Read { .. }
+            | Message::Scan { .. }
             | Message::Rejected { .. }
             | Message::Stale { .. }
             | Message::Decided { .. }

@@ -1,5 +1,6 @@
 //! When a holder keeps its lock, and how soon a failed one is replaced, in virtual time.
 
+mod claims;
 mod network;
 mod site;
 

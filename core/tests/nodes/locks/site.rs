@@ -64,7 +64,7 @@ impl Site {
         site
     }
 
-    fn start(&mut self, host: u8, settings: Settings) {
+    pub(super) fn start(&mut self, host: u8, settings: Settings) {
         self.starts += 1;
         let (inner, timer) = (self.stores.entry(host).or_default().clone(), self.world.timer.clone());
         let builder = Cluster::builder("test")
@@ -132,13 +132,21 @@ impl Site {
         self.until(|| timer.now() >= end);
     }
 
-    fn run<T: 'static>(&mut self, call: impl IntoFuture<Output = T> + 'static) -> T {
+    pub(super) fn at(&self, host: u8) -> Cluster {
+        self.nodes[&host].0.clone()
+    }
+
+    pub(super) fn begin<T: 'static>(&mut self, call: impl IntoFuture<Output = T> + 'static) -> Begun<T> {
+        self.world.begin(call)
+    }
+
+    pub(super) fn run<T: 'static>(&mut self, call: impl IntoFuture<Output = T> + 'static) -> T {
         let call = self.world.begin(call);
         self.until(|| call.is_done());
         call.take()
     }
 
-    fn until(&mut self, is_done: impl Fn() -> bool) {
+    pub(super) fn until(&mut self, is_done: impl Fn() -> bool) {
         let end = self.world.timer.now() + Duration::from_secs(120);
         while !is_done() {
             assert!(self.world.timer.now() < end, "timed out");

@@ -1,22 +1,26 @@
 //! Sessions: leases that end when their node closes them or fails, or when their TTL runs out.
 
+mod claims;
+
 use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::task::Poll;
 use std::time::Duration;
 
-use futures::future::{Either, select};
+use futures::future::select;
 use futures::{FutureExt, Stream, stream};
 
-use super::Cluster;
 use super::call::{BoxFuture, Call, Caller, timeout_method};
 use super::renewal::Renewal;
+use super::{Cluster, release_opener};
 use crate::driver::{Command, Deadline, Task, Topic, Waiting};
+use crate::timer::Moment;
 use crate::types::{Error, Lease, SessionId, SessionState};
+
+pub(super) use claims::Releases;
 
 /// The first number under which TTL sessions are published. The node's other sessions use their own numbers.
 const FIRST_TTL_KEY: u64 = 1 << 63;
@@ -65,6 +69,8 @@ const FIRST_TTL_KEY: u64 = 1 << 63;
 #[must_use = "dropping a session ends it"]
 pub struct Session {
     id: SessionId,
+    /// The session to which entries are attached: `id`, or a stand-in for it.
+    anchor: SessionId,
     cluster: Cluster,
     /// Whether dropping this value ends the session, or its part. False for the node's own session.
     owned: bool,
@@ -79,6 +85,10 @@ pub struct Session {
     is_watched: AtomicBool,
     /// Whether claims may be held within this session.
     has_views: AtomicBool,
+    /// Whether suspensions are ignored, because this value only serves a waiting request.
+    is_waiting: bool,
+    /// Whether this is a granted claim whose TTL session was opened for it, and may since have taken further claims.
+    may_be_shared: bool,
 }
 
 /// A claim's share of a session, which a latch can end earlier.
@@ -87,8 +97,15 @@ struct Part {
     has_ended: AtomicBool,
 }
 
-fn narrowed(parts: &[Arc<Part>], state: SessionState) -> SessionState {
-    SessionState { ended: state.ended || parts.iter().any(|part| part.has_ended.load(SeqCst)), ..state }
+impl Part {
+    fn new(latch: Lease) -> Arc<Self> {
+        Arc::new(Self { latch, has_ended: AtomicBool::new(false) })
+    }
+}
+
+fn narrowed(parts: &[Arc<Part>], is_waiting: bool, state: SessionState) -> SessionState {
+    let ended = state.ended || parts.iter().any(|part| part.has_ended.load(SeqCst));
+    SessionState { ended, ..if is_waiting { SessionState::default() } else { state } }
 }
 
 impl fmt::Debug for Session {
@@ -102,6 +119,7 @@ impl Session {
         let (cluster, parts, is_watched) = (cluster.clone(), Vec::new(), AtomicBool::new(false));
         Self {
             id,
+            anchor: id,
             cluster,
             owned,
             key: id.n,
@@ -110,52 +128,47 @@ impl Session {
             parts,
             is_watched,
             has_views: AtomicBool::new(false),
+            is_waiting: false,
+            may_be_shared: false,
         }
+    }
+
+    /// A TTL session that is suspended at `deadline`.
+    fn with_ttl(cluster: &Cluster, id: SessionId, ttl: Duration, deadline: Moment) -> Self {
+        let (mut session, key) =
+            (Self::new(cluster, id, false), FIRST_TTL_KEY | cluster.shared.next_call().0);
+        (session.key, session.ttl, session.keeps_state) = (key, Some(ttl), true);
+        cluster.shared.published.open_ttl(key, deadline);
+        session
     }
 
     /// A TTL session that is renewed while this value exists.
     pub(super) fn renewing(cluster: &Cluster, renewal: Renewal, owned: bool) -> Self {
-        let (mut session, key) =
-            (Self::new(cluster, renewal.id, owned), FIRST_TTL_KEY | cluster.shared.next_call().0);
-        (session.key, session.ttl, session.keeps_state) = (key, Some(renewal.ttl()), true);
-        cluster.shared.published.open_ttl(key, renewal.deadline());
-        session.spawn(Box::pin(renewal.keep_alive(cluster.clone(), key)));
+        let mut session = Self::with_ttl(cluster, renewal.id, renewal.ttl(), renewal.deadline());
+        session.owned = owned;
+        session.spawn(Box::pin(renewal.keep_alive(cluster.clone(), session.key)));
         session
+    }
+
+    /// A TTL session whose remote client renews it and tracks its deadline.
+    pub(crate) fn renewed_elsewhere(cluster: &Cluster, id: SessionId, ttl: Duration) -> Self {
+        Self::with_ttl(cluster, id, ttl, Moment::default().after(Duration::MAX))
     }
 
     /// Another value for the same session, which neither renews nor ends it.
     pub(crate) fn view(&self) -> Self {
         self.has_views.store(true, SeqCst);
         let mut view = Self::new(&self.cluster, self.id, false);
-        (view.key, view.ttl, view.parts) = (self.key, self.ttl, self.parts.clone());
+        (view.anchor, view.key, view.ttl, view.parts) = (self.anchor, self.key, self.ttl, self.parts.clone());
         view
-    }
-
-    /// Returns a part of this session that can end by itself, as soon as the session is not suspended.
-    pub(crate) async fn open_part(&self, call: &Call) -> Result<Self, Error> {
-        let settled =
-            pin!(self.until_known(|state| (state.ended || !state.suspended).then_some(state.ended)));
-        match select(settled, pin!(call.cluster.shared.time_out(call.due))).await {
-            Either::Left((false, _)) => {}
-            Either::Left((true, _)) => return Err(Error::LeaseEnded),
-            Either::Right((error, _)) => return Err(error),
-        }
-        let (mut part, latch) = (self.view(), Lease::Latch { nonce: self.cluster.name_of_lease() });
-        part.parts.push(Arc::new(Part { latch, has_ended: AtomicBool::new(false) }));
-        (part.owned, part.keeps_state) = (true, true);
-        Ok(part)
-    }
-
-    pub(crate) fn is_part(&self) -> bool {
-        !self.parts.is_empty()
     }
 
     /// The leases of an entry that is attached to this value.
     pub(super) fn leases(&self) -> impl Iterator<Item = Lease> {
-        self.parts.iter().map(|part| part.latch.clone()).chain([self.id.lease()])
+        self.parts.iter().map(|part| part.latch.clone()).chain([self.anchor.lease()])
     }
 
-    /// The lease that closing this value ends.
+    /// The narrowest lease of this value.
     pub(crate) fn own_lease(&self) -> Lease {
         self.parts.last().map_or(self.id.lease(), |part| part.latch.clone())
     }
@@ -171,8 +184,9 @@ impl Session {
         if self.is_watched.swap(true, SeqCst) {
             return;
         }
-        for part in self.parts.last().cloned().map(Some).into_iter().chain(self.ttl.map(|_| None)) {
-            let (call, key, session) = (self.cluster.caller().begin(), self.key, self.id.lease());
+        let whole = (self.ttl.is_some() || self.anchor != self.id).then_some(None);
+        for part in self.parts.last().cloned().map(Some).into_iter().chain(whole) {
+            let (call, key, session) = (self.cluster.caller().begin(), self.key, self.anchor.lease());
             self.spawn(Box::pin(async move {
                 let (shared, published) = (&call.cluster.shared, &call.cluster.shared.published);
                 while call.ended(part.as_ref().map_or(&session, |part| &part.latch)).await.is_err() {
@@ -186,6 +200,7 @@ impl Session {
                 }
                 match part {
                     Some(part) => part.has_ended.store(true, SeqCst),
+                    None if key < FIRST_TTL_KEY => call.cluster.abandon_session(key),
                     None => published.forget_session(key),
                 }
                 published.notify_session(key);
@@ -230,7 +245,7 @@ impl Session {
 
     /// Returns the session's state, as far as this node knows.
     pub fn state(&self) -> SessionState {
-        narrowed(&self.parts, self.cluster.shared.published.session(self.key))
+        narrowed(&self.parts, self.is_waiting, self.cluster.shared.published.session(self.key))
     }
 
     /// Streams the session's current state and then each change.
@@ -244,8 +259,9 @@ impl Session {
             if seen.is_some_and(|seen| seen.ended) {
                 return Poll::Ready(None);
             }
-            let next = waiting
-                .poll_session(cx, |state| Some(narrowed(&parts, state)).filter(|now| Some(*now) != seen));
+            let next = waiting.poll_session(cx, |state| {
+                Some(narrowed(&parts, false, state)).filter(|now| Some(*now) != seen)
+            });
             next.map(|state| {
                 seen = Some(state);
                 seen
@@ -271,8 +287,8 @@ impl Session {
         &self,
         wanted: F,
     ) -> impl Future<Output = T> + use<T, F> {
-        let (mut waiting, parts) = (self.waiting(), self.parts.clone());
-        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&parts, state))))
+        let (mut waiting, parts, is_waiting) = (self.waiting(), self.parts.clone(), self.is_waiting);
+        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&parts, is_waiting, state))))
     }
 
     /// Waits until this node knows that the session has ended.
@@ -295,20 +311,37 @@ impl Session {
     }
 
     /// Ends the session within another call's deadline.
-    pub(crate) async fn close_until(self, due: Deadline) -> Result<(), Error> {
+    pub(crate) async fn close_until(mut self, due: Deadline) -> Result<(), Error> {
+        let call = Call { cluster: self.cluster.clone(), due };
+        let stand_ins = call.cluster.shared.published.stand_ins(self.key);
         self.give_up();
-        Call { cluster: self.cluster.clone(), due }.end(self.own_lease()).await
+        if self.may_be_shared {
+            Box::pin(release_opener(&call, self.id)).await?;
+            self.owned = false;
+            return Ok(());
+        }
+        for stand_in in stand_ins.into_iter().filter(|_| self.parts.is_empty()) {
+            call.end(stand_in.lease()).await?;
+        }
+        call.end(self.closing_lease()).await
+    }
+
+    /// The lease that closing this value ends, unless its session may be shared.
+    fn closing_lease(&self) -> Lease {
+        if self.is_part() { self.own_lease() } else { self.id.lease() }
     }
 
     /// Publishes the end before it is proposed, so that no claim within this session counts as held once it is free.
     fn give_up(&self) {
-        let published = &self.cluster.shared.published;
-        match self.parts.last() {
+        let shared = &self.cluster.shared;
+        match self.parts.last().filter(|_| self.is_part()) {
             Some(part) => {
                 part.has_ended.store(true, SeqCst);
-                published.notify_session(self.key);
+                shared.published.notify_session(self.key);
             }
-            None if self.keeps_state || self.has_views.load(SeqCst) => published.forget_session(self.key),
+            None if self.keeps_state => shared.published.forget_session(self.key),
+            // The node's own session has several values, any of which can have views.
+            None if !self.owned || self.has_views.load(SeqCst) => self.cluster.abandon_session(self.key),
             None => {}
         }
     }
@@ -319,10 +352,12 @@ impl Drop for Session {
         if self.keeps_state || self.owned {
             self.give_up();
         }
-        if self.owned {
-            // If the driver has stopped, the session ends anyway, at the latest after its TTL.
+        // If the driver has stopped, the session ends anyway, at the latest after its TTL.
+        if self.owned && self.may_be_shared {
+            self.release_in_background();
+        } else if self.owned {
             let end = if self.keeps_state {
-                Command::End(self.own_lease())
+                Command::End(self.closing_lease())
             } else {
                 Command::CloseSession { n: self.id.n }
             };
@@ -388,11 +423,13 @@ impl Cluster {
     /// [end](Self::end_session) the sessions while this one is paused. Waiting lock requests queue again.
     pub fn abandon_sessions(&self) -> Vec<u64> {
         let all = self.open_sessions();
-        for &n in &all {
-            self.shared.published.forget_session(n);
-            // If the driver has stopped, the session ends anyway.
-            self.shared.send(Command::CloseSession { n }).ok();
-        }
+        all.iter().for_each(|n| self.abandon_session(*n));
         all
+    }
+
+    fn abandon_session(&self, n: u64) {
+        self.shared.published.forget_session(n);
+        // If the driver has stopped, the session ends anyway.
+        self.shared.send(Command::CloseSession { n }).ok();
     }
 }

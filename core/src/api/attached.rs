@@ -1,0 +1,108 @@
+//! What a TTL session holds, and the release of the claim that opened it
+//! (`docs/internals/protocol.md#claims-in-ttl-sessions`).
+
+use tracing::warn;
+
+use super::call::{Call, unexpected};
+use super::found::Found;
+use super::renewal;
+use crate::rules::Rules;
+use crate::types::{Bucket, Error, Key, KeyId, SessionId, SessionInfo};
+use crate::wire::{Op, Outcome};
+
+/// The buckets of locks, names and leaderships, in listing order.
+const CLAIMS: [&str; 3] = ["$lock", "$name", "$election"];
+
+/// A session whose closing loses against this many renewals in a row is evidently in use, and stays open.
+const MAX_CLOSINGS: usize = 8;
+
+/// Reads the entries of a session in listing order. It finds all that are in force from its start to its end.
+pub(crate) struct Attached<'a> {
+    call: &'a Call,
+    session: SessionId,
+    page: Vec<KeyId>,
+    after: Option<KeyId>,
+    more: bool,
+}
+
+impl<'a> Attached<'a> {
+    pub(crate) fn new(call: &'a Call, session: SessionId) -> Self {
+        Self { call, session, page: Vec::new(), after: None, more: true }
+    }
+
+    /// Skips the keys up to and including `id`.
+    pub(crate) fn skip_to(&mut self, id: KeyId) {
+        self.after = self.after.take().max(Some(id));
+    }
+
+    /// The next key that may have an entry of the session, unless it is not `wanted`.
+    ///
+    /// Seats of an older release cannot tell. The session then seems to hold nothing, as that release assumes.
+    pub(crate) async fn next_key(
+        &mut self,
+        wanted: &(dyn Fn(&KeyId) -> bool + Sync),
+    ) -> Result<Option<KeyId>, Error> {
+        loop {
+            if let Some(id) = self.page.iter().find(|id| Some(*id) > self.after.as_ref()) {
+                let next = wanted(id).then(|| id.clone());
+                self.after = next.clone().or(self.after.take());
+                return Ok(next);
+            }
+            if !std::mem::take(&mut self.more) {
+                return Ok(None);
+            }
+            match self.call.run(Op::Attached { session: self.session, after: self.after.clone() }).await {
+                Ok(Outcome::Attached { keys, more }) => (self.page, self.more) = (keys, more),
+                Ok(other) => return Err(unexpected(&other)),
+                Err(Error::Unsupported { why }) => warn!("{why}"),
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// The key's entry, if that is in force and attached to the session.
+    pub(crate) async fn read(&self, id: KeyId) -> Result<Option<Found>, Error> {
+        let found = self.call.state(Op::Get { id }).await?.found;
+        Ok(found.filter(|found| found.leases().contains(&self.session.lease())))
+    }
+}
+
+/// Releases the claim for which a TTL session was opened. The session ends with it, unless it has other claims.
+pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<(), Error> {
+    if !Rules::of_thread().releases_keep_other_claims() {
+        return call.end(session.lease()).await;
+    }
+    for _ in 0..MAX_CLOSINGS {
+        let Some(state) = renewal::read(call, session).await? else { return Ok(()) };
+        // A further claim renews the session once its intent is visible. So either the scan finds it, or the swap loses.
+        if state.version().revision > 0 && has_further_claims(call, session).await? {
+            break;
+        }
+        match call.swap(session.state_key(), state.version(), SessionInfo::closed()).await {
+            Ok(Some(chosen)) if chosen.won() => return call.end(session.lease()).await,
+            Ok(_) | Err(Error::LeaseEnded) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let why = "an older release granted this claim, so it can only end with its session: release the session's other \
+               claims first, or close the session";
+    call.end(session.opener_latch().ok_or_else(|| Error::Unsupported { why: why.into() })?).await
+}
+
+/// Whether the session holds or requests a claim that does not end with the one that opened it.
+async fn has_further_claims(call: &Call, session: SessionId) -> Result<bool, Error> {
+    let (mut attached, opener) = (Attached::new(call, session), session.opener_latch());
+    let is_further = |found: Found| {
+        found.claim_latch().is_some() && opener.as_ref().is_none_or(|opener| !found.leases().contains(opener))
+    };
+    for bucket in CLAIMS {
+        // The number 0 is the first of all keys, and no name of a claim.
+        attached.skip_to(KeyId::new(Bucket::system(bucket), Key::from_canonical(vec![0])));
+        while let Some(id) = attached.next_key(&|id| id.is_in(bucket)).await? {
+            if attached.read(id).await?.is_some_and(is_further) {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,155 @@
+//! How a session holds locks, leaderships and names (`docs/internals/protocol.md#claims`).
+
+use std::pin::pin;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures::channel::oneshot;
+use futures::future::{Either, select};
+
+use super::{Part, Session};
+use crate::api::call::Call;
+use crate::api::renewal::{Purpose, Renewal};
+use crate::api::{Cluster, release_opener};
+use crate::driver::{Command, Deadline};
+use crate::rules::Rules;
+use crate::types::{Error, Grant, Lease, Value};
+
+/// How long a dropped claim tries to close its session. After that only the claim ends, and the session expires.
+const CLOSING_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How long a node that leaves waits for such claims.
+const LEAVING_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl Session {
+    /// Opens a TTL session for one claim.
+    pub(crate) async fn open_for_claim(
+        call: &Call,
+        ttl: Duration,
+        label: Option<Value>,
+    ) -> Result<Self, Error> {
+        let renewal = Box::pin(Renewal::open(call, ttl, label, Purpose::Claim)).await?;
+        let mut session = Self::renewing(&call.cluster, renewal, true);
+        session.parts.extend(session.id.opener_latch().map(Part::new));
+        Ok(session)
+    }
+
+    /// Returns a part of this session that `latch` can end, as soon as the session is not suspended.
+    pub(crate) async fn open_part(&self, call: &Call, latch: Option<Lease>) -> Result<Self, Error> {
+        self.until_active(call).await?;
+        let mut part = self.view();
+        part.use_stand_in()?;
+        part.parts.push(Part::new(latch.unwrap_or_else(|| self.cluster.new_latch())));
+        (part.owned, part.keeps_state) = (true, true);
+        Ok(part)
+    }
+
+    /// Waits until the session is not suspended.
+    pub(crate) async fn until_active(&self, call: &Call) -> Result<(), Error> {
+        let settled =
+            pin!(self.until_known(|state| (state.ended || !state.suspended).then_some(state.ended)));
+        match select(settled, pin!(call.cluster.shared.time_out(call.due))).await {
+            Either::Left((false, _)) => Ok(()),
+            Either::Left((true, _)) => Err(Error::LeaseEnded),
+            Either::Right((error, _)) => Err(error),
+        }
+    }
+
+    /// How often the session has been suspended, if a proposal to end it can remain from that.
+    fn recoveries(&self, suspensions: u64) -> u64 {
+        let opened = self.cluster.shared.published.suspensions_at_opening(self.key);
+        opened
+            .filter(|_| Rules::of_thread().claims_avoid_late_ends())
+            .map_or(0, |then| suspensions.saturating_sub(then))
+    }
+
+    /// Starts a grant, unless the lease to which this value attaches entries may be about to end.
+    pub(crate) fn grant(&self) -> Option<Grant> {
+        let state = self.state();
+        Grant::new(state)
+            .filter(|_| self.id.stand_in(self.recoveries(state.suspensions)) == Some(self.anchor))
+    }
+
+    /// Attaches entries to a stand-in if the session has been suspended, because its end can then be chosen at any time.
+    /// This node ends the stand-in after it has notified the holders.
+    fn use_stand_in(&mut self) -> Result<(), Error> {
+        self.anchor = self.id.stand_in(self.recoveries(self.state().suspensions)).ok_or(Error::LeaseEnded)?;
+        if self.anchor == self.id || !self.cluster.shared.published.add_stand_in(self.key, self.anchor) {
+            return Ok(());
+        }
+        let (cluster, stand_in) = (&self.cluster, self.anchor.lease());
+        let ended = Self::new(cluster, self.id, false).until_known(|state| state.ended.then_some(()));
+        // The task must not keep the node running.
+        let shared = Arc::downgrade(&cluster.shared);
+        self.cluster.shared.send(Command::Spawn(Box::pin(async move {
+            ended.await;
+            shared.upgrade().inspect(|shared| drop(shared.send(Command::End(stand_in))));
+        })))
+    }
+
+    /// A view of this part of a TTL session that never counts as suspended, for a request that is still waiting. A later
+    /// renewal proves that the session has lasted throughout.
+    pub(crate) fn waiting_view(&self) -> Self {
+        self.watch_ends();
+        let mut view = self.view();
+        (view.is_waiting, view.is_watched) = (true, AtomicBool::new(true));
+        view
+    }
+
+    /// Whether this is a part of a session that was not opened for it.
+    pub(crate) fn is_part(&self) -> bool {
+        !self.parts.is_empty() && !self.is_opener()
+    }
+
+    /// Whether this is the claim for which its TTL session was opened.
+    pub(super) fn is_opener(&self) -> bool {
+        Some(self.own_lease()) == self.id.opener_latch()
+    }
+
+    /// Whether the session was opened for another claim, and this one is not nested in that.
+    pub(crate) fn outlasts_opener(&self) -> bool {
+        self.id.opener_latch().is_some_and(|opener| self.parts.iter().all(|part| part.latch != opener))
+    }
+
+    /// Records that the claim was granted. From now on, others can know the session and use it for further claims.
+    pub(crate) fn mark_granted(&mut self) {
+        self.may_be_shared = self.is_opener();
+    }
+
+    /// Releases the claim for which the session was opened.
+    pub(super) fn release_in_background(&self) {
+        let (shared, (done, pending)) = (&self.cluster.shared, oneshot::channel());
+        let due = Deadline::after(shared.published.now(), CLOSING_TIMEOUT);
+        let (call, id, latch) = (Call { cluster: self.cluster.clone(), due }, self.id, self.own_lease());
+        shared.releases.add(pending);
+        let release = async move {
+            if release_opener(&call, id).await.is_err() {
+                call.cluster.shared.send(Command::End(latch)).ok();
+            }
+            drop(done);
+        };
+        shared.send(Command::Spawn(Box::pin(release))).ok();
+    }
+}
+
+/// The releases that run in the background. Each drops its sender when it is over.
+#[derive(Default)]
+pub(in crate::api) struct Releases(Mutex<Vec<oneshot::Receiver<()>>>);
+
+impl Releases {
+    fn add(&self, release: oneshot::Receiver<()>) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.retain_mut(|release| release.try_recv().is_ok());
+        all.push(release);
+    }
+
+    /// Waits for them, for a limited time.
+    pub(in crate::api) async fn finish(&self, cluster: &Cluster) {
+        let all = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        let end = cluster.now().saturating_add(LEAVING_TIMEOUT);
+        for release in all {
+            select(release, pin!(cluster.sleep_until(end))).await;
+        }
+    }
+}

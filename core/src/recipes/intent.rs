@@ -1,0 +1,55 @@
+//! Intents: keys that show which claims a TTL session has requested
+//! (`docs/internals/protocol.md#claims-in-ttl-sessions`).
+//!
+//! A request's put can be chosen long after its node has failed, while another node keeps the session alive. The intent
+//! names the request's latch beforehand, so that any node can withdraw the request.
+
+use crate::api::call::Call;
+use crate::api::{Attached, Session};
+use crate::codec::{Hex, Reader};
+use crate::rules::Rules;
+use crate::types::{Bucket, Error, Key, KeyId, Lease, SessionId, Value};
+
+/// Intents are names, because seats of every release accept and compact those, and nothing lists them.
+const BUCKET: &str = "$name";
+const PREFIX: &str = "\0intent/";
+
+/// All intents have keys of one length, so those for one claim are adjacent.
+fn key(claim: &KeyId, latch: &[u8; 16]) -> Result<Key, Error> {
+    Key::new(&format!("{PREFIX}{}{}", Hex(&claim.fnv().to_be_bytes()), Hex(latch)))
+}
+
+pub(super) fn is_intent(id: &KeyId) -> bool {
+    id.is_in(BUCKET) && Reader::new(id.key()).text().is_ok_and(|name| name.starts_with(PREFIX))
+}
+
+/// Records that `request`, a part of a TTL session, is for `claim`. The intent ends with that part.
+pub(super) async fn announce(call: &Call, request: &Session, claim: &KeyId) -> Result<(), Error> {
+    let rules = Rules::of_thread();
+    if let Lease::Latch { nonce } = request.own_lease()
+        && rules.requests_announce_intents()
+    {
+        let put = call.cluster.put(key(claim, &nonce)?, Value::from_wire(claim)).library(BUCKET);
+        put.bound_to(request).due(call.due).await?;
+    }
+    if request.outlasts_opener() && rules.further_claims_renew() {
+        call.cluster.renew_session(request.id()).due(call.due).await?;
+    }
+    Ok(())
+}
+
+/// Ends the session's requests for `claim`. Returns whether there were any.
+pub(super) async fn withdraw(call: &Call, session: SessionId, claim: &KeyId) -> Result<bool, Error> {
+    let bound = |byte| Ok::<_, Error>(KeyId::new(Bucket::system(BUCKET), key(claim, &[byte; 16])?));
+    let (mut attached, last, mut found_any) = (Attached::new(call, session), bound(u8::MAX)?, false);
+    attached.skip_to(bound(0)?);
+    while let Some(id) = attached.next_key(&|id| *id <= last).await? {
+        let intent =
+            attached.read(id).await?.filter(|intent| intent.entry().value == Value::from_wire(claim));
+        if let Some(latch) = intent.and_then(|intent| intent.claim_latch()) {
+            call.end(latch).await?;
+            found_any = true;
+        }
+    }
+    Ok(found_any)
+}

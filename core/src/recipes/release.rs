@@ -1,0 +1,52 @@
+//! Releasing a lock or leadership on behalf of a session, from any node.
+
+use super::intent::withdraw;
+use super::shared::{gate, holders};
+use crate::api::call::Call;
+use crate::api::{Found, release_opener};
+use crate::types::{Bucket, Error, Generation, Key, KeyId, SessionId};
+use crate::wire::{Op, Version};
+
+/// Ends the session's holds of the claim `name`, or only the one with `token`. Returns whether there was one.
+///
+/// Without a token, `false` is final: the session's pending requests for the claim are withdrawn.
+pub(super) async fn release(
+    call: &Call,
+    bucket: &'static str,
+    name: &str,
+    session: SessionId,
+    token: Option<Generation>,
+) -> Result<bool, Error> {
+    let id = KeyId::new(Bucket::system(bucket), Key::new(name)?);
+    let (before, held) = read(call, &id, name).await?;
+    let mut released = false;
+    for held in held.iter().filter(|held| held.owner() == Some(session)) {
+        // Only a shared request at the gate is erasable. It has no token yet.
+        if token.is_none_or(|token| token == held.generation() && !held.entry().is_erasable()) {
+            end(call, held, session).await?;
+            released = true;
+        }
+    }
+    if released || token.is_some() || !session.has_ttl() {
+        return Ok(released);
+    }
+    // If the claim has changed hands meanwhile, a request may have been granted just before it was withdrawn.
+    Ok(withdraw(call, session, &id).await? && read(call, &id, name).await?.0 != before)
+}
+
+/// Returns the versions of a claim's key and gate, one of which changes with every grant, and then its holders.
+async fn read(call: &Call, id: &KeyId, name: &str) -> Result<([Version; 2], Vec<Found>), Error> {
+    let state = call.state(Op::Get { id: id.clone() }).await?;
+    if state.found.as_ref().is_none_or(|found| found.owner().is_some()) {
+        return Ok(([state.version(), Version::default()], state.found.into_iter().collect()));
+    }
+    let gate = call.state(Op::Get { id: gate(name)? }).await?;
+    Ok(([state.version(), gate.version()], holders(call, name, gate).await?))
+}
+
+async fn end(call: &Call, held: &Found, session: SessionId) -> Result<(), Error> {
+    match held.claim_latch() {
+        latch if session.has_ttl() && latch == session.opener_latch() => release_opener(call, session).await,
+        latch => call.end(latch.unwrap_or(session.lease())).await,
+    }
+}
