@@ -88,8 +88,12 @@ fn tcp(cluster: &Cluster) -> TcpStream {
 
 /// A link to a node, up to the first frame.
 pub(crate) fn link(cluster: &Cluster) -> WebSocket<TcpStream> {
-    let url = format!("ws://{}/ws", cluster.address(1));
-    let (mut socket, _) = client(url, tcp(cluster)).expect("an upgrade");
+    link_over(tcp(cluster))
+}
+
+pub(crate) fn link_over(tcp: TcpStream) -> WebSocket<TcpStream> {
+    let url = format!("ws://{}/ws", tcp.peer_addr().unwrap());
+    let (mut socket, _) = client(url, tcp).expect("an upgrade");
     socket.send(binary(Preface::new(false, false, rand()).encode().to_vec())).expect("sent");
     let theirs = socket.read().expect("the node's preface").into_data();
     assert!(Preface::decode(&theirs).is_ok());

@@ -1,5 +1,7 @@
 //! A ticket is all that a node needs to come in, and to come back.
 
+use std::net::TcpStream;
+
 use paxoskv_core::wire::{Claim, Message, read_frame, write_frame};
 use paxoskv_core::{NodeId, Opening, Seat, StoreId};
 use paxoskv_links::ticket::Ticket;
@@ -186,7 +188,7 @@ fn a_node_that_has_voted_on_the_bootstrap_keeps_its_store_though_another_one_is_
         Ticket { cluster: name.into(), cluster_size: 5, addresses: vec![cluster.address(2)], secret: None };
     let node = start(&["--ticket", &ticket.to_string(), "--data", &data], 1);
     // A peer that says Hello, and nothing more. Its store is the lower one.
-    let claim = |seat: u8| {
+    let claim = |seat: u8, at| {
         let claim = Claim {
             seat: Seat::new(seat).unwrap(),
             store: StoreId(u128::from(seat).to_be_bytes()),
@@ -195,14 +197,15 @@ fn a_node_that_has_voted_on_the_bootstrap_keeps_its_store_though_another_one_is_
         let mut messages = read_frame(&greeting(name, NodeId([seat; 16]), Some(claim))).unwrap();
         let [Message::Hello { hello }] = &mut messages[..] else { unreachable!() };
         hello.cluster_size = Some(5);
-        let mut link = crate::hostile::link(&cluster);
+        let mut link = crate::hostile::link_over(TcpStream::connect(cluster.address(at)).unwrap());
         link.send(write_frame(&messages).into()).unwrap();
         link
     };
-    let mut third = claim(3);
+    // With it the founder sees a quorum, and asks for promises.
+    let mut fourth = claim(4, 2);
     let is_prepare = |message: &Message| matches!(message, Message::Prepare { .. });
-    while !read_frame(&third.read().unwrap().into_data()).unwrap_or_default().iter().any(is_prepare) {}
-    let _rival = claim(1);
-    node.logs("this node stays in seat 1");
-    assert!(!cluster.folder().join("1/unused").exists());
+    while !read_frame(&fourth.read().unwrap().into_data()).unwrap_or_default().iter().any(is_prepare) {}
+    let _rival = claim(3, 1);
+    node.logs("this node stays in seat 3");
+    assert!(!cluster.folder().join("3/unused").exists());
 }

@@ -23,6 +23,8 @@ async function findSeat(join, { sizeByTicket }, signal) {
   const observer = await join({ seat: [] });
   const { cluster, clusterSize, seats } = await observer.status({ timeout: PATIENCE, signal });
   const free = seats.filter(({ seat, state }) => state === "empty" && seat <= clusterSize).map(({ seat }) => seat);
+  // In seat 1 this device could not vote on the bootstrap, and the founder may only be restarting.
+  if (free[0] === 1 && !seats.some(({ store }) => store)) free.push(free.shift());
   // A cluster gets the seats that its ticket says, and one of one seat two more, when there are devices for them.
   const size = sizeByTicket ? Math.max(sizeByTicket, clusterSize === 1 ? 3 : 0) : 0;
   const later = seatsUpTo(size).filter((seat) => !find(seats, seat));

@@ -22,7 +22,7 @@ export function joinWith(imported, locate, loadMissingBuild) {
   const loadImported = loadOnce(() => load(imported, locate));
   return (name, given) => join(name, given, warnAboutJoin);
 
-  async function join(name, given, warn) {
+  async function join(name, given, warn, hasChosenSeat = false) {
     // A ticket has the name.
     if (typeof name === "object" && name?.ticket !== undefined) {
       warnAllIgnored(given, "join({ ticket }) takes all options in its first argument");
@@ -46,11 +46,11 @@ export function joinWith(imported, locate, loadMissingBuild) {
     return clock.within(options.timeout, late, async (timeout) => {
       const signals = [options.signal, timeout];
       const wasm = await unlessAborted(loading, ...signals);
-      const plan = makePlan(wasm, name, options);
+      const plan = makePlan(wasm, name, options, hasChosenSeat);
       warn(name, given ?? {}, plan);
       if (isFree) {
         const signal = AbortSignal.any(signals.filter(Boolean));
-        return joinFreeSeat((more) => join(name, { ...given, ...more, signal }, ignore), plan, signal);
+        return joinFreeSeat((more) => join(name, { ...given, ...more, signal }, ignore, true), plan, signal);
       }
       return new Cluster(await unlessAborted(start(plan, signals), ...signals));
     });

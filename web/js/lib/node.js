@@ -43,6 +43,8 @@ export class Node {
     const node = new Node(name, seat, plan.store ?? storageFor(tab, seat));
     // Among tabs the seats say how many there are. A seat beyond that number is one that the cluster got later, or is to get.
     const setup = { seat, clusterSize: seat || !tabs ? plan.size : undefined, spare: plan.isSpare || seat > plan.size, ...plan.setup };
+    // `firstSeatFounds` makes seat 1 a founder, so a joiner there has to wait for the cluster.
+    if (plan.isJoiner && seat === 1) setup.spare = true;
     try {
       if (tabs || plan.links) await node.#startLinks(plan, unwanted);
       node.core = await settle(() => wasm.start(name, setup, entropy, node.#links, node.#disk, clock));

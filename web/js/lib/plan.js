@@ -105,8 +105,8 @@ function times({ sessionSilence, sessionGrace, suspendAfter }, isAmongTabs) {
   return silence === undefined ? { suspendAfter } : { sessionGrace: silence * 1.5, suspendAfter: suspendAfter ?? silence * 1.25 };
 }
 
-/** The plan for options that have been read. */
-export function makePlan(wasm, name, options) {
+/** The plan for options that have been read. `hasChosenSeat` is whether `seat: "free"` led to `options.seat`. */
+export function makePlan(wasm, name, options, hasChosenSeat = false) {
   checkBuild(wasm, options);
   const ticket = options.ticket === undefined ? undefined : readTicket(wasm, options.ticket);
   const [ws, libp2p] = ["ws", "libp2p"].map((kind) => [...(ticket?.[kind] ?? []), ...(options[kind] ?? [])]);
@@ -133,6 +133,7 @@ export function makePlan(wasm, name, options) {
   // What a seat in memory has promised would be lost when it is given up.
   const fills = anySeat && !dials && !memory;
   const queues = tabs && !dials && !memory;
+  const isJoiner = hasChosenSeat || (Boolean(ticket) && (anySeat || seats.some((seat) => seat !== 1)));
   return {
     wasm,
     name: ticket?.cluster ?? name,
@@ -146,6 +147,8 @@ export function makePlan(wasm, name, options) {
     anySeat,
     /** Whether it joins a cluster of any size, and waits there for a seat. */
     isSpare: spare,
+    /** Whether it never proposes a new cluster, because another device may have chosen the same seat. */
+    isJoiner,
     /** Whether this tab also holds the seats that no other tab takes. */
     fills,
     /** Whether all members are tabs of this browser, which queue for locks in its database. */
@@ -168,7 +171,7 @@ export function makePlan(wasm, name, options) {
       ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue },
       ...times(options, tabs && !dials),
       autoReplace: autoReplace ?? (memory ? REPLACE_IN_MEMORY : undefined),
-      firstSeatFounds: fills,
+      firstSeatFounds: fills || isJoiner,
       // The release before asks the cluster for all locks, so its tabs have to make way.
       queues,
     },

@@ -276,7 +276,7 @@ export class Seats {
 
   /** Waits for the end of a node in a seat, and lets go of the seat. */
   async #outlive(node, lock) {
-    const { name, memory, wasm, setup } = this.#plan;
+    const { name, memory, wasm, fills } = this.#plan;
     const store = () => new IndexedDb(name, node.seat, wasm.checksum);
     let reason = await node.ended;
     // Its store may have noticed before the lock that another tab has the seat.
@@ -287,7 +287,7 @@ export class Seats {
     const isDeleted = node.storeEnd === DELETED || (node.storeEnd === CLOSED && mayOpen() && (await store().isEmpty().catch(ignore)));
     if (isDeleted) reason = dataDeleted();
     // The store is of no use to anybody. Without seat 1 a new one would begin another cluster.
-    const isReplaced = removals.has(reason) && (memory || (setup.firstSeatFounds && node.seat > 1));
+    const isReplaced = removals.has(reason) && (memory || (fills && node.seat > 1));
     if (isReplaced && !memory && mayOpen()) await store().clear().catch(ignore);
     // The store is closed, so another tab may open it.
     lock.release();

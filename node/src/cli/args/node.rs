@@ -59,6 +59,9 @@ pub(crate) struct NodeArgs {
     /// Whether this is the first node of a cluster, which the others join with a ticket.
     #[arg(skip)]
     pub(crate) is_first: bool,
+    /// Whether the node never proposes a new cluster, because it has a ticket or chooses its own seat.
+    #[arg(skip)]
+    pub(crate) is_joiner: bool,
     /// Transports between seats [default: ws, or as the ticket says]
     #[arg(long, env = "PAXOSKV_TRANSPORT", value_delimiter = ',')]
     pub(crate) transport: Vec<TransportArg>,

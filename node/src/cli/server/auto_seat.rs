@@ -1,7 +1,8 @@
 //! Chooses a seat for a node that was started without one.
 //!
 //! The node takes the lowest free seat. Nodes that start at the same time on different machines may choose the same
-//! seat; one keeps it, and the others move to the next.
+//! seat; one keeps it, and the others move to the next. None of them proposes a new cluster, because two groups that
+//! cannot reach each other could both fill a quorum of seats.
 
 use std::future::pending;
 use std::path::PathBuf;
@@ -33,6 +34,7 @@ pub(super) async fn start(
     args: &mut NodeArgs,
     secret: &Option<Secret>,
 ) -> Result<(NativeNode, bool), Failure> {
+    args.is_joiner = true;
     let existing: Vec<u8> = (1..=Seat::MAX).filter(|seat| has_store(args, *seat)).collect();
     if !existing.is_empty() {
         let was_spare = args.spare;
@@ -180,7 +182,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
     // The cluster may currently have fewer seats than the ticket specifies.
     let state = |n: u8| status.seats.iter().find(|seat| seat.seat.get() == n).map(|seat| seat.state);
     let seats = 1..=args.cluster_size.max(u8::try_from(status.cluster_size).unwrap_or(Seat::MAX));
-    let free: Vec<u8> = seats.filter(|n| state(*n).is_none_or(is_free)).collect();
+    let mut free: Vec<u8> = seats.filter(|n| state(*n).is_none_or(is_free)).collect();
     if free.is_empty() {
         let size = u8::try_from(status.cluster_size).unwrap_or(Seat::MAX);
         info!("all {size} seats of cluster {} are taken, so this node is a spare", status.cluster);
@@ -190,5 +192,9 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
     // A node that is waiting to bootstrap reports its configured size. A joining node does not know the size yet.
     let awaits_bootstrap = status.cluster_size == u32::from(args.cluster_size)
         && status.seats.iter().all(|seat| seat.store.is_none());
+    if awaits_bootstrap {
+        // In seat 1 this node could not vote on the bootstrap, and the founder may only be restarting.
+        free.sort_by_key(|seat| *seat == 1);
+    }
     Ok((free, !awaits_bootstrap))
 }

@@ -70,6 +70,7 @@ fn node_args(args: BootstrapArgs) -> NodeArgs {
         listen: args.listen,
         join: args.join,
         is_first: true,
+        is_joiner: false,
         transport: if args.transport.is_empty() { TransportArg::built().to_vec() } else { args.transport },
         libp2p_listen: args.libp2p_listen,
         secret_file: args.secret_file,

@@ -36,7 +36,8 @@ pub(super) async fn start_as(
     if args.spare {
         builder = builder.spare();
     }
-    if args.common.no_bootstrap {
+    // `first_seat_founds` makes seat 1 a founder, so a joiner there has to wait for the cluster.
+    if args.common.no_bootstrap || args.is_joiner && seat == 1 {
         builder = builder.no_bootstrap();
     }
     if let Some(seat) = stands_in {
@@ -102,6 +103,7 @@ fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
         suspend_after,
         auto_replace,
         keep_names_for,
+        first_seat_founds: args.is_joiner,
         ..Settings::default()
     };
     settings.heartbeat = settings.heartbeat.min(args.common.peer_timeout / HEARTBEATS);

@@ -99,6 +99,7 @@ fn use_ticket(args: &mut NodeArgs, ticket: Ticket) {
     let by = |transport| args.transport.contains(&transport);
     let (ws, libp2p) = (by(TransportArg::Ws), by(TransportArg::Libp2p));
     args.join.extend(ticket.addresses.into_iter().filter(|at| if at.starts_with('/') { libp2p } else { ws }));
+    args.is_joiner = args.seat != Some(SeatArg::Seat(1));
     args.cluster = ticket.cluster;
     args.cluster_size = ticket.cluster_size;
 }
