@@ -19,7 +19,7 @@ const FLUSH_EVERY: usize = 32;
 
 /// Runs a handshake over `connection`.
 ///
-/// The caller must apply an overall timeout. `patience` limits only the time spent closing after a failure.
+/// The caller must apply a timeout. `patience` limits only the time spent closing after a failure.
 ///
 /// # Errors
 ///

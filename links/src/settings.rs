@@ -28,7 +28,8 @@ pub struct LinkSettings {
     pub max_handshakes: usize,
     /// The maximum number of addresses to dial. Default: 256.
     pub max_addresses: usize,
-    /// The time allowed from dialling or accepting a connection until the link is up. Default: 5 s.
+    /// The time allowed for the first reply on a new connection. Later steps of the handshake get more if the earlier
+    /// ones were slow. Default: 5 s.
     pub handshake_timeout: Duration,
     /// The time allowed for a closing link to send its queued frames. Default: 1 s.
     pub flush_timeout: Duration,

@@ -8,6 +8,7 @@ use libp2p::{Swarm, SwarmBuilder, Transport, identify, ping, relay, yamux};
 use super::config::{Libp2pConfig, SetupError};
 use super::events::DriverEvent;
 use super::socket::WebSockets;
+use super::timeouts;
 use crate::members::Members;
 use crate::peers::Peers;
 use crate::streams::Streams;
@@ -73,6 +74,6 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
     let idle = config.link.handshake_timeout;
     Ok(builder
         .with_swarm_config(|swarm| swarm.with_idle_connection_timeout(idle))
-        .with_connection_timeout(config.link.handshake_timeout)
+        .with_connection_timeout(timeouts::to_connect(&config.link))
         .build())
 }

@@ -23,6 +23,7 @@ use super::platform::{Behaviour, BehaviourEvent};
 use super::relays::Relays;
 use super::report::{Report, StreamEnd};
 use super::targets::{Key, Targets};
+use super::timeouts;
 use crate::address::{Address, is_loopback, is_relayed, is_scoped};
 use crate::peers::PeerState;
 use crate::streams;
@@ -49,6 +50,8 @@ struct Connection {
     /// Whether it stays open without a link, because another connection has one.
     is_duplicate: bool,
     since: Instant,
+    /// The time that the peer has to authenticate.
+    allowed: Duration,
     state: Arc<PeerState>,
 }
 
@@ -165,8 +168,10 @@ impl Driver {
     fn handle_swarm(&mut self, event: SwarmEvent<BehaviourEvent>) {
         match event {
             SwarmEvent::Behaviour(event) => self.handle(event.into()),
-            SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
-                self.connected(peer_id, connection_id, &endpoint);
+            SwarmEvent::ConnectionEstablished {
+                peer_id, connection_id, endpoint, established_in, ..
+            } => {
+                self.connected(peer_id, connection_id, &endpoint, established_in);
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } => {
                 self.connections.remove(&connection_id);
@@ -202,14 +207,21 @@ impl Driver {
         }
     }
 
-    fn connected(&mut self, peer: PeerId, connection: ConnectionId, endpoint: &ConnectedPoint) {
+    fn connected(
+        &mut self,
+        peer: PeerId,
+        connection: ConnectionId,
+        endpoint: &ConnectedPoint,
+        took: Duration,
+    ) {
         let relayed = endpoint.is_relayed();
         let remote = endpoint.get_remote_address().clone();
         // Outbound addresses end with the peer ID; inbound ones do not.
         let remote = remote.iter().take_while(|part| *part != Protocol::P2p(peer)).collect();
         let state = self.hub.peers.state(peer);
         let is_duplicate = endpoint.is_dialer() && self.streams().is_linked(&peer, !relayed);
-        let new = Connection { peer, remote, relayed, is_duplicate, since: Instant::now(), state };
+        let allowed = timeouts::to_authenticate(&self.hub.links.settings, took);
+        let new = Connection { peer, remote, relayed, is_duplicate, since: Instant::now(), allowed, state };
         self.connections.insert(connection, new);
         self.targets.connected(connection, peer);
         if is_duplicate {
@@ -225,10 +237,10 @@ impl Driver {
         match event {
             DriverEvent::Stream(streams::Event::Opened { peer, connection, stream, dialed }) => {
                 let Some(known) = self.connections.get(&connection) else { return };
-                let relayed = known.relayed;
+                let Connection { relayed, allowed, .. } = *known;
                 let from = known.remote.to_string();
                 let Some(access) = self.swarm.behaviour().members.access(connection) else { return };
-                let opened = Opened { peer, connection, stream, dialed, relayed, access, from };
+                let opened = Opened { peer, connection, stream, dialed, relayed, access, from, allowed };
                 if !self.hub.links.is_leaving() {
                     spawn(run(Arc::clone(&self.hub), opened));
                 }
@@ -365,11 +377,10 @@ impl Driver {
 
     /// Closes connections that have not authenticated in time, and reserves a relay if one is needed.
     fn check(&mut self) {
-        let allowed = self.hub.links.settings.handshake_timeout;
         let late: Vec<ConnectionId> = self
             .connections
             .iter()
-            .filter(|(_, connection)| connection.since.elapsed() > allowed && !connection.state.is_proven())
+            .filter(|(_, known)| known.since.elapsed() > known.allowed && !known.state.is_proven())
             .map(|(connection, _)| *connection)
             .collect();
         for connection in late {

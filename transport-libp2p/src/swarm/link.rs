@@ -1,6 +1,7 @@
 //! The task that runs one link: the handshake, then frame transfer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::AsyncReadExt;
 use futures::io::BufWriter;
@@ -33,6 +34,8 @@ pub(super) struct Opened {
     pub(super) access: Arc<Access>,
     /// The remote multiaddr, as text.
     pub(super) from: String,
+    /// The time allowed for the handshake.
+    pub(super) allowed: Duration,
 }
 
 /// Runs the handshake and the link, then reports the outcome to the driver.
@@ -44,7 +47,7 @@ pub(super) async fn run(hub: Arc<Hub>, opened: Opened) {
 }
 
 async fn run_to_end(hub: &Hub, mut opened: Opened) -> StreamEnd {
-    let allowed = hub.links.settings.handshake_timeout;
+    let allowed = opened.allowed;
     let failure = match timeout(allowed, establish(hub, &mut opened)).await {
         Ok(Ok(established)) => return StreamEnd::Link(link(hub, opened, established).await),
         Ok(Err(failure)) => failure,

@@ -8,7 +8,7 @@
 //! | `config` | Configuration |
 //! | `driver` | The task that runs the swarm |
 //! | `native`, `browser` | Each platform's behaviours and transports |
-//! | `handshakes` | The limit on incoming handshakes |
+//! | `handshakes`, `timeouts` | Limits on the number and duration of handshakes |
 //! | `events` | Behaviour events for the driver |
 //! | `socket` | A libp2p transport over browser WebSockets |
 //! | `targets` | Dial targets and their schedule |
@@ -34,6 +34,7 @@ mod report;
 #[cfg(target_family = "wasm")]
 mod socket;
 mod targets;
+mod timeouts;
 mod transport;
 
 pub use config::{Libp2pConfig, SetupError};

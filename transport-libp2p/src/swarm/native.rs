@@ -5,6 +5,7 @@ use std::time::Duration;
 use libp2p::connection_limits::{self, ConnectionLimits};
 use libp2p::core::muxing::StreamMuxerBox;
 use libp2p::core::transport::Boxed;
+use libp2p::core::transport::timeout::TransportTimeout;
 use libp2p::core::upgrade::Version;
 use libp2p::identity::Keypair;
 use libp2p::swarm::NetworkBehaviour;
@@ -17,6 +18,7 @@ use libp2p::{
 use super::config::{Libp2pConfig, SetupError};
 use super::events::DriverEvent;
 use super::handshakes::Handshakes;
+use super::timeouts;
 use crate::address::is_loopback;
 use crate::members::Members;
 use crate::peers::Peers;
@@ -83,7 +85,8 @@ impl From<BehaviourEvent> for DriverEvent {
 pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let key = config.identity.key_pair();
-    let transport = transport(key, peers).map_err(|error| failed("Noise", &error))?;
+    let transport =
+        transport(key, peers, config.link.handshake_timeout).map_err(|error| failed("Noise", &error))?;
     let transport = Handshakes::new(transport, config.link.max_handshakes);
     let Ok(builder) =
         SwarmBuilder::with_existing_identity(key.clone()).with_tokio().with_other_transport(|_| transport);
@@ -98,13 +101,17 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
         .with_swarm_config(|swarm| {
             swarm.with_idle_connection_timeout(idle).with_max_negotiating_inbound_streams(MAX_NEGOTIATING)
         })
-        .with_connection_timeout(config.link.handshake_timeout)
+        .with_connection_timeout(timeouts::to_connect(&config.link))
         .build())
 }
 
 /// WebSocket, TCP and QUIC. `SwarmBuilder` cannot assemble them, because it fails on a system without name servers.
-fn transport(key: &Keypair, peers: &Peers) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
-    let tcp = || tcp::tokio::Transport::new(tcp::Config::new().nodelay(true));
+fn transport(
+    key: &Keypair,
+    peers: &Peers,
+    timeout: Duration,
+) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
+    let tcp = || responsive_tcp(timeout);
     let guard = peers.guard()(key)?;
     let direct = || {
         let direct = tcp().upgrade(Version::V1Lazy).authenticate(guard.clone()).multiplex(muxer()).boxed();
@@ -121,6 +128,18 @@ fn transport(key: &Keypair, peers: &Peers) -> Result<Boxed<(PeerId, StreamMuxerB
     let sockets = websocket::Config::new(resolving(tcp));
     let sockets = sockets.upgrade(Version::V1Lazy).authenticate(guard).multiplex(muxer()).boxed();
     Ok(sockets.or_transport(direct).map(|either, _| either.into_inner()).boxed())
+}
+
+/// TCP that gives up after `timeout` if a dialled peer does not accept, or an accepted one sends nothing.
+fn responsive_tcp(timeout: Duration) -> Boxed<tcp::tokio::TcpStream> {
+    let tcp = tcp::tokio::Transport::new(tcp::Config::new().nodelay(true));
+    let tcp = tcp.and_then(|socket, endpoint| async move {
+        if endpoint.is_listener() {
+            socket.0.peek(&mut [0]).await?;
+        }
+        Ok::<_, std::io::Error>(socket)
+    });
+    TransportTimeout::new(tcp, timeout).boxed()
 }
 
 /// Adds name resolution to a transport. Without name servers, IP addresses and the hosts file still work.

@@ -25,6 +25,14 @@ const WRONG_SECRET: &str =
 const OTHER_VERSION: &str =
     "another device uses a different protocol version; run the same release on all devices";
 
+/// The longest wait for a handshake message, as a multiple of the handshake timeout.
+const MAX_TIMEOUT_FACTOR: u64 = 4;
+
+/// The time allowed for one round trip through the signalling. It grows with the dialer's attempts, on both sides.
+fn step_timeout(shared: &Shared, attempt: u64) -> Duration {
+    shared.config.link.handshake_timeout * attempt.clamp(1, MAX_TIMEOUT_FACTOR) as u32
+}
+
 #[derive(Default)]
 pub(super) struct Peers {
     pub(super) connections: Map<PeerId, Connection>,
@@ -144,7 +152,7 @@ impl Peers {
             return;
         }
         let Some(meeting) = Meeting::new(&shared.config.secret, shared.id, peer, attempt) else { return };
-        self.meetings.insert(peer, (meeting, shared.now + settings.handshake_timeout));
+        self.meetings.insert(peer, (meeting, shared.now + step_timeout(shared, attempt)));
     }
 
     fn advance(&mut self, peer: PeerId, attempt: u64, step: u8, message: &[u8], shared: &mut Shared) {
@@ -155,7 +163,7 @@ impl Peers {
             self.meetings.remove(&peer);
             return;
         }
-        *deadline = shared.now + shared.config.link.handshake_timeout;
+        *deadline = shared.now + step_timeout(shared, attempt);
         match meeting.handle(step, message) {
             Ok(None) => {}
             Ok(Some(keys)) => {

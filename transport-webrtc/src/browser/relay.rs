@@ -65,7 +65,8 @@ impl<C: Timer + Clone + 'static> Relay<C> {
 
     fn dial(&mut self) -> Result<(), Forbidden> {
         self.socket = Some(Socket::dial(&room::url(&self.address), 0, &self.inbox)?);
-        self.due = self.alarm.now() + TIMEOUT;
+        // Opening takes several round trips, so every other attempt gets more time.
+        self.due = self.alarm.now() + TIMEOUT * (1 + self.failures % 2);
         Ok(())
     }
 

@@ -154,12 +154,11 @@ async fn handshake_is_abandoned_when_a_paused_peer_answers() {
     }
 }
 
-#[wasm_bindgen_test]
-fn handshake_timeout_applies_to_each_round_trip() {
+fn assert_links_over_slow_signalling(handshake_timeout: u64, turns: usize) {
     let (bus, mut config) = (Rc::<Bus>::default(), setup());
-    config.link.handshake_timeout = Duration::from_secs(11);
+    config.link.handshake_timeout = Duration::from_secs(handshake_timeout);
     let mut nodes = [bus.node(&config), bus.node(&config)];
-    for turn in 0..20 {
+    for turn in 0..turns {
         // Each message takes 4 s, and timers fire before it arrives.
         nodes.iter().for_each(|node| node.clock.skip(4));
         bus.is_held.set(true);
@@ -168,6 +167,16 @@ fn handshake_timeout_applies_to_each_round_trip() {
         nodes[turn % 2].poll(&mut Context::from_waker(Waker::noop()));
     }
     assert!(nodes.iter().all(Node::is_linked));
+}
+
+#[wasm_bindgen_test]
+fn handshake_timeout_applies_to_each_round_trip() {
+    assert_links_over_slow_signalling(11, 20);
+}
+
+#[wasm_bindgen_test]
+fn handshake_timeout_grows_until_a_round_trip_fits() {
+    assert_links_over_slow_signalling(5, 40);
 }
 
 #[wasm_bindgen_test]

@@ -56,7 +56,8 @@ pub(super) enum State {
         socket: Socket,
         /// `None` only while a message is being handled.
         handshake: Option<Handshake<Proving>>,
-        /// The handshake's deadline.
+        started: Duration,
+        /// The deadline of the current step.
         until: Duration,
     },
     Up(Up),

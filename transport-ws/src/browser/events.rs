@@ -13,12 +13,15 @@ use super::connection::{Connection, Next, State, Target, Up};
 use crate::handshake::{Keys, handshake};
 use crate::relay::may_vary;
 
+/// The multiples of the handshake timeout that consecutive attempts have to open a socket. A browser does not report
+/// the steps of that. They repeat, because a long attempt is slow to notice that the network has returned.
+const OPEN_FACTORS: [u32; 3] = [1, 2, 4];
+
 impl<C: Timer> WebSockets<C> {
     pub(super) fn overdue(&mut self, target: &Target, now: Duration) {
         let Some(connection) = self.connections.get_mut(target) else { return };
         if matches!(connection.state, State::Handshake { .. } | State::Waiting { .. }) {
-            let reason = format!("no answer within {} s", self.settings.handshake_timeout.as_secs());
-            return self.unreachable(target, Failure::Broken(reason));
+            return self.unreachable(target, Failure::Broken("no answer in time".into()));
         }
         let url = match target {
             _ if self.leaving => {
@@ -35,14 +38,16 @@ impl<C: Timer> WebSockets<C> {
             // A permanent error: for example, an HTTPS page may not connect without TLS.
             Err(Forbidden(reason)) => return self.unreachable(target, Failure::Refused(reason)),
         };
-        let until = now + self.settings.handshake_timeout;
+        let factor = OPEN_FACTORS[connection.failures as usize % OPEN_FACTORS.len()];
+        let until = now + self.settings.handshake_timeout * factor;
         if matches!(target, Target::WaitsAt(_)) {
             connection.state = State::Waiting { socket, until: Some(until) };
             return;
         }
         match handshake(true, self.secret.as_ref()) {
             Ok(handshake) => {
-                connection.state = State::Handshake { socket, handshake: Some(handshake), until };
+                connection.state =
+                    State::Handshake { socket, handshake: Some(handshake), started: now, until };
             }
             Err(error) => self.unreachable(target, Failure::Broken(error.to_string())),
         }
@@ -104,7 +109,7 @@ impl<C: Timer> WebSockets<C> {
                 socket.send(handshake.first());
                 let target = Target::Came(socket.number());
                 let until = now + self.settings.handshake_timeout;
-                let state = State::Handshake { socket, handshake: Some(handshake), until };
+                let state = State::Handshake { socket, handshake: Some(handshake), started: now, until };
                 self.connections.insert(target, Connection { state, ..Connection::new(now) });
             }
             SocketEvent::Message(_) | SocketEvent::Invalid(_) | SocketEvent::Closed { .. } => {
@@ -114,11 +119,14 @@ impl<C: Timer> WebSockets<C> {
     }
 
     fn handle_handshake(&mut self, target: &Target, event: SocketEvent) {
-        let Some(State::Handshake { socket, handshake, .. }) =
+        let Some(State::Handshake { socket, handshake, started, until }) =
             self.connections.get_mut(target).map(|connection| &mut connection.state)
         else {
             return;
         };
+        // Each step gets the handshake timeout, plus the time that the earlier steps took.
+        let now = self.timer.now();
+        *until = now + self.settings.handshake_timeout + now.saturating_sub(*started);
         let step = match event {
             SocketEvent::Opened => {
                 if let Some(handshake) = handshake {

@@ -6,7 +6,6 @@ use paxoskv_links::Failure;
 use paxoskv_links::goodbye::printable;
 use rustls::pki_types::ServerName;
 use tokio::net::{TcpStream, lookup_host};
-use tokio::time::timeout;
 use tokio_tungstenite::client_async_with_config;
 use tokio_tungstenite::tungstenite::error::Error;
 use tokio_tungstenite::tungstenite::http::{Response, StatusCode};
@@ -14,49 +13,42 @@ use tokio_tungstenite::tungstenite::http::{Response, StatusCode};
 use super::hub::Hub;
 use super::link::{Ready, establish};
 use super::socket::{Gate, Socket, socket_config};
+use super::steps::Steps;
 use super::tls::{TLS_ONLY, Tls, trust};
 use crate::address::Address;
 
-/// Connects within the handshake timeout. `turn` is the number of failed attempts so far.
+/// `turn` is the number of failed attempts so far.
 pub(super) async fn connect(hub: &Hub, address: &Address, turn: u32) -> Result<Ready, Failure> {
-    let allowed = hub.settings().handshake_timeout;
-    match timeout(allowed, try_connect(hub, address, turn)).await {
-        Ok(result) => result,
-        Err(_) => Err(broken(format!("no answer within {} ms", allowed.as_millis()))),
-    }
+    let steps = Steps::start(hub);
+    establish(open(hub, address, turn, steps).await?, hub, true, steps).await
 }
 
 fn broken(reason: impl std::fmt::Display) -> Failure {
     Failure::Broken(reason.to_string())
 }
 
-async fn try_connect(hub: &Hub, address: &Address, turn: u32) -> Result<Ready, Failure> {
-    establish(open(hub, address, turn).await?, hub, true).await
-}
-
 /// Opens a WebSocket, without running the link handshake.
-pub(super) async fn open(hub: &Hub, address: &Address, turn: u32) -> Result<Socket, Failure> {
-    let found = lookup_host((address.host.as_str(), address.port)).await.map_err(broken)?;
+pub(super) async fn open(hub: &Hub, address: &Address, turn: u32, steps: Steps) -> Result<Socket, Failure> {
+    let found = steps.run(lookup_host((address.host.as_str(), address.port))).await?.map_err(broken)?;
     let is_own = |at: &SocketAddr| hub.is_own(&Address { tls: address.tls, ..Address::from(*at) });
-    let tcp = TcpStream::connect(in_turn(found.collect(), is_own, turn).as_slice()).await.map_err(broken)?;
+    let found = in_turn(found.collect(), is_own, turn);
+    let tcp = steps.run(TcpStream::connect(found.as_slice())).await?.map_err(broken)?;
     // Frames are small and latency-sensitive.
     tcp.set_nodelay(true).map_err(broken)?;
     if let Ok(local) = tcp.local_addr() {
         hub.record_local(local);
     }
-    let stream = if address.tls { secure(hub, address, tcp).await? } else { Gate::new(tcp) };
+    let stream = if address.tls { steps.run(secure(hub, address, tcp)).await?? } else { Gate::new(tcp) };
     let config = socket_config(hub.config.max_message());
-    let (socket, _) =
-        client_async_with_config(address.url(), stream, Some(config)).await.map_err(|error| match error {
-            Error::Http(response) if response.body().as_deref() == Some(TLS_ONLY.as_bytes()) => {
-                misconfigured(
-                    address,
-                    "the node requires TLS: connect with wss://, and --ca-file if its issuer is private",
-                )
-            }
-            Error::Http(response) => turned_away(&response),
-            error => broken(format!("WebSocket upgrade failed: {error}")),
-        })?;
+    let upgraded = steps.run(client_async_with_config(address.url(), stream, Some(config))).await?;
+    let (socket, _) = upgraded.map_err(|error| match error {
+        Error::Http(response) if response.body().as_deref() == Some(TLS_ONLY.as_bytes()) => misconfigured(
+            address,
+            "the node requires TLS: connect with wss://, and --ca-file if its issuer is private",
+        ),
+        Error::Http(response) => turned_away(&response),
+        error => broken(format!("WebSocket upgrade failed: {error}")),
+    })?;
     Ok(socket)
 }
 

@@ -7,6 +7,7 @@ use paxoskv_links::{Failure, LinkEnd};
 
 use super::hub::{Hub, Path};
 use super::socket::{Frames, Socket};
+use super::steps::{Steps, Timed};
 use crate::handshake::{Keys, handshake};
 
 /// A connection that has completed the handshake.
@@ -15,13 +16,18 @@ pub(super) struct Ready {
     established: Established<Keys>,
 }
 
-/// Runs the handshake. The caller must apply a timeout; a goodbye takes at most
-/// [`flush_timeout`](paxoskv_links::LinkSettings::flush_timeout).
-pub(super) async fn establish(mut socket: Socket, hub: &Hub, dialed: bool) -> Result<Ready, Failure> {
+/// Runs the handshake. A goodbye takes at most [`flush_timeout`](paxoskv_links::LinkSettings::flush_timeout).
+pub(super) async fn establish(
+    mut socket: Socket,
+    hub: &Hub,
+    dialed: bool,
+    steps: Steps,
+) -> Result<Ready, Failure> {
     let handshake = handshake(dialed, hub.config.secret.as_ref());
     let handshake = handshake.map_err(|error| Failure::Broken(error.to_string()))?;
-    let mut frames = Frames { socket: &mut socket, sealer: None, opener: None, max_frame: MAX_MESSAGE };
-    let established = shake_hands(&mut frames, handshake, hub.settings().flush_timeout).await?;
+    let connection = Frames { socket: &mut socket, sealer: None, opener: None, max_frame: MAX_MESSAGE };
+    let established =
+        shake_hands(&mut Timed { connection, steps }, handshake, hub.settings().flush_timeout).await?;
     socket.get_mut().open();
     Ok(Ready { socket, established })
 }

@@ -9,7 +9,7 @@
 //! | `server`, `capacity`, `route`, `upgrade` | Incoming connections |
 //! | `dial`, `connect` | Outgoing connections |
 //! | `tls` | Certificates, for both directions |
-//! | `link`, `socket` | The handshake and frame transfer |
+//! | `link`, `steps`, `socket` | The handshake, its time limits, and frame transfer |
 //! | `relay`, `waiting` | Relaying between nodes that cannot reach each other |
 //! | `wait` | Accepting connections through a relay |
 //! | `hub` | Shared state |
@@ -27,6 +27,7 @@ pub mod rooms;
 mod route;
 mod server;
 mod socket;
+mod steps;
 mod tls;
 mod transport;
 mod upgrade;

@@ -9,12 +9,12 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use axum::routing::get;
 use paxoskv_links::Failure;
-use tokio::time::timeout;
 
 use super::hub::{Hub, Path};
 use super::link::{Ready, establish, run};
 use super::relay;
 use super::server::{Slot, Unauthenticated};
+use super::steps::Steps;
 use super::upgrade::{Denied, Upgraded, admit, overloaded, sender};
 
 /// At the limit, a handshake this old gives way to a new one, so that stalled ones cannot lock out seats.
@@ -68,11 +68,11 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
 
 /// Runs the handshake with a timeout. Only refusals are reported to the core; other failures are just logged.
 async fn accept(hub: &Hub, upgraded: Upgraded, peer: Option<SocketAddr>) -> Option<Ready> {
-    let attempt = async { establish(upgraded.socket(hub).await?, hub, false).await };
-    let failure = match timeout(hub.settings().handshake_timeout, attempt).await {
-        Ok(Ok(ready)) => return Some(ready),
-        Ok(Err(failure)) => failure,
-        Err(_) => Failure::Broken("the handshake timed out".into()),
+    let steps = Steps::start(hub);
+    let attempt = async { establish(steps.run(upgraded.socket(hub)).await??, hub, false, steps).await };
+    let failure = match attempt.await {
+        Ok(ready) => return Some(ready),
+        Err(failure) => failure,
     };
     let from = sender(peer);
     match failure {

@@ -13,6 +13,7 @@ use super::connect::open;
 use super::hub::{Hub, Path};
 use super::link::{establish, run};
 use super::socket::Socket;
+use super::steps::Steps;
 use crate::address::Address;
 
 /// The number of missed pings after which a relay is considered dead.
@@ -24,8 +25,7 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
     let mut failures = 0;
     while !hub.links.is_leaving() {
         let once = async {
-            let opening = timeout(hub.settings().handshake_timeout, open(&hub, &at, failures)).await;
-            let socket = opening.unwrap_or_else(|_| Err(Failure::Broken("no answer".into())))?;
+            let socket = open(&hub, &at, failures, Steps::start(&hub)).await?;
             Ok(joined(socket, hub.config.relay_ping_interval * MISSED).await)
         };
         let came = tokio::select! {
@@ -74,12 +74,11 @@ async fn joined(mut socket: Socket, patience: Duration) -> Option<Socket> {
 }
 
 async fn accept(hub: Arc<Hub>, socket: Socket) {
-    match timeout(hub.settings().handshake_timeout, establish(socket, &hub, false)).await {
-        Ok(Ok(ready)) => {
+    match establish(socket, &hub, false, Steps::start(&hub)).await {
+        Ok(ready) => {
             let end = run(&hub, ready, Path::Relayed).await;
             tracing::debug!(?end, "relayed link closed");
         }
-        Ok(Err(failure)) => tracing::debug!(reason = failure.reason(), "relayed handshake failed"),
-        Err(_) => tracing::debug!("relayed handshake timed out"),
+        Err(failure) => tracing::debug!(reason = failure.reason(), "relayed handshake failed"),
     }
 }

@@ -1,0 +1,22 @@
+//! The time limits of a connection attempt. The handshake timeout covers one round trip, and each stage takes several.
+
+use std::time::Duration;
+
+use paxoskv_links::LinkSettings;
+
+/// The most round trips of one stage. A relayed round trip counts as two.
+const MAX_ROUND_TRIPS: u32 = 10;
+
+/// The round trips from an established connection to an authenticated peer.
+const PROOF_ROUND_TRIPS: u32 = 4;
+
+/// The time allowed for establishing a connection. libp2p does not report the steps of that.
+pub(super) fn to_connect(settings: &LinkSettings) -> Duration {
+    settings.handshake_timeout.saturating_mul(MAX_ROUND_TRIPS)
+}
+
+/// The time allowed for authenticating on a connection. Establishing it took at least one round trip.
+pub(super) fn to_authenticate(settings: &LinkSettings, established_in: Duration) -> Duration {
+    let measured = established_in.saturating_mul(PROOF_ROUND_TRIPS);
+    settings.handshake_timeout.saturating_add(measured).min(to_connect(settings))
+}
