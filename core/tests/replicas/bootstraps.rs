@@ -238,6 +238,22 @@ fn a_refused_node_waits_a_moment_for_other_peers() {
     assert_eq!(world.put_number(13, "key", 2), Some((1, false)));
 }
 
+#[test]
+fn a_refused_node_waits_for_a_hello_that_is_on_its_way() {
+    let mut world = World::default();
+    world.start(1);
+    world.size = Some(5);
+    world.start(4);
+    world.pass(5);
+    world.size = None;
+    world.start(3);
+    world.link(3, 4);
+    world.distant = Some((3, 1600));
+    world.link(3, 1);
+    world.pass(2);
+    assert_eq!(world.refused, []);
+}
+
 /// Nodes that were told of another size found no second cluster of that name, also where they would be a quorum of that size.
 #[test]
 fn a_node_that_meets_a_cluster_founds_no_other() {

@@ -18,6 +18,9 @@ use crate::wire::{Claim, Hello, Message, PROTOCOL};
 /// How long a refused node waits for a peer that accepts it, before it gives up.
 const REFUSAL_GRACE: Duration = Duration::from_secs(1);
 
+/// The same while a link waits for its peer's `Hello`, which may be slow.
+const GREETING_GRACE: Duration = Duration::from_secs(10);
+
 /// For this long after its start, a node takes a refusal as its own fault. Later, it blames the newcomer.
 const STARTUP_PERIOD: Duration = Duration::from_secs(3);
 
@@ -390,7 +393,8 @@ impl Peers {
             return;
         }
         let grace = cx.settings.auto_replace.filter(|_| self.is_own_seat_taken(cx, membership));
-        let grace = grace.map_or(REFUSAL_GRACE, |time| time.max(REFUSAL_GRACE));
+        let is_greeting = self.links.values().any(|link| link.hello.is_none());
+        let grace = grace.unwrap_or_default().max(if is_greeting { GREETING_GRACE } else { REFUSAL_GRACE });
         let has_expired = |(at, _): &mut (Duration, String)| cx.now >= at.saturating_add(grace);
         if let Some((_, why)) = self.refused.take_if(has_expired) {
             cx.emit(Event::Refused(Error::Refused { why }));

@@ -20,7 +20,7 @@ mod holders;
 mod misread;
 pub(super) mod oneshot;
 pub(super) mod operation;
-mod unreachable;
+pub(super) mod unreachable;
 mod update;
 pub(super) mod value;
 mod watch;

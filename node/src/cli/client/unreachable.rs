@@ -52,6 +52,13 @@ impl Unreachable {
         Self(join_all(each).await)
     }
 
+    /// Whether a slow network could explain the silence.
+    pub(crate) fn may_be_slow(&self) -> bool {
+        let mut diagnoses = self.0.iter().map(|(_, diagnosis)| diagnosis);
+        diagnoses.clone().any(|found| *found == Diagnosis::TimedOut)
+            || !self.0.is_empty() && diagnoses.all(|found| *found == Diagnosis::NotProbed)
+    }
+
     /// Whether any address may belong to a node that refuses this one.
     pub(crate) fn may_refuse(&self) -> bool {
         self.0.iter().any(|(_, diagnosis)| {
@@ -132,7 +139,8 @@ mod tests {
              nobody.invalid:1 (cannot resolve the host name), {multiaddr}: start"
         );
         assert!(unreachable.to_string().starts_with(&expected), "{unreachable}");
-        assert!(unreachable.may_refuse());
+        assert!(unreachable.may_refuse() && unreachable.may_be_slow());
+        assert!(!Unreachable::examine(&addresses[..2]).await.may_be_slow());
         assert!(!Unreachable::examine(&addresses[..2]).await.may_refuse());
     }
 }

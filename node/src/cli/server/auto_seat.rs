@@ -22,11 +22,15 @@ use super::spare;
 use crate::cli::args::{ConnectionArgs, NodeArgs};
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
+use crate::cli::client::unreachable::Unreachable;
 use crate::cli::failure::{Exit, Failure, IN_USE};
 use crate::cli::system::signals;
 
 /// How long a seat conflict must last before this node moves. A bootstrap in progress usually resolves it sooner.
 const CONFLICT_DELAY: Duration = Duration::from_secs(2);
+
+/// How much longer to wait for the cluster's status if the network may be slow.
+const SLOW_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Starts a node in a seat that this machine has a store for, or else in an empty seat, or as a spare. Also returns
 /// whether the store is new.
@@ -151,6 +155,17 @@ fn seat_dir(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
     folder.filter(|_| !args.memory)
 }
 
+/// Connecting takes several round trips, and a node has no `--timeout` with which to allow for slow ones.
+async fn first_status(observer: &NativeNode, addresses: &[String]) -> Result<Status, Error> {
+    match observer.cluster().status().timeout(TIMEOUT).await {
+        Err(_) if Unreachable::examine(addresses).await.may_be_slow() => {
+            info!("no node has answered yet; waiting up to {} s more", SLOW_TIMEOUT.as_secs());
+            observer.cluster().status().timeout(SLOW_TIMEOUT).await
+        }
+        status => status,
+    }
+}
+
 /// Returns the seats that a new node may take: the empty ones, or else those beyond the cluster's size. Also returns
 /// whether it joins an existing cluster, whose size may differ from the configured one.
 async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>, bool), Failure> {
@@ -165,7 +180,7 @@ async fn free_seats(args: &NodeArgs, secret: &Option<Secret>) -> Result<(Vec<u8>
     };
     let observer = oneshot::observer_with(&connection, secret.clone(), &args.join).await?;
     let status = tokio::select! {
-        status = observer.cluster().status().timeout(TIMEOUT) => status.map_err(Failure::from),
+        status = first_status(&observer, &args.join) => status.map_err(Failure::from),
         refused = observer.cluster().refused() => Err(refused.into()),
     };
     let status = match status {

@@ -22,7 +22,9 @@ use crate::cli::tools::ticket;
 /// How often to check for new nodes.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+/// The timeout of a resize doubles with each failure, within these limits.
 const RESIZE_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_RESIZE_TIMEOUT: Duration = Duration::from_secs(160);
 
 /// The file in the data directory that holds the generated secret.
 const SECRET_FILE: &str = "secret";
@@ -113,13 +115,17 @@ fn ticket(first: &NativeNode, args: &NodeArgs, secret: &Option<Secret>, size: u8
 
 /// Grows the cluster towards `target` seats as nodes join.
 async fn grow(cluster: &Cluster, target: u8) -> Infallible {
+    let mut timeout = RESIZE_TIMEOUT;
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let Ok(status) = cluster.status().await else { continue };
         if let Some(size) = next_size(&status, target) {
-            match cluster.resize(size).timeout(RESIZE_TIMEOUT).await {
+            match cluster.resize(size).timeout(timeout).await {
                 Ok(()) => info!("resized the cluster to {size} seats"),
-                Err(error) => warn!("cannot resize the cluster to {size} seats: {error}"),
+                Err(error) => {
+                    warn!("cannot resize the cluster to {size} seats: {error}");
+                    timeout = (2 * timeout).min(MAX_RESIZE_TIMEOUT);
+                }
             }
         }
     }

@@ -1,9 +1,10 @@
 //! Checks that the cluster's nodes are reachable and healthy.
 
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use futures::StreamExt;
 use futures::future::join_all;
+use futures::stream::FuturesUnordered;
 use paxoskv::{Error, SeatState, Secret, Status};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -11,11 +12,15 @@ use tokio::time::timeout;
 
 use super::Finding;
 use crate::cli::args::ConnectionArgs;
+use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
 use crate::cli::tools::ticket;
 
-/// How long a node may take to answer.
+/// How long a node may take to answer on a fast network.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The round trips allowed for linking to one node, and then to the seats that it announces.
+const ROUND_TRIPS: u32 = 12;
 
 /// A larger clock skew is reported, because key expiry depends on the clocks.
 const MAX_SKEW: Duration = Duration::from_secs(5);
@@ -24,26 +29,31 @@ const MAX_SKEW: Duration = Duration::from_secs(5);
 /// reachable.
 pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) -> Vec<(String, Finding)> {
     let given = oneshot::addresses(connection);
-    let mut all = check_all(connection, secret, &given, !connection.at.is_empty()).await;
+    let limit = time_limit(&given).await;
+    let mut all = check_all(connection, secret, limit, &given, !connection.at.is_empty()).await;
     if all.is_empty() {
         let why =
             format!("no node answered at {}; start one, or give its address with --at", given.join(", "));
         return vec![("nodes".to_owned(), Err(why))];
     }
-    if let Some(why) = conflict(connection, secret, &given, &all).await {
+    if let Some(why) = conflict(connection, secret, limit, &given, &all).await {
         all.push(("cluster".to_owned(), Err(why)));
         return all;
     }
-    let Some((status, announced)) = connect_to_seats(connection, secret, &given).await else { return all };
+    let Some((status, announced)) = connect_to_seats(connection, secret, limit, &given).await else {
+        return all;
+    };
     let given: Vec<&str> = given.iter().filter_map(|address| plain(address)).collect();
     let others = announced.iter().filter_map(|address| plain(address)).filter(|other| !given.contains(other));
     let others = ticket::shareable(others.map(str::to_owned).collect());
     // An announced address may be stale, or valid only on the member's own machine.
-    all.extend(check_all(connection, secret, &others, false).await);
+    all.extend(check_all(connection, secret, limit, &others, false).await);
     let mut missing = missing_seats(&status);
     if !missing.is_empty() && announced.iter().any(|address| address.starts_with('/')) {
         // Members may be reachable only over libp2p.
-        let Some((status, _)) = connect_to_seats(connection, secret, &announced).await else { return all };
+        let Some((status, _)) = connect_to_seats(connection, secret, limit, &announced).await else {
+            return all;
+        };
         missing = missing_seats(&status);
     }
     let found = match missing.is_empty() {
@@ -57,10 +67,25 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
     all
 }
 
+/// How long a node may take to answer, given how soon the nearest one closes an empty connection.
+async fn time_limit(addresses: &[String]) -> Duration {
+    let started = Instant::now();
+    let each = addresses.iter().map(async |address| {
+        let address = address.parse::<paxoskv::ws::address::Address>().ok()?;
+        let mut stream = TcpStream::connect(address.authority()).await.ok()?;
+        stream.shutdown().await.ok()?;
+        stream.read(&mut [0]).await.ok().map(|_| started.elapsed())
+    });
+    let mut answers = each.collect::<FuturesUnordered<_>>().filter_map(std::future::ready);
+    let round_trip = timeout(TIMEOUT, answers.next()).await.ok().flatten();
+    PROBE_TIMEOUT + ROUND_TRIPS * round_trip.unwrap_or_default()
+}
+
 /// Why the addresses are refused together although one works alone, which means that they lead to different clusters.
 async fn conflict(
     connection: &ConnectionArgs,
     secret: &Option<Secret>,
+    limit: Duration,
     addresses: &[String],
     alone: &[(String, Finding)],
 ) -> Option<String> {
@@ -68,7 +93,7 @@ async fn conflict(
         return None;
     }
     let node = oneshot::observer_with(connection, secret.clone(), addresses).await.ok()?;
-    let status = node.cluster().status().timeout(PROBE_TIMEOUT).await;
+    let status = node.cluster().status().timeout(limit).await;
     timeout(PROBE_TIMEOUT, node.leave()).await.ok();
     if let Err(Error::Refused { why }) = status { Some(why) } else { None }
 }
@@ -77,14 +102,15 @@ async fn conflict(
 async fn check_all(
     connection: &ConnectionArgs,
     secret: &Option<Secret>,
+    limit: Duration,
     addresses: &[String],
     required: bool,
 ) -> Vec<(String, Finding)> {
     let each = addresses.iter().map(async |address| {
-        let found = match connect(address).await {
+        let found = match connect(address, limit).await {
             Err(_) if !required => return None,
             Err(why) => Err(why),
-            Ok(()) => check_node(connection, secret, address).await,
+            Ok(()) => check_node(connection, secret, limit, address).await,
         };
         Some((address.clone(), found))
     });
@@ -97,21 +123,25 @@ fn plain(address: &str) -> Option<&str> {
 }
 
 /// Checks that a plain address accepts TCP connections. Other addresses always pass.
-async fn connect(address: &str) -> Result<(), String> {
+async fn connect(address: &str, limit: Duration) -> Result<(), String> {
     let Some(plain) = plain(address) else { return Ok(()) };
-    let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(plain)).await;
-    let connected =
-        connected.map_err(|_| format!("no response within {PROBE_TIMEOUT:?}; check the firewall"))?;
+    let connected = timeout(limit, TcpStream::connect(plain)).await;
+    let connected = connected.map_err(|_| format!("no response within {limit:.0?}; check the firewall"))?;
     connected.map(drop).map_err(|error| format!("cannot connect: {error}"))
 }
 
 /// Joins through one address and checks the cluster's status and the node's clock.
-async fn check_node(connection: &ConnectionArgs, secret: &Option<Secret>, address: &str) -> Finding {
+async fn check_node(
+    connection: &ConnectionArgs,
+    secret: &Option<Secret>,
+    limit: Duration,
+    address: &str,
+) -> Finding {
     let one = [address.to_owned()];
     let node =
         oneshot::observer_with(connection, secret.clone(), &one).await.map_err(|failure| failure.message)?;
     let status = tokio::select! {
-        status = node.cluster().status().timeout(PROBE_TIMEOUT) => {
+        status = node.cluster().status().timeout(limit) => {
             status.map_err(|error| node.tls_failure().unwrap_or_else(|| error.to_string()))
         }
         refused = node.cluster().refused() => Err(refused.to_string()),
@@ -152,6 +182,7 @@ fn describe(status: &Status) -> Finding {
 async fn connect_to_seats(
     connection: &ConnectionArgs,
     secret: &Option<Secret>,
+    limit: Duration,
     addresses: &[String],
 ) -> Option<(Status, Vec<String>)> {
     let node = oneshot::observer_with(connection, secret.clone(), addresses).await.ok()?;
@@ -163,7 +194,7 @@ async fn connect_to_seats(
             }
         }
     };
-    timeout(PROBE_TIMEOUT, connecting).await.ok();
+    timeout(limit, connecting).await.ok();
     let announced = node.known_addresses();
     timeout(PROBE_TIMEOUT, node.leave()).await.ok();
     last.filter(|status| status.up() > 0).map(|status| (status, announced))
