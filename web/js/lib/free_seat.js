@@ -2,26 +2,31 @@
 
 import { seatsUpTo } from "./plan.js";
 
-/** How long the cluster has to say which seats are free, and then to say that the tab may have one. */
+/** How long the cluster has at least to say which seats are free, and then to say that the tab may have one. */
 const PATIENCE = 10_000;
+
+/** Getting a seat may take this many times as long as getting the first status. */
+const SEATING_FACTOR = 4;
 
 /** For how long another device has to be in the same seat. A founding that is under way ends before. */
 const CERTAIN = 2_000;
 
 /** `join` joins with the caller's options and some more. */
-export async function joinFreeSeat(join, plan, signal) {
+export async function joinFreeSeat(join, plan, signal, timeout = 0) {
   const members = [];
   try {
-    return await findSeat((more) => join(more).then((member) => (members.push(member), member)), plan, signal);
+    return await findSeat((more) => join(more).then((member) => (members.push(member), member)), plan, signal, timeout);
   } catch (error) {
     await Promise.all(members.map((member) => member.leave()));
     throw error;
   }
 }
 
-async function findSeat(join, { sizeByTicket }, signal) {
+async function findSeat(join, { sizeByTicket }, signal, timeout) {
   const observer = await join({ seat: [] });
-  const { cluster, clusterSize, seats } = await observer.status({ timeout: PATIENCE, signal });
+  const started = performance.now();
+  const { cluster, clusterSize, seats } = await observer.status({ timeout: Math.max(PATIENCE, timeout), signal });
+  const patience = Math.max(PATIENCE, Math.ceil(SEATING_FACTOR * (performance.now() - started)));
   const free = seats.filter(({ seat, state }) => state === "empty" && seat <= clusterSize).map(({ seat }) => seat);
   // In seat 1 this device could not vote on the bootstrap, and the founder may only be restarting.
   if (free[0] === 1 && !seats.some(({ store }) => store)) free.push(free.shift());
@@ -31,7 +36,7 @@ async function findSeat(join, { sizeByTicket }, signal) {
   // One that this device has had is lost in the eyes of the others.
   for (const seat of new Set([...(await seatsBefore(cluster)), ...free, ...later])) {
     const joined = await join({ clusterSize, seat });
-    if (await keeps(observer, joined, seat, signal)) {
+    if (await keeps(observer, joined, seat, signal, patience)) {
       await observer.leave();
       return joined;
     }
@@ -52,8 +57,8 @@ async function seatsBefore(cluster) {
 }
 
 /** Whether the others let it sit there, or wait. Another device may have been quicker. */
-async function keeps(observer, joined, seat, signal) {
-  const over = AbortSignal.any([AbortSignal.timeout(PATIENCE), ...(signal ? [signal] : [])]);
+async function keeps(observer, joined, seat, signal, patience) {
+  const over = AbortSignal.any([AbortSignal.timeout(patience), ...(signal ? [signal] : [])]);
   const refused = joined.closed.then(() => false);
   const sits = async () => {
     try {

@@ -1,5 +1,6 @@
 // The option `onQuorum` of watches.
 
+import { AdaptiveTimeout } from "./adaptive_timeout.js";
 import { clock } from "./clock.js";
 import { ignore } from "./errors.js";
 import { onAbort } from "./waiting.js";
@@ -7,7 +8,7 @@ import { onAbort } from "./waiting.js";
 /** A shorter loss is not reported, in milliseconds: a tab has no quorum while it connects, or while seats move. */
 const GRACE = 1_000;
 
-/** How often an observer asks a seat, and how long it waits for the answer, in milliseconds. */
+/** How often an observer asks a seat, and how long it waits at least for the answer, in milliseconds. */
 const POLL = 1_000;
 const TIMEOUT = 3_000;
 
@@ -25,9 +26,10 @@ const polls = new WeakMap();
  */
 async function keepAsking(tab, poll) {
   polls.set(tab, poll);
+  const timeout = new AdaptiveTimeout(TIMEOUT);
   while (poll.watches > 0 && !tab.leaving.aborted) {
     const failed = (/** @type {{ code: string }} */ { code }) => ({ quorum: code === "Overloaded" && poll.hasQuorum });
-    poll.hasQuorum = (await tab.call((core) => core.status(TIMEOUT)).catch(failed)).quorum;
+    poll.hasQuorum = (await timeout.run((time) => tab.call((core) => core.status(time))).catch(failed)).quorum;
     tab.changes.notify();
     await clock.sleep(POLL, tab.leaving);
   }

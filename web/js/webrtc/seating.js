@@ -1,6 +1,7 @@
 // Runs the node on a device's store (`docs/internals/rooms.md`). The tab's calls go to a separate observer, so its
 // sessions outlive this node.
 
+import { AdaptiveTimeout } from "../lib/adaptive_timeout.js";
 import { removals, settle } from "../lib/calls.js";
 import { clock } from "../lib/clock.js";
 import { CLOSED } from "../lib/database.js";
@@ -16,9 +17,12 @@ import { SEATS, Vacancies, assignedSeat, canGrow, isWorthClaiming, seatOf, waite
 /** @import { Status } from "../webrtc.js" */
 /** @typedef {{ seat: number, replaces?: string }} Claim `replaces` is the ID of the absent holder's store. */
 
-/** How often a device without a seat asks for the status, and the timeout of its requests, in milliseconds. */
+/** How often a device without a seat asks for the status, and the shortest timeout of a request, in milliseconds. */
 const POLL = 1_000;
 const TIMEOUT = 2_000;
+
+/** The most by which slow replies may widen the gap between two statuses, in milliseconds. */
+const MAX_SLACK = 5_000;
 
 /** How often the creator checks whether the room can grow, in milliseconds. */
 const GROWTH_POLL = 25;
@@ -38,6 +42,8 @@ export class Seating {
 
   #tab;
   #room;
+  #statusTimeout = new AdaptiveTimeout(TIMEOUT);
+  #resizeTimeout = new AdaptiveTimeout(TIMEOUT);
   /** @type {Set<{ store: string | undefined }>} The holders that pending calls of `take` replace. */
   #requests = new Set();
 
@@ -128,7 +134,8 @@ export class Seating {
       const status = await this.#askStatus(signal);
       // The store may have been closed before it learned that it has a seat.
       const seat = seatOf(status, this.newcomer.store);
-      const claim = seat ? { seat } : status && vacancies.find(status, performance.now(), delay);
+      const slack = Math.min(this.#statusTimeout.current - TIMEOUT, MAX_SLACK);
+      const claim = seat ? { seat } : status && vacancies.find(status, performance.now(), delay, slack);
       if (claim) return claim;
     }
   }
@@ -153,7 +160,7 @@ export class Seating {
       /** @type {Status | undefined} A node does not announce how far its spares have caught up. */
       const status = await settle(() => node.core.status(TIMEOUT), signal).catch(ignore);
       if (canGrow(status) && status?.seats.some(({ copied }) => copied === 100)) {
-        await settle(() => node.core.resize(SEATS, true, TIMEOUT), signal).catch(ignore);
+        await this.#resizeTimeout.run((time) => settle(() => node.core.resize(SEATS, true, time), signal)).catch(ignore);
       }
       await clock.sleep(GROWTH_POLL, signal);
     }
@@ -201,7 +208,8 @@ export class Seating {
 
   /** @type {(signal: AbortSignal) => Promise<Status | undefined>} Asks a seat, since observers know no roster. */
   #askStatus(signal) {
-    return settle(() => this.#tab.node.core.status(TIMEOUT), signal).catch(() => signal.throwIfAborted());
+    const asked = this.#statusTimeout.run((time) => settle(() => this.#tab.node.core.status(time), signal));
+    return asked.catch(() => signal.throwIfAborted());
   }
 
   /** @param {AbortSignal} signal Waits until something changes in this tab, or it is time to poll. */

@@ -52,10 +52,11 @@ export class Vacancies {
    * @param {Status} status
    * @param {number} now
    * @param {(store: string | undefined) => number} delay How long a store may be absent.
+   * @param {number} [slack] How much longer the gap may be because replies are slow, in milliseconds.
    * @returns {{ seat: number, replaces?: string } | undefined}
    */
-  find(status, now, delay) {
-    if (now - this.#lastSeen > MAX_GAP) this.#absent.clear();
+  find(status, now, delay, slack = 0) {
+    if (now - this.#lastSeen > MAX_GAP + slack) this.#absent.clear();
     this.#lastSeen = now;
     const lost = status.seats.filter(({ state }) => status.quorum && state === "lost");
     this.#absent = new Map(lost.map(({ store }) => [store, this.#absent.get(store) ?? now]));

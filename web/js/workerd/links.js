@@ -3,6 +3,7 @@
 // A Worker may forward a public request to an object's `fetch`, but cannot turn one into an RPC call by accident. So a
 // member first gets a token by RPC, and presents it with the upgrade.
 
+import { AdaptiveTimeout } from "../lib/adaptive_timeout.js";
 import { clock } from "../lib/clock.js";
 import { describe } from "../lib/errors.js";
 import { unlessAborted } from "../lib/waiting.js";
@@ -11,7 +12,7 @@ import { unlessAborted } from "../lib/waiting.js";
 const ADDRESS = "https://seat.invalid/paxoskv/1";
 const TOKEN = "Paxoskv-Link-Token";
 
-/** In milliseconds: the range of pauses after failed attempts, and the timeout of one attempt. */
+/** In milliseconds: the range of pauses after failed attempts, and the shortest timeout of one attempt. */
 const [SHORTEST, LONGEST, TIMEOUT] = [100, 3_000, 10_000];
 
 /** @typedef {import("../types/hooks.js").LinksContext} Node */
@@ -51,6 +52,7 @@ export class ObjectLinks {
   async dial(objects, name, report) {
     const { signal } = this.#node;
     const late = () => new Error("timed out while connecting");
+    const timeout = new AdaptiveTimeout(TIMEOUT);
     for (let backoff = SHORTEST; !signal.aborted; ) {
       /** @type {number | undefined} */
       let pause = backoff;
@@ -58,7 +60,7 @@ export class ObjectLinks {
         // A stub that has failed stays broken, so each attempt gets a new one.
         const stub = objects.get(objects.idFromName(name));
         const attempt = (/** @type {AbortSignal} */ over) => unlessAborted(open(stub, over, signal), over, signal);
-        pause = await this.#carry(await clock.within(TIMEOUT, late, attempt), true);
+        pause = await this.#carry(await timeout.run((time) => clock.within(time, late, attempt)), true);
         backoff = SHORTEST;
       } catch (error) {
         if (!signal.aborted) report(`${name}: ${error instanceof Error ? error.message : describe(error)}`);

@@ -21,14 +21,14 @@ export async function seated(devices) {
 }
 
 /** Devices reach each other while they have the same `side`. The bus does not echo. */
-export function world(test, shared = {}) {
+export function world(test, shared = {}, deliver = setImmediate) {
   const [subscribers, rooms] = [new Map(), []];
   let ticket;
   test.after(() => Promise.all(rooms.map((room) => room.leave())));
   const busOf = (device) => ({
     send(message, to) {
       for (const [id, { owner, receive }] of subscribers) {
-        if (owner !== device && owner.side === device.side && (to ?? id) === id) setImmediate(receive, message);
+        if (owner !== device && owner.side === device.side && (to ?? id) === id) deliver(receive, message);
       }
     },
     subscribe: (receive, id) => (subscribers.set(id, { owner: device, receive }), () => subscribers.delete(id)),

@@ -1,0 +1,25 @@
+// Requests that the package repeats by itself succeed although a round trip exceeds their first timeout.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+
+import { join } from "../pkg/paxoskv.js";
+import { fakeLinks } from "./hooks/fakes.mjs";
+import { seatsOf, world } from "./rooms/world.mjs";
+
+const PATIENT = { peerTimeout: 30_000 };
+
+describe("on slow links", { concurrency: true, timeout: 240_000 }, () => {
+  test("a watch learns that there is a quorum", async (t) => {
+    const links = fakeLinks(({ send }) => ({ send: (frame) => void setTimeout(send, 2000, frame) }));
+    const seat = await join("demo", { links, clusterSize: 1, seat: 1, memory: true, ...PATIENT });
+    const observer = await join("demo", { links, ...PATIENT });
+    t.after(() => Promise.all([seat.leave(), observer.leave()]));
+    await new Promise((resolve) => observer.watch("k", { onQuorum: (hasQuorum) => hasQuorum && resolve() }));
+  });
+
+  test("the devices of a room get seats", async (t) => {
+    const { fill } = world(t, PATIENT, (receive, message) => setTimeout(receive, 1100, message));
+    assert.equal(seatsOf(await fill(3)), "1,2,3");
+  });
+});
