@@ -55,3 +55,14 @@ fn nodes_with_a_ticket_and_a_seat_number_wait_for_the_founder() {
     let founder = start_founder(&cluster, &["--allow-one"]);
     joiners.iter().chain([&founder]).for_each(|node| node.seats(true, 3));
 }
+
+#[test]
+fn a_founder_that_restarts_with_its_own_ticket_still_bootstraps() {
+    let cluster = Cluster::default();
+    let ticket = start_founder(&cluster, &[]).prints(0);
+    let parent = cluster.data(3);
+    std::fs::create_dir(&parent).unwrap();
+    std::fs::rename(cluster.data(1), parent.join("1")).unwrap();
+    let join = |name, at| start(&cluster, name, &cluster.address(at), &["node", "--ticket", &ticket]);
+    [join(3, 1), join(2, 2)].iter().for_each(|node| node.seats(true, 2));
+}

@@ -31,11 +31,16 @@ use crate::wire::{Hello, Message};
 /// up to the same length is added.
 const CONNECT_WAIT: Duration = Duration::from_millis(500);
 
+/// How long a joiner runs without a cluster before it logs what it is waiting for.
+const NOTICE_AFTER: Duration = Duration::from_secs(10);
+
 /// Decides when to propose the bootstrap.
 #[derive(Clone, Default)]
 pub(crate) struct Bootstrapper {
     /// Since when a quorum of stores has been connected, while there is no cluster.
     since: Option<Duration>,
+    /// Whether this joiner has logged that it waits for a founder.
+    is_logged: bool,
 }
 
 impl Bootstrapper {
@@ -53,6 +58,12 @@ impl Bootstrapper {
         let id = Bootstrap::register();
         let Some(bootstrap) = proposal(cx, membership, peers, registers.records()) else {
             self.since = None;
+            let is_overdue = cx.started.is_some_and(|started| cx.now >= started + NOTICE_AFTER);
+            if is_overdue && is_joiner(cx) && !std::mem::replace(&mut self.is_logged, true) {
+                warn!(
+                    "no cluster yet: it needs a quorum with its first node, or a node that was given seat 1"
+                );
+            }
             // Otherwise the promises of disconnected stores could still complete a proposal that gives them seats.
             if let Some((slot, attempt)) = registers.attempt_at(&id)
                 && !attempt.has_proposed()
@@ -83,10 +94,13 @@ impl Bootstrapper {
     }
 }
 
+fn is_joiner(cx: &Context) -> bool {
+    cx.settings.first_seat_founds && cx.me.seat != Seat::new(1)
+}
+
 /// The bootstrap that this store may propose now: the one that it has accepted, or else a new one if it is a founder.
 fn proposal(cx: &Context, membership: &Membership, peers: &Peers, records: &Records) -> Option<Bootstrap> {
-    let is_joiner = cx.settings.first_seat_founds && cx.me.seat != Seat::new(1);
-    let is_founder = membership.may_bootstrap() && !is_joiner;
+    let is_founder = membership.may_bootstrap() && !is_joiner(cx);
     let resumes = if is_founder { cx.rules.one_bootstrap_per_founder() } else { cx.rules.finish_bootstrap() };
     let Some(accepted) = accepted(records).filter(|_| resumes) else {
         return present(cx, membership, peers).filter(|_| is_founder);

@@ -5,18 +5,17 @@
 //! cannot reach each other could both fill a quorum of seats.
 
 use std::future::pending;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
 use paxoskv::memory::MemoryStorage;
 use paxoskv::storage::{Aside, LogStorage};
-use paxoskv::{Error, NativeNode, Seat, SeatState, Secret, Status, Storage, data_folder};
+use paxoskv::{Error, NativeNode, Seat, SeatState, Secret, Status, Storage};
 use paxoskv_core::replica::stored_acceptor;
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
 
-use super::launch::{banner, folder, start_lowest, wait};
+use super::launch::{banner, seat_dir, start_lowest, wait};
 use super::leave::LEAVE_TIMEOUT;
 use super::spare;
 use crate::cli::args::{ConnectionArgs, NodeArgs};
@@ -147,12 +146,6 @@ async fn seat_conflict(node: &NativeNode) {
 
 pub(super) fn has_store(args: &NodeArgs, seat: u8) -> bool {
     seat_dir(args, seat).is_some_and(|folder| LogStorage::exists(&folder))
-}
-
-/// The data directory for a seat, or `None` with `--memory` or without a default location.
-fn seat_dir(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
-    let folder = folder(args, seat).or_else(|| data_folder(&args.cluster, Seat::new(seat)?));
-    folder.filter(|_| !args.memory)
 }
 
 /// Connecting takes several round trips, and a node has no `--timeout` with which to allow for slow ones.

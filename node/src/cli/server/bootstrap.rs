@@ -12,7 +12,8 @@ use paxoskv::ticket::Ticket;
 use paxoskv::{Cluster, NativeNode, Seat, SeatState, SeatStatus, Secret, Status, data_folder};
 use tracing::{info, warn};
 
-use super::{launch, node};
+use super::launch::{self, SECRET_FILE};
+use super::node;
 use crate::cli::args::{BootstrapArgs, NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::system::atomic_file::AtomicFile;
@@ -25,9 +26,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The timeout of a resize doubles with each failure, within these limits.
 const RESIZE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_RESIZE_TIMEOUT: Duration = Duration::from_secs(160);
-
-/// The file in the data directory that holds the generated secret.
-const SECRET_FILE: &str = "secret";
 
 /// Starts the node, prints a ticket and runs until the node stops.
 pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {

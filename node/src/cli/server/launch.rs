@@ -18,6 +18,9 @@ const HEARTBEATS: u32 = 6;
 const MIN_PEER_TIMEOUT: Duration = Duration::from_millis(10 * HEARTBEATS as u64);
 const MIN_SESSION_GRACE: Duration = Duration::from_millis(20);
 
+/// The file in the data directory in which `bootstrap` keeps the secret that it generated.
+pub(super) const SECRET_FILE: &str = "secret";
+
 /// Starts a node in a seat.
 pub(crate) async fn start(args: &NodeArgs, secret: &Option<Secret>, seat: u8) -> Result<NativeNode, Failure> {
     start_as(args, secret, seat, None).await
@@ -37,7 +40,7 @@ pub(super) async fn start_as(
         builder = builder.spare();
     }
     // `first_seat_founds` makes seat 1 a founder, so a joiner there has to wait for the cluster.
-    if args.common.no_bootstrap || args.is_joiner && seat == 1 {
+    if args.common.no_bootstrap || args.is_joiner && seat == 1 && !resumes_bootstrap(args) {
         builder = builder.no_bootstrap();
     }
     if let Some(seat) = stands_in {
@@ -80,6 +83,11 @@ pub(super) async fn start_as(
         builder = builder.join(address);
     }
     Ok(builder.start().await?)
+}
+
+/// Whether `bootstrap` created the directory of seat 1, whose node then stays the founder.
+fn resumes_bootstrap(args: &NodeArgs) -> bool {
+    seat_dir(args, 1).is_some_and(|folder| folder.join(SECRET_FILE).exists())
 }
 
 fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
@@ -127,9 +135,15 @@ fn enable_libp2p(_: NativeBuilder, _: &NodeArgs) -> Result<NativeBuilder, Failur
 }
 
 /// The directory from `--data`. A directory belongs to one seat, so an automatic seat gets a subdirectory.
-pub(super) fn folder(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
+fn folder(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
     let folder = args.data.as_ref()?;
     Some(if args.seat != Some(SeatArg::Seat(seat)) { folder.join(seat.to_string()) } else { folder.clone() })
+}
+
+/// The data directory for a seat, or `None` with `--memory` or without a default location.
+pub(super) fn seat_dir(args: &NodeArgs, seat: u8) -> Option<PathBuf> {
+    let folder = folder(args, seat).or_else(|| data_folder(&args.cluster, Seat::new(seat)?));
+    folder.filter(|_| !args.memory)
 }
 
 /// Starts a node in the first of `seats` whose port and store are free on this machine. Both are tested by opening
