@@ -111,6 +111,13 @@ impl Run {
         let holder = async {
             self.log(format_args!("a client at node {node}:"));
             let Some((number, guard)) = self.acquire(cluster, request, tenure).await? else { return Ok(()) };
+            // A claim within this one must count as lost before it can pass on.
+            let nested = match !matches!(tenure, Tenure::Within(_)) && self.chance(200) {
+                true => {
+                    self.acquire(cluster, self.any_request(true), Tenure::Within(guard.session())).await?
+                }
+                false => None,
+            };
             let time = self.below(self.scenario.pause);
             if self.chance(500) {
                 self.at_most(time, guard.lost()).await;
@@ -122,6 +129,11 @@ impl Run {
             }
             self.log(format_args!("request {number} lets go"));
             match Rc::into_inner(guard) {
+                Some(guard) if nested.is_some() => {
+                    tolerated(guard.release().await)?;
+                    self.pause(self.scenario.pause).await;
+                    Ok(())
+                }
                 Some(guard) => self.let_go(request.target, guard).await,
                 None => unreachable!("the oracle has only a weak reference"),
             }
@@ -201,11 +213,7 @@ impl Run {
     }
 }
 
-pub(super) async fn call(
-    cluster: &Cluster,
-    request: Request,
-    tenure: Tenure<'_>,
-) -> Result<Option<Holding>, Error> {
+async fn call(cluster: &Cluster, request: Request, tenure: Tenure<'_>) -> Result<Option<Holding>, Error> {
     // Locks and campaigns have the same options, but no common trait.
     macro_rules! with_options {
         ($builder:expr) => {{

@@ -213,7 +213,8 @@ impl Run {
 
     async fn until(&self, holds: impl Fn() -> bool) {
         while !holds() {
-            self.clock.sleep(50 * MS).await;
+            let phase = self.network.borrow().delays.phase();
+            self.clock.sleep(phase.max(50 * MS)).await;
         }
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::try_join_all;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::{Cluster, Error};
+use paxoskv_core::{Cluster, Error, SessionState, Timer};
 
 use super::embedded::{Request, Tenure};
 use super::network::Fault;
@@ -35,13 +35,14 @@ impl Run {
         }
     }
 
-    /// Runs two of the checks at once. All of them in each schedule would take much longer and find no more.
+    /// Runs only two of the checks, at once, to keep the schedule short.
     pub(super) async fn check_progress(self: &Rc<Self>) -> Checked {
         let mut checks = vec![
             self.check_counter().boxed_local(),
             self.check_voucher().boxed_local(),
             self.check_deadline().boxed_local(),
             self.check_ttl().boxed_local(),
+            self.check_renewal().boxed_local(),
             self.check_dead_holder().boxed_local(),
         ];
         let chosen = [(); 2].map(|()| checks.remove(self.dice.borrow_mut().index(checks.len())));
@@ -83,6 +84,20 @@ impl Run {
         self.succeeds("a put", cluster.put("ttl", &1).bound_to_peer(id).into_future().map(unless_expired))
             .await?;
         self.check_expiry("ttl", began + ttl, ttl).await
+    }
+
+    /// A live client keeps a session whose TTL also leaves time to detect the faults.
+    async fn check_renewal(&self) -> Checked {
+        let ttl = Duration::from_micros(5 * SECOND + self.sufficient_ttl());
+        let session =
+            self.succeeds("opening a session", self.at(self.served_node()).open_session().ttl(ttl)).await?;
+        let deadline = || self.clock.now() + session.time_left().unwrap_or_default();
+        let first = deadline();
+        self.until(|| deadline() > first + ttl / 10).await;
+        match session.state() {
+            state if state == SessionState::default() => Ok(()),
+            state => Err(format!("a live client loses its TTL session: {state:?}")),
+        }
     }
 
     async fn check_expiry(&self, key: &str, earliest: u64, lifetime: u64) -> Checked {

@@ -4,10 +4,11 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId};
+use paxoskv_core::recipes::delegated::{self, Answer, Kind, Otherwise, Through};
+use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId, Value};
 
-use super::embedded::{Limit, Request};
-use super::oracle::{Belief, Target};
+use super::embedded::{ELECTION, Limit, Request};
+use super::oracle::{Belief, Mode, Target};
 use super::scenario::{MS, SECOND};
 use super::{Checked, Run, tolerated};
 
@@ -110,7 +111,9 @@ impl Run {
     async fn close(&self, id: SessionId) -> Checked {
         self.oracle().closing(id);
         self.log(format_args!("closing {id}"));
-        while tolerated(self.at(self.any_node()).end_session(id).await)?.is_none() {
+        while tolerated(delegated::close_session(&self.at(self.any_node()), id, self.timeout()).await)?
+            .is_none()
+        {
             self.pause(100 * MS).await;
         }
         self.oracle().gone(id)
@@ -199,6 +202,7 @@ impl Run {
             "request {number}, remote at node {node}: {request:?}, {:?}",
             session.map(|id| id.to_string())
         ));
+        let sent = self.clock.micros();
         let call = call(self.at(node), request, session, Duration::from_micros(ttl));
         let result = match request.limit {
             Limit::Cancel(time) => self.at_most(time, call).await.unwrap_or(Err(Error::Closed)),
@@ -208,6 +212,7 @@ impl Run {
         self.oracle().returned(number);
         let Ok(Some((id, token))) = result else { return Ok(result.map(|_| None)) };
         self.oracle().granted(number, id, token, Belief::Ttl)?;
+        self.oracle().renewed(id, sent, ttl)?;
         Ok(Ok(Some((id, Held { number, target: request.target, token }))))
     }
 }
@@ -218,13 +223,29 @@ async fn call(
     session: Option<SessionId>,
     ttl: Duration,
 ) -> Result<Option<(SessionId, Generation)>, Error> {
-    use super::embedded::Tenure;
-    let session = match session {
-        Some(id) => Some(cluster.resume_session(id).await?),
-        None => None,
+    let (kind, name) = match request.target {
+        Target::Lock(name) if request.mode.is_shared() => (Kind::SharedLock, name),
+        Target::Lock(name) => (Kind::Lock, name),
+        Target::Election => (Kind::Leadership, ELECTION),
     };
-    let tenure = session.as_ref().map_or(Tenure::Ttl(ttl.as_micros() as u64), Tenure::Within);
-    let Some(guard) = super::embedded::call(&cluster, request, tenure).await? else { return Ok(None) };
-    let token = guard.token();
-    Ok(Some((guard.detach(), token)))
+    let request = delegated::Request {
+        kind,
+        name: name.into(),
+        value: Value::new("me")?,
+        through: session
+            .map_or(Through::New { ttl, label: None }, |session| Through::Given { session, ttl: None }),
+        otherwise: match request.mode {
+            Mode::Wait | Mode::WaitShared => Otherwise::Wait,
+            Mode::Try | Mode::TryShared => Otherwise::GiveUp,
+            Mode::Steal => Otherwise::Steal,
+        },
+        timeout: Duration::from_micros(if let Limit::Timeout(time) = request.limit {
+            time
+        } else {
+            3_600 * SECOND
+        }),
+    };
+    let Answer::Granted(holding) = request.acquire(&cluster).await? else { return Ok(None) };
+    let token = holding.token();
+    Ok(Some((holding.detach(), token)))
 }
