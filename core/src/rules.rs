@@ -356,6 +356,8 @@ rules! {
     write_once_stays: WriteOnceStays,
     /// A store that has enabled swaps refuses seats whose release does not support them.
     swaps_need_version: SwapsNeedVersion,
+    /// Only a seat that was last seen with an older release blocks swaps. One that was never seen does not.
+    unknown_seats_are_current: UnknownSeatsAreCurrent,
     /// A store's format rises when it enables swaps, so that it remembers this and older releases refuse it.
     format_follows_swaps: FormatFollowsSwaps,
     /// A tombstone's lease is ended only after a quorum has durably learned the tombstone.

@@ -60,6 +60,7 @@ const BY_STEPS: &[&str] = &[
     "numbers_go_on",
     "speak_common_version",
     "floor_needs_version",
+    "unknown_seats_are_current",
     "format_follows_floor",
     "refuse_newer_stores",
     "later_revisions_answer",

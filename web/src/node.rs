@@ -2,6 +2,7 @@
 //!
 //! Keys and values are CBOR bytes. Times are in milliseconds, and `Infinity` means no limit.
 
+use std::sync::Once;
 use std::time::{Duration, UNIX_EPOCH};
 
 use futures::future::LocalBoxFuture;
@@ -14,6 +15,18 @@ use crate::call::{Call, Items};
 use crate::claim::{Claim, Otherwise, Wanted};
 use crate::owned::Holding;
 use crate::ports::duration;
+
+#[wasm_bindgen]
+extern "C" {
+    #[wasm_bindgen(js_namespace = console)]
+    fn warn(text: &str);
+}
+
+/// The package is built without logs, so the warning of a conditional erase goes to the console.
+fn warn_once(text: &str) {
+    static WARNED: Once = Once::new();
+    WARNED.call_once(|| warn(&format!("paxoskv: {text}")));
+}
 
 /// A node, as created by [`start`](crate::start()).
 #[wasm_bindgen]
@@ -212,7 +225,7 @@ impl Node {
         timeout: f64,
     ) -> Result<Call, Thrown> {
         let erase = self.cluster.erase(Key::from_cbor(key)?).if_version(version(generation, revision));
-        Ok(Call::new(erase.bucket(bucket).timeout(duration(timeout))))
+        Ok(Call::new(erase.warn_with(warn_once).bucket(bucket).timeout(duration(timeout))))
     }
 
     /// Replaces the value of a mutable key if it has this version. Resolves to `undefined` if the key is vacant.

@@ -1,7 +1,7 @@
 //! Swaps and erases whose ID the caller chooses, so that it can repeat them at any node.
 
 use super::call::{BoxFuture, Try, check_size, swapped};
-use super::erase::latch_of;
+use super::erase::{latch_of, warn_of_fallback};
 use super::{Chosen, Erase, Swap};
 use crate::types::{Effect, Error, KeyVersion, SwapId};
 use crate::wire::{Op, Outcome};
@@ -76,7 +76,10 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
         let op = Op::Swap { id, expected, value: None, request: attempt.id.into(), is_retry: true };
         match (call.run(op).await, latch) {
             // Without swaps, only write-once entries exist, and erases have no receipts.
-            (Err(Error::Unsupported { .. }), Some(latch)) => call.end(latch).await.map(|()| true),
+            (Err(Error::Unsupported { .. }), Some(latch)) => {
+                warn_of_fallback(&call.cluster, erase.warn);
+                call.end(latch).await.map(|()| true)
+            }
             (Err(Error::Unsupported { .. }), None) if attempt.is_retry => Err(Error::LeaseEnded),
             (Err(Error::Unsupported { .. }), None) if state.generation > generation => Ok(false),
             (outcome, _) => Ok(matches!(outcome?, Outcome::Ended {})),

@@ -36,7 +36,7 @@ mod with_quorum;
 use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 
 use futures::channel::{mpsc, oneshot};
 use serde::de::DeserializeOwned;
@@ -163,6 +163,8 @@ pub(crate) struct Shared {
     releases: session::Releases,
     known: Known,
     key_warnings: KeyWarnings,
+    /// Logs the first conditional erase that an older seat has weakened.
+    erase_warning: Once,
     #[cfg(feature = "admission")]
     admission: admission::Host,
 }
@@ -197,6 +199,7 @@ impl Cluster {
             releases: session::Releases::default(),
             known: Known::default(),
             key_warnings: KeyWarnings::default(),
+            erase_warning: Once::new(),
             #[cfg(feature = "admission")]
             admission: admission::Host::new(),
         };
@@ -257,6 +260,7 @@ impl Cluster {
             generation: None,
             revision: None,
             identified: None,
+            warn: None,
         }
     }
 

@@ -15,18 +15,23 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::Deadline;
 use super::access::{Need, Rights};
 use super::problem::Problem;
+use super::warning::warn;
 use crate::pass::Pass;
 
 /// The maximum number of sessions held for clients.
 const MOST: usize = 10_000;
 
-/// Whether a failure to open a TTL session means that this node should hold the session instead.
+/// Whether a failure to open a TTL session means that this node should hold the session instead. If so, it adds a
+/// warning to the response. The core gives that error only if a seat is known to run an older release.
 pub(super) fn falls_back(error: &Error) -> bool {
-    #[cfg(test)]
-    if !tests::FALLS_BACK.get() {
-        return false;
+    let is_unsupported = matches!(error, Error::Unsupported { .. });
+    if is_unsupported {
+        warn(
+            "ttl",
+            "a seat runs an older release, so this session ends when this node stops: upgrade all seats",
+        );
     }
-    matches!(error, Error::Unsupported { .. })
+    is_unsupported
 }
 
 /// What a client holds.
@@ -197,21 +202,14 @@ fn gone() -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use std::cell::Cell;
-
-    use paxoskv_core::Storage;
     use paxoskv_core::memory::MemoryStorage;
-    use paxoskv_core::storage::Batch;
+    use paxoskv_core::storage::{Batch, Record};
+    use paxoskv_core::{Key, Storage};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 
     use super::*;
     use crate::{NativeNode, native};
-
-    thread_local! {
-        /// Disabled by the mutation test that shows why the fallback is needed.
-        pub(super) static FALLS_BACK: Cell<bool> = const { Cell::new(true) };
-    }
 
     /// Starts a seat on each store, and waits until each can write.
     async fn start(stores: &[MemoryStorage]) -> Vec<NativeNode> {
@@ -230,37 +228,57 @@ mod tests {
         nodes
     }
 
-    async fn post(node: &NativeNode, path: &str) -> String {
+    async fn request(node: &NativeNode, line: &str, headers: &str) -> String {
         let mut stream = TcpStream::connect(node.address().unwrap()).await.unwrap();
         let head = "host: localhost\r\nconnection: close\r\ncontent-length: 1";
-        stream
-            .write_all(format!("POST /v1/{path}?wait=1m HTTP/1.1\r\n{head}\r\n\r\n1").as_bytes())
-            .await
-            .unwrap();
+        stream.write_all(format!("{line} HTTP/1.1\r\n{headers}{head}\r\n\r\n1").as_bytes()).await.unwrap();
         let mut response = String::new();
         stream.read_to_string(&mut response).await.unwrap();
+        assert!(response.starts_with("HTTP/1.1 20"), "{line}: {response}");
         response
     }
 
-    #[tokio::test]
-    async fn sessions_need_the_fallback_while_a_seat_has_an_unknown_protocol() {
+    /// Two of three seats, which have last seen the third with an older release, or never.
+    async fn without_third_seat(is_older: bool) -> Vec<NativeNode> {
         let stores: [MemoryStorage; 3] = Default::default();
         for node in start(&stores).await {
             node.leave().await;
             node.stopped().await.unwrap();
         }
-        // Stores of the previous release have no record of which seats are upgraded.
+        let [upgraded, outdated] =
+            ["upgraded", "outdated"].map(|name| Key::new(name).unwrap().cbor().to_vec());
         for mut store in stores.clone() {
-            let opening = store.open().await.unwrap().opening;
-            let removes = vec![paxoskv_core::Key::new("upgraded").unwrap().cbor().to_vec()];
-            store.apply(Batch { opening, puts: Vec::new(), removes }).await.unwrap();
+            let loaded = store.open().await.unwrap();
+            let seen = loaded.records.into_iter().filter(|record| is_older && record.key == upgraded);
+            let puts = seen.map(|record| Record { key: outdated.clone(), ..record }).collect();
+            store
+                .apply(Batch { opening: loaded.opening, puts, removes: vec![upgraded.clone()] })
+                .await
+                .unwrap();
         }
-        let nodes = start(&stores[..2]).await;
-        for (is_enabled, expected) in [(false, r#""code":"Unsupported""#), (true, r#""ttl_ms":10000"#)] {
-            FALLS_BACK.set(is_enabled);
+        start(&stores[..2]).await
+    }
+
+    #[tokio::test]
+    async fn only_a_known_older_seat_causes_fallbacks_and_each_warns() {
+        for is_older in [false, true] {
+            let nodes = without_third_seat(is_older).await;
             for path in ["sessions", "locks/a", "elections/b"] {
-                let response = post(&nodes[0], path).await;
-                assert!(response.contains(expected), "{path}: {response}");
+                let response = request(&nodes[0], &format!("POST /v1/{path}?wait=1m"), "").await;
+                let body: serde_json::Value = serde_json::from_str(response.lines().last().unwrap()).unwrap();
+                let session: SessionId = body["session"].as_str().unwrap().parse().unwrap();
+                assert_eq!(session.has_ttl(), !is_older, "{response}");
+                assert_eq!(response.contains("ends when this node stops"), is_older, "{response}");
+            }
+            let version = "if-match: \"0.0\"\r\n";
+            let identified = format!("{version}paxoskv-swap-id: {}.1\r\n", "1".repeat(20));
+            for (key, query, headers) in
+                [("a", "&generation=0", ""), ("b", "", version), ("c", "", &identified)]
+            {
+                request(&nodes[0], &format!("PUT /v1/kv/{key}?erasable&timeout=1m"), "").await;
+                let response =
+                    request(&nodes[0], &format!("DELETE /v1/kv/{key}?timeout=1m{query}"), headers).await;
+                assert_eq!(response.contains("several conditional erases"), is_older, "{response}");
             }
         }
     }

@@ -260,6 +260,9 @@ export class Nodes {
       const id = headers.get(CLUSTER_ID);
       if (id) this.#older.delete(address);
       else if (ok) this.#older.add(address);
+      if (!id && ok && isWrite) {
+        warn(`${address} runs an older release: its locks end with it, and several erases can win`);
+      }
       this.identity.check(address, id, isWrite && (ok || status >= 500));
       if (!id && status === 404 && swapId?.endsWith(";retry")) {
         throw new PaxosError({ code: "Unsupported", detail: `${address} cannot recognise a repeat: upgrade it` });

@@ -145,22 +145,7 @@ impl Store {
                     let id = decode(&record.key).map_err(damaged)?;
                     store.seen.insert(id, decode(&record.value).map_err(damaged)?);
                 }
-                _ if record.key == epoch_key() => {
-                    store.voted_in = decode(&record.value).map_err(damaged)?;
-                }
-                _ if record.key == frozen_key() => {
-                    store.frozen_in = Some(decode(&record.value).map_err(damaged)?);
-                }
-                _ if record.key == fences_key() => {
-                    registers.fences.load(decode(&record.value).map_err(damaged)?);
-                }
-                _ if record.key == upgraded_key() => {
-                    store.upgrade.load(decode(&record.value).map_err(damaged)?)
-                }
-                _ if record.key == last_change_key() => {
-                    registers.table.journal.load_last_change(decode(&record.value).map_err(damaged)?);
-                }
-                _ => {}
+                _ => store.load_named(&record, &mut registers)?,
             }
         }
         registers.finish_loading();
@@ -173,6 +158,30 @@ impl Store {
             store.meta.check_size(size, seat)?;
         }
         Ok((store, registers))
+    }
+
+    /// Loads a record whose key is a string. Unknown names are ignored.
+    fn load_named(&mut self, record: &Record, registers: &mut Registers) -> Result<(), Error> {
+        match &record.key {
+            key if *key == epoch_key() => {
+                self.voted_in = decode(&record.value).map_err(damaged)?;
+            }
+            key if *key == frozen_key() => {
+                self.frozen_in = Some(decode(&record.value).map_err(damaged)?);
+            }
+            key if *key == fences_key() => {
+                registers.fences.load(decode(&record.value).map_err(damaged)?);
+            }
+            key if *key == upgraded_key() => self.upgrade.load(decode(&record.value).map_err(damaged)?),
+            key if *key == outdated_key() => {
+                self.upgrade.load_outdated(decode(&record.value).map_err(damaged)?);
+            }
+            key if *key == last_change_key() => {
+                registers.table.journal.load_last_change(decode(&record.value).map_err(damaged)?);
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     pub(crate) fn identity(&self) -> Identity {
@@ -253,7 +262,8 @@ impl Store {
     ) -> Option<Batch> {
         let overdue = |since: Duration| cx.now >= since.saturating_add(cx.settings.lazy_write) || all;
         let waited = self.lazy_since(&registers.table.journal).is_some_and(overdue);
-        let write = waited || registers.table.journal.is_urgent() || self.meta_is_dirty;
+        let write =
+            waited || registers.table.journal.is_urgent() || self.meta_is_dirty || self.upgrade.is_urgent();
         if !write && !assert {
             return None;
         }
@@ -269,6 +279,8 @@ impl Store {
             }
             let upgraded = self.upgrade.take_dirty();
             puts.extend(upgraded.map(|stores| Record { key: upgraded_key(), value: encode(stores) }));
+            let outdated = self.upgrade.take_outdated();
+            puts.extend(outdated.map(|stores| Record { key: outdated_key(), value: encode(stores) }));
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
             let Writes { puts: rows, removes: ended } = registers.take_writes(cx.rules);
@@ -384,6 +396,10 @@ fn frozen_key() -> Vec<u8> {
 
 fn upgraded_key() -> Vec<u8> {
     encode(&String::from("upgraded"))
+}
+
+fn outdated_key() -> Vec<u8> {
+    encode(&String::from("outdated"))
 }
 
 fn fences_key() -> Vec<u8> {

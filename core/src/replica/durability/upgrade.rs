@@ -10,19 +10,24 @@ use crate::replica::runtime::Context;
 use crate::sorted::Gather;
 use crate::types::{Error, Seat, StoreId};
 
-/// How long requests wait for a seat that this one has never met, as happens just after the bootstrap.
+/// How long after its first link a seat waits for stores that it has never met, before it counts them as current.
 const CONNECT_WAIT: Duration = Duration::from_secs(1);
 
-/// What this store knows about the releases of the others.
+/// The same for a store that a release without swaps may have written. Nodes of that release redial within 3 s.
+const CONNECT_WAIT_AFTER_UPGRADE: Duration = Duration::from_secs(4);
+
+/// What this store knows about the releases of the others. Both lists are stored, so stores count while they are down.
 #[derive(Clone, Default)]
 pub(crate) struct Upgrade {
-    /// The stores that supported swaps when they were last linked. It is stored, so they count while they are down.
+    /// The stores that supported swaps when they were last linked.
     upgraded: Vec<StoreId>,
     is_dirty: bool,
-    /// The stores that did not.
+    /// The stores that did not. A release that ignores this list may have added them to `upgraded`, which then counts.
     outdated: Vec<StoreId>,
-    /// A store that is in neither list, and when the wait for it ends.
-    awaited: Option<(StoreId, Duration)>,
+    /// Whether `outdated` has changed since it was last in a batch.
+    is_urgent: bool,
+    /// When the wait for stores that are in neither list began, and its length in a fast cluster.
+    awaited: Option<(Duration, Duration)>,
 }
 
 impl Upgrade {
@@ -30,13 +35,30 @@ impl Upgrade {
         self.upgraded = upgraded;
     }
 
+    pub(super) fn load_outdated(&mut self, outdated: Vec<StoreId>) {
+        self.outdated = outdated;
+    }
+
     /// The upgraded stores, if they have changed since they were last in a batch.
     pub(super) fn take_dirty(&mut self) -> Option<&Vec<StoreId>> {
         std::mem::take(&mut self.is_dirty).then_some(&self.upgraded)
     }
 
+    /// Whether a write is due: after a restart, a forgotten older seat would be locked out.
+    pub(super) fn is_urgent(&self) -> bool {
+        self.is_urgent
+    }
+
+    /// The outdated stores, if they have changed since they were last in a batch.
+    pub(super) fn take_outdated(&mut self) -> Option<&Vec<StoreId>> {
+        std::mem::take(&mut self.is_urgent).then_some(&self.outdated)
+    }
+
     /// Records the releases of the linked seats, and forgets stores that are neither linked nor in the roster.
     pub(crate) fn review(&mut self, cx: &Context, membership: &Membership, peers: &Peers) {
+        let is_inherited = cx.me.boot > 1 && self.upgraded.is_empty();
+        let wait = if is_inherited { CONNECT_WAIT_AFTER_UPGRADE } else { CONNECT_WAIT };
+        self.awaited.get_or_insert((cx.now, wait));
         let links = peers.seat_links().into_iter();
         let linked =
             links.filter_map(|link| Some((peers.hello(link)?.claim?.store, cx.lacks_swaps(link)))).gather();
@@ -44,17 +66,22 @@ impl Upgrade {
             holders(membership).any(|(_, holder)| holder == *store)
                 && linked.iter().all(|(other, _)| other != store)
         };
+        let before = self.outdated.clone();
+        self.outdated.retain(|store| is_absent_holder(store) && !self.upgraded.contains(store));
         self.upgraded.retain(is_absent_holder);
-        self.outdated.retain(is_absent_holder);
         for (store, is_outdated) in linked {
+            if is_outdated && !before.contains(&store) {
+                tracing::warn!(%store, "a seat runs an older release, without mutable keys or TTL sessions: upgrade it");
+            }
             if is_outdated { &mut self.outdated } else { &mut self.upgraded }.push(store);
         }
         self.is_dirty = true;
+        self.is_urgent |= self.outdated != before;
     }
 
     /// Whether swaps may be enabled, or `None` if it is too early to tell.
     pub(crate) fn verdict(
-        &mut self,
+        &self,
         cx: &Context,
         membership: &Membership,
         peers: &Peers,
@@ -68,14 +95,16 @@ impl Upgrade {
         }
         let is_unknown =
             |(_, store): &(Seat, StoreId)| *store != cx.me.store && !self.upgraded.contains(store);
-        let Some((seat, store)) = holders(membership).find(is_unknown) else {
-            // An older store that has just lost its seat may still be needed for the state transfer.
-            return membership.previous().is_none().then_some(Ok(()));
-        };
-        self.awaited.take_if(|(awaited, _)| *awaited != store);
-        let (_, until) = *self.awaited.get_or_insert((store, cx.after(CONNECT_WAIT)));
-        (cx.now >= until)
-            .then(|| Err(swaps_unsupported(&format!("{seat} is down and its release is unknown"))))
+        if let Some((seat, _)) = holders(membership).find(is_unknown) {
+            if self.awaited.is_some_and(|(since, wait)| cx.now < since + cx.paced(wait, 4)) {
+                return None;
+            }
+            if !cx.rules.unknown_seats_are_current() {
+                return Some(Err(swaps_unsupported(&format!("{seat} is down and its release is unknown"))));
+            }
+        }
+        // An older store that has just lost its seat may still be needed for the state transfer.
+        membership.previous().is_none().then_some(Ok(()))
     }
 }
 

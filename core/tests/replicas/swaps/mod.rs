@@ -1,6 +1,7 @@
 //! Scripted schedules for the rules of swaps and TTL sessions. They use one key, whose home is seat 1.
 
 mod erasing;
+mod fallbacks;
 mod reads;
 mod recovery;
 mod ttl;

@@ -9,6 +9,7 @@ use super::value::{argument, key};
 use crate::cli::args::{CallArgs, Condition, EraseArgs, LeaseArgs, PutArgs, SetArgs, SwapArgs};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
+use crate::cli::system::warnings;
 
 pub(super) async fn put(
     cluster: &Cluster,
@@ -136,7 +137,7 @@ pub(super) async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadlin
         Some(Condition::Generation(generation)) => erase.only(generation),
         Some(Condition::Version(version)) => erase.if_version(version),
     };
-    match erase.await {
+    match erase.warn_with(|text| warnings::warn(text.into())).await {
         Ok(true) if args.call.json => output::line(r#"{"erased":true}"#),
         Ok(true) => Ok(()),
         Ok(false) => {

@@ -244,4 +244,6 @@ export async function heldByNode() {
     const lossy = connect(await proxy("DELETE", lose, (path) => url + path));
     await assert.rejects(lossy.erase(url, { ifVersion }), { outcomeUnknown: true });
   }
+  assert.match(warnings.join(), /older release: its locks end with it/);
+  assert.match(warnings.join(), /this session ends when this node stops/);
 }
