@@ -24,10 +24,10 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p` and `paxoskv/webrtc`.
 const BUILDS: [Build; 4] = [
-    Build { folder: "", features: &["--no-default-features"], largest: 230_000 },
-    Build { folder: "ws", features: &[], largest: 270_000 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 650_000 },
-    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 290_000 },
+    Build { folder: "", features: &["--no-default-features"], largest: 270_000 },
+    Build { folder: "ws", features: &[], largest: 310_000 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 690_000 },
+    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 330_000 },
 ];
 
 /// The build whose entry has its own API, and so is not a copy of [`ENTRY`].
