@@ -10,22 +10,27 @@ use crate::setup;
 use crate::tools::WASM_BINDGEN;
 use crate::web;
 
-/// The previous release. It speaks protocol versions 6 and 7.
-pub const PREVIOUS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
+/// The previous release. It speaks protocol versions 6 to 8.
+pub const PREVIOUS: &str = "ebff1d10e7c0c6acce8cac1946c67e649227e08a";
+
+/// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
+pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
 
 /// The last commit that speaks only version 6. Its tabs do not use the lock queue.
 pub const BEFORE_QUEUE: &str = "2b876408e7cc1630c2fe099695dd16d5c4536872";
 
-/// Builds the binary of the previous release, with WebSocket links only, unless it exists. Returns its path.
+/// Builds the binary of a commit, with WebSocket links only, unless it exists. Returns its path.
 ///
 /// # Errors
 ///
 /// The commit is not in this clone, or does not compile.
-pub fn program() -> Result<PathBuf, String> {
-    let program = program_path(PREVIOUS);
+pub fn program(commit: &str) -> Result<PathBuf, String> {
+    let program = program_path(commit);
     if !program.exists() {
         let build = ["build", "--package", "paxoskv", "--no-default-features", "--features", "cli"];
-        run(&mut cargo_in(&check_out(PREVIOUS)?, &build))?;
+        let source = check_out(commit)?;
+        force_rebuild(&source.join("node/src/main.rs"))?;
+        run(&mut cargo_in(&source, &build))?;
         // A copy keeps Cargo's own file, and the rename never exposes half a binary.
         let copy = program.with_extension("part");
         fs::copy(shared_target().join("demo/paxoskv"), &copy).map_err(web::failed(&copy))?;
@@ -63,16 +68,19 @@ pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> 
     let made = package.with_file_name("made");
     // Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.
     fs::remove_dir_all(source.join(".cargo")).ok();
-    // All releases write the same `.wasm` file, so a build that Cargo skips would yield that of another release.
-    let root = source.join("web/src/lib.rs");
-    let file = fs::File::options().append(true).open(&root);
-    file.and_then(|file| file.set_modified(SystemTime::now())).map_err(web::failed(&root))?;
+    force_rebuild(&source.join("web/src/lib.rs"))?;
     // These packages serve a few short tests, so optimising their own crates would take longer than it saves.
     let unoptimised =
         ["core", "web"].map(|name| format!("--config=profile.web.package.paxoskv-{name}.opt-level=0"));
     web::compile_in(source, &["--no-default-features", &unoptimised[0], &unoptimised[1]], &[], &made)?;
     web::copy_all(&source.join("web/js"), package)?;
     web::lay_out_glue(&made, package)
+}
+
+/// All releases write the same output file, so a build that Cargo skips could yield that of another release.
+fn force_rebuild(crate_root: &Path) -> Result<(), String> {
+    let file = fs::File::options().append(true).open(crate_root);
+    file.and_then(|file| file.set_modified(SystemTime::now())).map_err(web::failed(crate_root))
 }
 
 pub(crate) fn folder() -> PathBuf {

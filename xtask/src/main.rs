@@ -48,7 +48,11 @@ enum Task {
         crates: Vec<String>,
     },
     /// Build the binary of the previous release, and print its path.
-    Before,
+    Before {
+        /// Build the last release without swaps instead.
+        #[arg(long)]
+        without_swaps: bool,
+    },
     /// Install what building for browsers and the tests need beyond Rust itself.
     Setup,
     /// Build the npm package, which the page takes, into `web/pkg`.
@@ -104,7 +108,10 @@ fn main() -> ExitCode {
         Task::Structure { crates } => {
             structure::check(&crates.iter().map(String::as_str).collect::<Vec<_>>())
         }
-        Task::Before => before::program().map(|program| println!("{}", program.display())),
+        Task::Before { without_swaps } => {
+            let commit = if without_swaps { before::BEFORE_SWAPS } else { before::PREVIOUS };
+            before::program(commit).map(|program| println!("{}", program.display()))
+        }
         Task::Setup => setup::all(),
         Task::Web(options) => demo::build_and_serve(options),
         Task::Bench { args } => bench::bench(&args),

@@ -48,6 +48,7 @@ impl Site {
         }
         for (name, release) in [
             ("before", before::package_folder(before::PREVIOUS)),
+            ("before-swaps", before::package_folder(before::BEFORE_SWAPS)),
             ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
             ("later", later::package_folder()),
         ] {
@@ -108,6 +109,11 @@ impl Site {
     /// The address of the bare page with the package of the previous release.
     pub fn before_url(&self) -> String {
         format!("{}before.html", self.url())
+    }
+
+    /// The address of the bare page with the last package without swaps.
+    pub fn before_swaps_url(&self) -> String {
+        format!("{}before-swaps.html", self.url())
     }
 
     /// The address of the bare page with a package whose tabs do not use the lock queue.

@@ -170,16 +170,16 @@ fn only_the_put_over_the_quota_fails() {
     );
 }
 
-/// The part of CI that builds the previous release selects tests by this module's name.
+/// The parts of CI that build other releases select tests by this module's name.
 mod versions {
     use super::{Browser, Kind, LEAD, Site, expect, json};
 
     #[test]
-    fn works_beside_a_released_tab() {
+    fn works_beside_a_tab_without_swaps() {
         let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
         let [old, new] = browser.tabs(&site);
         let join = "window.cluster = await (await import(given)).join('demo')";
-        old.run_with(join, json!("/before/lite.js"));
+        old.run_with(join, json!("/before-swaps/lite.js"));
         new.run_with(join, json!("/pkg/lite.js"));
         for session in ["null", "false"] {
             let thrown =
@@ -214,7 +214,7 @@ mod versions {
         // The released code also opens a database that today's code created.
         new.run("await (await (await import('/pkg/lite.js')).join('new')).put('k', 1, { session: null })");
         assert_eq!(
-            old.run("return (await (await import('/before/lite.js')).join('new')).get('k')")["value"],
+            old.run("return (await (await import('/before-swaps/lite.js')).join('new')).get('k')")["value"],
             1
         );
     }

@@ -16,6 +16,7 @@ in_both_browsers!(
     only_leaving_stops_a_node,
     options_are_applied_or_refused,
     javascript_tabs_never_share_locks_with_rust_tabs,
+    tabs_without_swaps_never_share_locks_with_rust_tabs,
     cleared_storage_stops_the_node,
     only_writes_that_do_not_fit_fail,
 );
@@ -211,16 +212,32 @@ fn options_are_applied_or_refused(kind: Kind) {
 }
 
 fn javascript_tabs_never_share_locks_with_rust_tabs(kind: Kind) {
+    never_share_locks(kind, Site::before_url, "Rust tabs use");
+}
+
+fn tabs_without_swaps_never_share_locks_with_rust_tabs(kind: Kind) {
+    never_share_locks(kind, Site::before_swaps_url, "use another name");
+
+    // That release knows nothing of Rust tabs, and must still fail.
     let (browser, site) = (Browser::start(kind), Site::new());
-    let (rust, script, previous) =
-        (open(&browser, &site), browser.tab(&site), browser.open(&site.before_url()));
+    let (rust, previous) = (open(&browser, &site), browser.open(&site.before_swaps_url()));
     previous.ready();
-    let leave = |tab: &Tab| {
-        tab.run("await (window.node ?? cluster).leave()");
-        let in_use =
-            "return (await navigator.locks.query()).held.some(({ name }) => name.includes('/locks/'))";
-        until("the browser to release the Web Locks", || (tab.run(in_use) == false).then_some(()));
-    };
+    rust.join("unused", json!({ "observer": true }));
+    leave(&rust);
+    previous.join("unused", json!({}));
+    fails(&previous, "cluster.lock('door', Boolean)", "Storage", "queue of locks");
+}
+
+fn leave(tab: &Tab) {
+    tab.run("await (window.node ?? cluster).leave()");
+    let in_use = "return (await navigator.locks.query()).held.some(({ name }) => name.includes('/locks/'))";
+    until("the browser to release the Web Locks", || (tab.run(in_use) == false).then_some(()));
+}
+
+fn never_share_locks(kind: Kind, older: fn(&Site) -> String, refusal: &str) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let (rust, script, previous) = (open(&browser, &site), browser.tab(&site), browser.open(&older(&site)));
+    previous.ready();
     for memory in [true, false] {
         script.join("script", json!({ "memory": memory }));
         fails(&rust, "enter('script', {})", "Refused", "JavaScript tabs have joined");
@@ -235,7 +252,7 @@ fn javascript_tabs_never_share_locks_with_rust_tabs(kind: Kind) {
     rust.run("await cluster.put('key', 1); await call('lock', ['door'], { ttl: 3_600_000 })");
     for join in ["enter('rust', {})", "enter('rust', { memory: true })"] {
         fails(&script, join, "Refused", "Rust tabs use");
-        fails(&previous, join, "Refused", "use another name");
+        fails(&previous, join, "Refused", refusal);
     }
     leave(&rust);
     script.join("rust", json!({}));
@@ -246,12 +263,6 @@ fn javascript_tabs_never_share_locks_with_rust_tabs(kind: Kind) {
     script.run("indexedDB.deleteDatabase('paxoskv/rust/queue'); await enter('rust', {})");
     assert_eq!(script.run("return cluster.lock('window', Boolean)"), true);
     leave(&script);
-
-    // The previous release knows nothing of Rust tabs, and must still fail.
-    rust.join("unused", json!({ "observer": true }));
-    leave(&rust);
-    previous.join("unused", json!({}));
-    fails(&previous, "cluster.lock('door', Boolean)", "Storage", "queue of locks");
 }
 
 fn cleared_storage_stops_the_node(kind: Kind) {

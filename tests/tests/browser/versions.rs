@@ -6,13 +6,16 @@ use serde_json::{Value as Json, json};
 use crate::entries::expect;
 
 in_all_browsers!(
-    an_older_lite_tab_blocks_new_mutable_keys,
-    an_older_tab_cannot_break_a_ttl_lock,
+    a_lite_tab_without_swaps_blocks_new_mutable_keys,
+    a_tab_without_swaps_cannot_break_a_ttl_lock,
     a_release_that_speaks_no_version_of_today_takes_over,
     tabs_without_the_queue_make_way_for_it,
     a_busy_holder_without_the_queue_is_waited_for,
     tabs_of_two_releases_are_one_cluster_in_memory,
     tabs_of_two_releases_share_stores_and_the_lock_queue,
+    tabs_of_two_releases_share_mutable_keys,
+    tabs_without_swaps_are_in_the_same_cluster,
+    a_seat_without_swaps_makes_conditional_erases_warn,
 );
 
 /// Takes the lock `door` until `end` is called or it is lost.
@@ -89,11 +92,53 @@ fn a_busy_holder_without_the_queue_is_waited_for(kind: Kind) {
     assert!(granted.as_u64() >= holder.run("return done").as_u64());
 }
 
-/// Tabs that keep their seats in memory ask the cluster for locks, in both releases.
 fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
+    share_memory(kind, Site::before_url);
+}
+
+fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
+    share_stores(kind, Site::before_url);
+}
+
+fn tabs_without_swaps_are_in_the_same_cluster(kind: Kind) {
+    share_memory(kind, Site::before_swaps_url);
+    share_stores(kind, Site::before_swaps_url);
+}
+
+fn tabs_of_two_releases_share_mutable_keys(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] =
-        [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({ "memory": true })));
+    for entry in ["paxoskv.js", "lite.js"] {
+        let [old, new] = browser.tabs(&site);
+        for (tab, package) in [(&old, "before"), (&new, "pkg")] {
+            let join = "window.cluster = await (await import(given)).join('demo')";
+            tab.run_with(join, json!(format!("/{package}/{entry}")));
+        }
+        for (revision, (one, other)) in [(&old, &new), (&new, &old), (&old, &new)].into_iter().enumerate() {
+            assert_eq!(one.run_with("return cluster.set('k', given)", json!(revision))["revision"], revision);
+            assert_eq!(other.get("k")["value"], revision);
+            one.run(HOLD);
+            assert_eq!(other.run(TRY), false);
+            assert_eq!(one.run("end(); return outcome"), "released");
+        }
+    }
+}
+
+fn a_seat_without_swaps_makes_conditional_erases_warn(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let _seats = joined(&browser, &site.before_swaps_url(), json!({}));
+    let warnings = joined(&browser, &site.url(), json!({ "seat": [] })).run(
+        "const warnings = [];
+         console.warn = (text) => warnings.push(text);
+         await cluster.erase('k', { ifVersion: await cluster.put('k', 1, { erasable: true }) });
+         return warnings",
+    );
+    assert!(warnings.to_string().contains("several conditional erases"), "{warnings}");
+}
+
+/// Tabs that keep their seats in memory ask the cluster for locks, in both releases.
+fn share_memory(kind: Kind, older: fn(&Site) -> String) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let [old, new] = [older(&site), site.url()].map(|url| joined(&browser, &url, json!({ "memory": true })));
     for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
         assert_eq!(one.put(key, json!(1))["won"], true);
         assert_eq!(other.get(key)["value"], 1);
@@ -103,9 +148,9 @@ fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
     }
 }
 
-fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
+fn share_stores(kind: Kind, older: fn(&Site) -> String) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
+    let [old, new] = [older(&site), site.url()].map(|url| joined(&browser, &url, json!({})));
     new.gets_a_seat();
     let mut last = None;
     for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
@@ -124,11 +169,11 @@ fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
 }
 
 /// Its watches would miss swaps. A tab that joins later can still read and erase mutable keys.
-fn an_older_lite_tab_blocks_new_mutable_keys(kind: Kind) {
+fn a_lite_tab_without_swaps_blocks_new_mutable_keys(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let [older, newer] = browser.tabs(&site);
     let join = "window.cluster = await (await import(given)).join('demo')";
-    older.run_with(join, json!("/before/lite.js"));
+    older.run_with(join, json!("/before-swaps/lite.js"));
     newer.run_with(join, json!("/pkg/lite.js"));
     older.run("await cluster.put('old', 1, { erasable: true })");
     expect(
@@ -141,18 +186,18 @@ fn an_older_lite_tab_blocks_new_mutable_keys(kind: Kind) {
     );
     older.run("await cluster.put('here', 1, { session: cluster.session }); await cluster.leave()");
     newer.run("await until(cluster.watch('here'), ({ vacant }) => vacant); await cluster.set('new', 1)");
-    older.run_with(join, json!("/before/lite.js"));
+    older.run_with(join, json!("/before-swaps/lite.js"));
     assert_eq!(newer.run("return cluster.set('new', 2)")["revision"], 1);
     assert_eq!(older.get("new")["value"], 2);
     assert_eq!(older.run("return cluster.erase('new')"), true);
 }
 
 /// The older tab has no seat. It would end the session of an ordinary lock whose tab has left.
-fn an_older_tab_cannot_break_a_ttl_lock(kind: Kind) {
+fn a_tab_without_swaps_cannot_break_a_ttl_lock(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
     let seats = joined(&browser, &site.url(), json!({}));
     let [holder, older] =
-        [site.url(), site.before_url()].map(|url| joined(&browser, &url, json!({ "seat": [] })));
+        [site.url(), site.before_swaps_url()].map(|url| joined(&browser, &url, json!({ "seat": [] })));
     let id = holder.run("return cluster.lock('door', { ttl: 600_000 }, (held) => held.detach())");
     holder.close();
     expect(

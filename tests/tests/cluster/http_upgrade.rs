@@ -1,7 +1,7 @@
-//! The HTTP API while one seat still runs the previous release.
+//! The HTTP API while one seat still runs a release without swaps.
 
 use paxoskv_tests::http::ask;
-use paxoskv_tests::processes::{Cluster, Signal, program_before};
+use paxoskv_tests::processes::{Cluster, Signal, program_before_swaps};
 
 use crate::http_client::play;
 use crate::http_sessions::{at, session_of};
@@ -9,7 +9,7 @@ use crate::http_sessions::{at, session_of};
 #[test]
 fn nodes_hold_sessions_until_all_seats_are_upgraded() {
     let mut cluster = Cluster::new(&["--session-grace", "20s"]);
-    cluster.start_program(3, &program_before());
+    cluster.start_program(3, &program_before_swaps());
     cluster.start_all();
     assert_eq!(at(&cluster, 1, "PUT /v1/kv/k?set").is(503).json()["code"], "Unsupported");
     for (seat, status) in [(1, 503), (3, 400)] {

@@ -52,5 +52,6 @@ mod swaps_upgrade;
 mod three_nodes;
 mod tickets;
 mod tls;
+mod ttl_upgrade;
 mod unread_watches;
 mod upgrading;

@@ -1,9 +1,9 @@
-//! Mutable keys and TTL sessions beside the previous release, which has neither.
+//! Mutable keys and TTL sessions beside the last release that has neither.
 
 use std::path::Path;
 
 use paxoskv_tests::http::ask;
-use paxoskv_tests::processes::{Cluster, Printed, Process, Signal, instead, program_before, run};
+use paxoskv_tests::processes::{Cluster, Printed, Process, Signal, instead, program_before_swaps, run};
 
 use crate::lock_ttl::lock;
 use crate::swaps_cli::{cli, update};
@@ -46,7 +46,7 @@ fn renew_and_release(cluster: &Cluster, seat: u8, session: &str) {
 
 #[test]
 fn swaps_are_refused_until_the_last_seat_is_upgraded() {
-    let before = program_before();
+    let before = program_before_swaps();
     let mut cluster = Cluster::new(&GRACE);
     for seat in 1..=3 {
         cluster.start_program(seat, &before);
@@ -55,7 +55,8 @@ fn swaps_are_refused_until_the_last_seat_is_upgraded() {
     for (seat, granting) in [(1, 3), (2, 1), (3, 2)] {
         assert_swaps_are_refused(&cluster);
         let generation = cluster.json(1, &["put", "erasable", "1", "--erasable"])["generation"].clone();
-        cli(&cluster, 1, &format!("erase erasable --if-version {generation}")).done();
+        let erased = cli(&cluster, 1, &format!("erase erasable --if-version {generation}")).done();
+        assert!(format!("{erased:?}").contains("several conditional erases"), "{erased:?}");
         let session = http_lock(&cluster, granting);
         cluster.stop(seat, Signal::SIGTERM);
         (1..=3).filter(|other| *other != seat).for_each(|other| cluster.node(other).seats(true, 2));
@@ -82,7 +83,7 @@ fn swaps_are_refused_until_the_last_seat_is_upgraded() {
 
 #[test]
 fn an_old_client_reads_and_erases_mutable_keys_but_cannot_watch_them() {
-    let (before, cluster) = (program_before(), Cluster::up(&[]));
+    let (before, cluster) = (program_before_swaps(), Cluster::up(&[]));
     let old = |line: &str| run_program(&before, &format!("{line} --at {}", cluster.address(1)));
     for value in ["a", "b"] {
         cluster.run(1, &["set", "k", value]).done();
@@ -99,8 +100,8 @@ fn an_old_client_reads_and_erases_mutable_keys_but_cannot_watch_them() {
 }
 
 #[test]
-fn the_previous_release_refuses_only_backups_with_mutable_keys() {
-    let (before, cluster) = (program_before(), Cluster::up(&[]));
+fn the_old_release_refuses_only_backups_with_mutable_keys() {
+    let (before, cluster) = (program_before_swaps(), Cluster::up(&[]));
     let [file, data] = ["backup", "restored"].map(|name| cluster.folder().join(name).display().to_string());
     let old = |line: String| run_program(&before, &line);
     cli(&cluster, 1, "put once 1").done();

@@ -11,7 +11,7 @@ use crate::kill::{length, load};
 const GRACE: [&str; 2] = ["--session-grace", "20s"];
 
 /// Three seats that run the program as it was before.
-fn of_before(before: &Path) -> Cluster {
+pub(crate) fn of_before(before: &Path) -> Cluster {
     let mut cluster = Cluster::new(&GRACE);
     for seat in 1..=3 {
         cluster.start_program(seat, before);

@@ -24,6 +24,10 @@ pub enum Build {
     OtherPackages,
     /// The Rust applications for tabs.
     RustTabs,
+    /// The binary of the last release without swaps.
+    BeforeSwaps,
+    /// Its npm package.
+    PackageBeforeSwaps,
     /// The last npm package without the lock queue.
     BeforeQueue,
     /// The fuzz targets.
@@ -38,7 +42,9 @@ impl Build {
     /// The build failed.
     pub fn run(self) -> Result<(), String> {
         match self {
-            Self::Previous => before::program().map(drop),
+            Self::Previous => before::program(before::PREVIOUS).map(drop),
+            Self::BeforeSwaps => before::program(before::BEFORE_SWAPS).map(drop),
+            Self::PackageBeforeSwaps => before::package(before::BEFORE_SWAPS),
             Self::Package => web::assemble(),
             Self::WasmTests => wasm::build(),
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
@@ -62,8 +68,8 @@ impl Build {
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::Fuzz],
-    &[Build::Package, Build::OtherPackages, Build::BeforeQueue],
+    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::BeforeSwaps, Build::Fuzz],
+    &[Build::Package, Build::OtherPackages, Build::PackageBeforeSwaps, Build::BeforeQueue],
 ];
 
 /// The builds of one test run, each with its result once it has finished.

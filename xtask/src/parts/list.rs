@@ -3,7 +3,7 @@
 use super::builds::Build;
 use super::native::{self, BROWSER, CLUSTER, INSTRUCTIONS, NETWORK};
 use super::wasm;
-use crate::before::{BEFORE_QUEUE, PREVIOUS};
+use crate::before::{BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
@@ -80,7 +80,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/instructions", Binaries::One(INSTRUCTIONS), native::instructions)
         .needs(&[Tools(&[VALGRIND])]),
     Part::new("cluster/upgrade", Binaries::One(CLUSTER), native::upgrade)
-        .needs(&[Tools(&[NODE]), Commit(PREVIOUS)])
+        .needs(&[Commit(PREVIOUS)])
         .after(&[Build::Previous]),
     Part::new("network/nemesis", Binaries::One(NETWORK), native::nemesis)
         .needs(&[Root, NAMESPACES, Commit(PREVIOUS)])
@@ -125,6 +125,18 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("browser/rust", Binaries::One(BROWSER), native::rust_tabs)
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::OtherPackages, Build::RustTabs]),
+    Part::new("cluster/before-swaps", Binaries::One(CLUSTER), native::upgrade_before_swaps)
+        .needs(&[Tools(&[NODE]), Commit(BEFORE_SWAPS)])
+        .after(&[Build::BeforeSwaps])
+        .long(),
+    Part::new("network/before-swaps", Binaries::One(NETWORK), native::nemesis_before_swaps)
+        .needs(&[Root, NAMESPACES, Commit(BEFORE_SWAPS)])
+        .after(&[Build::BeforeSwaps])
+        .long(),
+    Part::new("browser/before-swaps", Binaries::One(BROWSER), native::tabs_before_swaps)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(BEFORE_SWAPS)])
+        .after(&[Build::Package, Build::PackageBeforeSwaps, Build::RustTabs])
+        .long(),
     Part::new("browser/before-queue", Binaries::One(BROWSER), native::before_queue)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(BEFORE_QUEUE)])
         .after(&[Build::Package, Build::BeforeQueue])
@@ -134,8 +146,16 @@ pub(super) const PARTS: &[Part] = &[
         .after(&[Build::Package])
         .long(),
     Part::new("browser/webkit", Binaries::One(BROWSER), native::webkit)
-        .needs(&[Wasm, BINDGEN, Tools(WEBKIT), PAGES, Commit(PREVIOUS), Commit(BEFORE_QUEUE)])
-        .after(&[Build::Package, Build::OtherPackages, Build::BeforeQueue])
+        .needs(&[
+            Wasm,
+            BINDGEN,
+            Tools(WEBKIT),
+            PAGES,
+            Commit(PREVIOUS),
+            Commit(BEFORE_SWAPS),
+            Commit(BEFORE_QUEUE),
+        ])
+        .after(&[Build::Package, Build::OtherPackages, Build::PackageBeforeSwaps, Build::BeforeQueue])
         .long(),
     Part::new("native/fuzz", Binaries::None, |_| fuzz::test())
         .needs(&[Tools(&[CXX])])

@@ -19,7 +19,9 @@ pub(super) const INSTRUCTIONS: &str = "instructions";
 /// Cluster subjects that need third-party programs.
 const INTEGRATIONS: &[&str] = &["guide", "http_client", "openapi", "prometheus", "room_relay", "tls"];
 /// Cluster subjects that need the previous release.
-const UPGRADE: &[&str] = &["http_upgrade", "swaps_upgrade", "upgrading"];
+const UPGRADE: &[&str] = &["ttl_upgrade", "upgrading"];
+/// Cluster subjects that need the last release without swaps.
+const SWAPS_UPGRADE: &[&str] = &["http_upgrade", "swaps_upgrade"];
 /// Cluster subjects that also run over libp2p, and over a mix of transports.
 const TRANSPORTS: &[&str] = &["goodbye", "refusals", "three_nodes", "tickets"];
 /// Those that do so in the long tier only.
@@ -46,6 +48,8 @@ const WORKERD: &str = "workerd";
 const VERSIONS: &str = "versions::";
 /// Filter for those of them that need the last package without the lock queue.
 const BEFORE_QUEUE: &str = "without_the_queue";
+/// Filter for the browser tests that need the last package without swaps.
+const BEFORE_SWAPS: &str = "without_swaps";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
 
@@ -93,7 +97,7 @@ pub(super) fn instructions(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn cluster(binaries: &[Binary]) -> Result<(), String> {
-    let elsewhere = [&["main"], INTEGRATIONS, UPGRADE].concat();
+    let elsewhere = [&["main"], INTEGRATIONS, UPGRADE, SWAPS_UPGRADE].concat();
     let subjects = rust_files("tests/tests/cluster")?;
     let subjects: Vec<&str> =
         subjects.iter().map(String::as_str).filter(|name| !elsewhere.contains(name)).collect();
@@ -124,6 +128,11 @@ pub(super) fn upgrade(binaries: &[Binary]) -> Result<(), String> {
     clusters(binaries, UPGRADE, &["ws"])
 }
 
+pub(super) fn upgrade_before_swaps(binaries: &[Binary]) -> Result<(), String> {
+    let rolling = run(test_from_before_swaps(binaries, CLUSTER)?.arg("upgrading::"));
+    all_errors([rolling, clusters(binaries, SWAPS_UPGRADE, &["ws"])])
+}
+
 pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
     run(test(binaries, NETWORK)?
         .env("PAXOSKV_TEST_OVER", "libp2p")
@@ -132,6 +141,10 @@ pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
 
 pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
     run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
+}
+
+pub(super) fn nemesis_before_swaps(binaries: &[Binary]) -> Result<(), String> {
+    run(test_from_before_swaps(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
 }
 
 pub(super) fn counters(binaries: &[Binary]) -> Result<(), String> {
@@ -172,11 +185,23 @@ pub(super) fn workerd(binaries: &[Binary], arguments: &[&str]) -> Result<(), Str
 }
 
 pub(super) fn versions(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.args([VERSIONS, "--skip", WEBKIT, "--skip", BEFORE_QUEUE]))
+    run(test(binaries, BROWSER)?.args([
+        VERSIONS,
+        "--skip",
+        WEBKIT,
+        "--skip",
+        BEFORE_QUEUE,
+        "--skip",
+        BEFORE_SWAPS,
+    ]))
 }
 
 pub(super) fn rust_tabs(binaries: &[Binary]) -> Result<(), String> {
-    run(test(binaries, BROWSER)?.arg(RUST_TABS))
+    run(test(binaries, BROWSER)?.args([RUST_TABS, "--skip", BEFORE_SWAPS]))
+}
+
+pub(super) fn tabs_before_swaps(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.args([BEFORE_SWAPS, "--skip", WEBKIT]))
 }
 
 pub(super) fn before_queue(binaries: &[Binary]) -> Result<(), String> {
@@ -215,6 +240,13 @@ fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
     command_of(binaries, binary.ok_or_else(|| format!("Cargo did not build the test {name}"))?)
 }
 
+/// Like [`test()`], but upgrades start from the last release without swaps.
+fn test_from_before_swaps(binaries: &[Binary], name: &str) -> Result<Command, String> {
+    let mut command = test(binaries, name)?;
+    command.env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::BEFORE_SWAPS));
+    Ok(command)
+}
+
 /// The command for a test binary, told where the tools and the releases of `paxoskv` are.
 fn command_of(binaries: &[Binary], binary: &Binary) -> Result<Command, String> {
     let mut command = binary.command();
@@ -226,7 +258,8 @@ fn command_of(binaries: &[Binary], binary: &Binary) -> Result<Command, String> {
     if ["tests", "quick"].contains(&binary.package()) {
         command
             .env("PAXOSKV_TEST_PROGRAM", binaries::program(binaries)?)
-            .env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::PREVIOUS));
+            .env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::PREVIOUS))
+            .env("PAXOSKV_TEST_PROGRAM_BEFORE_SWAPS", before::program_path(before::BEFORE_SWAPS));
     }
     Ok(command)
 }
@@ -256,7 +289,7 @@ mod tests {
     /// A filter that matches nothing would pass silently.
     #[test]
     fn every_filter_names_something() {
-        for subject in [INTEGRATIONS, UPGRADE, TRANSPORTS, MORE_TRANSPORTS].concat() {
+        for subject in [INTEGRATIONS, UPGRADE, SWAPS_UPGRADE, TRANSPORTS, MORE_TRANSPORTS].concat() {
             assert!(source("cluster/main.rs").contains(&format!("\nmod {subject};")), "{subject}");
         }
         for (test, filter) in [
@@ -271,6 +304,7 @@ mod tests {
             assert!(source(&format!("{test}/main.rs")).contains(&module), "{filter}");
         }
         assert!(source("browser/versions.rs").contains(BEFORE_QUEUE));
+        assert!(source("browser/versions.rs").contains(BEFORE_SWAPS));
         for test in SLOW {
             let (subject, name) = (test.split(':').next().unwrap(), test.rsplit(':').next().unwrap());
             assert!(source(&format!("browser/{subject}.rs")).contains(&format!("fn {name}(")), "{test}");
@@ -282,6 +316,11 @@ mod tests {
         for subject in rust_files("tests/tests/cluster").unwrap() {
             let text = source(&format!("cluster/{subject}.rs"));
             assert_eq!(text.contains("program_before()"), UPGRADE.contains(&&*subject), "{subject}");
+            assert_eq!(
+                text.contains("program_before_swaps()"),
+                SWAPS_UPGRADE.contains(&&*subject),
+                "{subject}"
+            );
         }
     }
 }
