@@ -4,15 +4,25 @@ use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
 use serde_json::{Value as Json, json};
 
 use crate::frozen::{import, root};
+use crate::rooms::relay;
 
-in_both_browsers!(opens_the_seats_of_c282ff8, opens_the_seats_of_32a7b04, opens_the_lite_database_of_32a7b04);
+in_both_browsers!(
+    opens_the_seats_of_c282ff8,
+    opens_the_seats_of_32a7b04,
+    opens_the_lite_database_of_32a7b04,
+    opens_the_seats_of_ebff1d1,
+    opens_the_lite_database_of_ebff1d1,
+    opens_the_room_of_ebff1d1
+);
+
+const DATA: &str = include_str!("../../../web/tests/releases/data.js");
 
 #[track_caller]
 fn opens_whole(kind: Kind, fixture: &str, entry: &str) {
     let fixture = std::fs::read_to_string(root().join("tests/fixtures").join(fixture)).unwrap();
     let (browser, site) = (Browser::start(kind), Site::new());
     let tab = browser.tab(&site);
-    import(&tab, "data", include_str!("../../../web/tests/releases/data.js"));
+    import(&tab, "data", DATA);
     let differences: Json = tab.run_with(
         "const { databases, expected } = JSON.parse(given.fixture);
          await data.restore(databases);
@@ -33,4 +43,38 @@ fn opens_the_seats_of_32a7b04(kind: Kind) {
 
 fn opens_the_lite_database_of_32a7b04(kind: Kind) {
     opens_whole(kind, "32a7b04/lite.json", "/pkg/lite.js");
+}
+
+fn opens_the_seats_of_ebff1d1(kind: Kind) {
+    opens_whole(kind, "ebff1d1/indexed-db.json", "/pkg/paxoskv.js");
+}
+
+fn opens_the_lite_database_of_ebff1d1(kind: Kind) {
+    opens_whole(kind, "ebff1d1/lite.json", "/pkg/lite.js");
+}
+
+/// Each origin is a device. The option `relay` replaces the ticket's, where nothing listens any more.
+fn opens_the_room_of_ebff1d1(kind: Kind) {
+    let fixture = include_str!("../../fixtures/ebff1d1/room.json");
+    let (browser, (_relay, address)) = (Browser::start(kind), relay(&[]));
+    let sites = [(); 3].map(|()| Site::new());
+    let tabs = sites.each_ref().map(|site| browser.tab(site));
+    for (device, tab) in tabs.iter().enumerate() {
+        import(tab, "data", DATA);
+        tab.run_with(
+            "window.fixture = JSON.parse(given.fixture);
+             await data.restore(fixture.devices[given.device].databases);
+             const { join } = await import('/pkg/webrtc.js');
+             window.joining = join(fixture.ticket, { relay: given.relay })",
+            json!({ "fixture": fixture, "device": device, "relay": address }),
+        );
+    }
+    let fixture: Json = serde_json::from_str(fixture).unwrap();
+    for (device, tab) in tabs.iter().enumerate() {
+        assert_eq!(tab.run("return (window.cluster = await joining).name"), fixture["name"]);
+        tab.sits(serde_json::from_value(fixture["devices"][device]["seat"].clone()).unwrap());
+    }
+    assert_eq!(tabs[2].run("return data.check(cluster, fixture.expected)"), json!([]));
+    let too_large = tabs[0].throws("await cluster.put('large', new Uint8Array(100_001))");
+    assert_eq!(too_large.code.as_deref(), Some("TooLarge"), "the ticket's `maxValue` applies");
 }

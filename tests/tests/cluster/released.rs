@@ -8,6 +8,8 @@ use paxoskv_tests::http::ask;
 use paxoskv_tests::processes::{Cluster, run, write_secret};
 use serde_json::{Value as Json, json};
 
+use crate::http_sessions::at;
+
 /// The name of the cluster in every fixture.
 const NAME: &str = "bar";
 
@@ -130,6 +132,8 @@ fn assert_restores(cluster: &mut Cluster, source: &[&str], expected: &Json) {
     for (before, after) in fill_vacant(cluster, expected).into_iter().chain([tokens(cluster, expected)]) {
         assert!(after > before, "{after} after {before}");
     }
+    // Whichever release wrote the source, the new cluster has swaps.
+    cluster.run(1, &["set", "after the restore", "1"]).done();
 }
 
 #[test]
@@ -153,9 +157,41 @@ fn opens_the_compacted_stores_of_32a7b04() {
 }
 
 #[test]
-fn inspects_and_restores_the_backups_of_32a7b04() {
-    for archive in ["cluster.tar.gz", "compacted.tar.gz"] {
-        let (mut cluster, expected) = unpack("32a7b04", archive);
+fn opens_the_stores_of_ebff1d1() {
+    assert_opens("ebff1d1", "cluster.tar.gz");
+}
+
+#[test]
+fn the_revisions_and_the_ttl_lock_of_ebff1d1_continue() {
+    let (mut cluster, expected) = unpack("ebff1d1", "cluster.tar.gz");
+    start_all(&mut cluster);
+    for key in keys(&expected, false) {
+        assert_eq!(call(&cluster, 1, "get", key, &[])["revision"], key["revision"], "{}", key["key"]);
+        if let Some(revision) = key["revision"].as_u64() {
+            let version = format!("{}.{revision}", key["generation"]);
+            assert_eq!(
+                call(&cluster, 2, "swap", key, &["1", "--if-version", &version])["revision"],
+                revision + 1
+            );
+        }
+    }
+    let held = &expected["held"];
+    let (session, token) = (held["session"].as_str().unwrap(), held["token"].as_u64().unwrap());
+    assert_eq!(
+        at(&cluster, 1, &format!("PUT /v1/sessions/{session}")).is(200).json()["ttl_ms"],
+        held["ttl_ms"]
+    );
+    at(&cluster, 2, "POST /v1/locks/held?wait=0s").is(409);
+    at(&cluster, 3, &format!("DELETE /v1/locks/held?session={session}&token={token}")).is(204);
+    assert_eq!(at(&cluster, 2, "POST /v1/locks/held?wait=30s").is(200).json()["token"], token + 1);
+}
+
+#[test]
+fn inspects_and_restores_released_backups() {
+    for (commit, archive) in
+        [("32a7b04", "cluster.tar.gz"), ("32a7b04", "compacted.tar.gz"), ("ebff1d1", "cluster.tar.gz")]
+    {
+        let (mut cluster, expected) = unpack(commit, archive);
         let backup = cluster.folder().join("backup");
         assert_inspected(&backup, &expected);
         assert_restores(&mut cluster, &[backup.to_str().unwrap()], &expected);
@@ -188,8 +224,8 @@ fn cluster_for(credentials: &Json) -> Cluster {
 }
 
 #[test]
-fn accepts_the_tickets_of_both_releases() {
-    for commit in ["c282ff8", "32a7b04"] {
+fn accepts_the_tickets_of_all_releases() {
+    for commit in ["c282ff8", "32a7b04", "ebff1d1"] {
         let credentials = read_json(&fixture(commit, "credentials.json"));
         let text = credentials["ticket"].as_str().unwrap();
         let ticket: Ticket = text.parse().unwrap();
@@ -201,8 +237,12 @@ fn accepts_the_tickets_of_both_releases() {
 }
 
 #[test]
-fn the_passes_of_32a7b04_permit_what_they_did() {
-    let credentials = read_json(&fixture("32a7b04", "credentials.json"));
+fn released_passes_permit_what_they_did() {
+    ["32a7b04", "ebff1d1"].into_iter().for_each(assert_passes);
+}
+
+fn assert_passes(commit: &str) {
+    let credentials = read_json(&fixture(commit, "credentials.json"));
     let cluster = cluster_for(&credentials);
     for (pass, request, status) in [
         ("full", "PUT /v1/kv/config/a", 200),

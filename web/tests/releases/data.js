@@ -42,8 +42,8 @@ const VALUES = [
   [["compound", 1], true],
 ];
 
-/** Fills a cluster, and resolves to what `check` expects of it. "paxoskv/lite" has no buckets. */
-export async function fill(cluster) {
+/** Fills a cluster, and resolves to what `check` expects of it. "paxoskv/lite" has no buckets or TTL locks. */
+export async function fill(cluster, { isLite = false } = {}) {
   const keys = VALUES.map(([key]) => ({ key }));
   for (const [key, value] of VALUES) await cluster.put(key, value);
   for (const key of ["erased", "put again"]) {
@@ -52,7 +52,7 @@ export async function fill(cluster) {
     keys.push({ key });
   }
   await cluster.put("put again", "second", { erasable: true });
-  if (cluster.createBucket) {
+  if (!isLite) {
     for (const bucket of ["kept", "dropped"]) {
       await cluster.createBucket(bucket, { droppable: true });
       await cluster.put("text", `in ${bucket}`, { bucket });
@@ -60,24 +60,53 @@ export async function fill(cluster) {
     }
     await cluster.dropBucket("dropped");
   }
+  const ttl = cluster.swap && (await fillMutable(cluster, keys, isLite));
   let lock;
   for (let n = 0; n < 5; n++) lock = await cluster.lock("job", (held) => held.fencingToken);
   const election = cluster.election("chair");
   const { fencingToken: office } = await election.campaign("anna");
   await election.resign();
   for (const entry of keys) entry.found = await cluster.get(entry.key, { bucket: entry.bucket });
-  return toJson({ keys, lock, office });
+  return toJson({ keys, lock, office, ttl });
+}
+
+/** Adds mutable keys to `keys`. Resolves to a TTL lock that is still held, where the entry has such locks. */
+async function fillMutable(cluster, keys, isLite) {
+  for (const key of ["mutable", "mutable, erased", "mutable again"]) {
+    for (let n = 0; n < 3; n++) await cluster.set(key, n);
+    if (key !== "mutable") await cluster.erase(key, { ifVersion: await cluster.get(key) });
+    keys.push({ key });
+  }
+  await cluster.set("mutable again", "second");
+  if (isLite) return undefined;
+  return cluster.lock("held", { ttl: 3_600_000 }, (held) => ({ token: held.fencingToken, session: held.detach() }));
+}
+
+/** Resolves to the differences from what `fillMutable` left. */
+async function checkMutable(cluster, { found }, ttl) {
+  const differences = [];
+  const { won, revision } = await cluster.swap("mutable", found, "next");
+  if (!won || revision !== found.revision + 1) differences.push("the stored version cannot be swapped");
+  if (!ttl) return differences;
+  await cluster.renewSession(ttl.session);
+  if (await cluster.lock("held", { ifAvailable: true }, Boolean)) differences.push("the TTL lock has two holders");
+  await cluster.endSession(ttl.session);
+  const token = await cluster.lock("held", (held) => held.fencingToken);
+  if (!(token > ttl.token)) differences.push(`the token of the TTL lock is ${token}, and was ${ttl.token}`);
+  return differences;
 }
 
 /** Resolves to the differences between a cluster and what `fill` returned. */
 export async function check(cluster, expected) {
-  const { keys, lock, office } = fromJson(expected);
+  const { keys, lock, office, ttl } = fromJson(expected);
   const differences = [];
   const show = (value) => JSON.stringify(toJson(value), (_, part) => sorted(part));
   for (const { key, bucket, found } of keys) {
     const now = await cluster.get(key, { bucket });
     if (show(now) !== show(found)) differences.push(`${show(key)} is ${show(now)}, and was ${show(found)}`);
   }
+  const mutable = keys.find(({ key }) => key === "mutable");
+  if (mutable) differences.push(...(await checkMutable(cluster, mutable, ttl)));
   if ((await cluster.put("text", "another")).won) differences.push("a key was written twice");
   const election = cluster.election("chair");
   const tokens = [
@@ -102,7 +131,9 @@ const result = (request) =>
 
 /** The schema and the contents of this origin's databases whose names have a prefix. */
 export async function dump(prefix) {
-  const names = (await indexedDB.databases()).map(({ name }) => name).filter((name) => name.startsWith(prefix));
+  // The reserve is only padding that claims disk space.
+  const isWanted = (name) => name.startsWith(prefix) && !name.endsWith("/reserve");
+  const names = (await indexedDB.databases()).map(({ name }) => name).filter(isWanted);
   const dumpStore = async (store) => {
     const indexes = [...store.indexNames]
       .map((name) => store.index(name))

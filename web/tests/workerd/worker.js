@@ -8,6 +8,7 @@ import { ObjectLinks } from "../../pkg/workerd/links.js";
 import { SqliteStore } from "../../pkg/workerd/sqlite.js";
 import * as ws from "../../pkg/ws/paxoskv.js";
 import module from "../../pkg/ws/paxoskv_bg.wasm";
+import { check, fill } from "../releases/data.js";
 import { memorySizes, realNow, stackUsed, tick } from "./instruments.js";
 
 const optionsOf = ({ OPTIONS, SEATS }) => (OPTIONS.objects ? { ...OPTIONS, objects: SEATS } : OPTIONS);
@@ -98,6 +99,8 @@ const ACTIONS = {
   cached: async (env) => (cached ??= await join("default", optionsOf(env))).put("cached", 1),
   leaveCached: () => Promise.race([cached.leave(), sleep(10_000)]),
   followCached: () => cached.statuses().next(),
+  fill: joined(fill),
+  check: joined(check),
   stackUsed,
   collect: () => (gc(), memorySizes()),
 
