@@ -9,25 +9,13 @@ import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
+import { programOf } from "./releases/api.js";
+
 const FROZEN = fileURLToPath(new URL("../../tests/frozen", import.meta.url));
 /** It has a copy of today's package, React and TypeScript. */
 const MODULES = fileURLToPath(new URL("../examples/typescript/node_modules", import.meta.url));
 
-/** TypeScript that compiles only if each entry has the listed values, types and members. */
-function programOf(entries) {
-  const lines = entries.flatMap(([name, { values, types }], at) => [
-    `import type * as entry${at} from "${name}";`,
-    `export type Values${at} = Pick<typeof entry${at}, ${union(values)}>;`,
-    ...Object.entries(types).map(([type, members], n) => {
-      return `export type Type${at}_${n} = Pick<entry${at}.${type}, ${union(members)}>;`;
-    }),
-  ]);
-  return lines.join("\n");
-}
-
-const union = (names) => names.map((name) => JSON.stringify(name)).join(" | ") || "never";
-
-for (const release of ["c282ff8", "32a7b04"]) {
+for (const release of ["c282ff8", "32a7b04", "ebff1d1"]) {
   const api = JSON.parse(fs.readFileSync(`${FROZEN}/${release}/javascript/api.json`));
   const entries = Object.entries(api.entries).map(([name, entry]) => [name, api.entries[entry.sameAs] ?? entry]);
 

@@ -43,7 +43,10 @@ pub(crate) fn check() -> Result<(), String> {
     let library = ["--locked", "--target", WASM, "-p", "paxoskv-web", "--features", "library"];
     all_errors([
         in_each(cargo_command, &["fmt", "--check"]),
-        in_each(cargo_command, &["clippy", "--locked", "--target", WASM, "--", "-D", "warnings"]),
+        in_each(
+            cargo_command,
+            &["clippy", "--locked", "--all-targets", "--target", WASM, "--", "-D", "warnings"],
+        ),
         run(cargo_command().arg("clippy").args(library).args(["--", "-D", "warnings"])),
         run(cargo_command().args(["doc", "--no-deps"]).args(library).env("RUSTDOCFLAGS", "-D warnings")),
     ])

@@ -27,7 +27,10 @@ fn succeeds(arguments: &[&str], input: &str) -> String {
 /// A line is `COMMAND: --OPTION=VARIABLE …`.
 #[test]
 fn commands_options_and_variables_remain() {
-    for line in list!("c282ff8/commands.txt").chain(list!("32a7b04/commands.txt")) {
+    for line in list!("c282ff8/commands.txt")
+        .chain(list!("32a7b04/commands.txt"))
+        .chain(list!("ebff1d1/commands.txt"))
+    {
         let (command, options) = line.split_once(':').unwrap();
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).collect();
         let help = succeeds(&arguments, "");
@@ -50,7 +53,10 @@ fn commands_options_and_variables_remain() {
 
 #[test]
 fn shell_commands_remain() {
-    let commands: Vec<&str> = list!("c282ff8/shell.txt").chain(list!("32a7b04/shell.txt")).collect();
+    let commands: Vec<&str> = list!("c282ff8/shell.txt")
+        .chain(list!("32a7b04/shell.txt"))
+        .chain(list!("ebff1d1/shell.txt"))
+        .collect();
     let help = succeeds(&["demo", "--cluster-size", "1"], "help\n");
     for command in commands {
         let is_listed = help.lines().any(|line| line.split_whitespace().next() == Some(command));
@@ -68,7 +74,7 @@ fn configuration_keys_remain() {
         paxoskv(&["completions", "bash", "--config", file.to_str().unwrap()], "").status.success()
     };
     assert!(!is_known("no-such-option"));
-    for key in list!("32a7b04/config.txt") {
+    for key in list!("32a7b04/config.txt").chain(list!("ebff1d1/config.txt")) {
         assert!(is_known(key), "a file can no longer set {key}");
     }
 }
@@ -97,7 +103,7 @@ fn http_routes_remain() {
         !start.ends_with(b"405") && !rest.contains("/openapi.json")
     };
     assert!(!is_routed("GET /v1/nothing") && !is_routed("DELETE /v1/status"));
-    for route in list!("32a7b04/routes.txt") {
+    for route in list!("32a7b04/routes.txt").chain(list!("ebff1d1/routes.txt")) {
         assert!(is_routed(route), "{route} is gone");
     }
 }

@@ -40,4 +40,16 @@ frozen! {
     run own_storage_32a7b04 = "../../../tests/frozen/32a7b04/own_storage.rs";
     run own_transport_32a7b04 = "../../../tests/frozen/32a7b04/own_transport.rs";
     run single_threaded_32a7b04 = "../../../tests/frozen/32a7b04/single_threaded.rs";
+
+    compile readme_ebff1d1 = "../../../tests/frozen/ebff1d1/readme.rs";
+    compile echo_ebff1d1 = "../../../tests/frozen/ebff1d1/echo.rs";
+    compile exports_ebff1d1 = "../../../tests/frozen/ebff1d1/exports.rs";
+    run crate_doc_ebff1d1 = "../../../tests/frozen/ebff1d1/crate_doc.rs";
+    run cache_ebff1d1 = "../../../tests/frozen/ebff1d1/cache.rs";
+    run election_axum_ebff1d1 = "../../../tests/frozen/ebff1d1/election_axum.rs";
+    run embed_ebff1d1 = "../../../tests/frozen/ebff1d1/embed.rs";
+    run lock_ebff1d1 = "../../../tests/frozen/ebff1d1/lock.rs";
+    run own_storage_ebff1d1 = "../../../tests/frozen/ebff1d1/own_storage.rs";
+    run own_transport_ebff1d1 = "../../../tests/frozen/ebff1d1/own_transport.rs";
+    run single_threaded_ebff1d1 = "../../../tests/frozen/ebff1d1/single_threaded.rs";
 }

@@ -10,6 +10,9 @@ use tempfile::TempDir;
 
 in_both_browsers!(released_members_and_options_exist, the_entry_for_tabs_takes_ws);
 
+/// The releases that have examples for members and bundlers.
+const RELEASES: [&str; 2] = ["32a7b04", "ebff1d1"];
+
 /// A page that only exposes the entry `paxoskv`.
 const PAGE: &str = r#"import { join } from "paxoskv";
     window.paxos = { join };
@@ -52,11 +55,11 @@ fn succeed(command: &mut Command) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// A copy of a frozen example of 32a7b04, with today's package installed.
-fn project(example: &str) -> TempDir {
+/// A copy of a frozen example, with today's package installed.
+fn project(release: &str, example: &str) -> TempDir {
     let project = TempDir::new().unwrap();
     let copy = |from: PathBuf, to: &Path| succeed(Command::new("cp").arg("-R").arg(from.join(".")).arg(to));
-    copy(frozen("32a7b04").join(example), project.path());
+    copy(frozen(release).join(example), project.path());
     std::fs::create_dir(project.path().join("node_modules")).unwrap();
     copy(root().join("web/pkg"), &project.path().join("node_modules/paxoskv"));
     std::fs::write(project.path().join("package.json"), r#"{ "type": "module" }"#).unwrap();
@@ -75,6 +78,8 @@ fn released_members_and_options_exist(kind: Kind) {
         ("c282ff8", "paxoskv", "paxoskv.js"),
         ("32a7b04", "paxoskv", "paxoskv.js"),
         ("32a7b04", "paxoskv/lite", "lite.js"),
+        ("ebff1d1", "paxoskv", "paxoskv.js"),
+        ("ebff1d1", "paxoskv/lite", "lite.js"),
     ] {
         let checked = tab.run_with(
             "return api.check(await import(`/pkg/${given.file}`), given.release, given.listed)",
@@ -83,17 +88,33 @@ fn released_members_and_options_exist(kind: Kind) {
         assert_eq!(checked["missing"], json!([]), "{entry} of {release}");
         assert!(checked["tried"].as_u64() > Some(20), "{entry} of {release}: {checked}");
     }
-    let missing = tab.run_with(
-        "const { connect } = await import('/pkg/http.js');
-         return api.missingMembers({ Client: connect(location.origin) }, given)",
-        listed("32a7b04", "paxoskv/http"),
-    );
-    assert_eq!(missing, json!([]));
+    for release in RELEASES {
+        let missing = tab.run_with(
+            "const { connect } = await import('/pkg/http.js');
+             return api.missingMembers({ Client: connect(location.origin) }, given)",
+            listed(release, "paxoskv/http"),
+        );
+        assert_eq!(missing, json!([]), "{release}");
+    }
 }
 
 #[test]
-fn the_members_example_of_32a7b04_runs() {
-    let (project, mut cluster) = (project("members"), Cluster::new(&[]));
+fn the_hooks_examples_of_ebff1d1_run() {
+    let project = project("ebff1d1", "members");
+    let printed = succeed(Command::new("node").arg("hooks/cluster.mjs").current_dir(project.path()));
+    assert!(printed.contains("two of three seats still agree"), "{printed}");
+    let mut deno = Command::new(root().join("web/examples/members/node_modules/.bin/deno"));
+    deno.args(["run", "--allow-all", "hooks/check.mjs"]).env("DENO_NO_UPDATE_CHECK", "1");
+    assert!(succeed(deno.current_dir(project.path())).contains("keep their contracts"));
+}
+
+#[test]
+fn the_members_examples_run() {
+    RELEASES.into_iter().for_each(members_example_runs);
+}
+
+fn members_example_runs(release: &str) {
+    let (project, mut cluster) = (project(release, "members"), Cluster::new(&[]));
     cluster.start(1);
     let node = |script: &str, arguments: &[&str]| {
         let mut node = Command::new("node");
@@ -133,11 +154,26 @@ fn bundle(bundler: &str, project: &Path) -> TempDir {
 }
 
 #[test]
-fn the_page_example_of_32a7b04_runs() {
-    let site = Site::of(bundle("esbuild", project("bundlers").path()));
-    let browser = Browser::start(Kind::Chromium);
-    browser.open(&site.url()).shows("output", "this tab leads");
-    browser.open(&site.url()).shows("output", "anna leads");
+fn the_page_examples_run() {
+    for release in RELEASES {
+        let site = Site::of(bundle("esbuild", project(release, "bundlers").path()));
+        let browser = Browser::start(Kind::Chromium);
+        browser.open(&site.url()).shows("output", "this tab leads");
+        browser.open(&site.url()).shows("output", "anna leads");
+    }
+}
+
+#[test]
+fn the_room_example_of_ebff1d1_runs() {
+    let (project, (_relay, relay)) = (project("ebff1d1", "bundlers"), crate::rooms::relay(&[]));
+    let page = std::fs::read_to_string(project.path().join("room/page.js")).unwrap();
+    std::fs::write(project.path().join("page.js"), page.replace("ws://127.0.0.1:7400", &relay)).unwrap();
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::of(bundle("vite", project.path())));
+    let tab = browser.open("about:blank");
+    tab.go(&site.url());
+    tab.shows("output", "you were first");
+    tab.reload();
+    tab.shows("output", "somebody was here before");
 }
 
 /// The page downloads the build with WebSocket only once it joins native nodes.
@@ -155,7 +191,7 @@ fn joins_native_nodes(browser: &Browser, origin: &str) {
 }
 
 fn project_with_ws() -> TempDir {
-    let project = project("bundlers");
+    let project = project("32a7b04", "bundlers");
     std::fs::write(project.path().join("page.js"), PAGE).unwrap();
     project
 }

@@ -34,6 +34,11 @@ fn examples() {
 }
 
 #[test]
+fn released() {
+    run("released");
+}
+
+#[test]
 #[ignore = "waits for 160 s"]
 fn eviction() {
     run("eviction");

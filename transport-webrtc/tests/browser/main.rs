@@ -11,6 +11,10 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 
 mod example;
+#[allow(unused_imports)]
+#[rustfmt::skip]
+#[path = "../../../tests/frozen/ebff1d1/webrtc_exports.rs"]
+mod exports_ebff1d1;
 mod harness;
 mod links;
 mod relay;

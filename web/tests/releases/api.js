@@ -11,12 +11,14 @@ const SAMPLES = {
   ...{ ws: "ws://127.0.0.1:1", libp2p: "/ip4/127.0.0.1/tcp/1/ws", ticket: "PAXOSKV:", secret: "s", spare: true },
   ...{ autoReplace: 100, memory: true, data: "d", persist: false, sessionSilence: 100, sessionGrace: 100 },
   ...{ suspendAfter: 100, peerTimeout: 100, heartbeat: 100, maxKey: 100, maxValue: 100 },
+  ...{ mutable: true, ifVersion: "0.0", ttl: 5000, onQuorum() {}, links() {}, storage() {} },
 };
 
 /** The arguments before the options, where they are not just one name. */
 const ARGUMENTS = {
   ...{ "Cluster.put": ["k", 1], "Cluster.register": ["k", 1], "Cluster.barrier": ["k", 1], "Cluster.resize": [3] },
   ...{ "Cluster.send": ["s", 1], "Cluster.call": ["s", 1], "Cluster.replace": [3] },
+  ...{ "Cluster.set": ["k", 1], "Cluster.swap": ["k", "0.0", 1], "Cluster.update": ["k", () => 1] },
 };
 const WITHOUT_ARGUMENTS = /\.(locks|query|openSession|messages|status|statuses|states|leader|observe)$/;
 
@@ -72,3 +74,17 @@ export async function check({ join }, name, listed) {
   }
   return { missing, tried };
 }
+
+/** TypeScript that compiles only if each entry has the listed values, types and members. */
+export function programOf(entries) {
+  const lines = entries.flatMap(([name, { values, types }], at) => [
+    `import type * as entry${at} from "${name}";`,
+    `export type Values${at} = Pick<typeof entry${at}, ${union(values)}>;`,
+    ...Object.entries(types).map(([type, members], n) => {
+      return `export type Type${at}_${n} = Pick<entry${at}.${type}, ${union(members)}>;`;
+    }),
+  ]);
+  return lines.join("\n");
+}
+
+const union = (names) => names.map((name) => JSON.stringify(name)).join(" | ") || "never";
