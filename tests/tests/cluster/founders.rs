@@ -59,7 +59,10 @@ fn nodes_with_a_ticket_and_a_seat_number_wait_for_the_founder() {
 #[test]
 fn a_founder_that_restarts_with_its_own_ticket_still_bootstraps() {
     let cluster = Cluster::default();
-    let ticket = start_founder(&cluster, &[]).prints(0);
+    let founder = start_founder(&cluster, &[]);
+    let ticket = founder.prints(0);
+    founder.seats(false, 1);
+    drop(founder);
     let parent = cluster.data(3);
     std::fs::create_dir(&parent).unwrap();
     std::fs::rename(cluster.data(1), parent.join("1")).unwrap();
