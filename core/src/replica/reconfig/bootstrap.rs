@@ -59,7 +59,8 @@ impl Bootstrapper {
         let Some(bootstrap) = proposal(cx, membership, peers, registers.records()) else {
             self.since = None;
             let is_overdue = cx.started.is_some_and(|started| cx.now >= started + NOTICE_AFTER);
-            if is_overdue && is_joiner(cx) && !std::mem::replace(&mut self.is_logged, true) {
+            let needs_founder = is_joiner(cx) && membership.may_bootstrap();
+            if is_overdue && needs_founder && !std::mem::replace(&mut self.is_logged, true) {
                 warn!(
                     "no cluster yet: it needs a quorum with its first node, or a node that was given seat 1"
                 );
