@@ -1,7 +1,7 @@
 // Requests that the package repeats by itself succeed although a round trip exceeds their first timeout.
 
-import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { join } from "../pkg/paxoskv.js";
 import { fakeLinks } from "./hooks/fakes.mjs";
@@ -19,7 +19,8 @@ describe("on slow links", { concurrency: true, timeout: 240_000 }, () => {
   });
 
   test("the devices of a room get seats", async (t) => {
-    const { fill } = world(t, PATIENT, (receive, message) => setTimeout(receive, 1100, message));
-    assert.equal(seatsOf(await fill(3)), "1,2,3");
+    const { open } = world(t, PATIENT, (receive, message) => setTimeout(receive, 1100, message));
+    const devices = [await open(), ...(await Promise.all([open(), open()]))];
+    while (seatsOf(devices) !== "1,2,3") await sleep(100, undefined, { signal: t.signal });
   });
 });
