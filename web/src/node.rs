@@ -2,7 +2,7 @@
 //!
 //! Keys and values are CBOR bytes. Times are in milliseconds, and `Infinity` means no limit.
 
-use std::sync::Once;
+use std::cell::RefCell;
 use std::time::{Duration, UNIX_EPOCH};
 
 use futures::future::LocalBoxFuture;
@@ -22,10 +22,13 @@ extern "C" {
     fn warn(text: &str);
 }
 
-/// The package is built without logs, so the warning of a conditional erase goes to the console.
+/// The package is built without logs, so the warning of a fallback goes to the console.
 fn warn_once(text: &str) {
-    static WARNED: Once = Once::new();
-    WARNED.call_once(|| warn(&format!("paxoskv: {text}")));
+    thread_local!(static WARNED: RefCell<String> = const { RefCell::new(String::new()) });
+    if !WARNED.with_borrow(|warned| warned.contains(text)) {
+        WARNED.with_borrow_mut(|warned| warned.push_str(text));
+        warn(&format!("paxoskv: {text}"));
+    }
 }
 
 /// A node, as created by [`start`](crate::start()).
@@ -37,7 +40,7 @@ pub struct Node {
 
 impl Node {
     pub(crate) fn new(cluster: Cluster, driver: LocalBoxFuture<'static, Result<(), Error>>) -> Self {
-        Self { cluster, driver: Some(driver) }
+        Self { cluster: cluster.warn_with(warn_once), driver: Some(driver) }
     }
 }
 
@@ -225,7 +228,7 @@ impl Node {
         timeout: f64,
     ) -> Result<Call, Thrown> {
         let erase = self.cluster.erase(Key::from_cbor(key)?).if_version(version(generation, revision));
-        Ok(Call::new(erase.warn_with(warn_once).bucket(bucket).timeout(duration(timeout))))
+        Ok(Call::new(erase.bucket(bucket).timeout(duration(timeout))))
     }
 
     /// Replaces the value of a mutable key if it has this version. Resolves to `undefined` if the key is vacant.

@@ -1,8 +1,6 @@
 //! What a TTL session holds, and the release of the claim that opened it
 //! (`docs/internals/protocol.md#claims-in-ttl-sessions`).
 
-use tracing::warn;
-
 use super::call::{Call, unexpected};
 use super::found::Found;
 use super::renewal;
@@ -23,11 +21,13 @@ pub(crate) struct Attached<'a> {
     page: Vec<KeyId>,
     after: Option<KeyId>,
     more: bool,
+    /// False if seats of an older release could not list the keys.
+    is_complete: bool,
 }
 
 impl<'a> Attached<'a> {
     pub(crate) fn new(call: &'a Call, session: SessionId) -> Self {
-        Self { call, session, page: Vec::new(), after: None, more: true }
+        Self { call, session, page: Vec::new(), after: None, more: true, is_complete: true }
     }
 
     /// Skips the keys up to and including `id`.
@@ -37,7 +37,7 @@ impl<'a> Attached<'a> {
 
     /// The next key that may have an entry of the session, unless it is not `wanted`.
     ///
-    /// Seats of an older release cannot tell. The session then seems to hold nothing, as that release assumes.
+    /// Seats of an older release cannot tell. There are then no keys, and a warning.
     pub(crate) async fn next_key(
         &mut self,
         wanted: &(dyn Fn(&KeyId) -> bool + Sync),
@@ -54,7 +54,10 @@ impl<'a> Attached<'a> {
             match self.call.run(Op::Attached { session: self.session, after: self.after.clone() }).await {
                 Ok(Outcome::Attached { keys, more }) => (self.page, self.more) = (keys, more),
                 Ok(other) => return Err(unexpected(&other)),
-                Err(Error::Unsupported { why }) => warn!("{why}"),
+                Err(Error::Unsupported { why }) => {
+                    self.is_complete = false;
+                    self.call.cluster.warn(&why);
+                }
                 Err(error) => return Err(error),
             }
         }
@@ -72,7 +75,7 @@ pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<()
     if !Rules::of_thread().releases_keep_other_claims() {
         return call.end(session.lease()).await;
     }
-    for _ in 0..MAX_CLOSINGS {
+    for _ in 0..session.opener_latch().map_or(usize::MAX, |_| MAX_CLOSINGS) {
         let Some(state) = renewal::read(call, session).await? else { return Ok(()) };
         // A further claim renews the session once its intent is visible. So either the scan finds it, or the swap loses.
         if state.version().revision > 0 && has_further_claims(call, session).await? {
@@ -89,7 +92,7 @@ pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<()
     call.end(session.opener_latch().ok_or_else(|| Error::Unsupported { why: why.into() })?).await
 }
 
-/// Whether the session holds or requests a claim that does not end with the one that opened it.
+/// Whether the session may hold or request a claim that does not end with the one that opened it.
 async fn has_further_claims(call: &Call, session: SessionId) -> Result<bool, Error> {
     let (mut attached, opener) = (Attached::new(call, session), session.opener_latch());
     let is_further = |found: Found| {
@@ -104,5 +107,6 @@ async fn has_further_claims(call: &Call, session: SessionId) -> Result<bool, Err
             }
         }
     }
-    Ok(false)
+    // A claim without a latch, which an older release has granted, would otherwise have no way to be released.
+    Ok(!attached.is_complete && opener.is_some())
 }

@@ -2,7 +2,6 @@
 
 use std::future::IntoFuture;
 
-use super::Cluster;
 use super::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method, unexpected};
 use super::found::Found;
 use crate::types::{Error, Generation, KeyVersion, Lease};
@@ -16,7 +15,6 @@ pub struct Erase {
     pub(super) generation: Option<Generation>,
     pub(super) revision: Option<u64>,
     pub(super) identified: Option<Try<Self, bool>>,
-    pub(super) warn: Option<fn(&str)>,
 }
 
 impl Erase {
@@ -26,7 +24,7 @@ impl Erase {
     /// Erases the entry only if it has this generation, and otherwise resolves to `false`.
     ///
     /// Of all conditional erases of an entry, only one resolves to `true`. It is safe to retry one whose outcome is
-    /// unknown. While a seat is known to run a release without [swaps](Cluster::swap), several can win, and the node
+    /// unknown. While a seat is known to run a release without [swaps](crate::Cluster::swap), several can win, and the node
     /// logs a warning.
     pub fn only(mut self, generation: Generation) -> Self {
         self.generation = Some(generation);
@@ -38,12 +36,6 @@ impl Erase {
     pub fn if_version(mut self, version: KeyVersion) -> Self {
         self.revision = Some(version.revision);
         self.only(version.generation)
-    }
-
-    /// Not part of the API: lets the CLI, HTTP and JavaScript show the warning of [`only`](Self::only) to their users.
-    #[doc(hidden)]
-    pub fn warn_with(self, warn: fn(&str)) -> Self {
-        Self { warn: Some(warn), ..self }
     }
 
     /// Reads the entry, then ends it. Only the second step is retried, because retrying both could erase a newer entry.
@@ -66,7 +58,7 @@ impl Erase {
                 Ok(Outcome::Absent { .. }) => None,
                 Ok(other) => return Err(unexpected(&other)),
                 Err(Error::Unsupported { .. }) if found.revision().is_none() => {
-                    warn_of_fallback(&call.cluster, self.warn);
+                    call.cluster.warn(SEVERAL_CAN_WIN);
                     return call.end(latch).await.map(|()| true);
                 }
                 Err(error) => return Err(error),
@@ -87,15 +79,9 @@ impl IntoFuture for Erase {
     }
 }
 
-/// Reports that a conditional erase only ends the latch, which does not pick a winner.
-pub(super) fn warn_of_fallback(cluster: &Cluster, warn: Option<fn(&str)>) {
-    const WARNING: &str =
-        "a seat runs an older release, so several conditional erases of one entry can win: upgrade all seats";
-    match warn {
-        Some(warn) => warn(WARNING),
-        None => cluster.shared.erase_warning.call_once(|| tracing::warn!("{WARNING}")),
-    }
-}
+/// Without swaps, a conditional erase only ends the latch, which does not pick a winner.
+pub(super) const SEVERAL_CAN_WIN: &str =
+    "a seat runs an older release, so several conditional erases of one entry can win: upgrade all seats";
 
 /// The latch whose end erases an entry.
 pub(super) fn latch_of(found: &Found) -> Result<Lease, Error> {

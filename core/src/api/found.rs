@@ -90,7 +90,7 @@ impl Found {
         // If a lease is named after the request, the request ID holds a counter instead of a timestamp.
         let is_alone = match *self.entry.leases {
             [Lease::Session { .. }] => true,
-            [Lease::Session { boot: SessionId::TTL_BOOT, .. }, Lease::Latch { .. }] => {
+            [Lease::Session { boot: SessionId::TTL_BOOT, .. }, Lease::Latch { .. }, ..] => {
                 !self.entry.is_erasable()
             }
             _ => false,

@@ -1,7 +1,7 @@
 //! Swaps and erases whose ID the caller chooses, so that it can repeat them at any node.
 
 use super::call::{BoxFuture, Try, check_size, swapped};
-use super::erase::{latch_of, warn_of_fallback};
+use super::erase::{SEVERAL_CAN_WIN, latch_of};
 use super::{Chosen, Erase, Swap};
 use crate::types::{Effect, Error, KeyVersion, SwapId};
 use crate::wire::{Op, Outcome};
@@ -77,7 +77,7 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
         match (call.run(op).await, latch) {
             // Without swaps, only write-once entries exist, and erases have no receipts.
             (Err(Error::Unsupported { .. }), Some(latch)) => {
-                warn_of_fallback(&call.cluster, erase.warn);
+                call.cluster.warn(SEVERAL_CAN_WIN);
                 call.end(latch).await.map(|()| true)
             }
             (Err(Error::Unsupported { .. }), None) if attempt.is_retry => Err(Error::LeaseEnded),

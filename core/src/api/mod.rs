@@ -15,6 +15,7 @@ mod bucket;
 mod builder;
 pub(crate) mod call;
 mod erase;
+mod fallback;
 mod found;
 mod get;
 mod identified;
@@ -36,7 +37,7 @@ mod with_quorum;
 use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::channel::{mpsc, oneshot};
 use serde::de::DeserializeOwned;
@@ -146,6 +147,8 @@ pub use with_quorum::{Watched, WithQuorum};
 #[derive(Clone)]
 pub struct Cluster {
     shared: Arc<Shared>,
+    /// Receives the warnings of fallbacks, instead of the log.
+    warn: Option<fn(&str)>,
 }
 
 pub(crate) struct Shared {
@@ -163,8 +166,7 @@ pub(crate) struct Shared {
     releases: session::Releases,
     known: Known,
     key_warnings: KeyWarnings,
-    /// Logs the first conditional erase that an older seat has weakened.
-    erase_warning: Once,
+    logged: fallback::Logged,
     #[cfg(feature = "admission")]
     admission: admission::Host,
 }
@@ -199,11 +201,11 @@ impl Cluster {
             releases: session::Releases::default(),
             known: Known::default(),
             key_warnings: KeyWarnings::default(),
-            erase_warning: Once::new(),
+            logged: fallback::Logged::default(),
             #[cfg(feature = "admission")]
             admission: admission::Host::new(),
         };
-        (Self { shared: Arc::new(shared) }, inbox)
+        (Self { shared: Arc::new(shared), warn: None }, inbox)
     }
 
     /// Returns the cluster name that this node was built with, which is empty after [`Builder::any_cluster`].
@@ -260,7 +262,6 @@ impl Cluster {
             generation: None,
             revision: None,
             identified: None,
-            warn: None,
         }
     }
 

@@ -1,7 +1,6 @@
 //! The common part of locks, leaderships and names: each is held through a session.
 
 use std::future::IntoFuture;
-use std::pin::Pin;
 use std::sync::{Mutex, PoisonError};
 
 use futures::StreamExt;
@@ -11,7 +10,7 @@ use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Messages, Put, Session};
 use crate::driver::Deadline;
-use crate::types::{Effect, Error, Generation, Grant, KeyId, Loss, SessionId, SessionState};
+use crate::types::{Effect, Error, Generation, Grant, Loss, SessionId, SessionState};
 
 /// A claim that is held through its own session until it is released, dropped or lost.
 ///
@@ -36,6 +35,12 @@ impl Holding {
     /// then be under way. The [`token`](Self::token) is 0, so the recipe must provide its own fencing tokens.
     pub fn by(session: Session) -> Option<Self> {
         session.grant().map(|grant| Self::new(session, grant, Generation(0)))
+    }
+
+    /// Marks it as handed to the caller.
+    pub(super) fn granted(mut self) -> Self {
+        self.session.mark_granted();
+        self
     }
 
     pub(super) fn with_token(self, token: Generation) -> Self {
@@ -168,30 +173,6 @@ macro_rules! holding {
 }
 
 pub(super) use holding;
-
-/// Runs the `attempts` of a request for `claim`, and sets the effect of their failure.
-pub(super) async fn request(
-    call: &Call,
-    tenure: &Tenure,
-    claim: KeyId,
-    attempts: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
-) -> Result<Option<Holding>, Error> {
-    let harmless = |error: Error| error.with_effect(Effect::None);
-    let Some(announced) = tenure.announce(call, &claim).await.map_err(harmless)? else {
-        let mut holding = attempts.await.map_err(harmless)?;
-        holding.iter_mut().for_each(|holding| holding.session.mark_granted());
-        return Ok(holding);
-    };
-    let error = match attempts.await {
-        Ok(Some(won)) => match announced.grant(call).await {
-            Ok(grant) => return Ok(Some(Holding::new(announced.part, grant, won.token))),
-            Err(error) => Some(error),
-        },
-        other => other.err(),
-    };
-    let effect = announced.withdraw(call).await;
-    error.map_or(Ok(None), |error| Err(error.with_effect(effect)))
-}
 
 /// The outcome of one acquisition attempt.
 pub(super) enum Try {

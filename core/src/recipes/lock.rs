@@ -3,10 +3,10 @@
 use std::future::IntoFuture;
 use std::pin::pin;
 
-use super::holding::{Holding, Try, holding, request};
+use super::holding::{Holding, Try, holding};
 use super::release::release;
 use super::shared::{Shareable, holder, sharer};
-use super::taking::{BUCKET, Otherwise, take};
+use super::taking::{BUCKET, Otherwise, request, take};
 use super::tenure::{Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Chosen, Cluster, IntoValue, Keys, Put};
@@ -176,8 +176,7 @@ impl Lock {
             }
             let (call, claim) =
                 (self.caller.clone().begin(), KeyId::new(Bucket::system(BUCKET), Key::new(&self.name)?));
-            let taken = request(&call, &self.tenure, claim, pin!(self.take(&call, otherwise))).await;
-            taken.map_err(|error| otherwise.failed(error))
+            request(&call, &self.tenure, claim, otherwise, pin!(self.take(&call, otherwise))).await
         })
     }
 

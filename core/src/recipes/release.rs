@@ -9,7 +9,7 @@ use crate::wire::{Op, Version};
 
 /// Ends the session's holds of the claim `name`, or only the one with `token`. Returns whether there was one.
 ///
-/// Without a token, `false` is final: the session's pending requests for the claim are withdrawn.
+/// Without a token, `false` also means that the session's announced requests for the claim are withdrawn.
 pub(super) async fn release(
     call: &Call,
     bucket: &'static str,
@@ -18,7 +18,14 @@ pub(super) async fn release(
     token: Option<Generation>,
 ) -> Result<bool, Error> {
     let id = KeyId::new(Bucket::system(bucket), Key::new(name)?);
-    let (before, held) = read(call, &id, name).await?;
+    let (before, mut held) = read(call, &id, name).await?;
+    // The session can end with the hold that opened it only once the others are gone.
+    if let Some(opener) = held
+        .iter()
+        .position(|held| held.owner() == Some(session) && held.claim_latch() == session.opener_latch())
+    {
+        held.rotate_left(opener + 1);
+    }
     let mut released = false;
     for held in held.iter().filter(|held| held.owner() == Some(session)) {
         // Only a shared request at the gate is erasable. It has no token yet.

@@ -1,19 +1,19 @@
 //! Exclusive acquisition of a key: by waiting, trying once or stealing.
 
 use std::future::poll_fn;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::PoisonError;
 use std::task::Poll;
 
 use futures::StreamExt;
 use futures::future::{Either, select};
 
-use super::holding::{Holding, Opened, Try, request, wait_for};
+use super::holding::{Holding, Opened, Try, wait_for};
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Found, Put};
 use crate::types::{Bucket, Effect, Error, Key, KeyId, Lease, Value};
-use crate::wire::Turn;
+use crate::wire::{Op, Turn};
 
 /// The system bucket for locks.
 pub(super) const BUCKET: &str = "$lock";
@@ -29,11 +29,38 @@ pub enum Otherwise {
     Steal,
 }
 
-impl Otherwise {
-    /// The error of a failed request. A thief may have ended sessions before it failed.
-    pub(super) fn failed(self, error: Error) -> Error {
-        if self == Self::Steal { error.with_effect(Effect::Unknown) } else { error }
+/// Runs the `attempts` of a request for `claim`, and sets the effect of their failure.
+pub(super) async fn request(
+    call: &Call,
+    tenure: &Tenure,
+    claim: KeyId,
+    otherwise: Otherwise,
+    attempts: Pin<&mut (dyn Future<Output = Result<Option<Holding>, Error>> + Send)>,
+) -> Result<Option<Holding>, Error> {
+    // A thief may have ended sessions before it failed.
+    let failed = |error: Error, effect| {
+        error.with_effect(if otherwise == Otherwise::Steal { Effect::Unknown } else { effect })
+    };
+    let harmless = |error| failed(error, Effect::None);
+    // A client that polls should not leave an intent's row with each try.
+    if tenure.ttl_session()?.is_some_and(|session| otherwise == Otherwise::GiveUp && !session.state().ended) {
+        let held = call.state(Op::Get { id: claim.clone() }).await?.found;
+        if held.is_some_and(|held| held.owner().is_some()) {
+            return Ok(None);
+        }
     }
+    let Some(announced) = tenure.announce(call, &claim).await.map_err(harmless)? else {
+        return Ok(attempts.await.map_err(harmless)?.map(Holding::granted));
+    };
+    let error = match attempts.await {
+        Ok(Some(won)) => match announced.grant(call).await {
+            Ok(grant) => return Ok(Some(Holding::new(announced.part, grant, won.token()))),
+            Err(error) => Some(error),
+        },
+        other => other.err(),
+    };
+    let effect = announced.withdraw(call).await;
+    error.map_or(Ok(None), |error| Err(failed(error, effect)))
 }
 
 /// Acquires the lock's `key` exclusively with `put`.
@@ -60,7 +87,7 @@ pub(super) async fn request_key(
     let claim = KeyId::of(&Bucket::system(bucket), &key);
     let attempts =
         pin!(async { take_in(bucket, &call, &tenure, key, put, otherwise).await.map(Try::granted) });
-    request(&call, &tenure, claim, attempts).await.map_err(|error| otherwise.failed(error))
+    request(&call, &tenure, claim, otherwise, attempts).await
 }
 
 /// Acquires `key` of a system bucket exclusively with `put`.

@@ -27,14 +27,19 @@ pub(super) struct Tenure {
 }
 
 impl Tenure {
-    /// Precedes the first attempt. Returns the request if it is within a TTL session.
-    pub(super) async fn announce(&self, call: &Call, claim: &KeyId) -> Result<Option<Announced>, Error> {
+    /// The given session, if it has a TTL.
+    pub(super) fn ttl_session(&self) -> Result<Option<&Session>, Error> {
         if self.within.is_some() && (self.ttl.is_some() || self.label.is_some()) {
             return Err(Error::invalid(
                 "give either a TTL or a session, not both: a session keeps its TTL and label",
             ));
         }
-        let Some(session) = self.within.as_ref().filter(|session| session.ttl().is_some()) else {
+        Ok(self.within.as_ref().filter(|session| session.ttl().is_some()))
+    }
+
+    /// Precedes the first attempt. Returns the request if it is within a TTL session.
+    pub(super) async fn announce(&self, call: &Call, claim: &KeyId) -> Result<Option<Announced>, Error> {
+        let Some(session) = self.ttl_session()? else {
             return Ok(None);
         };
         let part = session.open_part(call, self.latch.clone()).await?;

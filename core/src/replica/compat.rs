@@ -36,8 +36,8 @@ pub(crate) fn swaps_unsupported(obstacle: &str) -> Error {
 pub(crate) const HAS_SCANS: u32 = 9;
 
 pub(crate) fn scans_unsupported() -> Error {
-    let why = "seats run an older release, so releases and waits ignore a session's other locks and requests: \
-               upgrade all seats";
+    let why = "a seat runs an older release, so a release neither withdraws requests nor closes its session, and \
+               a frozen waiter keeps its locks: upgrade all seats";
     Error::Unsupported { why: why.into() }
 }
 

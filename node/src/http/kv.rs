@@ -167,7 +167,7 @@ pub(super) async fn delete(
     }
     let mut erase = served.cluster.erase(key).bucket(&query.bucket).timeout(within(query.timeout));
     if let Some(generation) = query.generation {
-        erase = erase.only(Generation(generation)).warn_with(|text| warn("generation", text));
+        erase = erase.only(Generation(generation));
     }
     match erase.await.map_err(Problem::of_entry)? {
         true => Ok(Json(json!({ "erased": true })).into_response()),

@@ -98,6 +98,7 @@ pub(crate) fn routes(
 ) -> Router {
     let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding));
     let (held, quota) = (Held::default(), Quota::default());
+    let cluster = cluster.warn_with(|text| warning::warn("request", text));
     let served = Arc::new(Shared { cluster, access, held, quota, room, metrics, max_value });
     let layer = |routes| from_fn_with_state((Arc::clone(&served), routes), middleware::serve);
     Router::new()

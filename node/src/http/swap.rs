@@ -9,7 +9,6 @@ use super::Deadline;
 use super::body;
 use super::condition::{Attempt, IfMatch, tagged};
 use super::problem::Problem;
-use super::warning::warn;
 use crate::json::objects;
 
 /// A write that takes effect only if the key has an accepted version.
@@ -87,7 +86,7 @@ impl Conditional<'_> {
             Attempt::First(id) => erase.if_version(version).id(id),
             Attempt::Retry(id) => erase.if_version(version).retry_of(id),
         };
-        erase.warn_with(|text| warn("If-Match", text)).await.map_err(Problem::of_entry)
+        erase.await.map_err(Problem::of_entry)
     }
 
     async fn current(&self) -> Result<Found, Problem> {

@@ -122,7 +122,7 @@ impl Session {
         let (shared, (done, pending)) = (&self.cluster.shared, oneshot::channel());
         let due = Deadline::after(shared.published.now(), CLOSING_TIMEOUT);
         let (call, id, latch) = (Call { cluster: self.cluster.clone(), due }, self.id, self.own_lease());
-        shared.releases.add(pending);
+        shared.releases.add(latch.clone(), pending);
         let release = async move {
             if release_opener(&call, id).await.is_err() {
                 call.cluster.shared.send(Command::End(latch)).ok();
@@ -133,23 +133,25 @@ impl Session {
     }
 }
 
-/// The releases that run in the background. Each drops its sender when it is over.
+/// The releases that run in the background, with the latches of their claims. Each drops its sender when it is over.
 #[derive(Default)]
-pub(in crate::api) struct Releases(Mutex<Vec<oneshot::Receiver<()>>>);
+pub(in crate::api) struct Releases(Mutex<Vec<(Lease, oneshot::Receiver<()>)>>);
 
 impl Releases {
-    fn add(&self, release: oneshot::Receiver<()>) {
+    fn add(&self, latch: Lease, release: oneshot::Receiver<()>) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.retain_mut(|release| release.try_recv().is_ok());
-        all.push(release);
+        all.retain_mut(|(_, release)| release.try_recv().is_ok());
+        all.push((latch, release));
     }
 
-    /// Waits for them, for a limited time.
+    /// Waits for them, for a limited time. A claim whose session is not closed by then is ended by itself.
     pub(in crate::api) async fn finish(&self, cluster: &Cluster) {
         let all = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
         let end = cluster.now().saturating_add(LEAVING_TIMEOUT);
-        for release in all {
-            select(release, pin!(cluster.sleep_until(end))).await;
+        for (latch, release) in all {
+            if let Either::Right(_) = select(release, pin!(cluster.sleep_until(end))).await {
+                cluster.shared.send(Command::End(latch)).ok();
+            }
         }
     }
 }

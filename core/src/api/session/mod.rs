@@ -389,7 +389,8 @@ impl Cluster {
     /// Ends a session of any node, and waits until the cluster has chosen that end.
     ///
     /// The owner finds out only afterwards, like the holder of a [stolen](crate::recipes::Lock::steal) lock, so use
-    /// this for sessions that their owners have abandoned.
+    /// this for sessions that their owners have abandoned. Claims that a session without a TTL has acquired after a
+    /// suspension end once its owner has found out, or has failed.
     ///
     /// # Errors
     /// [`Error::Closed`] if this node has left, or [`Error::Overloaded`] if too many requests are in flight.

@@ -131,13 +131,14 @@ pub(super) async fn erase(cluster: &Cluster, args: &EraseArgs, deadline: Deadlin
     // Validate the arguments first, so that a later `InvalidArgument` means that the entry cannot be erased.
     let key = key(&args.key)?;
     Bucket::new(&args.bucket)?;
+    let cluster = cluster.warn_with(|text| warnings::warn(text.into()));
     let erase = timed!(cluster.erase(key.clone()), deadline).bucket(&args.bucket);
     let erase = match args.if_version {
         None => erase,
         Some(Condition::Generation(generation)) => erase.only(generation),
         Some(Condition::Version(version)) => erase.if_version(version),
     };
-    match erase.warn_with(|text| warnings::warn(text.into())).await {
+    match erase.await {
         Ok(true) if args.call.json => output::line(r#"{"erased":true}"#),
         Ok(true) => Ok(()),
         Ok(false) => {

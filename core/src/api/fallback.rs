@@ -1,0 +1,29 @@
+//! Warnings that a seat of an older release has weakened a call (`docs/operations/upgrades.md`).
+
+use std::sync::{Mutex, PoisonError};
+
+use super::Cluster;
+
+/// The warnings that a node has logged. There are only a few different ones.
+#[derive(Default)]
+pub(super) struct Logged(Mutex<Vec<String>>);
+
+impl Cluster {
+    /// Not part of the API: returns a handle whose calls pass these warnings to `warn` instead of logging them, so that
+    /// the CLI, HTTP and JavaScript can show them to their users.
+    #[doc(hidden)]
+    pub fn warn_with(&self, warn: fn(&str)) -> Self {
+        Self { warn: Some(warn), ..self.clone() }
+    }
+
+    pub(super) fn warn(&self, text: &str) {
+        if let Some(warn) = self.warn {
+            return warn(text);
+        }
+        let mut logged = self.shared.logged.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if logged.iter().all(|earlier| earlier != text) {
+            tracing::warn!("{text}");
+            logged.push(text.into());
+        }
+    }
+}
