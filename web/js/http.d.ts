@@ -108,8 +108,8 @@ export interface HoldOptions extends CallOptions {
   ttl?: Milliseconds | undefined;
   /**
    * Holds the claim through this session instead of a new one with `ttl`. If the call is aborted, or rejects with
-   * `outcomeUnknown`, the session may hold the claim until it is closed. Processes that share a session must not
-   * request the same claim through it.
+   * `outcomeUnknown`, the client that opened the session withdraws the request in the background. Only closing the
+   * session is certain. Processes that share a session must not request the same claim through it.
    */
   session?: Session | string | undefined;
   /** How long to wait before rejecting with `Taken`. Defaults to one hour, unless `timeout` is given. */

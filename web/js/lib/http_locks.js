@@ -8,13 +8,14 @@ import { ignore, lacking, read } from "./http_options.js";
 import { PaxosError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./http_session.js";
 import { POLL_PAUSE, waitOrPoll } from "./http_waiting.js";
+import { afterWithdrawal, finish } from "./http_withdrawals.js";
 import { warnAllIgnored } from "./ignored.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
  * @typedef {import("./http_options.js").Options} LockOptions
  * @typedef {import("../http.js").Holding} Holding
- * @typedef {ReturnType<typeof claimOf> & { body?: string }} Claim
+ * @typedef {ReturnType<typeof claimOf> & { body?: string, isUnanswered?: boolean }} Claim
  */
 
 /** In milliseconds: the default wait, and the shortest for which a node queues a request. */
@@ -89,12 +90,13 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
     const limit = Math.min(deadline - performance.now(), allowed + PATIENCE) + GRACE;
     return nodes.send({ method: "POST", path, body: claim.body, signal, limit });
   };
+  if (session !== undefined) await afterWithdrawal(claim, String(session), signal);
   for (let [isDoubtful, now] = [false, started]; ; now = performance.now()) {
     try {
       const share = Math.round(Math.min(left(now), isDoubtful ? DOUBTFUL_WAIT : LONGEST));
       return await waitOrPoll(claim.kind, share < QUEUES ? 0 : share, signal, send);
     } catch (error) {
-      if (signal?.aborted && claimsOf.has(String(session))) releaseUnanswered(nodes, claim, String(session));
+      claim.isUnanswered ||= signal?.aborted || !(error instanceof PaxosError) || error.outcomeUnknown;
       if (signal?.aborted || !(error instanceof PaxosError) || error.code === "LeaseEnded") throw error;
       const { code, status, message, outcomeUnknown } = error;
       isDoubtful ||= outcomeUnknown && session !== undefined;
@@ -120,10 +122,10 @@ async function acquire(nodes, claim, options) {
   if (options.session !== undefined && options.ttl !== undefined) throw invalid("give either ttl or session, not both");
   const through = await options.session;
   let signal = through instanceof Session ? through.signal : undefined;
-  const claims = claimsOf.get(idOf(through))?.add(claim);
+  claimsOf.get(idOf(through))?.add(claim);
   const id = options.session === undefined ? undefined : idOf(through);
   const granted = request(nodes, claim, { ...options, session: id, signal: either(options.signal, signal) });
-  granted.catch(() => claims?.delete(claim));
+  granted.catch(() => finish(nodes, claim, String(id)));
   const { token, session, ttl_ms: ttl } = await granted;
   const isOwn = session !== id?.toLowerCase();
   if (isOwn && id) signal = ignore("session", "the node is too old, so the lock has a session of its own");
@@ -138,9 +140,10 @@ async function acquire(nodes, claim, options) {
   /** @param {unknown} [unused] */
   const release = async (unused) => {
     warnAllIgnored(unused, "release takes no options");
-    claims?.delete(claim);
-    // A session of its own acquires only once, so it needs no token, which older nodes would refuse.
-    const path = claim.path + query({ ...claim.parameters, session: detach(), token: isOwn ? undefined : token });
+    finish(nodes, claim, String(id));
+    // A session that a node holds acquires only once, so it needs no token, which older nodes would refuse.
+    const named = TTL_SESSION.test(session) ? token : undefined;
+    const path = claim.path + query({ ...claim.parameters, session: detach(), token: named });
     const timeout = isOwn ? Math.min(ttl, 5000) : undefined;
     await insist(nodes, session, "DELETE", path, { ttl, timeout }).catch(ignoreAbsent);
   };

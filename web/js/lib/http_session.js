@@ -22,7 +22,7 @@ const DRIFT = 0.001;
 /**
  * For each live session that was opened here, the locks and leaderships that are requested or held through it.
  *
- * @type {Map<string, Set<{ path: string }>>}
+ * @type {Map<string, Set<{ path: string, what: string, isUnanswered?: boolean }>>}
  */
 export const claimsOf = new Map();
 

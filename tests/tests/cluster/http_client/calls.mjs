@@ -179,6 +179,15 @@ export async function lostGrants() {
     await assert.rejects(connect(lossy).lock("a", { session, wait: 0 }, tokenOf), { outcomeUnknown: true });
     await assertTaken("a");
   });
+  // An aborted request is withdrawn. If that gets no answer, it could still release the session's next hold.
+  const [aborter, releases] = [new AbortController(), []];
+  const route = (path) => (path.startsWith("/v1/locks/d") && aborter.abort(), urls[0] + path);
+  const deaf = connect(await proxy("DELETE", (response, { url }) => (releases.push(url), hangUp(response)), route));
+  await other.lock("d", async () => {
+    await assert.rejects(deaf.lock("d", { session, signal: aborter.signal }, tokenOf), { name: "AbortError" });
+    await assert.rejects(client.lock("d", { session, wait: 0 }, tokenOf), { code: "Refused" });
+  });
+  assert.deepEqual(releases, [`/v1/locks/d?session=${session.id}`]);
   await session.close();
 
   // The grant arrives only after another client has held the lock.
