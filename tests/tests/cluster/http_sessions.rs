@@ -36,6 +36,8 @@ fn a_lock_outlives_the_node_that_granted_it() {
         at(&cluster, 1, &renew).is(200);
         at(&cluster, 1, "GET /v1/elections/b").is(200);
         at(&cluster, 2, &format!("DELETE /v1/locks/a?session={session}")).is(204);
+        at(&cluster, 3, "GET /v1/elections/b").is(200);
+        at(&cluster, 2, &format!("DELETE /v1/sessions/{session}")).is(204);
         at(&cluster, 3, &renew).is(404);
     }
 }
@@ -111,7 +113,7 @@ fn a_session_that_a_claim_opened_ends_with_it() {
 }
 
 #[test]
-fn a_session_is_renewed_only_while_its_request_waits() {
+fn a_session_is_renewed_for_a_waiter_only_while_it_holds_nothing() {
     let cluster = Cluster::up(&[]);
     let at = |seat, request: &str| at(&cluster, seat, request);
     at(1, "POST /v1/locks/kept?ttl=10m").is(200);
@@ -119,10 +121,10 @@ fn a_session_is_renewed_only_while_its_request_waits() {
     at(1, "POST /v1/locks/a?ttl=8s").is(200);
     let session = session_of(&at(2, "POST /v1/sessions?ttl=4s"));
     at(3, &format!("POST /v1/locks/a?session={session}&wait=50s")).is(200);
-    let waiter =
+    // The session holds a lock now, so this request does not keep it alive.
+    let _waiter =
         send(&cluster.address(2), &format!("POST /v1/locks/kept?session={session}&wait=1h"), &[], b"");
     at(1, &format!("PUT /v1/kv/k?session={session}")).is(200);
-    drop(waiter);
     until("the session's expiry", || (at(1, "GET /v1/kv/k").status == 404).then_some(()));
 }
 

@@ -20,6 +20,7 @@ mod http_access;
 mod http_client;
 mod http_input;
 mod http_keep_alive;
+mod http_model;
 mod http_mutable;
 mod http_sessions;
 mod http_upgrade;

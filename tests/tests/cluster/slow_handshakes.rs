@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use paxoskv::ws::{WsConfig, WsTransport, serve};
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
 use paxoskv_links::LinkSettings;
 use paxoskv_links::testing::{Observed, PATIENCE, quick_retries, secret};
 use paxoskv_tests::processes::free_port;
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport};
-use paxoskv::ws::{WsConfig, WsTransport, serve};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
@@ -19,7 +19,10 @@ const SPEED_UP: u32 = 4;
 const DELAY: Duration = Duration::from_secs(2);
 
 fn settings() -> LinkSettings {
-    LinkSettings { handshake_timeout: LinkSettings::default().handshake_timeout / SPEED_UP, ..quick_retries() }
+    LinkSettings {
+        handshake_timeout: LinkSettings::default().handshake_timeout / SPEED_UP,
+        ..quick_retries()
+    }
 }
 
 async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
@@ -65,7 +68,8 @@ async fn websockets_link_directly_and_through_a_relay() {
     let at = listener.local_addr().unwrap();
     let (transport, route) = WsTransport::new(WsConfig { listen: Some(at), ..config() }).unwrap();
     tokio::spawn(serve(listener, route));
-    let (mut relay, mut behind) = (Observed { transport }, dialing(WsConfig { wait_at_relays: true, ..config() }));
+    let (mut relay, mut behind) =
+        (Observed { transport }, dialing(WsConfig { wait_at_relays: true, ..config() }));
     link(&mut behind, &mut relay, format!("ws://127.0.0.1:{}", delayed(at.port()).await)).await;
     let relayed = behind.transport.addresses().remove(0);
     link(&mut dialing(config()), &mut behind, relayed).await;
@@ -73,7 +77,8 @@ async fn websockets_link_directly_and_through_a_relay() {
 
 async fn libp2p(listen: Vec<String>, link: LinkSettings) -> Observed<Libp2pTransport> {
     let (cluster, secret, wait_at_relays) = (Some("test".into()), secret("secret"), listen.is_empty());
-    let config = Libp2pConfig { listen, cluster, secret, link, wait_at_relays, mdns: false, ..Default::default() };
+    let config =
+        Libp2pConfig { listen, cluster, secret, link, wait_at_relays, mdns: false, ..Default::default() };
     Observed { transport: Libp2pTransport::new(config).await.unwrap() }
 }
 
