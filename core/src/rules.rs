@@ -358,6 +358,8 @@ rules! {
     swaps_need_version: SwapsNeedVersion,
     /// Only a seat that was last seen with an older release blocks swaps. One that was never seen does not.
     unknown_seats_are_current: UnknownSeatsAreCurrent,
+    /// Seats tell each other about older ones, so that one broken link does not lock such a seat out.
+    share_older_seats: ShareOlderSeats,
     /// A store's format rises when it enables swaps, so that it remembers this and older releases refuse it.
     format_follows_swaps: FormatFollowsSwaps,
     /// A tombstone's lease is ended only after a quorum has durably learned the tombstone.

@@ -247,6 +247,7 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("response write once", fail(Error::WriteOnce)),
         ("response unsupported", fail(Error::Unsupported { why: "no".into() })),
         ("contended", Message::Contended { id: register().id, revision: 9 }),
+        ("older seats", Message::OlderSeats { stores: vec![StoreId([4; 16])] }),
         ("probe", Message::Probe {}),
         ("isolated", Message::Isolated {}),
         ("receiving", Message::Receiving {}),

@@ -61,6 +61,7 @@ const BY_STEPS: &[&str] = &[
     "speak_common_version",
     "floor_needs_version",
     "unknown_seats_are_current",
+    "share_older_seats",
     "format_follows_floor",
     "refuse_newer_stores",
     "later_revisions_answer",

@@ -25,6 +25,9 @@ pub(crate) const HAS_PROBES: u32 = 8;
 /// The first protocol version with mutable keys and TTL sessions. An older seat would return outdated revisions.
 pub(crate) const HAS_SWAPS: u32 = 8;
 
+/// The first protocol version with `Message::OlderSeats`.
+pub(crate) const HAS_OLDER_SEATS: u32 = 9;
+
 pub(crate) fn swaps_unsupported(obstacle: &str) -> Error {
     let why = format!(
         "mutable keys and TTL sessions are not available while {obstacle}: upgrade and start all seats"

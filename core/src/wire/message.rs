@@ -3,7 +3,9 @@
 use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Terms, Undecided};
 use crate::codec::wire_enum;
 use crate::paxos::{AcceptorState, QueryId};
-use crate::types::{Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, SessionId};
+use crate::types::{
+    Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, SessionId, StoreId,
+};
 
 /// One message from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -335,6 +337,11 @@ pub enum Message {
     },
     /// The sender's store has enabled swaps. Since version 8.
     SwapsEnabled {},
+    /// Keeps a seat that has not met these stores from enabling swaps. Since version 9.
+    OlderSeats {
+        /// The stores that were last seen with a release without swaps.
+        stores: Vec<StoreId>,
+    },
     /// Phase 1a for the revision after `base`, which the receiver learns first. Since version 8.
     PrepareRevision {
         /// Echoed in the reply.
@@ -455,6 +462,7 @@ wire_enum!(Message, "a message" {
     62 => DecidedRevision { register, revision, ballot, in_force },
     63 => RevisedPage { after, upto, more, items, ended, revisions },
     64 => Contended { id, revision },
+    65 => OlderSeats { stores },
     70 => Probe {},
     71 => Isolated {},
     72 => Receiving {},

@@ -2,7 +2,7 @@
 
 use paxoskv_core::paxos::AcceptorState;
 use paxoskv_core::wire::{Message, Op};
-use paxoskv_core::{KeyVersion, RequestId, Stamp};
+use paxoskv_core::{KeyVersion, RequestId, Stamp, StoreId};
 use proptest::arbitrary::any;
 use proptest::collection::vec;
 use proptest::strategy::{Just, Strategy};
@@ -14,6 +14,7 @@ pub(super) fn messages() -> impl Strategy<Value = Message> {
     let lists = (vec(decision(), 0..4), vec(ended(), 0..4), vec(number(), 0..4));
     prop_oneof![
         Just(Message::SwapsEnabled {}),
+        vec(id().prop_map(StoreId), 0..4).prop_map(|stores| Message::OlderSeats { stores }),
         (key_id(), number()).prop_map(|(id, revision)| Message::Contended { id, revision }),
         (query(), register(), ballot(), entry()).prop_map(|(query, register, ballot, base)| {
             Message::PrepareRevision { query, register, ballot, base }

@@ -309,6 +309,7 @@ impl Replica {
                 first
                     .inspect(|id| registers.attempts.resend_revision(cx, &registers.table.records, id, from));
             }
+            Message::OlderSeats { stores } => self.store.upgrade.record_older(cx, &self.membership, &stores),
             Message::Contended { id, revision } => {
                 if let Some(slot) = registers.records().find(&id) {
                     registers.contention.record_loss(cx, slot, revision);

@@ -4,17 +4,18 @@
 
 use std::time::Duration;
 
-use crate::replica::compat::swaps_unsupported;
+use crate::replica::compat::{HAS_OLDER_SEATS, swaps_unsupported};
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::runtime::Context;
 use crate::sorted::Gather;
 use crate::types::{Error, Seat, StoreId};
+use crate::wire::Message;
 
 /// How long after its first link a seat waits for stores that it has never met, before it counts them as current.
 const CONNECT_WAIT: Duration = Duration::from_secs(1);
 
-/// The same for a store that a release without swaps may have written. Nodes of that release redial within 3 s.
-const CONNECT_WAIT_AFTER_UPGRADE: Duration = Duration::from_secs(4);
+/// The same after a restart, which may be an upgrade. Nodes without swaps redial within 3 s.
+const CONNECT_WAIT_AFTER_RESTART: Duration = Duration::from_secs(4);
 
 /// What this store knows about the releases of the others. Both lists are stored, so stores count while they are down.
 #[derive(Clone, Default)]
@@ -55,9 +56,8 @@ impl Upgrade {
     }
 
     /// Records the releases of the linked seats, and forgets stores that are neither linked nor in the roster.
-    pub(crate) fn review(&mut self, cx: &Context, membership: &Membership, peers: &Peers) {
-        let is_inherited = cx.me.boot > 1 && self.upgraded.is_empty();
-        let wait = if is_inherited { CONNECT_WAIT_AFTER_UPGRADE } else { CONNECT_WAIT };
+    pub(crate) fn review(&mut self, cx: &mut Context, membership: &Membership, peers: &Peers) {
+        let wait = if cx.me.boot > 1 { CONNECT_WAIT_AFTER_RESTART } else { CONNECT_WAIT };
         self.awaited.get_or_insert((cx.now, wait));
         let links = peers.seat_links().into_iter();
         let linked =
@@ -77,6 +77,25 @@ impl Upgrade {
         }
         self.is_dirty = true;
         self.is_urgent |= self.outdated != before;
+        if !self.outdated.is_empty() && cx.rules.share_older_seats() {
+            let links =
+                peers.seat_links().into_iter().filter(|link| peers.speaks(*link, HAS_OLDER_SEATS)).gather();
+            cx.outbox.send(&links, &Message::OlderSeats { stores: self.outdated.clone() });
+        }
+    }
+
+    /// Adopts another seat's knowledge of the stores that this one has never met.
+    pub(crate) fn record_older(&mut self, cx: &Context, membership: &Membership, stores: &[StoreId]) {
+        for (_, store) in holders(membership) {
+            if stores.contains(&store) && self.is_unknown(cx, store) {
+                self.outdated.push(store);
+                self.is_urgent = true;
+            }
+        }
+    }
+
+    fn is_unknown(&self, cx: &Context, store: StoreId) -> bool {
+        store != cx.me.store && !self.upgraded.contains(&store) && !self.outdated.contains(&store)
     }
 
     /// Whether swaps may be enabled, or `None` if it is too early to tell.
@@ -93,9 +112,7 @@ impl Upgrade {
         if let Some((seat, _)) = holders(membership).find(|(_, store)| self.outdated.contains(store)) {
             return Some(Err(swaps_unsupported(&format!("{seat} runs an older release"))));
         }
-        let is_unknown =
-            |(_, store): &(Seat, StoreId)| *store != cx.me.store && !self.upgraded.contains(store);
-        if let Some((seat, _)) = holders(membership).find(is_unknown) {
+        if let Some((seat, _)) = holders(membership).find(|(_, store)| self.is_unknown(cx, *store)) {
             if self.awaited.is_some_and(|(since, wait)| cx.now < since + cx.paced(wait, 4)) {
                 return None;
             }

@@ -200,6 +200,7 @@ impl Outbox {
             | Message::PrepareRevision { .. }
             | Message::DecidedRevision { .. }
             | Message::SwapsEnabled {}
+            | Message::OlderSeats { .. }
             | Message::Contended { .. }
             | Message::Accept { .. }
             | Message::Read { .. }

@@ -1,7 +1,7 @@
 //! Only a seat that is known to run an older release blocks swaps.
 
 use paxoskv_core::wire::{Op, Outcome};
-use paxoskv_core::{Error, NextRoster, Seat};
+use paxoskv_core::{Error, NextRoster, Seat, StoreId};
 
 use super::{erasable, replace};
 use crate::rules::{greet, needs};
@@ -50,16 +50,35 @@ fn a_replacement_erases_by_swap_although_it_never_met_a_lost_seat() {
     });
 }
 
-#[test]
-fn an_older_seat_is_remembered_across_a_restart_until_it_is_upgraded() {
-    let mut world = World::new();
+/// Seat 3 returns with protocol 7, and links only to seat 1.
+fn downgrade_seat_3(world: &mut World) -> StoreId {
     let store = world.holder(1, 3);
     world.kill(3);
-    greet(&mut world, 1, |hello| {
+    greet(world, 1, |hello| {
         (hello.protocol, hello.newest) = (7, 7);
         let claim = hello.claim.as_mut().unwrap();
         (claim.seat, claim.store) = (Seat::new(3).unwrap(), store);
     });
+    store
+}
+
+#[test]
+fn an_older_seat_that_only_another_seat_has_met_is_not_locked_out() {
+    needs!(ShareOlderSeats, |mut world| {
+        (1..=3).for_each(|seat| world.start(seat));
+        [2, 3].into_iter().for_each(|seat| world.link(1, seat));
+        world.pass(3);
+        downgrade_seat_3(&mut world);
+        world.pass(10);
+        let put = world.finish(2, mutable_put());
+        matches!(world.outcome(put), Some(Outcome::Failed { error: Error::Unsupported { .. } }))
+    });
+}
+
+#[test]
+fn an_older_seat_is_remembered_across_a_restart_until_it_is_upgraded() {
+    let mut world = World::new();
+    let store = downgrade_seat_3(&mut world);
     world.unlink(1, 4);
     let record = world.records(1).into_iter().find(|record| record.key == b"\x68outdated").unwrap();
     assert_eq!(record.value, [[0x81, 0x50].as_slice(), &store.0].concat());

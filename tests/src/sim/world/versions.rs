@@ -51,6 +51,7 @@ fn first_version(message: &Message) -> u32 {
         | Message::Probe {}
         | Message::Isolated {}
         | Message::Receiving {} => 8,
+        Message::OlderSeats { .. } => 9,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
         _ => OLDEST_PROTOCOL,
     }
