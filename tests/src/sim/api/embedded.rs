@@ -61,26 +61,26 @@ impl Run {
         self.pick(&[SECOND, 2 * SECOND, 4 * SECOND])
     }
 
-    /// Makes requests at one node: each in a session of its own, or several at a time in a common one.
     pub(super) async fn embedded_client(&self) -> Checked {
-        let node = self.any_node();
+        if self.chance(650) {
+            return self.session_client(self.any_node(), self.chance(600).then(|| self.any_ttl())).await;
+        }
+        for _ in self.rounds() {
+            let node = self.any_node();
+            let tenure = self.pick(&[Tenure::Connection, Tenure::Ttl(self.any_ttl())]);
+            self.take_and_release(&self.at(node), node, tenure).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes up to two requests at a time, all within one session.
+    pub(super) async fn session_client(&self, node: usize, ttl: Option<u64>) -> Checked {
         let cluster = self.at(node);
         let open = cluster.open_session().timeout(Duration::from_secs(2));
-        let session = match self.below(3) {
-            0 => None,
-            1 => tolerated(open.await)?,
-            _ => tolerated(open.ttl(Duration::from_micros(self.any_ttl())).await)?,
-        };
-        let Some(session) = session else {
-            for _ in self.rounds() {
-                let node = self.any_node();
-                let tenure = self.pick(&[Tenure::Connection, Tenure::Ttl(self.any_ttl())]);
-                self.take_and_release(&self.at(node), node, tenure).await?;
-            }
-            return Ok(());
-        };
+        let open = if let Some(ttl) = ttl { open.ttl(Duration::from_micros(ttl)) } else { open };
+        let Some(session) = tolerated(open.await)? else { return Ok(()) };
         self.oracle().opened(session.id());
-        if self.chance(500) {
+        if self.chance(700) {
             self.attach_key(node, session.id()).await?;
         }
         try_join_all((0..=self.below(2)).map(async |_| -> Checked {

@@ -7,81 +7,120 @@ use std::task::Poll;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{KeyId, SeatState};
 
-use super::network::{Fault, Matcher, Trap};
-use super::scenario::{Lasting, MS, SECOND};
+use super::network::{Fault, Trap};
+use super::scenario::{Lasting, MS, Pattern, SECOND};
 use super::{Checked, Run};
 
+/// What a node is sending when a fault strikes it.
+#[derive(Clone, Copy)]
+enum Step {
+    Anything,
+    Proposal,
+    Decision,
+    /// A proposal to end a session.
+    SessionEnd,
+}
+
 impl Run {
-    /// Each fault strikes at a random time, or as a node sends a certain message. Most replace the previous fault.
     pub(super) async fn transient_faults(self: &Rc<Self>) {
-        for n in 0..self.scenario.faults {
-            let node = self.next_victim(n).await;
+        if self.scenario.faults == 0 {
+            return;
+        }
+        let doomed = self.scenario.lasting.as_ref().and_then(|lasting| lasting.doomed);
+        match self.scenario.pattern {
+            Pattern::Independent => self.independent_faults(doomed).await,
+            Pattern::CrashLoop => self.crash_loop(doomed).await,
+            Pattern::FalseSuspicion(owner) => self.false_suspicion(owner).await,
+        }
+        self.pause(self.pick(&[20 * MS, SECOND, 3 * SECOND])).await;
+    }
+
+    /// Most faults replace the previous one.
+    async fn independent_faults(self: &Rc<Self>, doomed: Option<usize>) {
+        for _ in 0..self.scenario.faults {
+            let step = self.pick(&[
+                Step::Anything,
+                Step::Proposal,
+                Step::Proposal,
+                Step::Decision,
+                Step::SessionEnd,
+            ]);
+            let node = self.catch(step, doomed.filter(|_| self.chance(500))).await;
             if self.chance(700) {
                 self.heal();
             }
-            self.strike(node).await;
-        }
-        if self.scenario.faults > 0 {
-            self.pause(self.pick(&[20 * MS, SECOND, 3 * SECOND])).await;
+            match self.below(3) {
+                0 => self.isolate(node),
+                1 => self.crash_soon(node).await,
+                _ => self.inject(&[self.any_fault(node)]),
+            }
         }
     }
 
-    async fn next_victim(&self, n: u64) -> usize {
-        let doomed = self.scenario.lasting.as_ref().and_then(|lasting| lasting.doomed);
-        let only = doomed.filter(|_| self.chance(700));
-        let anyone = only.unwrap_or_else(|| self.pick(&self.scenario.nodes().collect::<Vec<_>>()));
+    async fn crash_loop(self: &Rc<Self>, mut victim: Option<usize>) {
+        let step = self.pick(&[Step::Proposal, Step::Decision]);
+        for _ in 0..self.scenario.faults {
+            self.heal();
+            let node = self.catch(step, victim).await;
+            self.crash_soon(node).await;
+            victim = Some(node);
+        }
+    }
+
+    async fn false_suspicion(self: &Rc<Self>, owner: usize) {
+        self.pause(SECOND).await;
+        self.isolate(owner);
+        let proposer = self.catch(Step::SessionEnd, None).await;
+        self.heal();
+        self.isolate(proposer);
+        self.pause(2 * SECOND).await;
+        self.heal();
+        self.inject(&[self.pick(&[Fault::Cut(proposer, owner), self.any_fault(owner)])]);
+    }
+
+    /// Waits a limited time for a node to reach `step`, and returns that node or else any.
+    async fn catch(&self, step: Step, only: Option<usize>) -> usize {
         if !self.scenario.is_early {
             self.pause(self.scenario.pause).await;
         }
-        let (matches, limit): (Box<Matcher>, u64) = match self.below(if n == 0 { 4 } else { 6 }) {
-            0 => return anyone,
-            1 | 2 => (Box::new(|_, message| is_proposal(message)), SECOND),
-            3 => (Box::new(|_, message| is_decision(message)), SECOND),
-            _ if self.scenario.is_early => {
-                (Box::new(|_, message| matches!(message, Message::Hello { .. })), SECOND)
-            }
-            _ => {
-                let ends: Vec<KeyId> = self.oracle().sessions().map(|id| id.lease().end()).collect();
-                let is_end =
-                    move |message: &Message| message.register().is_some_and(|at| ends.contains(&at.id));
-                (Box::new(move |_, message| is_proposal(message) && is_end(message)), 3 * SECOND)
-            }
-        };
-        let matches =
-            Box::new(move |from, message: &_| only.is_none_or(|only| only == from) && matches(from, message));
+        let ends: Vec<KeyId> = self.oracle().sessions().map(|id| id.lease().end()).collect();
+        let matches = Box::new(move |from, message: &Message| {
+            let is_end = || message.register().is_some_and(|register| ends.contains(&register.id));
+            only.is_none_or(|only| only == from)
+                && match step {
+                    Step::Anything => true,
+                    Step::Proposal => is_proposal(message),
+                    Step::Decision => is_decision(message),
+                    Step::SessionEnd => is_proposal(message) && is_end(),
+                }
+        });
         self.network.borrow_mut().trap = Some(Trap { matches, lets_pass: self.chance(300), caught: None });
         let caught = poll_fn(|cx| {
             let mut network = self.network.borrow_mut();
             network.waiters.push(cx.waker().clone());
             network.trap.as_ref().and_then(|trap| trap.caught).map_or(Poll::Pending, Poll::Ready)
         });
-        let caught = self.at_most(limit, caught).await;
+        let caught =
+            self.at_most(if let Step::SessionEnd = step { 3 * SECOND } else { SECOND }, caught).await;
         self.network.borrow_mut().trap = None;
-        caught.unwrap_or(anyone)
+        caught.or(only).unwrap_or_else(|| self.pick(&self.scenario.nodes().collect::<Vec<_>>()))
     }
 
-    async fn strike(self: &Rc<Self>, node: usize) {
-        let isolation = [Fault::CannotSend(node), Fault::CannotReceive(node)];
-        match self.below(8) {
-            0..3 => {
-                if self.chance(600) {
-                    self.network.borrow_mut().disconnect(node);
-                }
-                self.inject(&isolation);
-            }
-            3..6 => {
-                // The node persists votes that nobody else knows of.
-                if self.chance(700) {
-                    self.inject(&isolation);
-                    self.pause(30 * MS).await;
-                }
-                self.crash(node);
-                if self.chance(400) {
-                    self.heal();
-                }
-            }
-            _ => self.inject(&[self.any_fault(node)]),
+    /// Its peers notice either at once, or through a timeout.
+    fn isolate(&self, node: usize) {
+        if self.chance(600) {
+            self.network.borrow_mut().disconnect(node);
         }
+        self.inject(&[Fault::CannotSend(node), Fault::CannotReceive(node)]);
+    }
+
+    /// The node usually has time to persist votes that nobody else knows of.
+    async fn crash_soon(&self, node: usize) {
+        if self.chance(700) {
+            self.isolate(node);
+            self.pause(30 * MS).await;
+        }
+        self.crash(node);
     }
 
     fn any_fault(&self, node: usize) -> Fault {

@@ -42,7 +42,7 @@ use keys::Keys;
 use network::Network;
 use nodes::Node;
 use oracle::Oracle;
-use scenario::{MS, SECOND, Scenario};
+use scenario::{MS, Pattern, SECOND, Scenario};
 
 /// A call may take this long, for the timeouts that detect faults, plus [`BOUND_PHASES`].
 const BOUND: u64 = 20 * SECOND;
@@ -119,9 +119,10 @@ impl Run {
             self.at_most(3 * SECOND, has_formed).await;
         }
         let count = if self.scenario.lasting.is_some() { self.below(3) } else { 2 + self.below(3) };
-        let clients = try_join_all((0..count).map(async |_| match self.below(5) {
-            0 => self.key_client().await,
-            1 | 2 => self.embedded_client().await,
+        let clients = try_join_all((0..count).map(async |n| match (self.scenario.pattern, self.below(5)) {
+            (Pattern::FalseSuspicion(owner), _) if n == 0 => self.session_client(owner, None).await,
+            (_, 0) => self.key_client().await,
+            (_, 1 | 2) => self.embedded_client().await,
             _ => self.remote_client().await,
         }));
         let extra = 120 * SECOND + BOUND_PHASES * self.scenario.phase();

@@ -36,7 +36,7 @@ pub(super) struct Trap {
 }
 
 /// A predicate on a sender and its message.
-pub(super) type Matcher = dyn Fn(usize, &Message) -> bool;
+type Matcher = dyn Fn(usize, &Message) -> bool;
 
 #[derive(Default)]
 pub(super) struct Host {

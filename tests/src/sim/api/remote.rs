@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures::future::try_join;
 use paxoskv_core::recipes::delegated::{self, Answer, Kind, Otherwise, Through};
 use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId, Value};
 
@@ -51,11 +52,13 @@ impl Run {
                     client.is_bare = false;
                     self.attach_key(self.any_node(), client.id).await?;
                 }
-                3..11 if !client.held.is_empty() => self.release_any(client).await?,
-                _ => self.request_in_session(client).await?,
+                3..6 if !client.held.is_empty() => self.hand_over(client).await?,
+                6..12 if !client.held.is_empty() => self.release_any(client).await?,
+                _ => self.request_in_session(client, !client.held.is_empty()).await?,
             }
         }
         let Some(mut client) = current else { return Ok(()) };
+        self.pause(self.scenario.pause).await;
         while !client.held.is_empty() {
             self.release_any(&mut client).await?;
         }
@@ -128,9 +131,9 @@ impl Run {
         self.background(async move { run.delegate(request, Some(id), ttl).await.map(drop) });
     }
 
-    async fn request_in_session(&self, client: &mut Client) -> Checked {
-        let request = self.any_request(!client.held.is_empty());
-        let is_patient = client.is_bare && client.held.is_empty() && matches!(request.limit, Limit::Never);
+    async fn request_in_session(&self, client: &mut Client, holds_any: bool) -> Checked {
+        let request = self.any_request(holds_any);
+        let is_patient = client.is_bare && !holds_any && matches!(request.limit, Limit::Never);
         client.is_blocked.set(is_patient && self.chance(500));
         let result = self.delegate(request, Some(client.id), client.ttl).await?;
         client.is_blocked.set(false);
@@ -148,6 +151,17 @@ impl Run {
             }
         }
         Ok(())
+    }
+
+    /// Releases one claim while it requests another.
+    async fn hand_over(&self, client: &mut Client) -> Checked {
+        let (id, Held { number, target, token }) = (client.id, client.held.remove(0));
+        self.oracle().give_up(number);
+        let release = async {
+            self.pause(3 * self.scenario.delays.phase()).await;
+            self.release_for(target, id, Some(token)).await
+        };
+        try_join(release, self.request_in_session(client, true)).await.map(drop)
     }
 
     fn give_up_all(&self, client: &mut Client, target: Target) {

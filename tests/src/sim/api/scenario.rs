@@ -26,6 +26,16 @@ impl Delays {
     }
 }
 
+/// How transient faults follow one another. Independent faults would rarely form the longer sequences.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pattern {
+    Independent,
+    /// One node crashes whenever it reaches the same step.
+    CrashLoop,
+    /// This node is cut off until a seat proposes to end a session. Then that seat is cut off instead.
+    FalseSuspicion(usize),
+}
+
 /// The part of the cluster that keeps working while all other faults last.
 #[derive(Clone, Debug)]
 pub(super) struct Lasting {
@@ -50,6 +60,7 @@ pub(super) struct Scenario {
     pub(super) is_lossy: bool,
     /// The number of transient faults.
     pub(super) faults: u64,
+    pub(super) pattern: Pattern,
     /// Whether they start during the bootstrap.
     pub(super) is_early: bool,
     pub(super) lasting: Option<Lasting>,
@@ -58,6 +69,8 @@ pub(super) struct Scenario {
     /// A client's longest pause.
     pub(super) pause: u64,
     pub(super) has_restore: bool,
+    /// Whether compactions keep starting new epochs.
+    pub(super) has_compaction: bool,
 }
 
 impl Scenario {
@@ -72,18 +85,32 @@ impl Scenario {
         let mut modes = vec![Mode::Try, Mode::WaitShared, Mode::TryShared];
         modes.retain(|_| dice.chance(400));
         modes.extend(dice.chance(200).then_some(Mode::Steal).into_iter().chain([Mode::Wait]));
-        Self {
+        let scenario = Self {
             seats,
             has_observer: dice.chance(400),
             delays,
             is_lossy: dice.chance(100),
             faults: dice.one_of(if is_lasting { [0, 1, 2, 3] } else { [0, 2, 3, 5] }),
+            pattern: if dice.chance(250) { Pattern::CrashLoop } else { Pattern::Independent },
             is_early: dice.chance(if is_lasting { 300 } else { 100 }),
             lasting: is_lasting.then(|| Lasting::new(dice, seats, delays)),
             targets,
             modes,
             pause: dice.one_of([20 * MS, 200 * MS, SECOND]),
             has_restore: !is_lasting && dice.chance(150),
+            has_compaction: !is_lasting && dice.chance(100),
+        };
+        if is_lasting || dice.chance(920) {
+            return scenario;
+        }
+        let pattern = Pattern::FalseSuspicion(scenario.nodes().start + dice.index(scenario.nodes().len()));
+        Self {
+            pattern,
+            faults: 1,
+            is_early: false,
+            targets: vec![Target::Lock("a")],
+            pause: SECOND,
+            ..scenario
         }
     }
 
@@ -115,11 +142,15 @@ impl Scenario {
 
     /// Whether nothing can make a live client lose its session.
     pub(super) fn is_calm(&self) -> bool {
-        self.faults == 0 && !self.is_lossy && self.lasting.is_none() && !self.modes.contains(&Mode::Steal)
+        let has_faults = self.faults > 0 || self.is_lossy || self.lasting.is_some();
+        !has_faults && !self.has_compaction && !self.modes.contains(&Mode::Steal)
     }
 
     pub(super) fn settings(&self) -> Settings {
         let mut settings = Settings::default();
+        if self.has_compaction {
+            (settings.keep_names, settings.keep_names_for) = (0, Duration::from_secs(1));
+        }
         if self.lasting.as_ref().is_some_and(|lasting| lasting.has_long_grace) {
             settings.suspend_after = settings.suspend_after.max(Duration::from_micros(4 * self.phase()));
             settings.session_grace = 2 * settings.suspend_after;
@@ -134,7 +165,7 @@ impl Lasting {
 
         let mut slow = |usual| {
             let longest = dice.one_of([400 * MS, SECOND, 2 * SECOND]);
-            if dice.chance(350) { dice.between(longest / 4, longest) } else { usual }
+            if dice.chance(350) { dice.between(longest / 4, longest * 5 / 4).min(longest) } else { usual }
         };
         let delays = Delays { link: slow(usual.link), sync: slow(usual.sync) };
         // All seats work only if they are slow, so that some fault always lasts.
