@@ -30,7 +30,7 @@ async function objectsOf(cluster, { types }) {
   await cluster.send(await cluster.session, "hello");
   const objects = { Cluster: cluster, Election: election, Held: held, "Iteration<unknown>": inbox };
   objects.Message = (await inbox.next()).value;
-  objects.Chosen = await cluster.put("key", 1);
+  objects.Chosen = await cluster.put("key", 1, types.Chosen.includes("revision") ? { mutable: true } : {});
   objects.Found = await cluster.get("key");
   objects.State = (await cluster.watch("key").next()).value;
   if (!types.Cluster.includes("status")) return objects;
