@@ -302,8 +302,8 @@ rules! {
     ///
     /// Counterexample: syncs take a second, and three seats outbid one another for ever to finish one swap.
     timeouts_follow_pace: TimeoutsFollowPace,
-    /// The timeout for a Hello doubles when it expires, so that a slow link can be established.
-    hello_timeout_grows: HelloTimeoutGrows,
+    /// A link's timeout grows if it expires before the Hello, or while the whole cluster is slow.
+    link_timeouts_grow: LinkTimeoutsGrow,
     /// An acceptor votes for a revision only after it has learned the one before.
     ///
     /// Counterexample: a quorum skips a revision, and so lacks its receipt. The retry of that swap is told that it

@@ -34,7 +34,7 @@ const BY_STEPS: &[&str] = &[
     "any_voter_confirms",
     "late_clock_replies_count",
     "timeouts_follow_pace",
-    "hello_timeout_grows",
+    "link_timeouts_grow",
     "overload_is_not_slow",
     "keep_fences",
     "fence_what_is_decided",

@@ -8,6 +8,7 @@ use futures::stream::{self, BoxStream};
 use futures::{Stream, StreamExt};
 
 use super::Cluster;
+use crate::rules::Rules;
 use crate::types::{Error, SeatState};
 
 /// How often a node without a seat asks a seat for its status.
@@ -80,7 +81,9 @@ fn poll_seat(cluster: Cluster) -> impl Stream<Item = bool> {
             let sent = cluster.shared.published.now();
             let status = cluster.status().timeout(timeout).await;
             let now = cluster.shared.published.now();
-            timeout = now.saturating_sub(sent).saturating_mul(2).clamp(POLL_TIMEOUT, MAX_POLL_TIMEOUT);
+            if Rules::of_thread().timeouts_follow_pace() {
+                timeout = now.saturating_sub(sent).saturating_mul(2).clamp(POLL_TIMEOUT, MAX_POLL_TIMEOUT);
+            }
             next = now.saturating_add(POLL_INTERVAL);
             match status {
                 Ok(status) => return Some((status.quorum, (cluster, next, timeout))),

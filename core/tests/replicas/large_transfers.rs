@@ -72,6 +72,19 @@ fn a_lost_part_is_requested_again_and_the_transfer_does_not_restart() {
     assert!(puts.iter().all(|put| world.has_value(*put)));
 }
 
+/// No seat acknowledges echoes between rosters, which must not pass for a slow cluster.
+#[test]
+fn a_lost_page_is_pulled_again_while_no_seat_votes() {
+    let mut world = World::new();
+    world.arrives = Some(|_, _, message| !matches!(message, Message::LearnedPage { .. }));
+    let puts = replace_with_undecided(&mut world, 1, 1);
+    world.pass(3);
+    assert!(!world.has_value(puts[0]));
+    world.arrives = None;
+    world.pass(3);
+    assert!(world.has_value(puts[0]));
+}
+
 #[test]
 fn a_peer_of_version_7_gets_all_parts_without_asking() {
     let pushed = |newest| {

@@ -23,6 +23,7 @@ mod large_transfers;
 mod late_events;
 mod learning;
 mod node;
+mod progress;
 mod replacing;
 mod resizing;
 mod rules;

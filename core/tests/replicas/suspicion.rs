@@ -152,7 +152,11 @@ impl Seats {
     /// The second seat's reply arrives, which it sent when it had just begun to suspect the owner. Whether that ends the
     /// session.
     fn reply_ends(&mut self, query: QueryId) -> bool {
-        let lost_for = u64::try_from(GRACE.as_millis()).unwrap();
+        self.silence_ends(query, GRACE)
+    }
+
+    fn silence_ends(&mut self, query: QueryId, silence: Duration) -> bool {
+        let lost_for = u64::try_from(silence.as_millis()).unwrap();
         let bytes = write_frame(&[Message::SuspicionReply { query, lost_for }]);
         let outputs = self.turn(1, Input::Frame { link: LinkId(2), bytes });
         outputs.iter().any(|output| matches!(output, Output::Lost { .. }))
@@ -197,6 +201,21 @@ fn a_suspicion_reply_counts_for_as_long_as_the_owner_was_suspended() {
     assert!(ends(Rules::default(), soon));
     assert!(!ends(Rules::default(), late));
     assert!(ends(stale(), late));
+}
+
+/// No echo is answered here, so the pace says nothing about the seat that replies.
+#[test]
+fn queries_stay_open_for_longer_after_late_replies() {
+    let ends = |rules| {
+        let mut seats = Seats::new(rules);
+        (0..8).any(|_| {
+            let query = seats.suspect_owner();
+            seats.pass(GRACE * 3 / 2);
+            seats.silence_ends(query, seats.now)
+        })
+    };
+    assert!(ends(Rules::default()));
+    assert!(!ends(Rules::without(Rule::TimeoutsFollowPace)));
 }
 
 /// A seat counts its own suspicion. But the process that has taken its store over may answer the owner, and with the third seat that is a

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::routing::{
-    SEAT_PACES, can_execute, first_seat, is_hedgeable, is_local, is_renewal, seat_timeout, unsupported,
+    can_execute, first_seat, is_hedgeable, is_local, is_renewal, seat_paces, seat_timeout, unsupported,
     waits_by_design,
 };
 use crate::replica::compat;
@@ -334,7 +334,9 @@ impl Remote {
     /// Tries the next seat when [`Timer::TryAnotherSeat`] expires.
     pub(crate) fn ask_another(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
         if let Some(call) = self.calls.get_mut(&id) {
-            if let Some(at) = call.link.and_then(|_| cx.postponed(call.since, SEAT_PACES)) {
+            if let Some(at) =
+                call.link.and_then(|_| cx.postponed(call.since, seat_paces(&call.op, call.timeouts)))
+            {
                 return cx.timers.set(at, Timer::TryAnotherSeat(id));
             }
             // A call that all seats have refused has no link, and its delay does not count as a timeout.

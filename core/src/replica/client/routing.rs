@@ -14,9 +14,6 @@ use crate::wire::Op;
 const SEAT_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_GROWTH: Duration = Duration::from_secs(7);
 
-/// How many of the cluster's paces a seat has at least: enough to read, end a lease and run both phases.
-pub(super) const SEAT_PACES: u32 = 8;
-
 /// The timeouts of requests that wait by design. They are finite because the seat may be cut off from the others.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,6 +35,12 @@ pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
             first.saturating_mul(2u32.saturating_pow(timeouts)).min(first + MAX_GROWTH * timeouts)
         }
     }
+}
+
+/// How many of the cluster's paces a seat has at least: enough to read, end a lease and run both phases. A renewal
+/// needs less, and must leave time for another seat.
+pub(super) fn seat_paces(op: &Op, timeouts: u32) -> u32 {
+    if timeouts == 0 && is_renewal(op) { 3 } else { 8 }
 }
 
 /// Whether an operation can take any time, however fast the cluster is.

@@ -20,8 +20,8 @@ impl Replica {
         let is_needed = is_linked && is_waiting && cx.rules.timeouts_follow_pace();
         let Some(number) = cx.pace.next_echo(cx.now, period, is_needed) else { return };
         cx.outbox.send(links, &Message::Heartbeat { number, relay: Vec::new() });
-        // Before the bootstrap no peer replies, and this store's disk stands for theirs.
-        if let Some(seat) = cx.me.seat.filter(|_| electorate.may_vote() || !electorate.is_bootstrapped()) {
+        // Before the bootstrap and between rosters no peer replies, and this store's disk stands for theirs.
+        if let Some(seat) = cx.me.seat {
             cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
         }
     }

@@ -24,6 +24,8 @@ impl Replica {
             self.detector.restart_grace(cx);
             self.expiry.resume(cx, self.registers.records());
             self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
+            cx.pace.discount_pause(cx.now.saturating_sub(previous));
+            cx.probes.record_resumed(cx.now);
             self.spare.restart();
         }
         self.sessions.check_suspension(cx);

@@ -112,7 +112,7 @@ impl CatchUp {
         learned: u64,
     ) {
         let seen = store.seen(claim.store);
-        let timeout = cx.paced(cx.settings.retry_after.saturating_mul(4), 3);
+        let timeout = cx.settings.retry_after.max(cx.recent_pace()).saturating_mul(4);
         // On a slow link a reply can outlast the timeout, and repeating the request would delay it further.
         let busy = |pull: &Pull| {
             let waits = cx.now < pull.since.saturating_add(timeout);

@@ -26,7 +26,7 @@ pub(crate) use membership::Membership;
 use addresses::Addresses;
 pub(crate) use addresses::SeatAddresses;
 pub(crate) use electorate::Electorate;
-use silence::{HelloTimeout, shortest_timeout};
+use silence::{Growth, shortest_timeout};
 use voting::Voting;
 
 #[derive(Clone, Default)]
@@ -37,7 +37,9 @@ pub(crate) struct Peers {
     /// Until when the addresses of absent seats are withheld from new peers.
     doubts_until: Option<Duration>,
     voting: Voting,
-    hello_timeout: HelloTimeout,
+    growth: Growth,
+    /// When `growth` is reset.
+    grown_until: Option<Duration>,
     /// The time and reason of the first refusal that may still stop this node. See `check_refusal`.
     refused: Option<(Duration, String)>,
     /// Whether the status has to be recomputed.
@@ -54,8 +56,7 @@ struct Link {
     /// The peer's `Hello`, once it has been accepted.
     hello: Option<Hello>,
     up_since: Duration,
-    /// How often the timeout for its `Hello` is doubled.
-    doublings: u32,
+    growth: Growth,
     /// When the last frame arrived. Frames before the `Hello` do not count.
     heard: Duration,
     /// The peak round-trip time of recent pings. It decays by an eighth with each pong.
@@ -163,7 +164,7 @@ impl Peers {
             attested,
             hello: None,
             up_since: cx.now,
-            doublings: self.hello_timeout.doublings(cx),
+            growth: self.growth,
             heard,
             round_trip,
             greeted,
@@ -254,7 +255,7 @@ impl Peers {
         let from = self.links.get_mut(&link)?;
         if from.hello.is_some() {
             from.heard = cx.now;
-        } else if cx.rules.hello_timeout_grows() {
+        } else if cx.rules.link_timeouts_grow() {
             // The wait for the `Hello` is the only estimate until the first pong.
             from.round_trip = cx.now.saturating_sub(from.up_since);
         }
@@ -403,6 +404,7 @@ impl Peers {
         let Settings { heartbeat, peer_timeout, .. } = cx.settings;
         cx.timers.set(cx.after(heartbeat), Timer::Ping);
         self.end_doubt(cx, membership);
+        self.expire_growth(cx);
         let mut pinged = Vec::new();
         for name in self.links() {
             self.close_if_silent(cx, membership, name);

@@ -15,22 +15,23 @@ const CROWDED_TIMEOUT: Duration = Duration::from_millis(500);
 /// unresponsive must not block the others.
 const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
 
-/// The timeout for a `Hello` doubles at most this many times.
-const MAX_DOUBLINGS: u32 = 4;
+/// The most that a timeout is multiplied by.
+const MAX_FACTOR: u32 = 16;
 
-/// How long a missed `Hello` extends the timeout of new links.
-const EXTENSION_PERIOD: Duration = Duration::from_secs(60);
+/// How long timeouts stay extended after they last grew.
+const GROWTH_PERIOD: Duration = Duration::from_secs(60);
 
-/// The timeout for the `Hello` on new links. They have no round-trip time yet, so it doubles whenever it expires.
-#[derive(Clone, Default)]
-pub(super) struct HelloTimeout {
-    doublings: u32,
-    until: Duration,
+/// The factors by which timeouts have grown, because links were closed that may only have been slow. A link starts with
+/// those of its node, so several links that expire together count once.
+#[derive(Clone, Copy)]
+pub(super) struct Growth {
+    before_hello: u32,
+    after_hello: u32,
 }
 
-impl HelloTimeout {
-    pub(super) fn doublings(&self, cx: &Context) -> u32 {
-        if cx.now < self.until && cx.rules.hello_timeout_grows() { self.doublings } else { 0 }
+impl Default for Growth {
+    fn default() -> Self {
+        Self { before_hello: 1, after_hello: 1 }
     }
 }
 
@@ -44,12 +45,21 @@ impl Peers {
         match link.hello {
             _ if link.attested => ATTESTED_TIMEOUT_FACTOR * peer_timeout,
             None if self.links.len() > settings.max_links => peer_timeout.min(CROWDED_TIMEOUT),
-            None => shortest_timeout(settings) * (1 << link.doublings),
+            None => shortest_timeout(settings) * link.growth.before_hello,
             // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout. So do all links
             // of a slow cluster, because a new link repeats every query.
             Some(_) => {
-                shortest_timeout(settings) + 2 * link.round_trip.min(peer_timeout).max(cx.recent_pace())
+                shortest_timeout(settings) * link.growth.after_hello
+                    + 2 * link.round_trip.min(peer_timeout).max(cx.recent_pace())
             }
+        }
+    }
+
+    /// Restores the configured timeouts once none has grown for a while.
+    pub(super) fn expire_growth(&mut self, cx: &Context) {
+        if self.grown_until.take_if(|until| *until <= cx.now).is_some() {
+            self.growth = Growth::default();
+            self.links.values_mut().for_each(|link| link.growth = Growth::default());
         }
     }
 
@@ -59,9 +69,19 @@ impl Peers {
         if cx.now < link.heard.saturating_add(timeout) {
             return;
         }
-        if link.hello.is_none() && self.links.len() <= cx.settings.max_links {
-            let doublings = (link.doublings + 1).clamp(self.hello_timeout.doublings(cx), MAX_DOUBLINGS);
-            self.hello_timeout = HelloTimeout { doublings, until: cx.after(EXTENSION_PERIOD) };
+        let grown = match link.hello {
+            None if self.links.len() <= cx.settings.max_links => {
+                Some((&mut self.growth.before_hello, 2 * link.growth.before_hello))
+            }
+            // One silent peer in a responsive cluster has failed, and the next failure must be detected as quickly.
+            Some(_) if cx.paces(4) > cx.settings.peer_timeout => {
+                Some((&mut self.growth.after_hello, 4 * link.growth.after_hello))
+            }
+            _ => None,
+        };
+        if let Some((factor, needed)) = grown.filter(|_| cx.rules.link_timeouts_grow()) {
+            *factor = needed.clamp(*factor, MAX_FACTOR);
+            self.grown_until = Some(cx.after(GROWTH_PERIOD));
         }
         let silence = format!("received nothing for {} ms", millis(timeout));
         self.close(cx, membership, name, CloseReason::Faulty(silence));

@@ -22,6 +22,9 @@ const MAX_PENDING: usize = 256;
 /// The longest time for which a slow reply outweighs faster ones.
 const MAX_HOLD: Duration = Duration::from_secs(8);
 
+/// After this many prompt replies in a row, the slow one is forgotten early.
+const RECOVERED_AFTER: u32 = 3;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Pace {
@@ -35,6 +38,8 @@ pub(crate) struct Pace {
     peak: Duration,
     /// From when a faster reply replaces `peak`.
     peak_until: Duration,
+    /// Consecutive echoes that were answered in a small fraction of `peak`, and before the next was sent.
+    prompt: u32,
 }
 
 #[derive(Clone)]
@@ -78,6 +83,11 @@ impl Pace {
         Some(number)
     }
 
+    /// A pause of this process is not part of the reply time.
+    pub(crate) fn discount_pause(&mut self, pause: Duration) {
+        self.pending.iter_mut().for_each(|echo| echo.sent = echo.sent.saturating_add(pause));
+    }
+
     /// Records a seat's acknowledgement. The echo is answered once it has `needed` of them.
     pub(crate) fn record(&mut self, now: Duration, number: u64, seat: Seat, needed: usize) {
         let Some(index) = self.pending.iter().position(|echo| echo.number == number) else { return };
@@ -87,7 +97,8 @@ impl Pace {
             return;
         }
         let took = now.saturating_sub(echo.sent);
-        if took >= self.peak || now >= self.peak_until {
+        self.prompt = if took < MIN_INTERVAL.min(self.peak / 8) { self.prompt + 1 } else { 0 };
+        if took >= self.peak || self.prompt >= RECOVERED_AFTER || now >= self.peak_until {
             (self.peak, self.peak_until) = (took, now.saturating_add(took.saturating_mul(4).min(MAX_HOLD)));
         }
         self.pending.retain(|echo| echo.number > number);
@@ -122,9 +133,20 @@ mod tests {
     }
 
     #[test]
+    fn a_pause_of_this_process_does_not_count() {
+        let mut pace = Pace::default();
+        let number = send(&mut pace, 250);
+        pace.discount_pause(ms(600_000));
+        answer(&mut pace, 600_252, number, 2);
+        assert_eq!(pace.peak(), ms(2));
+    }
+
+    #[test]
     fn a_slow_reply_outweighs_fast_ones_for_a_while() {
         let mut pace = Pace::default();
-        for (sent, took, expected) in [(250, 1_000, 1_000), (2_000, 1, 1_000), (6_000, 1, 1)] {
+        let by_time = [(250, 1_000, 1_000), (2_000, 500, 1_000), (6_000, 500, 500)];
+        let by_count = [(6_500, 1, 500), (6_750, 1, 500), (7_000, 1, 1)];
+        for (sent, took, expected) in by_time.into_iter().chain(by_count) {
             let number = send(&mut pace, sent);
             answer(&mut pace, sent + took, number, 2);
             assert_eq!(pace.peak(), ms(expected));

@@ -61,6 +61,8 @@ pub(crate) struct Probes {
     lacks_answers: bool,
     /// The time of this turn's first input. No ping leaves before the turn ends.
     turn_started: Option<Micros>,
+    /// When this process last resumed from a pause.
+    resumed: Micros,
     /// No grace period ends before this time.
     respite_until: Micros,
 }
@@ -190,6 +192,10 @@ impl Probes {
         self.schedule(0);
     }
 
+    pub(crate) fn record_resumed(&mut self, now: Duration) {
+        self.resumed = micros(now);
+    }
+
     pub(crate) fn end_turn(&mut self) {
         self.turn_started = None;
     }
@@ -241,6 +247,7 @@ impl Probes {
         if is_due {
             (self.started, self.is_requested) = (now, false);
             self.seats.iter_mut().for_each(|seat| seat.is_silent = true);
+            self.record_delay(now, micros(self.quorum_round_trip()).saturating_sub(self.farthest()));
             self.restart_grace(now, 0);
         }
         is_due
@@ -276,10 +283,11 @@ impl Probes {
     pub(crate) fn record_pong(&mut self, now: Duration, link: LinkId, sent: Duration) -> bool {
         let (at, sent, started) = (micros(now), micros(sent), self.started - self.started % 1_000);
         let hold = if self.rules.slow_seats_stay_slow() { HOLD } else { 0 };
+        let latest = at.saturating_sub(sent.max(self.resumed));
         let Some(seat) = self.seat(link) else { return false };
         let took = at.saturating_sub(sent);
         let usual = seat.round_trip.map_or(took, |usual| took.min(usual + usual / 8 + 2_000));
-        (seat.round_trip, seat.latest) = (Some(usual), took);
+        (seat.round_trip, seat.latest) = (Some(usual), latest);
         seat.slow_since.take_if(|since| at >= *since + hold && took <= usual + usual / 8 + PROBE_AFTER);
         if sent >= started && std::mem::take(&mut seat.is_silent) && self.grace.is_some() {
             if self.seats.iter().filter(|seat| !seat.is_silent).count() == self.witnesses {

@@ -1,6 +1,7 @@
 //! When a holder keeps its lock, and how soon a failed one is replaced, in virtual time.
 
 mod claims;
+mod distant;
 mod network;
 mod site;
 
