@@ -9,6 +9,9 @@ use crate::wire::OLDEST_PROTOCOL;
 /// Use the same sizes on all nodes of a cluster, and the same session timeouts on all seats.
 /// [`Builder::build`](crate::Builder::build) fails with an error that names any setting that is out of range.
 ///
+/// The times for retries (`forward_timeout`, `retry_after`, `backoff` and `finish_after`) apply to a fast cluster. A
+/// node waits longer while a quorum is slow to reply.
+///
 /// ```
 /// use std::time::Duration;
 /// use paxoskv_core::{Cluster, Settings, memory};
@@ -46,7 +49,7 @@ pub struct Settings {
     ///
     /// Default: 500 ms. Range: 10 ms to 1 hour.
     pub heartbeat: Duration,
-    /// How long a link may be silent before it is closed. The timeout is up to tripled on links with slow round trips,
+    /// How long a link may be silent before it is closed. The timeout is longer on slow links and in a slow cluster,
     /// and is at least one and a half [`heartbeat`](Self::heartbeat) intervals.
     ///
     /// Default: 2 s. Range: 10 ms to 1 day.
