@@ -296,6 +296,8 @@ rules! {
     resend_suspicion_queries: ResendSuspicionQueries,
     /// A seat confirms a suspicion even if only the querying seat has a quorum.
     any_voter_confirms: AnyVoterConfirms,
+    /// Only a limited number of pauses of a seat restart one silence.
+    starved_seats_suspect: StarvedSeatsSuspect,
     /// A clock's reading counts even if the query has been repeated since.
     late_clock_replies_count: LateClockRepliesCount,
     /// Timeouts and backoff last at least a few times as long as a quorum currently takes to reply.
@@ -423,6 +425,8 @@ rules! {
     seats_probe_with_observers: SeatsProbeWithObservers,
     /// A seat that cannot reach a quorum notifies the peers that can still reach it.
     report_isolation: ReportIsolation,
+    /// Calls of any age leave a seat that stays without a quorum, and prefer even a slow seat to it.
+    leave_stranded_seats: LeaveStrandedSeats,
     /// A call is hedged at most once for each other seat.
     hedges_are_limited: HedgesAreLimited,
     /// A put that has been waiting in a queue is not hedged.

@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use super::routing::{
-    can_execute, first_seat, is_hedgeable, is_local, is_renewal, seat_paces, seat_timeout, unsupported,
-    waits_by_design,
+    best_seat, can_execute, can_serve, first_seat, is_hedgeable, is_local, is_renewal, is_stranded,
+    seat_paces, seat_timeout, unsupported, waits_by_design,
 };
 use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
@@ -217,13 +217,8 @@ impl Remote {
             matches!(call.op, Op::Backup { number: Some(wanted), .. } if wanted == *number)
                 && seats.iter().any(|(_, other)| other == link)
         };
-        // Another seat would send a bucket watcher everything again.
-        let is_tied = matches!(call.op, Op::Changes { .. });
-        let avoids = |link| if is_tied { cx.is_catching_up(link) } else { cx.avoids(link) };
-        if !uses_first_link && avoids(seats[call.next_seat % seats.len()].1) {
-            let in_turn = seats.iter().cycle().skip(call.next_seat % seats.len()).take(seats.len());
-            call.next_seat =
-                call.next_seat.wrapping_add(in_turn.take_while(|(_, link)| avoids(*link)).count());
+        if !uses_first_link {
+            call.next_seat = best_seat(cx, electorate.claimant_links(), call.next_seat, &call.op);
         }
         let link = match self.backup.filter(has_backup) {
             Some((_, link)) => link,
@@ -329,6 +324,16 @@ impl Remote {
                 self.send_to_next_seat(cx, electorate, id);
             }
         }
+    }
+
+    /// Moves calls of any age away from seats that have no quorum, if another seat can take them.
+    pub(crate) fn leave_stranded(&mut self, cx: &mut Context, electorate: &Electorate) {
+        let ids = self.select(&mut |call| {
+            let serves = |link: &LinkId| can_serve(cx, *link, &call.op);
+            call.link.is_some_and(|link| is_stranded(cx, link, &call.op))
+                && electorate.claimant_links().iter().any(serves)
+        });
+        ids.into_iter().for_each(|id| self.send_to_next_seat(cx, electorate, id));
     }
 
     /// Tries the next seat when [`Timer::TryAnotherSeat`] expires.

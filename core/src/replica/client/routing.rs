@@ -96,6 +96,27 @@ pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: 
     home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
 }
 
+/// Whether the seat on a link lacks a quorum that the operation needs. Watches change seats by themselves.
+pub(super) fn is_stranded(cx: &Context, link: LinkId, op: &Op) -> bool {
+    let is_watch = matches!(op, Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. });
+    cx.probes.is_stranded(link) && !is_local(op) && !is_watch
+}
+
+pub(super) fn can_serve(cx: &Context, link: LinkId, op: &Op) -> bool {
+    !is_stranded(cx, link, op) && can_execute(cx, link, op)
+}
+
+/// The first index from `next` on, modulo the number of links, whose seat is healthy, or else at least has a quorum.
+pub(super) fn best_seat(cx: &Context, links: &[LinkId], next: usize, op: &Op) -> usize {
+    // Another seat would send a bucket watcher everything again.
+    let is_tied = matches!(op, Op::Changes { .. });
+    let avoids = |link| if is_tied { cx.is_catching_up(link) } else { cx.avoids(link) };
+    let link = |index: usize| links[index % links.len()];
+    let mut serving =
+        (0..links.len()).map(|step| next.wrapping_add(step)).filter(|index| can_serve(cx, link(*index), op));
+    serving.clone().find(|index| !avoids(link(*index))).or_else(|| serving.next()).unwrap_or(next)
+}
+
 fn value_length(op: &Op) -> usize {
     match op {
         Op::Put { entry, .. } => entry.value.cbor().len(),

@@ -16,6 +16,8 @@ impl Replica {
         let electorate = self.peers.electorate();
         let (links, witnesses) = electorate.probed();
         self.cx.probes.set_seats(self.cx.now, links, witnesses, electorate.may_vote());
+        let lacks_cluster = |link| self.peers.hello(link).is_some_and(|hello| hello.cluster_id.is_none());
+        self.cx.probes.mark_outside(|link| self.membership.cluster_id().is_some() && lacks_cluster(link));
     }
 
     pub(super) fn advance_probes(&mut self) {

@@ -21,7 +21,7 @@ impl Replica {
             }
         } else if was_paused(&cx.settings, cx.now.saturating_sub(previous)) {
             // Peers only seemed silent, because this process was not listening.
-            self.detector.restart_grace(cx);
+            self.detector.record_resumed(cx);
             self.expiry.resume(cx, self.registers.records());
             self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
             cx.pace.discount_pause(cx.now.saturating_sub(previous));
@@ -79,6 +79,7 @@ impl Replica {
         self.spare.tick(cx, &self.membership, &self.peers);
         self.transfer.request_states(cx, &self.membership, &self.peers);
         self.snapshots.expire(cx);
+        self.remote.leave_stranded(cx, self.peers.electorate());
         self.requests.scans.tick(cx, self.peers.electorate());
         self.mailboxes.pacing.tick(cx);
         self.round_zero.request_fences(cx, self.peers.electorate());

@@ -97,7 +97,9 @@ impl Pace {
             return;
         }
         let took = now.saturating_sub(echo.sent);
-        self.prompt = if took < MIN_INTERVAL.min(self.peak / 8) { self.prompt + 1 } else { 0 };
+        // A single seat can be idle while the others are writing.
+        let is_prompt = needed > 1 && took < MIN_INTERVAL.min(self.peak / 8);
+        self.prompt = if is_prompt { self.prompt + 1 } else { 0 };
         if took >= self.peak || self.prompt >= RECOVERED_AFTER || now >= self.peak_until {
             (self.peak, self.peak_until) = (took, now.saturating_add(took.saturating_mul(4).min(MAX_HOLD)));
         }

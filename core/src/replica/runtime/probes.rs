@@ -24,6 +24,9 @@ const MAX_STEP: Micros = 50_000;
 /// The shortest time for which a seat stays slow. It limits how often requests are moved.
 const HOLD: Micros = 250_000;
 
+/// How long a seat must keep reporting its isolation to count as stranded.
+const STRANDED_AFTER: Micros = 1_000_000;
+
 /// A delay of this node, or of a whole quorum, that shows overload. No seat is then judged for four times as long, up
 /// to the maximum.
 const OVERLOAD: Micros = 50_000;
@@ -79,6 +82,12 @@ struct Probed {
     is_silent: bool,
     /// When it was last found to be slow, for as long as it is.
     slow_since: Option<Micros>,
+    /// The times of its first and last report of isolation, for as long as one follows each pong.
+    isolated: Option<(Micros, Micros)>,
+    /// Whether such a report has followed the last pong.
+    has_reported: bool,
+    /// Whether it has yet to learn of the bootstrap.
+    is_outside: bool,
 }
 
 impl Probed {
@@ -121,6 +130,9 @@ impl Probes {
                 latest: 0,
                 is_silent: false,
                 slow_since: None,
+                isolated: None,
+                has_reported: false,
+                is_outside: false,
             }));
         }
         (self.seats, self.witnesses, self.is_voter) = (seats, witnesses, is_voter);
@@ -139,6 +151,19 @@ impl Probes {
 
     pub(crate) fn is_slow(&self, link: LinkId) -> bool {
         self.seats.iter().any(|seat| seat.link == link && seat.slow_since.is_some())
+    }
+
+    /// Whether a seat answers but has lastingly no quorum. Even a slow seat is a better choice.
+    pub(crate) fn is_stranded(&self, link: LinkId) -> bool {
+        let is_lasting = |(first, last)| last >= first + STRANDED_AFTER;
+        self.seats
+            .iter()
+            .any(|seat| seat.link == link && (seat.is_outside || seat.isolated.is_some_and(is_lasting)))
+            && self.rules.leave_stranded_seats()
+    }
+
+    pub(crate) fn mark_outside(&mut self, is_outside: impl Fn(LinkId) -> bool) {
+        self.seats.iter_mut().for_each(|seat| seat.is_outside = is_outside(seat.link));
     }
 
     /// Whether this is a seat that cannot reach a quorum.
@@ -285,6 +310,9 @@ impl Probes {
         let hold = if self.rules.slow_seats_stay_slow() { HOLD } else { 0 };
         let latest = at.saturating_sub(sent.max(self.resumed));
         let Some(seat) = self.seat(link) else { return false };
+        if !std::mem::take(&mut seat.has_reported) {
+            seat.isolated = None;
+        }
         let took = at.saturating_sub(sent);
         let usual = seat.round_trip.map_or(took, |usual| took.min(usual + usual / 8 + 2_000));
         (seat.round_trip, seat.latest) = (Some(usual), latest);
@@ -311,6 +339,9 @@ impl Probes {
 
     /// Records a seat's report that it cannot reach a quorum. Returns whether the sender is a seat.
     pub(crate) fn record_isolated(&mut self, now: Duration, link: LinkId) -> bool {
-        self.seat(link).map(|seat| seat.slow_since = Some(micros(now))).is_some()
+        let (now, Some(seat)) = (micros(now), self.seat(link)) else { return false };
+        seat.isolated = Some((seat.isolated.map_or(now, |(first, _)| first), now));
+        (seat.slow_since, seat.has_reported) = (Some(now), true);
+        true
     }
 }

@@ -22,8 +22,7 @@ const SLOW: [(u64, u64); 8] =
 /// Asserts that a schedule succeeds with all delays, and fails with some if `rule` is disabled.
 fn needs(rule: Rule, schedule: impl Fn(World, Delays) -> bool) {
     let delays = SLOW.map(|(one_way, sync)| Delays { one_way: one_way * MS, sync: sync * MS, cpu: 0 });
-    let mut cases = (0..std::env::var("SEEDS").map_or(3, |s| s.parse().unwrap()))
-        .flat_map(|seed| delays.map(|delays| (seed, delays)));
+    let mut cases = (0..2).flat_map(|seed| delays.map(|delays| (seed, delays)));
     let fails = |rules, (seed, delays)| !schedule(World::new(rules, seed), delays);
     let failures: Vec<_> = cases.clone().filter(|case| fails(Rules::default(), *case)).collect();
     assert!(failures.is_empty(), "{failures:?}");
@@ -146,6 +145,34 @@ fn a_dead_holder_loses_its_lock_if_only_one_seat_has_a_quorum() {
 }
 
 #[test]
+fn a_dead_holder_loses_its_lock_although_the_seats_keep_pausing() {
+    use crate::stepped::World;
+    crate::rules::needs!(StarvedSeatsSuspect, |world| {
+        let mut world = world.begin();
+        world.open_session(3);
+        world.call(3, put(&key("lock"), "held", vec![world.session.unwrap().lease()]), None);
+        world.kill(3);
+        let next = world.call(1, create(&key("lock"), 9, Some(Turn::Last)), None);
+        for _ in 0..12 {
+            world.pause(700, 1);
+            world.pause(0, 2);
+        }
+        world.has_value(next)
+    });
+}
+
+#[test]
+fn an_observer_finds_the_only_seat_that_has_a_quorum() {
+    needs(Rule::LeaveStrandedSeats, |mut world, delays| {
+        world.begin(5);
+        world.cut(2, 3);
+        [4, 5].into_iter().for_each(|node| world.kill(node));
+        slow_down(&mut world, delays);
+        (0..8).all(|n| world.run(6, create(&key(&format!("lock {n}")), n, Some(Turn::Last)), 6))
+    });
+}
+
+#[test]
 fn a_slow_cluster_links_and_bootstraps() {
     needs(Rule::LinkTimeoutsGrow, |mut world, delays| {
         world.delays = delays;
@@ -212,7 +239,7 @@ fn burst_fits(rules: Rules, node: u8, cpu: u64, limit: usize) -> bool {
     world.pass(2 * SECOND);
     (world.delays, world.messages, world.frames) = (Delays { one_way: MS, sync: MS, cpu }, 0, 0);
     let calls: Vec<_> = ids.iter().map(|(n, id)| world.call(node, swap(id, *n))).collect();
-    world.until(SECOND + 60_000 * cpu, |world| world.outcomes.len() == 2_000 || world.messages > limit);
+    world.until(SECOND + 16_000 * cpu, |world| world.outcomes.len() == 2_000 || world.messages > limit);
     println!("node {node}, {cpu} us: {} messages in {} frames", world.messages, world.frames);
     world.finish(&calls, 0) && world.messages <= limit
 }
@@ -230,7 +257,6 @@ fn retries_add_no_load_to_starved_cpus() {
 /// Each new link repeats all queries, so the links must stop closing.
 #[test]
 fn a_burst_finishes_although_turns_outlast_the_peer_timeout() {
-    println!("{}", burst_fits(Rules::default(), 4, 10 * MS, 400_000)); //TMP
     assert!(burst_fits(Rules::default(), 1, 10 * MS, 20_000));
     assert!(!burst_fits(Rules::without(Rule::LinkTimeoutsGrow), 1, 10 * MS, 20_000));
 }

@@ -14,13 +14,18 @@ use crate::types::{Incarnation, NodeId};
 /// The minimum time for which a silent incarnation without attached keys is remembered.
 const MIN_RETENTION: Duration = Duration::from_secs(60);
 
+/// How many pauses of this process can restart one silence. A starved seat may never run for a whole grace period.
+const MAX_PAUSES: usize = 8;
+
 #[derive(Clone, Default)]
 pub(super) struct Incarnations {
     known: Map<Incarnation, Known>,
     /// The latest known boot of each node.
     latest: Map<NodeId, u64>,
-    /// The earliest time from which silence counts. Since then this seat has had its vote and has not been paused.
+    /// The earliest time from which silence counts. Since then this seat has been running with its vote.
     counting_since: Duration,
+    /// The ends of the last pauses of this process, oldest first.
+    resumed: [Duration; MAX_PAUSES],
     /// Since when this seat has had a quorum.
     quorum_since: Option<Duration>,
 }
@@ -42,6 +47,13 @@ impl Incarnations {
     pub(super) fn restart_grace(&mut self, cx: &Context) {
         if cx.rules.grace_from_quorum() {
             self.counting_since = cx.now;
+        }
+    }
+
+    pub(super) fn record_resumed(&mut self, cx: &Context) {
+        if cx.rules.grace_from_quorum() {
+            self.resumed.copy_within(1.., 0);
+            self.resumed[MAX_PAUSES - 1] = cx.now;
         }
     }
 
@@ -125,7 +137,9 @@ impl Incarnations {
             return None;
         }
         let heard = known.map_or(Duration::ZERO, |known| known.heard);
-        Some(cx.now.saturating_sub(heard.max(self.counting_since).max(connected)))
+        let (since, [oldest, .., latest]) = (heard.max(self.counting_since).max(connected), self.resumed);
+        let is_starved = since < oldest && cx.rules.starved_seats_suspect();
+        Some(cx.now.saturating_sub(if is_starved { oldest } else { since.max(latest) }))
     }
 
     pub(super) fn suspects(&self, cx: &Context, incarnation: &Incarnation) -> bool {

@@ -87,6 +87,11 @@ impl FailureDetector {
         self.incarnations.restart_grace(cx);
     }
 
+    /// Discards the silence measured before a pause of this process, unless it has lasted through many pauses.
+    pub(crate) fn record_resumed(&mut self, cx: &Context) {
+        self.incarnations.record_resumed(cx);
+    }
+
     pub(crate) fn has_quorum(&self) -> bool {
         self.incarnations.has_quorum()
     }
