@@ -425,6 +425,8 @@ rules! {
     seats_probe_with_observers: SeatsProbeWithObservers,
     /// A seat that cannot reach a quorum notifies the peers that can still reach it.
     report_isolation: ReportIsolation,
+    /// So does a seat whose only quorum answers pings but has a hung disk.
+    report_stalled_quorum: ReportStalledQuorum,
     /// Calls of any age leave a seat that stays without a quorum, and prefer even a slow seat to it.
     leave_stranded_seats: LeaveStrandedSeats,
     /// A call is hedged at most once for each other seat.

@@ -78,6 +78,7 @@ const BY_STEPS: &[&str] = &[
     "slow_seats_stay_slow",
     "seats_probe_with_observers",
     "report_isolation",
+    "report_stalled_quorum",
     "hedges_are_limited",
     "waiters_keep_their_place",
     "no_wait_for_stragglers",

@@ -16,7 +16,8 @@ impl Replica {
         let is_waiting = self.registers.is_waiting()
             || self.remote.is_waiting()
             || self.detector.is_waiting()
-            || self.pause.is_active();
+            || self.pause.is_active()
+            || electorate.may_vote() && cx.pace.is_overdue(cx.now);
         let is_needed = is_linked && is_waiting && cx.rules.timeouts_follow_pace();
         let Some(number) = cx.pace.next_echo(cx.now, period, is_needed) else { return };
         cx.outbox.send(links, &Message::Heartbeat { number, relay: Vec::new() });

@@ -78,7 +78,13 @@ impl Replica {
     }
 
     pub(super) fn report_isolation(&mut self, link: LinkId) {
-        if self.cx.probes.is_isolated() {
+        let (cx, electorate) = (&self.cx, self.peers.electorate());
+        // Voters have a timeout for what they forward, but an observer cannot tell a stall from a held lock.
+        let is_stalled = cx.pace.is_stalled(cx.now, cx.probes.round_trip())
+            && electorate.may_vote()
+            && electorate.voters().iter().all(|(_, voter)| *voter != link)
+            && cx.rules.report_stalled_quorum();
+        if is_stalled || cx.probes.is_isolated() {
             notify(&mut self.cx, &self.peers, &[link], &Message::Isolated {});
         }
     }

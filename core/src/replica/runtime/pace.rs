@@ -25,6 +25,12 @@ const MAX_HOLD: Duration = Duration::from_secs(8);
 /// After this many prompt replies in a row, the slow one is forgotten early.
 const RECOVERED_AFTER: u32 = 3;
 
+/// An echo of this age is followed up even if the node no longer waits for anything.
+const OVERDUE_AFTER: Duration = Duration::from_secs(1);
+
+/// How long a quorum may stay silent, beyond four times its recent reply time, before it counts as stalled.
+const STALLED_AFTER: Duration = Duration::from_secs(5);
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Pace {
@@ -59,6 +65,15 @@ impl Pace {
     /// How long a reply has been outstanding.
     pub(super) fn outstanding(&self, now: Duration) -> Duration {
         self.pending.front().map_or(Duration::ZERO, |oldest| now.saturating_sub(oldest.due))
+    }
+
+    pub(crate) fn is_overdue(&self, now: Duration) -> bool {
+        self.outstanding(now) > OVERDUE_AFTER
+    }
+
+    /// Whether the quorum has stopped replying. It may still answer pings in `round_trip`, if a disk hangs.
+    pub(crate) fn is_stalled(&self, now: Duration, round_trip: Duration) -> bool {
+        self.outstanding(now) > STALLED_AFTER.saturating_add(self.peak.max(round_trip).saturating_mul(4))
     }
 
     /// Returns the number of an echo to send, if one is needed. Call this at least once per `period`.

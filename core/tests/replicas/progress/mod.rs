@@ -173,6 +173,22 @@ fn an_observer_finds_the_only_seat_that_has_a_quorum() {
 }
 
 #[test]
+fn an_observer_leaves_seats_whose_only_quorum_has_a_hung_disk() {
+    let succeeds = |rules| {
+        let mut world = World::new(rules, 0);
+        world.begin(5);
+        world.cut(2, 3);
+        world.kill(4);
+        world.hung = Some(5);
+        let lock = |n| create(&key(&format!("lock {n}")), n, Some(Turn::Last));
+        let calls: Vec<_> = (0..8).map(|n| world.call(6, lock(n))).collect();
+        world.finish(&calls, 20 * SECOND)
+    };
+    assert!(succeeds(Rules::default()));
+    assert!(!succeeds(Rules::without(Rule::ReportStalledQuorum)));
+}
+
+#[test]
 fn a_slow_cluster_links_and_bootstraps() {
     needs(Rule::LinkTimeoutsGrow, |mut world, delays| {
         world.delays = delays;

@@ -53,6 +53,8 @@ pub(super) struct World {
     pub(super) delays: Delays,
     /// A node that is not subject to `delays`.
     pub(super) fast: Option<u8>,
+    /// A seat whose writes never finish.
+    pub(super) hung: Option<u8>,
     /// Pairs of nodes that are not dialled, the lower one first.
     blocked: BTreeSet<(u8, u8)>,
     pub(super) now: u64,
@@ -222,6 +224,7 @@ impl World {
         node.replica.end_turn();
         for output in std::iter::from_fn(|| node.replica.next_output()).collect::<Vec<_>>() {
             match output {
+                Output::Persist(_) if self.hung == Some(name) => {}
                 Output::Persist(batch) => {
                     let is_empty = batch.puts.is_empty() && batch.removes.is_empty();
                     let took = if is_empty { 0 } else { self.jittered(delays.sync) };
