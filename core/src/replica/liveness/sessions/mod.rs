@@ -13,6 +13,7 @@ use std::time::Duration;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
+use crate::settings::millis;
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
 use crate::transport::LinkId;
@@ -25,6 +26,9 @@ const HEARTBEATS_PER_TIMEOUT: u32 = 3;
 /// Caps the heartbeat interval. If `suspend_after` is long, as among tabs, an owner can then be busy for almost all of
 /// it without being suspended.
 const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// After this many late acknowledgements without a timely quorum, the node logs a warning.
+const WARN_AFTER: u32 = 20;
 
 /// For mutation tests only: how much longer than `suspend_after` heartbeats are kept.
 const LATE_ACK_RETENTION: Duration = Duration::from_secs(5);
@@ -48,6 +52,8 @@ pub(crate) struct Sessions {
     suspend_after: Duration,
     suspended: bool,
     suspensions: u64,
+    /// Acknowledgements that came too late since the sessions were suspended.
+    late_acks: u32,
 }
 
 #[derive(Clone)]
@@ -82,6 +88,7 @@ impl Sessions {
             suspend_after,
             suspended: true,
             suspensions: 0,
+            late_acks: 0,
         }
     }
 
@@ -284,7 +291,9 @@ impl Sessions {
             // The next heartbeat was scheduled for the longer timeout.
             cx.timers.set(cx.now, Timer::Heartbeat);
         }
-        let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else { return };
+        let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else {
+            return self.record_late_ack();
+        };
         if epoch != heartbeat.epoch && cx.rules.heartbeats_of_one_roster() {
             if epoch < heartbeat.epoch {
                 return;
@@ -300,10 +309,26 @@ impl Sessions {
             self.acknowledged = Some(since);
         }
         if self.is_answered(cx) {
+            self.late_acks = 0;
             self.set_suspended(false);
             self.answer_openers(cx);
+        } else {
+            self.record_late_ack();
         }
         self.schedule_suspension(cx);
+    }
+
+    /// `suspend_after` cannot follow the cluster's pace, so the user has to learn why no session opens.
+    fn record_late_ack(&mut self) {
+        self.late_acks = self.late_acks.saturating_add(self.suspended.into());
+        if self.late_acks == WARN_AFTER {
+            tracing::warn!(
+                target: "paxoskv::input",
+                "seats take over {} ms to reply, which is too slow for a session or lock without a TTL: use a TTL, or \
+                 raise session_grace (--session-grace) and suspend_after",
+                millis(self.suspend_after)
+            );
+        }
     }
 
     /// The steady time at which the sessions become suspended, unless a quorum acknowledges a later heartbeat.

@@ -121,3 +121,20 @@ fn a_closed_session_leaves_no_timer_behind() {
     assert_eq!(cx.timers.next(), None);
     assert!(cx.events.iter().any(|event| matches!(event, Event::SessionClosed(_))));
 }
+
+#[test]
+fn acknowledgements_that_are_always_late_reach_the_warning() {
+    let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+    let mut sessions = Sessions::new(cx.settings.suspend_after);
+    sessions.open(&mut cx, &electorate, Registers::new("test".into(), 3).records(), CallId(1), None);
+    for number in 1..=WARN_AFTER {
+        cx.now += Duration::from_secs(1);
+        sessions.heartbeat_due(&mut cx, &electorate);
+        sessions.handle_ack(&mut cx, number.into(), seat(2), of_three(0));
+    }
+    assert_eq!(sessions.late_acks, WARN_AFTER);
+    for from in [2, 3] {
+        sessions.handle_ack(&mut cx, sessions.number, seat(from), of_three(0));
+    }
+    assert_eq!(sessions.late_acks, 0);
+}
