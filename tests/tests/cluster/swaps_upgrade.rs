@@ -55,8 +55,9 @@ fn swaps_are_refused_until_the_last_seat_is_upgraded() {
     for (seat, granting) in [(1, 3), (2, 1), (3, 2)] {
         assert_swaps_are_refused(&cluster);
         let generation = cluster.json(1, &["put", "erasable", "1", "--erasable"])["generation"].clone();
-        let erased = cli(&cluster, 1, &format!("erase erasable --if-version {generation}")).done();
-        assert!(format!("{erased:?}").contains("several conditional erases"), "{erased:?}");
+        let erased = cli(&cluster, 1, &format!("erase erasable --if-version {generation}"));
+        assert_eq!((erased.status, erased.err.len()), (Some(0), 1), "{erased:?}");
+        assert!(erased.err[0].contains("several conditional erases"), "{erased:?}");
         let session = http_lock(&cluster, granting);
         cluster.stop(seat, Signal::SIGTERM);
         (1..=3).filter(|other| *other != seat).for_each(|other| cluster.node(other).seats(true, 2));
