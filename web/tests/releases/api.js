@@ -33,13 +33,13 @@ async function objectsOf(cluster, { types }) {
   objects.Chosen = await cluster.put("key", 1, types.Chosen.includes("revision") ? { mutable: true } : {});
   objects.Found = await cluster.get("key");
   objects.State = (await cluster.watch("key").next()).value;
+  await cluster.lock("door", (lock) => void (objects.HeldLock = lock));
   if (!types.Cluster.includes("status")) return objects;
   objects.Session = await cluster.session;
   objects.Status = await cluster.status();
   objects.Listed = (await cluster.keys().next()).value;
   objects.KeyState = (await cluster.watchPrefix().next()).value;
-  await cluster.lock("door", async (lock) => {
-    objects.HeldLock = lock;
+  await cluster.lock("door", async () => {
     [objects.LockInfo] = (await cluster.query()).held;
   });
   return objects;
