@@ -101,12 +101,17 @@ impl Scan {
         }
         let age = cx.now.saturating_sub(self.started);
         self.resend_at = cx.after(age.min(MAX_RESEND_INTERVAL).max(cx.settings.retry_after));
-        let able = electorate.voters().iter().filter(|(_, link)| !cx.without_scans.contains(link));
-        if 1 + able.clone().count() < electorate.quorum() {
+        // An older seat writes no intents for its clients, and the only working quorum may include it.
+        if electorate.voter_links().iter().any(|link| cx.without_scans.contains(link)) {
             return cx
                 .emit(Event::Answer(self.origin, Outcome::Failed { error: compat::scans_unsupported() }));
         }
-        let links = able.filter(|(seat, _)| !self.replied.contains(*seat)).map(|(_, link)| *link).gather();
+        let links = electorate
+            .voters()
+            .iter()
+            .filter(|(seat, _)| !self.replied.contains(*seat))
+            .map(|(_, link)| *link)
+            .gather();
         let query = QueryId { opening: cx.me.opening, number };
         let message = Message::Scan { query, session: self.session, after: self.after.clone() };
         cx.outbox.send(&links, &message);
