@@ -232,3 +232,15 @@ pub(crate) fn a_renewal_does_not_revive_an_ended_session() {
     world.pass(TTL / 2);
     assert!(session.state().ended);
 }
+
+#[test]
+fn a_session_expires_although_the_seat_never_runs_for_long() {
+    let mut world = World::new();
+    let node = world.slow(Duration::ZERO);
+    let session = world.run(node.open_session().ttl(SECOND)).unwrap().detach();
+    for _ in 0..60 {
+        world.timer.jump(SECOND);
+        world.pass(Duration::ZERO);
+    }
+    assert_eq!(world.run(node.session_info(session)), Ok(None));
+}

@@ -39,6 +39,8 @@ impl Expiry {
     /// alive for ever if every seat stalls once per TTL.
     pub(crate) fn resume(&mut self, cx: &Context, records: &Records) {
         let outage = cx.now.saturating_sub(std::mem::replace(&mut self.checked, cx.now));
+        // One check interval counts, or a seat that is paused between any two checks would expire nothing.
+        let outage = outage.saturating_sub(cx.settings.look_every());
         for (session, due) in self.due.iter_mut().filter(|_| cx.rules.restart_ttl_timers()) {
             *due = due.saturating_add(outage).min(deadline(cx, records, *session));
         }
