@@ -4,6 +4,8 @@
 //! A request's put can be chosen long after its node has failed, while another node keeps the session alive. The intent
 //! names the request's latch beforehand, so that any node can withdraw the request.
 
+use sha2::{Digest, Sha256};
+
 use crate::api::call::Call;
 use crate::api::{Attached, Session};
 use crate::codec::{Hex, Reader};
@@ -19,6 +21,11 @@ fn key(claim: &KeyId, latch: &[u8; 16]) -> Result<Key, Error> {
     Key::new(&format!("{PREFIX}{}{}", Hex(&claim.fnv().to_be_bytes()), Hex(latch)))
 }
 
+/// An intent's value. The hash in its key is too weak to identify the claim, whose name may be too long for a value.
+fn digest(claim: &KeyId) -> Value {
+    Value::from_wire(&Box::<[u8]>::from(&Sha256::digest(claim.bytes())[..16]))
+}
+
 pub(super) fn is_intent(id: &KeyId) -> bool {
     id.is_in(BUCKET) && Reader::new(id.key()).text().is_ok_and(|name| name.starts_with(PREFIX))
 }
@@ -29,7 +36,7 @@ pub(super) async fn announce(call: &Call, request: &Session, claim: &KeyId) -> R
     if let Lease::Latch { nonce } = request.own_lease()
         && rules.requests_announce_intents()
     {
-        let put = call.cluster.put(key(claim, &nonce)?, Value::from_wire(claim)).library(BUCKET);
+        let put = call.cluster.put(key(claim, &nonce)?, digest(claim)).library(BUCKET);
         put.bound_to(request).due(call.due).await?;
     }
     if request.outlasts_opener() && rules.further_claims_renew() {
@@ -44,8 +51,7 @@ pub(super) async fn withdraw(call: &Call, session: SessionId, claim: &KeyId) -> 
     let (mut attached, last, mut found_any) = (Attached::new(call, session), bound(u8::MAX)?, false);
     attached.skip_to(bound(0)?);
     while let Some(id) = attached.next_key(&|id| *id <= last).await? {
-        let intent =
-            attached.read(id).await?.filter(|intent| intent.entry().value == Value::from_wire(claim));
+        let intent = attached.read(id).await?.filter(|intent| intent.entry().value == digest(claim));
         if let Some(latch) = intent.and_then(|intent| intent.claim_latch()) {
             call.end(latch).await?;
             found_any = true;
