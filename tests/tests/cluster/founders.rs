@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use paxoskv_tests::processes::{Cluster, Process, free_port};
+use paxoskv_tests::processes::{Cluster, Process, free_port, write_secret};
 
 /// Longer than a quorum waits for the other seats before it bootstraps.
 const BOOTSTRAP_TIME: Duration = Duration::from_secs(3);
@@ -58,14 +58,19 @@ fn nodes_with_a_ticket_and_a_seat_number_wait_for_the_founder() {
 
 #[test]
 fn a_founder_that_restarts_with_its_own_ticket_still_bootstraps() {
-    let cluster = Cluster::default();
-    let founder = start_founder(&cluster, &[]);
-    let ticket = founder.prints(0);
-    founder.seats(false, 1);
-    drop(founder);
-    let parent = cluster.data(3);
-    std::fs::create_dir(&parent).unwrap();
-    std::fs::rename(cluster.data(1), parent.join("1")).unwrap();
-    let join = |name, at| start(&cluster, name, &cluster.address(at), &["node", "--ticket", &ticket]);
-    [join(3, 1), join(2, 2)].iter().for_each(|node| node.seats(true, 2));
+    for has_secret in [false, true] {
+        let cluster = Cluster::default();
+        let secret = cluster.folder().join("secret").display().to_string();
+        write_secret(&secret, "0123456789abcdef");
+        let given = ["--secret-file", &secret];
+        let founder = start_founder(&cluster, if has_secret { &given } else { &[] });
+        let ticket = founder.prints(0);
+        founder.seats(false, 1);
+        drop(founder);
+        let parent = cluster.data(3);
+        std::fs::create_dir(&parent).unwrap();
+        std::fs::rename(cluster.data(1), parent.join("1")).unwrap();
+        let join = |name, at| start(&cluster, name, &cluster.address(at), &["node", "--ticket", &ticket]);
+        [join(3, 1), join(2, 2)].iter().for_each(|node| node.seats(true, 2));
+    }
 }

@@ -12,7 +12,7 @@ use paxoskv::ticket::Ticket;
 use paxoskv::{Cluster, NativeNode, Seat, SeatState, SeatStatus, Secret, Status, data_folder};
 use tracing::{info, warn};
 
-use super::launch::{self, SECRET_FILE};
+use super::launch::{self, FOUNDER_FILE, SECRET_FILE};
 use super::node;
 use crate::cli::args::{BootstrapArgs, NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure};
@@ -35,7 +35,7 @@ pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
         let why = "--no-bootstrap is set, and there is no store to resume; unset it to start a new cluster";
         return Err(Failure::new(Exit::Usage, why));
     }
-    let saved = dir.map(|dir| dir.join(SECRET_FILE));
+    let saved = dir.as_ref().map(|dir| dir.join(SECRET_FILE));
     let secret = match args.secret_file.as_deref().or(saved.as_deref().filter(|file| file.exists())) {
         Some(file) => secret::read(Some(file)).await?,
         None => Some(generate_secret(saved.as_deref())?),
@@ -44,6 +44,11 @@ pub(crate) async fn run(args: BootstrapArgs) -> Result<Exit, Failure> {
     let args = node_args(args);
     let secret = node::with_second_secret(secret, &args).await?;
     let first = launch::start(&args, &secret, 1).await?;
+    if let Some(marker) = dir.filter(|_| args.secret_file.is_some()).map(|dir| dir.join(FOUNDER_FILE))
+        && let Err(error) = AtomicFile::create(&marker).and_then(AtomicFile::commit)
+    {
+        warn!("cannot write {}, so restart this node only with `bootstrap`: {error}", marker.display());
+    }
     let text = ticket(&first, &args, &secret, size)?;
     ticket::print(&text)?;
     info!(

@@ -21,6 +21,9 @@ const MIN_SESSION_GRACE: Duration = Duration::from_millis(20);
 /// The file in the data directory in which `bootstrap` keeps the secret that it generated.
 pub(super) const SECRET_FILE: &str = "secret";
 
+/// An empty file with which `bootstrap` marks its data directory if it was given a secret.
+pub(super) const FOUNDER_FILE: &str = "founder";
+
 /// Starts a node in a seat.
 pub(crate) async fn start(args: &NodeArgs, secret: &Option<Secret>, seat: u8) -> Result<NativeNode, Failure> {
     start_as(args, secret, seat, None).await
@@ -87,7 +90,8 @@ pub(super) async fn start_as(
 
 /// Whether `bootstrap` created the directory of seat 1, whose node then stays the founder.
 fn resumes_bootstrap(args: &NodeArgs) -> bool {
-    seat_dir(args, 1).is_some_and(|folder| folder.join(SECRET_FILE).exists())
+    seat_dir(args, 1)
+        .is_some_and(|folder| [SECRET_FILE, FOUNDER_FILE].iter().any(|name| folder.join(name).exists()))
 }
 
 fn settings(args: &NodeArgs) -> Result<Settings, Failure> {
