@@ -90,7 +90,7 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
     const limit = Math.min(deadline - performance.now(), allowed + PATIENCE) + GRACE;
     return nodes.send({ method: "POST", path, body: claim.body, signal, limit });
   };
-  if (session !== undefined) await afterWithdrawal(claim, String(session), signal);
+  await afterWithdrawal(claim, String(session), timeout ?? left() + PATIENCE, signal);
   for (let [isDoubtful, now] = [false, started]; ; now = performance.now()) {
     try {
       const share = Math.round(Math.min(left(now), isDoubtful ? DOUBTFUL_WAIT : LONGEST));

@@ -1,7 +1,7 @@
 // Withdraws lock requests of "paxoskv/http" that got no answer, and that a node could still grant to their session.
 
 import { GRACE, PATIENCE } from "./http_call.js";
-import { PaxosError, query, unlessAborted } from "./http_request.js";
+import { PaxosError, after, either, isTransient, query, sleep, unlessAborted } from "./http_request.js";
 import { claimsOf } from "./http_session.js";
 
 /**
@@ -9,8 +9,11 @@ import { claimsOf } from "./http_session.js";
  * @typedef {{ path: string, what: string, parameters: { name?: string }, isUnanswered?: boolean }} Claim
  */
 
+/** The delay after a release has failed, in milliseconds. */
+const PAUSE = 500;
+
 /**
- * For the claims of each session, the withdrawals that have no answer yet. One that never gets an answer stays.
+ * For the claims of each session, the withdrawals in progress. One whose release may still take effect stays.
  *
  * @type {WeakMap<object, Map<string, Promise<void>>>}
  */
@@ -20,7 +23,7 @@ const withdrawals = new WeakMap();
  * Records that a call neither holds nor requests its claim any more.
  *
  * A release without a token withdraws the call's unanswered attempts. It would also release another call's hold, so the
- * last call for the claim sends it, and to one node only.
+ * last call for the claim sends it, and to one node at a time.
  *
  * @param {Nodes} nodes
  * @param {Claim} claim
@@ -33,15 +36,30 @@ export function finish(nodes, claim, session) {
   if (other) return void (other.isUnanswered = true);
   const pending = withdrawals.get(claims) ?? new Map();
   const path = claim.path + query({ ...claim.parameters, session });
-  const withdraw = async () => {
+  if (pending.has(claim.what)) return;
+  const withdrawn = withdraw(nodes, path, session).then((isOver) => void (isOver && pending.delete(claim.what)));
+  withdrawals.set(claims, pending.set(claim.what, withdrawn));
+}
+
+/**
+ * Releases until a node answers 404, which alone is final. Resolves to whether no release can still take effect.
+ *
+ * @param {Nodes} nodes
+ * @param {string} path
+ * @param {string} session
+ */
+async function withdraw(nodes, path, session) {
+  let isOver = true;
+  while (claimsOf.has(session)) {
     try {
-      // Only a 404 is final.
-      for (;;) await nodes.send({ method: "DELETE", path, limit: PATIENCE + GRACE });
+      await nodes.send({ method: "DELETE", path, limit: PATIENCE + GRACE });
     } catch (error) {
-      if (!(error instanceof PaxosError && error.outcomeUnknown)) pending.delete(claim.what);
+      isOver &&= !(error instanceof PaxosError && error.outcomeUnknown);
+      if (!isTransient(error)) break;
+      await sleep(PAUSE);
     }
-  };
-  if (!pending.has(claim.what)) withdrawals.set(claims, pending.set(claim.what, withdraw()));
+  }
+  return isOver;
 }
 
 /**
@@ -49,12 +67,17 @@ export function finish(nodes, claim, session) {
  *
  * @param {Claim} claim
  * @param {string} session
+ * @param {number} timeout In milliseconds.
  * @param {AbortSignal | undefined} signal
  */
-export async function afterWithdrawal({ what }, session, signal) {
+export async function afterWithdrawal({ what }, session, timeout, signal) {
   const pending = withdrawals.get(claimsOf.get(session) ?? {});
   const withdrawal = pending?.get(what);
-  if (withdrawal) await unlessAborted(withdrawal, signal);
+  if (!withdrawal) return;
+  const late = new AbortController();
+  const error = new PaxosError({ code: "Timeout", detail: `an earlier request for ${what} is not withdrawn yet` });
+  const timer = after(timeout, () => late.abort(error));
+  await unlessAborted(withdrawal, either(signal, late.signal)).finally(() => clearTimeout(timer));
   if (!pending?.has(what)) return;
   const detail = `a release of ${what} got no answer, and could end a new hold: close this session and open another`;
   throw new PaxosError({ code: "Refused", detail });

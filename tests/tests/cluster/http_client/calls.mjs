@@ -182,12 +182,12 @@ export async function lostGrants() {
   // An aborted request is withdrawn. If that gets no answer, it could still release the session's next hold.
   const [aborter, releases] = [new AbortController(), []];
   const route = (path) => (path.startsWith("/v1/locks/d") && aborter.abort(), urls[0] + path);
-  const deaf = connect(await proxy("DELETE", (response, { url }) => (releases.push(url), hangUp(response)), route));
+  const deaf = connect(await proxy("DELETE", (response, { url }) => releases.push(url) < 2 && hangUp(response), route));
   await other.lock("d", async () => {
     await assert.rejects(deaf.lock("d", { session, signal: aborter.signal }, tokenOf), { name: "AbortError" });
     await assert.rejects(client.lock("d", { session, wait: 0 }, tokenOf), { code: "Refused" });
   });
-  assert.deepEqual(releases, [`/v1/locks/d?session=${session.id}`]);
+  assert.deepEqual(releases.slice(0, 2), Array(2).fill(`/v1/locks/d?session=${session.id}`));
   await session.close();
 
   // The grant arrives only after another client has held the lock.
