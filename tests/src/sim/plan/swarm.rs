@@ -264,6 +264,11 @@ impl Swarm {
         hazards.push(Hazard { class: Class::ReadReply, from, to, chance: 1_000, fate: Fate::Lost });
         let chance = dice.one_of([500, 700, 800]);
         hazards.push(Hazard { class: Class::FastProposal, from: None, to: None, chance, fate: Fate::Lost });
+        if chance > 500 {
+            // Any news of a later generation would make the reader abandon its ballot before the promises arrive.
+            let lost = |class| Hazard { class, from: None, to, chance: 1_000, fate: Fate::Lost };
+            hazards.splice(..0, [Class::CatchUp, Class::Decision].map(lost));
+        }
         let class = if dice.chance(800) { Class::FastProposal } else { dice.one_of(Class::FAULTY) };
         Self {
             reader: dice.chance(850).then_some(victim),
