@@ -161,6 +161,24 @@ fn a_late_promise_is_caught_at_the_fence_before_seats_disagree() {
     assert!(what.contains("Fenced leaves"), "{what}");
 }
 
+/// These rules have scripted tests too. This shows that the workloads of whole nodes still reach them.
+#[test]
+fn whole_nodes_show_bugs_of_locks_and_progress() {
+    for (kind, rule) in [
+        (sim::plan::API, "unknown_sessions_are_gone"),
+        (sim::plan::API, "holders_renew_themselves"),
+        (sim::plan::API, "releases_keep_other_claims"),
+        (sim::plan::API, "requests_announce_intents"),
+        (sim::plan::LASTING, "timeouts_follow_pace"),
+        (sim::plan::LASTING, "late_clock_replies_count"),
+        (sim::plan::LASTING, "any_voter_confirms"),
+    ] {
+        let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
+        let seed = (kind..kind + SEEDS).find(|seed| sim::run(*seed, rules).is_err());
+        assert!(seed.is_some_and(|seed| sim::run(seed, Rules::default()).is_ok()), "{rule}: {seed:?}");
+    }
+}
+
 macro_rules! found {
     ($($rule:ident),* $(,)?) => {
         $(#[test]
