@@ -16,9 +16,9 @@ impl Replica {
         let is_waiting = self.registers.is_waiting()
             || self.remote.is_waiting()
             || self.detector.is_waiting()
-            || self.pause.is_active()
-            || electorate.may_vote() && cx.pace.is_overdue(cx.now);
-        let is_needed = is_linked && is_waiting && cx.rules.timeouts_follow_pace();
+            || self.pause.is_active();
+        let follows_up = cx.pace.follows_up(cx.now, is_waiting) && electorate.may_vote();
+        let is_needed = is_linked && (is_waiting || follows_up) && cx.rules.timeouts_follow_pace();
         let Some(number) = cx.pace.next_echo(cx.now, period, is_needed) else { return };
         cx.outbox.send(links, &Message::Heartbeat { number, relay: Vec::new() });
         // Before the bootstrap and between rosters no peer replies, and this store's disk stands for theirs.

@@ -46,6 +46,8 @@ pub(crate) struct Pace {
     peak_until: Duration,
     /// Consecutive echoes that were answered in a small fraction of `peak`, and before the next was sent.
     prompt: u32,
+    /// Whether the node has waited for anything since an echo was last answered.
+    has_waited: bool,
 }
 
 #[derive(Clone)]
@@ -67,8 +69,10 @@ impl Pace {
         self.pending.front().map_or(Duration::ZERO, |oldest| now.saturating_sub(oldest.due))
     }
 
-    pub(crate) fn is_overdue(&self, now: Duration) -> bool {
-        self.outstanding(now) > OVERDUE_AFTER
+    /// Whether to follow up an overdue echo. One answer ends that, or a slow cluster would never become idle.
+    pub(crate) fn follows_up(&mut self, now: Duration, is_waiting: bool) -> bool {
+        self.has_waited |= is_waiting;
+        self.has_waited && self.outstanding(now) > OVERDUE_AFTER
     }
 
     /// Whether the quorum has stopped replying. It may still answer pings in `round_trip`, if a disk hangs.
@@ -119,6 +123,7 @@ impl Pace {
             (self.peak, self.peak_until) = (took, now.saturating_add(took.saturating_mul(4).min(MAX_HOLD)));
         }
         self.pending.retain(|echo| echo.number > number);
+        self.has_waited = false;
     }
 }
 
