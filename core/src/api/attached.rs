@@ -77,7 +77,7 @@ pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<()
     }
     for _ in 0..session.opener_latch().map_or(usize::MAX, |_| MAX_CLOSINGS) {
         let Some(state) = renewal::read(call, session).await? else { return Ok(()) };
-        // A further claim renews the session once its intent is visible. So either the scan finds it, or the swap loses.
+        // A further claim renews the session after its intent. So either the scan finds it, or the swap loses.
         if state.version().revision > 0 && has_further_claims(call, session).await? {
             break;
         }

@@ -24,8 +24,8 @@ impl Erase {
     /// Erases the entry only if it has this generation, and otherwise resolves to `false`.
     ///
     /// Of all conditional erases of an entry, only one resolves to `true`. It is safe to retry one whose outcome is
-    /// unknown. While a seat is known to run a release without [swaps](crate::Cluster::swap), several can win, and the node
-    /// logs a warning.
+    /// unknown. While a seat is known to run a release without [swaps](crate::Cluster::swap), several can win, and
+    /// the node logs a warning.
     pub fn only(mut self, generation: Generation) -> Self {
         self.generation = Some(generation);
         self

@@ -150,8 +150,8 @@ pub(super) fn gate(name: &str) -> Result<KeyId, Error> {
     Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(name,))?))
 }
 
-/// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has its
-/// fencing token as generation, except for a shared request at the gate.
+/// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has
+/// its fencing token as generation, except for a shared request at the gate.
 pub(super) async fn holders(call: &Call, name: &str, mut state: State) -> Result<Vec<Found>, Error> {
     let (mut holders, mut key) = (Vec::new(), Key::new(&(name,))?);
     for place in 0_usize.. {

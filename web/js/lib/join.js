@@ -50,7 +50,8 @@ export function joinWith(imported, locate, loadMissingBuild) {
       warn(name, given ?? {}, plan);
       if (isFree) {
         const signal = AbortSignal.any(signals.filter(Boolean));
-        return joinFreeSeat((more) => join(name, { ...given, ...more, signal }, ignore, true), plan, signal, options.timeout);
+        const joinWith = (more) => join(name, { ...given, ...more, signal }, ignore, true);
+        return joinFreeSeat(joinWith, plan, signal, options.timeout);
       }
       return new Cluster(await unlessAborted(start(plan, signals), ...signals));
     });

@@ -160,7 +160,9 @@ export class Seating {
       /** @type {Status | undefined} A node does not announce how far its spares have caught up. */
       const status = await settle(() => node.core.status(TIMEOUT), signal).catch(ignore);
       if (canGrow(status) && status?.seats.some(({ copied }) => copied === 100)) {
-        await this.#resizeTimeout.run((time) => settle(() => node.core.resize(SEATS, true, time), signal)).catch(ignore);
+        await this.#resizeTimeout
+          .run((time) => settle(() => node.core.resize(SEATS, true, time), signal))
+          .catch(ignore);
       }
       await clock.sleep(GROWTH_POLL, signal);
     }

@@ -71,7 +71,7 @@ impl Session {
             .filter(|_| self.id.stand_in(self.recoveries(state.suspensions)) == Some(self.anchor))
     }
 
-    /// Attaches entries to a stand-in if the session has been suspended, because its end can then be chosen at any time.
+    /// Attaches entries to a stand-in if the session has been suspended, because its end can then win at any time.
     /// This node ends the stand-in after it has notified the holders.
     fn use_stand_in(&mut self) -> Result<(), Error> {
         self.anchor = self.id.stand_in(self.recoveries(self.state().suspensions)).ok_or(Error::LeaseEnded)?;
@@ -88,8 +88,8 @@ impl Session {
         })))
     }
 
-    /// A view of this part of a TTL session that never counts as suspended, for a request that is still waiting. A later
-    /// renewal proves that the session has lasted throughout.
+    /// A view of this part of a TTL session that never counts as suspended, for a request that is still waiting. A
+    /// later renewal proves that the session has lasted throughout.
     pub(crate) fn waiting_view(&self) -> Self {
         self.watch_ends();
         let mut view = self.view();

@@ -71,7 +71,10 @@ impl Upgrade {
         self.upgraded.retain(is_absent_holder);
         for (store, is_outdated) in linked {
             if is_outdated && !before.contains(&store) {
-                tracing::warn!(%store, "a seat runs an older release, without mutable keys or TTL sessions: upgrade it");
+                tracing::warn!(
+                    %store,
+                    "a seat runs an older release, without mutable keys or TTL sessions: upgrade it"
+                );
             }
             if is_outdated { &mut self.outdated } else { &mut self.upgraded }.push(store);
         }
