@@ -429,6 +429,8 @@ rules! {
     report_stalled_quorum: ReportStalledQuorum,
     /// Calls of any age leave a seat that stays without a quorum, and prefer even a slow seat to it.
     leave_stranded_seats: LeaveStrandedSeats,
+    /// Calls that have timed out together are not retried together again.
+    retries_are_spread: RetriesAreSpread,
     /// A call is hedged at most once for each other seat.
     hedges_are_limited: HedgesAreLimited,
     /// A put that has been waiting in a queue is not hedged.

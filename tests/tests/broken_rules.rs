@@ -80,6 +80,7 @@ const BY_STEPS: &[&str] = &[
     "report_isolation",
     "report_stalled_quorum",
     "hedges_are_limited",
+    "retries_are_spread",
     "waiters_keep_their_place",
     "no_wait_for_stragglers",
     "home_relays_decisions",

@@ -22,6 +22,9 @@ use crate::wire::{Message, Op, Outcome};
 /// Call IDs from this one up are internal: the node makes these calls for itself.
 const FIRST_INTERNAL: u64 = 1 << 63;
 
+/// The time over which repeated timeouts are spread. A burst that overflowed a queue would otherwise do so each time.
+const SPREAD_MS: u64 = 256;
+
 /// How many requests may be in progress when this one starts. Watches and lock waiters must not crowd out reads and
 /// writes, and nothing may crowd out renewals.
 pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
@@ -247,6 +250,9 @@ impl Remote {
         if let Some(left) = left.filter(|_| call.timeouts == 0 && is_renewal(&call.op)) {
             // One paused seat must not use up a short TTL.
             timeout = timeout.min(left / 2);
+        }
+        if call.timeouts > 0 && cx.rules.retries_are_spread() {
+            timeout += Duration::from_millis(number % SPREAD_MS);
         }
         cx.timers.set(cx.after(timeout), Timer::TryAnotherSeat(id));
         // The seat times out slightly before this node does, so that it can report the reason.

@@ -270,6 +270,19 @@ fn retries_add_no_load_to_starved_cpus() {
     }
 }
 
+#[test]
+fn a_burst_that_overflows_the_outbox_is_not_retried_as_a_burst() {
+    let finishes = |rules: Rules| {
+        let mut world = World::new(rules.with_max_waiting(16 << 10), 1);
+        world.begin(3);
+        let puts = (0..100).map(|n| put(&key(&n.to_string()), &"x".repeat(2_000), Vec::new()));
+        let calls: Vec<_> = puts.map(|put| world.call(4, put)).collect();
+        world.finish(&calls, 30 * SECOND)
+    };
+    assert!(finishes(Rules::default()));
+    assert!(!finishes(Rules::without(Rule::RetriesAreSpread)));
+}
+
 /// Each new link repeats all queries, so the links must stop closing.
 #[test]
 fn a_burst_finishes_although_turns_outlast_the_peer_timeout() {
