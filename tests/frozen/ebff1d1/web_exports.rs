@@ -3,8 +3,8 @@
 const _: () = {
     use paxoskv_web::{
         BrowserTimer, BucketKind, Chosen, Cluster, Effect, Error, Found, Generation,
-        Key, KeyVersion, Listed, Loss, Received, Seat, SeatState, Session, SessionId,
+        Key, KeyVersion, Listed, Loss, Seat, SeatState, Session, SessionId,
         SessionState, Settings, State, Status, TabNode, TabsBuilder, Timer, Value, Watched, entropy,
-        recipes, tabs,
+        paxoskv_core, recipes, tabs,
     };
 };
