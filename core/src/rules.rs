@@ -431,6 +431,8 @@ rules! {
     leave_stranded_seats: LeaveStrandedSeats,
     /// Calls that have timed out together are not retried together again.
     retries_are_spread: RetriesAreSpread,
+    /// A seat with a quorum executes the calls that it forwarded before it could vote, if others do not answer them.
+    voters_take_calls_back: VotersTakeCallsBack,
     /// A call is hedged at most once for each other seat.
     hedges_are_limited: HedgesAreLimited,
     /// A put that has been waiting in a queue is not hedged.

@@ -81,6 +81,7 @@ const BY_STEPS: &[&str] = &[
     "report_stalled_quorum",
     "hedges_are_limited",
     "retries_are_spread",
+    "voters_take_calls_back",
     "waiters_keep_their_place",
     "no_wait_for_stragglers",
     "home_relays_decisions",

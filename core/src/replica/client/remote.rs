@@ -443,14 +443,19 @@ impl Remote {
         true
     }
 
-    /// Removes all calls, and returns those of the handle with their remaining timeouts. The node executes them itself,
-    /// because it votes and no other seat is connected.
-    pub(crate) fn take_back(&mut self, cx: &mut Context) -> Vec<(CallId, Op, Option<Duration>)> {
-        let calls = self.select(&mut |_| true);
+    /// Removes calls, and returns those of the handle with their remaining timeouts. The node executes them itself,
+    /// because it votes now: all of them if it `is_alone`, and otherwise those that several seats have not answered.
+    pub(crate) fn take_back(
+        &mut self,
+        cx: &mut Context,
+        is_alone: bool,
+    ) -> Vec<(CallId, Op, Option<Duration>)> {
+        let calls = self.select(&mut |call| is_alone || call.timeouts > 1 && !is_local(&call.op));
         let mut taken = Vec::new();
         for id in calls {
             let is_from_handle = self.internal.remove(&id).is_none();
             let Some(call) = self.remove_call(cx, id) else { continue };
+            cx.outbox.send(call.link.as_slice(), &Message::Cancel { number: call.number });
             match call.next_try(cx) {
                 Op::End { lease } if !is_from_handle => cx.emit(Event::Unused(lease)),
                 // A seat learns the end of every lease, so it needs no internal watch.

@@ -51,9 +51,14 @@ impl Replica {
         }
         let electorate = self.peers.electorate();
         if electorate.may_vote() && electorate.claimants().is_empty() {
-            for (call, op, timeout) in self.remote.take_back(&mut self.cx) {
-                self.handle_request(Request { origin: Origin::Own(call), op, timeout });
-            }
+            self.take_back_calls(true);
+        }
+    }
+
+    /// Executes calls that this seat has sent to others before it could vote. It may be the only one with a quorum.
+    pub(super) fn take_back_calls(&mut self, is_alone: bool) {
+        for (call, op, timeout) in self.remote.take_back(&mut self.cx, is_alone) {
+            self.handle_request(Request { origin: Origin::Own(call), op, timeout });
         }
     }
 

@@ -75,6 +75,10 @@ impl Replica {
     fn housekeeping(&mut self) {
         self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);
         self.propose_seats();
+        let electorate = self.peers.electorate();
+        if electorate.may_vote() && electorate.has_quorum() && self.cx.rules.voters_take_calls_back() {
+            self.take_back_calls(false);
+        }
         let cx = &mut self.cx;
         self.spare.tick(cx, &self.membership, &self.peers);
         self.transfer.request_states(cx, &self.membership, &self.peers);

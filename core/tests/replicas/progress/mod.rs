@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::replica::Input;
-use paxoskv_core::wire::{Op, Outcome, Turn};
+use paxoskv_core::wire::{Message, Op, Outcome, Turn};
 use paxoskv_core::{
     CallId, Cluster, Entry, Epoch, KeyId, KeyVersion, Lease, RequestId, Rule, Rules, Seat, Value,
 };
@@ -186,6 +186,22 @@ fn an_observer_leaves_seats_whose_only_quorum_has_a_hung_disk() {
     };
     assert!(succeeds(Rules::default()));
     assert!(!succeeds(Rules::without(Rule::ReportStalledQuorum)));
+}
+
+#[test]
+fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
+    use crate::stepped::World;
+    crate::rules::needs!(VotersTakeCallsBack, |mut world| {
+        [1, 2].into_iter().for_each(|seat| world.start(seat));
+        world.link_all(&[1, 2]);
+        world.pass(3);
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Request { .. }));
+        world.start(3);
+        let call = world.call(3, put(&key("key"), "first", Vec::new()), None);
+        world.link_all(&[1, 2, 3]);
+        world.pass(20);
+        world.outcome(call).is_some()
+    });
 }
 
 #[test]
