@@ -3,6 +3,7 @@
 
 import { AMBIGUOUS, isAmbiguousNumber } from "./lib/ambiguous_keys.js";
 import { DISPOSE } from "./lib/dispose.js";
+import { anySignal } from "./lib/signals.js";
 import { updateFrom } from "./lib/update.js";
 import { Hold } from "./lite_lock.js";
 import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./lite_mutable.js";
@@ -340,7 +341,7 @@ class Cluster {
     while (!over.aborted) {
       const leader = await this.#first(id, over, isThere);
       const isLost = (record) => !isSame(record, leader);
-      const lost = (signal) => this.#first(id, AbortSignal.any([over, signal]), isLost);
+      const lost = (signal) => this.#first(id, anySignal(over, signal), isLost);
       const answer = await this.#tab.send(mailboxOf(id, leader), request, true, lost);
       if (answer) return { value: answer.value, generation: leader.generation };
       await sleep(100);

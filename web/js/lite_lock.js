@@ -1,5 +1,6 @@
 // A Web Lock that a tab has, or waits for, for "paxoskv/lite".
 
+import { anySignal } from "./lib/signals.js";
 import { PaxosError, aborted, probe, sleep } from "./lite_tab.js";
 
 /** While others wait for a lock, its holder is asked whether it is there. It loses the lock when it has not answered so often. */
@@ -19,7 +20,7 @@ export class Hold {
   /** Aborted when another tab has taken the lock, or this tab is frozen or has left. */
   lost = this.#lost.signal;
   /** Aborted when the lock is lost, or free. */
-  ended = AbortSignal.any([this.lost, this.#freed.signal]);
+  ended = anySignal(this.lost, this.#freed.signal);
 
   constructor(tab, name) {
     this.#tab = tab;
@@ -76,7 +77,7 @@ export class Hold {
     const [waited, hangs] = [new AbortController(), new AbortController()];
     this.#mind(hangs, waited.signal);
     try {
-      return await this.#request({ ...how, signal: AbortSignal.any([over, hangs.signal, this.lost]) });
+      return await this.#request({ ...how, signal: anySignal(over, hangs.signal, this.lost) });
     } catch (error) {
       if (!hangs.signal.aborted) throw error;
       return this.#steal();

@@ -1,6 +1,7 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
 import { DISPOSE } from "./lib/dispose.js";
+import { anySignal } from "./lib/signals.js";
 import { withoutProxies } from "./lite_values.js";
 import { noOptions } from "./lite_warnings.js";
 
@@ -107,13 +108,13 @@ export class Tab {
 
   /** A signal that is aborted with the given one, or when this tab has left. */
   with(signal) {
-    return signal ? AbortSignal.any([signal, this.over]) : this.over;
+    return signal ? anySignal(signal, this.over) : this.over;
   }
 
   /** Runs `work` until it is aborted or times out, or this tab has left. It gets a signal for all three. */
   async call({ signal, timeout }, work) {
     const [late, done] = [new AbortController(), new AbortController()];
-    const over = AbortSignal.any([this.with(signal), late.signal]);
+    const over = anySignal(this.with(signal), late.signal);
     over.throwIfAborted();
     if (timeout < Infinity) {
       sleep(timeout, done.signal).then(() => late.abort(new PaxosError("Timeout", "options.timeout has passed")));
@@ -166,7 +167,7 @@ export class Tab {
 
   /** What comes to an address until `lost` is aborted. */
   messages(address, signal, lost = this.over) {
-    return iterate(this.with(signal), (over) => this.#receive(address, AbortSignal.any([over, lost])));
+    return iterate(this.with(signal), (over) => this.#receive(address, anySignal(over, lost)));
   }
 
   async *#receive(address, over) {
@@ -244,7 +245,7 @@ export function sleep(time, signal) {
 /** What an asynchronous generator yields until the signal is aborted. `return` ends it while `next` waits, too. */
 export function iterate(signal, generate) {
   const left = new AbortController();
-  const items = generate(AbortSignal.any([signal, left.signal]));
+  const items = generate(anySignal(signal, left.signal));
   return {
     async next() {
       const item = await items.next().finally(() => restored);

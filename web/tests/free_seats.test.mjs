@@ -9,7 +9,8 @@ import { fakeLinks, fakeStorage } from "./hooks/fakes.mjs";
 test("devices that choose their seats wait for the founder", { timeout: 120_000 }, async (t) => {
   const [links, storage] = [fakeLinks(), fakeStorage()];
   async function member(options) {
-    const cluster = await join("demo", { links, clusterSize: 4, ...options });
+    // After a timeout, the hooks have run: a member that joined then would keep the process alive.
+    const cluster = await join("demo", { links, clusterSize: 4, signal: t.signal, ...options });
     t.after(() => cluster.leave());
     return cluster;
   }

@@ -13,8 +13,9 @@ describe("on slow links", { concurrency: true, timeout: 240_000 }, () => {
   test("a watch learns that there is a quorum", async (t) => {
     const links = fakeLinks(({ send }) => ({ send: (frame) => void setTimeout(send, 2000, frame) }));
     const seat = await join("demo", { links, clusterSize: 1, seat: 1, memory: true, ...PATIENT });
-    const observer = await join("demo", { links, ...PATIENT });
-    t.after(() => Promise.all([seat.leave(), observer.leave()]));
+    t.after(() => seat.leave());
+    const observer = await join("demo", { links, signal: t.signal, ...PATIENT });
+    t.after(() => observer.leave());
     await new Promise((resolve) => observer.watch("k", { onQuorum: (hasQuorum) => hasQuorum && resolve() }));
   });
 

@@ -1,6 +1,7 @@
 // `join(…, { seat: "free" })`: a seat that no other device has.
 
 import { seatsUpTo } from "./plan.js";
+import { anySignal } from "./signals.js";
 
 /** How long the cluster has at least to say which seats are free, and then to say that the tab may have one. */
 const PATIENCE = 10_000;
@@ -58,7 +59,7 @@ async function seatsBefore(cluster) {
 
 /** Whether the others let it sit there, or wait. Another device may have been quicker. */
 async function keeps(observer, joined, seat, signal, patience) {
-  const over = AbortSignal.any([AbortSignal.timeout(patience), ...(signal ? [signal] : [])]);
+  const over = anySignal(AbortSignal.timeout(patience), signal);
   const refused = joined.closed.then(() => false);
   const sits = async () => {
     try {

@@ -1,5 +1,7 @@
 // One request of "paxoskv/http" to one node: its encoding and its errors.
 
+import { anySignal } from "./signals.js";
+
 /**
  * @typedef {object} Request
  * @property {string} method
@@ -87,7 +89,7 @@ export const time = (milliseconds) => (milliseconds === undefined ? undefined : 
 /** @param {(AbortSignal | undefined)[]} signals */
 export function either(...signals) {
   const given = signals.flatMap((signal) => signal ?? []);
-  if (AbortSignal.any) return AbortSignal.any(given);
+  if (typeof AbortSignal.any === "function") return anySignal(...given);
   const both = new AbortController();
   for (const signal of given) {
     if (signal.aborted) both.abort(signal.reason);

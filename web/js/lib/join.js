@@ -12,6 +12,7 @@ import { findAdvice } from "./origin.js";
 import { OPTIONS, makePlan } from "./plan.js";
 import { tryLowest } from "./seat_locks.js";
 import { leaveOut } from "./seats.js";
+import { anySignal } from "./signals.js";
 import { Tab } from "./tab.js";
 import { onAbort, unlessAborted } from "./waiting.js";
 
@@ -49,7 +50,7 @@ export function joinWith(imported, locate, loadMissingBuild) {
       const plan = makePlan(wasm, name, options, hasChosenSeat);
       warn(name, given ?? {}, plan);
       if (isFree) {
-        const signal = AbortSignal.any(signals.filter(Boolean));
+        const signal = anySignal(...signals);
         const joinWith = (more) => join(name, { ...given, ...more, signal }, ignore, true);
         return joinFreeSeat(joinWith, plan, signal, options.timeout);
       }

@@ -3,6 +3,7 @@
 import { settle } from "../lib/calls.js";
 import { clock } from "../lib/clock.js";
 import { ignore } from "../lib/errors.js";
+import { anySignal } from "../lib/signals.js";
 import { staysWithoutSeat } from "./vacancies.js";
 
 /** @import { Tab } from "../lib/tab.js" */
@@ -35,7 +36,7 @@ export async function arrive(tab, timeout, signal) {
   try {
     await Promise.race([
       tab.changes.until(() => tab.seat, tab.leaving, signal, done.signal),
-      whileSeatIsExpected(tab, AbortSignal.any([timeout, done.signal])),
+      whileSeatIsExpected(tab, anySignal(timeout, done.signal)),
     ]);
   } finally {
     done.abort();

@@ -6,6 +6,7 @@ import { warnAllIgnored } from "../lib/ignored.js";
 import { start } from "../lib/join.js";
 import { load, loadOnce } from "../lib/load.js";
 import { makePlan } from "../lib/plan.js";
+import { anySignal } from "../lib/signals.js";
 import { unlessAborted } from "../lib/waiting.js";
 import { arrive } from "./arrival.js";
 // @ts-expect-error The build generates this module.
@@ -87,7 +88,7 @@ function enter(ticket, options, mayBootstrap) {
     try {
       await connect(tab, transports, signals, () => !mayBootstrap || (tab.seat && transports.isSeatConnected));
       // A seat answers a read only once its bootstrap is durable.
-      if (mayBootstrap) await handle.get(0, { signal: AbortSignal.any(signals.filter(Boolean)) });
+      if (mayBootstrap) await handle.get(0, { signal: anySignal(...signals) });
       else await arrive(tab, timeout, options.signal);
     } catch (error) {
       tab.leave();

@@ -6,6 +6,7 @@ import { Cluster } from "../lib/cluster.js";
 import { PaxosError, invalid } from "../lib/errors.js";
 import { read, seatNumber } from "../lib/options.js";
 import { isUp } from "../lib/seats.js";
+import { anySignal } from "../lib/signals.js";
 
 const START_AGAIN = "If they are gone for good, start again with createRoom and share the new ticket";
 
@@ -60,7 +61,7 @@ export class Room extends Cluster {
     const [seat, tab] = [seatNumber(given, "seat"), this.#tab];
     const { timeout, signal } = read("replace", options, "timeout signal");
     /** @param {AbortSignal} late */
-    const run = (late) => this.#replace(seat, AbortSignal.any([late, tab.leaving, signal].filter(Boolean)));
+    const run = (late) => this.#replace(seat, anySignal(late, tab.leaving, signal));
     return clock.within(timeout, () => tab.timedOut(), run).catch(tab.fail);
   }
 

@@ -8,6 +8,7 @@ import { CLOSED } from "../lib/database.js";
 import { ignore, invalid } from "../lib/errors.js";
 import { Node } from "../lib/node.js";
 import { onFreeze } from "../lib/page.js";
+import { anySignal } from "../lib/signals.js";
 import { ownSeat } from "../lib/spare.js";
 import { onAbort } from "../lib/waiting.js";
 import { deviceStore, emptyStore, withStore } from "./store.js";
@@ -74,7 +75,7 @@ export class Seating {
       while (!tab.leaving.aborted) {
         await tab.changes.until(() => !tab.isFrozen, tab.leaving);
         awake = new AbortController();
-        const signal = AbortSignal.any([tab.leaving, awake.signal]);
+        const signal = anySignal(tab.leaving, awake.signal);
         if (tab.plan.storage) await this.#serve(tab.leaving);
         else await withStore(tab.plan.name, signal, (turn) => this.#serve(turn));
       }

@@ -6,6 +6,7 @@ import { clock } from "../lib/clock.js";
 import { result } from "../lib/database.js";
 import { PaxosError, ignore, messageOf, refused } from "../lib/errors.js";
 import { takeByForce, waitForAny } from "../lib/seat_locks.js";
+import { anySignal } from "../lib/signals.js";
 import { inIndexedDb } from "../lib/stores.js";
 import { unlessAborted } from "../lib/waiting.js";
 import { acquire } from "../lib/web_locks.js";
@@ -65,7 +66,7 @@ export async function withStore(name, signal, work) {
     else if (lock) channel.post("pong");
   });
   const wait = (/** @type {AbortSignal} */ late) =>
-    waitForAny(name, [SLOT], AbortSignal.any([signal, late])).catch((error) => {
+    waitForAny(name, [SLOT], anySignal(signal, late)).catch((error) => {
       if (!late.aborted) throw error;
     });
   try {
@@ -75,7 +76,7 @@ export async function withStore(name, signal, work) {
       lock = await (missed++ < PINGS ? clock.within(PING_INTERVAL, ignore, wait) : takeByForce(name, SLOT));
     }
     channel.post("pong");
-    await work(AbortSignal.any([signal, lock.lost]));
+    await work(anySignal(signal, lock.lost));
   } catch (error) {
     if (!signal.aborted && !lock?.lost.aborted) throw error;
   } finally {

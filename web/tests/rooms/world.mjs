@@ -37,6 +37,8 @@ export function world(test, shared = {}, deliver = setImmediate) {
   async function open(device = {}) {
     device.storage ??= fakeStorage();
     const options = { storage: device.storage, signalling: busOf(device), replaceAfter: false, ...shared };
+    // A room that opens after the test has ended would keep the process alive.
+    options.signal = test.signal;
     device.room = await (ticket ? join({ ticket, ...options, ...device.options }) : createRoom(options));
     ticket = device.room.ticket;
     rooms.push(device.room);
