@@ -5,6 +5,7 @@
 
 use libfuzzer_sys::fuzz_target;
 use paxoskv::json;
+use paxoskv::json::ordered::Json;
 use paxoskv_core::Value;
 use paxoskv_fuzz::cbor::{self, Item};
 
@@ -17,9 +18,9 @@ fuzz_target!(|bytes: &[u8]| {
 
 /// CBOR, shown and read back.
 fn shown(bytes: &[u8]) {
-    let text = json::from_cbor(bytes).to_string();
-    let parsed: serde_json::Value = serde_json::from_str(&text).expect("it is shown as JSON");
-    let back = json::to_cbor(&parsed);
+    let text = Json::from_cbor(bytes).to_string();
+    let parsed: Json = serde_json::from_str(&text).expect("it is shown as JSON");
+    let back = parsed.to_cbor();
     let _ = json::display(bytes);
     if Value::from_cbor(bytes.to_vec()).is_ok() {
         let back = back.unwrap_or_else(|e| panic!("{text} is not read back: {e}"));
@@ -36,7 +37,7 @@ fn typed(text: &str) {
     if serde_json::from_str::<serde_json::Value>(text).is_err() {
         assert_eq!(json::display(&bytes), text, "what is no JSON is a string");
     }
-    let shown = json::from_cbor(&bytes).to_string();
+    let shown = Json::from_cbor(&bytes).to_string();
     let again = json::from_argument(&shown).unwrap_or_else(|e| panic!("{shown} can be typed: {e}"));
     assert_eq!(meaning(&again), meaning(&bytes), "{text:?} is shown as {shown}");
 }

@@ -33,13 +33,13 @@ pub(crate) struct Budget {
     links: usize,
     /// Relayed connections, which take two descriptors each.
     relays: usize,
-    #[cfg_attr(not(feature = "http"), allow(dead_code))]
+    #[cfg_attr(not(feature = "_http"), allow(dead_code))]
     pub(crate) http: HttpBudget,
 }
 
 /// The limits on concurrent HTTP requests.
 #[derive(Clone, Copy, Debug)]
-#[cfg_attr(not(feature = "http"), allow(dead_code))]
+#[cfg_attr(not(feature = "_http"), allow(dead_code))]
 pub(crate) struct HttpBudget {
     pub(crate) requests: usize,
     pub(crate) writes: usize,

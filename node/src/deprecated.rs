@@ -10,7 +10,7 @@ pub(crate) mod root {
         Roster, Round, Seated, Seats, StoreId, message, node, paxos, quorum,
     };
 
-    #[cfg(feature = "ws")]
+    #[cfg(feature = "_ws")]
     pub use super::native_node::NodeElection;
 
     /// Without the feature `disk`, `storage` is the core's module.
@@ -28,7 +28,7 @@ pub(crate) mod storage {
 }
 
 /// Lets a `NativeNode` be used as its `Cluster`. These methods shadow the `Cluster` methods that take other arguments.
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod native_node {
     use std::ops::Deref;
     use std::time::Duration;

@@ -24,37 +24,38 @@
 //!
 //! | Feature | Enables | Default |
 //! |---|---|---|
-//! | `ws` | The WebSocket transport and [`native`] | yes |
+//! | `ws` | The WebSocket transport and [`native`], with ring for TLS | yes |
 //! | `libp2p` | The libp2p transport | yes |
 //! | `quic` | QUIC for the libp2p transport | yes |
 //! | `disk` | Durable storage in a directory | yes |
 //! | `redb` | Conversion of the redb stores of earlier releases | yes |
 //! | `http` | The [HTTP API](NativeBuilder::http) | yes |
+//! | `ws-aws-lc-rs`, `http-aws-lc-rs` | `ws` and `http` with aws-lc-rs for TLS, as in reqwest | no |
 //! | `cli` | Dependencies of the `paxoskv` binary; applications should disable it | yes |
 
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod addresses;
 #[cfg(feature = "disk")]
 pub mod backup;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod budget;
 mod deprecated;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod folder;
-#[cfg(feature = "http")]
+#[cfg(feature = "_http")]
 mod http;
 #[cfg(feature = "libp2p")]
 mod identity;
 pub mod json;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod links;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod native;
-#[cfg(feature = "http")]
+#[cfg(feature = "_http")]
 pub mod pass;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod running;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 mod start_error;
 #[cfg(feature = "disk")]
 pub mod storage;
@@ -62,12 +63,12 @@ mod timer;
 
 #[cfg(feature = "libp2p")]
 pub use addresses::FIRST_LIBP2P_PORT;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use addresses::{FIRST_PORT, loopback_seats};
 pub use deprecated::root::*;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use folder::data_folder;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use native::{NativeBuilder, native};
 pub use paxoskv_core::{
     Backup, Bucket, BucketKind, Builder, ChangeSeats, Chosen, Cluster, ClusterId, CreateBucket, DropBucket,
@@ -78,19 +79,19 @@ pub use paxoskv_core::{
     Value, WallClock, Watch, WatchPrefix, Watched, WithQuorum, codec, memory, recipes, replica::Contents,
     transport,
 };
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret, ticket};
 #[cfg(feature = "libp2p")]
 pub use paxoskv_transport_libp2p as libp2p;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use paxoskv_transport_ws as ws;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use running::NativeNode;
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 pub use start_error::StartError;
 pub use timer::TokioTimer;
 // For the binary; not a stable API.
-#[cfg(feature = "ws")]
+#[cfg(feature = "_ws")]
 #[doc(hidden)]
 pub use {addresses::bind_public, budget::open_file_limit};
 

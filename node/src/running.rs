@@ -11,7 +11,7 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn_with_state};
-#[cfg(not(feature = "http"))]
+#[cfg(not(feature = "_http"))]
 use axum::response::IntoResponse;
 use axum::response::Response;
 #[cfg(feature = "disk")]
@@ -69,7 +69,7 @@ pub(crate) struct Parts {
     pub(crate) tls: Tls,
     pub(crate) budget: Budget,
     /// The secret and the maximum value size in bytes, if the HTTP API is enabled.
-    #[cfg(feature = "http")]
+    #[cfg(feature = "_http")]
     pub(crate) http: Option<(Option<paxoskv_links::Secret>, usize)>,
 }
 
@@ -78,7 +78,7 @@ impl NativeNode {
         builder: Builder<NoStorage, NoTransport, NoTimer>,
         parts: Parts,
     ) -> Result<Self, StartError> {
-        #[cfg(feature = "http")]
+        #[cfg(feature = "_http")]
         let http = parts.http.clone();
         let Parts { seat, kept, listener, links, by_ws, libp2p, join, routes, tls, budget, .. } = parts;
         let address = listener.as_ref().and_then(|listener| listener.local_addr().ok());
@@ -91,7 +91,7 @@ impl NativeNode {
         getrandom::fill(&mut entropy).map_err(|e| StartError::Entropy { reason: e.to_string() })?;
         let guard = transport.guard();
         let folder = kept.path().map(Path::to_path_buf);
-        #[cfg(feature = "http")]
+        #[cfg(feature = "_http")]
         let outstanding = {
             #[cfg(feature = "libp2p")]
             let over_libp2p = libp2p.as_ref().map(Libp2pTransport::outstanding);
@@ -106,7 +106,7 @@ impl NativeNode {
         let tls_failures = transport.tls_failures.clone();
         let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy);
         let (cluster, driver) = builder.storage(kept).build()?;
-        #[cfg(feature = "http")]
+        #[cfg(feature = "_http")]
         let routes = match http {
             Some((secret, max_value)) => routes.merge(crate::http::routes(
                 cluster.clone(),
@@ -264,12 +264,12 @@ async fn check(State(doors): State<Arc<Doors>>, request: Request, next: Next) ->
 }
 
 /// The response to a rejected request.
-#[cfg(feature = "http")]
+#[cfg(feature = "_http")]
 fn refused(status: StatusCode, code: &'static str, why: String) -> Response {
     crate::http::problem(status, code, why)
 }
 
-#[cfg(not(feature = "http"))]
+#[cfg(not(feature = "_http"))]
 fn refused(status: StatusCode, _: &'static str, why: String) -> Response {
     (status, why).into_response()
 }

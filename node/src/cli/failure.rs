@@ -3,11 +3,11 @@
 use std::ffi::OsStr;
 use std::io;
 
+use paxoskv::json::ordered::{Json, object};
 #[cfg(feature = "libp2p")]
 use paxoskv::libp2p::SetupError;
 use paxoskv::storage::StorageError;
 use paxoskv::{Error, StartError};
-use serde_json::json;
 
 /// The prefix of a ticket, in lower case. The rest contains the cluster's secret.
 const TICKET_PREFIX: &str = "paxoskv:";
@@ -84,9 +84,9 @@ impl Failure {
         };
         let message = redact_tickets(&self.message.replace('\n', " "));
         if as_json {
-            let mut line = json!({ "error": message, "code": self.code, "status": self.exit as i32 });
+            let mut line = object!({ "error": message, "code": self.code, "status": self.exit as i32 });
             if !warnings.is_empty() {
-                line["warnings"] = json!(warnings);
+                line["warnings"] = Json::of(&warnings);
             }
             return Some(line.to_string());
         }

@@ -16,7 +16,8 @@ use super::condition::tagged;
 use super::problem::Problem;
 use super::warning::warn;
 use crate::json;
-use crate::json::objects::Entry;
+use crate::json::ordered::Json;
+use crate::json::ordered::objects::Entry;
 
 /// The time limit for receiving a request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -63,7 +64,7 @@ pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Resu
         JSON => json::from_text(text()?)?,
         CBOR => bytes.to_vec(),
         BYTES => json::byte_string(&bytes),
-        TEXT => json::to_cbor(&text()?.into())?,
+        TEXT => Json::from(text()?).to_cbor()?,
         // `curl -d` sends the form type by default. Other clients send no type.
         "" | FORM if !bytes.is_empty() => untyped(text()?)?,
         "" | FORM => {

@@ -7,7 +7,6 @@ use futures::StreamExt;
 use paxoskv_core::codec::Reader;
 use paxoskv_core::{Keys, Listed};
 use serde::Deserialize;
-use serde_json::json;
 
 use super::access::{Need, Rights};
 use super::locks::named;
@@ -15,7 +14,7 @@ use super::problem::Problem;
 use super::sessions::TimeoutQuery;
 use super::warning::warn;
 use super::{MOST_BYTES, Served, TIMEOUT, body, within};
-use crate::json::objects;
+use crate::json::ordered::{object, objects};
 use crate::pass::Action;
 
 #[derive(Default, Deserialize)]
@@ -58,7 +57,7 @@ async fn list(claims: Keys, what: &str, rights: &Rights, uri: &Uri) -> Result<Re
     rights.require(Need::Claim(Action::Read, &prefix))?;
     let mut scan = Scan { prefix: &prefix, bytes: 0 };
     let all: Vec<_> = scan.read(claims).await?.iter().map(objects::held).collect();
-    Ok(Json(json!({ what: all, "more": scan.is_truncated() })).into_response())
+    Ok(Json(object!({ what: all, "more": scan.is_truncated() })).into_response())
 }
 
 /// Lists the sessions that hold keys of a bucket and, if the pass may read those, locks and leaderships.
@@ -80,7 +79,7 @@ pub(super) async fn sessions(
     for (kind, keys) in sources {
         held.extend(scan.read(keys).await?.into_iter().map(|listed| (kind, listed)));
     }
-    Ok(Json(json!({ "sessions": objects::sessions(held), "more": scan.is_truncated() })).into_response())
+    Ok(Json(object!({ "sessions": objects::sessions(held), "more": scan.is_truncated() })).into_response())
 }
 
 /// Collects the held entries whose names have a prefix, until it has read `MOST_BYTES` of such names and their values.

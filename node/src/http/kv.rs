@@ -7,7 +7,6 @@ use futures::StreamExt;
 use paxoskv_core::codec::{Hex, Reader};
 use paxoskv_core::{Error, Generation, Key, SessionId};
 use serde::Deserialize;
-use serde_json::json;
 
 use super::access::{Need, Rights};
 use super::body;
@@ -16,7 +15,7 @@ use super::problem::Problem;
 use super::swap::Conditional;
 use super::warning::{clamp, warn};
 use super::{Deadline, Flag, MOST_BYTES, Served, Time, within};
-use crate::json::objects;
+use crate::json::ordered::{object, objects};
 use crate::pass::Action;
 
 /// The default and maximum number of keys in a page.
@@ -170,7 +169,7 @@ pub(super) async fn delete(
         erase = erase.only(Generation(generation));
     }
     match erase.await.map_err(Problem::of_entry)? {
-        true => Ok(Json(json!({ "erased": true })).into_response()),
+        true => Ok(Json(object!({ "erased": true })).into_response()),
         false => Err(Problem::absent(format!("{name} has no value"))),
     }
 }
@@ -204,18 +203,18 @@ pub(super) async fn keys(
         let listed = listed?;
         bytes += listed.found.cbor().len();
         if page.len() == limit || bytes > MOST_BYTES && !page.is_empty() {
-            return Ok(Json(json!({ "keys": page, "next": last })).into_response());
+            return Ok(Json(object!({ "keys": page, "next": last })).into_response());
         }
         last = Some(exactly(&listed.key));
         page.push(objects::listed(&listed));
     }
-    Ok(Json(json!({ "keys": page, "next": null })).into_response())
+    Ok(Json(object!({ "keys": page, "next": None::<String> })).into_response())
 }
 
 /// Encodes a key so that it parses back exactly. Plain JSON would turn the float 1.0 into the integer 1.
 fn exactly(key: &Key) -> String {
     match Reader::new(key.cbor()).text() {
-        Ok(text) => json!(text).to_string(),
-        Err(_) => json!({ "$cbor": Hex(key.cbor()).to_string() }).to_string(),
+        Ok(text) => serde_json::json!(text).to_string(),
+        Err(_) => object!({ "$cbor": Hex(key.cbor()).to_string() }).to_string(),
     }
 }

@@ -8,7 +8,6 @@ use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::recipes::Holding;
 use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Through};
 use paxoskv_core::{Error, Generation, SessionId, Value};
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::access::{Need, Rights};
@@ -18,6 +17,7 @@ use super::problem::Problem;
 use super::sessions::{HoldQuery, gone, millis};
 use super::warning::warn;
 use super::{Deadline, Served, Shared, TIMEOUT, Time, body};
+use crate::json::ordered::object;
 use crate::pass::Action;
 
 /// A request with a shorter `wait` than this tries once and does not queue.
@@ -216,7 +216,7 @@ impl Claim<'_> {
 }
 
 fn granted(token: Generation, id: SessionId, ttl: Duration) -> Response {
-    Json(json!({ "token": token, "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
+    Json(object!({ "token": token.0, "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
 }
 
 fn ended() -> Problem {

@@ -10,13 +10,13 @@ use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
-use serde_json::{Map, Value as Json, json};
 
 use super::access::Access;
 use super::cluster_id::CLUSTER_ID;
 use super::problem::Problem;
 use super::warning::warn;
 use super::{accept, body};
+use crate::json::ordered::{Json, Map, object};
 
 const TEXT: &str = include_str!("openapi.json");
 
@@ -69,7 +69,7 @@ impl Operation {
         let contents = ["200", "201"].map(|status| json["responses"][status]["content"].as_object());
         let parameters = |place: &str| {
             let all = json["parameters"].as_array().into_iter().flatten();
-            all.filter(|parameter| parameter["in"] == place)
+            all.filter(|parameter| parameter["in"].as_str() == Some(place))
                 .flat_map(|parameter| [&parameter["name"], &parameter["x-alias"]])
                 .filter_map(Json::as_str)
                 .collect()
@@ -78,7 +78,8 @@ impl Operation {
             method: method.to_ascii_uppercase().parse().ok()?,
             path,
             // A WebSocket can carry its pass in another header, so its handler authenticates it.
-            needs_pass: json["security"] != json!([{}]) && json["responses"]["101"].is_null(),
+            needs_pass: json["security"] != Json::Array(vec![object!({})])
+                && json["responses"].get("101").is_none(),
             takes_body: json.get("requestBody").is_some(),
             response_types: contents.into_iter().flatten().flat_map(Map::keys).map(String::as_str).collect(),
             query: parameters("query"),
@@ -144,11 +145,13 @@ async fn warn_of_body(body: Body) {
         read => read.ok().and_then(Result::ok).unwrap_or_default(),
     };
     let text = String::from_utf8_lossy(&bytes);
-    let object = serde_json::from_str::<Map<String, Json>>(&text);
-    let fields: Vec<&str> = match &object {
+    let object = serde_json::from_str::<serde_json::Map<String, serde_json::Value>>(&text);
+    let mut fields: Vec<&str> = match &object {
         Ok(object) => object.keys().map(String::as_str).collect(),
         Err(_) => text.split('&').filter_map(|field| Some(field.split_once('=')?.0)).collect(),
     };
+    // The order of a map depends on the features of serde_json.
+    fields.sort_unstable();
     if fields.is_empty() {
         warn("body", "this route takes no body");
     }

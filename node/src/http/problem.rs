@@ -3,8 +3,8 @@
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use paxoskv_core::{Effect, Error};
-use serde_json::json;
 
+use crate::json::ordered::{Json, object};
 use crate::pass::BadPass;
 
 /// The `Retry-After` value, in seconds.
@@ -92,9 +92,9 @@ impl Problem {
         self.code
     }
 
-    pub(super) fn to_json(&self) -> serde_json::Value {
+    pub(super) fn to_json(&self) -> Json {
         let title = self.status.canonical_reason().unwrap_or("Error");
-        json!({ "title": title, "status": self.status.as_u16(), "code": self.code, "detail": self.detail })
+        object!({ "title": title, "status": self.status.as_u16(), "code": self.code, "detail": &self.detail })
     }
 }
 

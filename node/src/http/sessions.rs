@@ -11,7 +11,6 @@ use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::recipes::delegated::close_session;
 use paxoskv_core::{Error, SessionId};
 use serde::Deserialize;
-use serde_json::json;
 
 use super::access::{Need, Rights};
 use super::held::{What, falls_back};
@@ -19,6 +18,7 @@ use super::label::{Label, authorise};
 use super::problem::Problem;
 use super::warning::clamp;
 use super::{Deadline, Flag, Served, Time, body};
+use crate::json::ordered::object;
 
 /// The default, minimum and maximum TTL.
 const USUAL: Duration = Duration::from_secs(10);
@@ -146,7 +146,7 @@ pub(super) fn gone() -> Problem {
 }
 
 fn described(id: SessionId, ttl: Duration) -> Response {
-    Json(json!({ "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
+    Json(object!({ "session": id.to_string(), "ttl_ms": millis(ttl) })).into_response()
 }
 
 pub(super) fn millis(time: Duration) -> u64 {

@@ -8,7 +8,7 @@ use paxoskv_core::{Error, Status};
 use super::access::{Need, Rights};
 use super::problem::Problem;
 use super::{Served, within};
-use crate::json::objects;
+use crate::json::ordered::objects;
 
 /// Returns this node's view of the cluster.
 pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {

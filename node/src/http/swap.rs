@@ -3,13 +3,12 @@
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::{Cluster, Error, Found, Key, KeyVersion, Value};
-use serde_json::json;
 
 use super::Deadline;
 use super::body;
 use super::condition::{Attempt, IfMatch, tagged};
 use super::problem::Problem;
-use crate::json::objects;
+use crate::json::ordered::{object, objects};
 
 /// A write that takes effect only if the key has an accepted version.
 pub(super) struct Conditional<'a> {
@@ -61,7 +60,7 @@ impl Conditional<'_> {
         let accepts = |version: KeyVersion| {
             self.condition.accepts(version) && generation.is_none_or(|only| only == version.generation.0)
         };
-        let erased = || Json(json!({ "erased": true })).into_response();
+        let erased = || Json(object!({ "erased": true })).into_response();
         // A read would not tell whether an earlier attempt is what erased the entry.
         if let Some(version) = self.condition.only().filter(|_| self.attempt != Attempt::Unidentified) {
             let has_won = accepts(version) && self.erase_version(version).await?;

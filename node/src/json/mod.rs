@@ -11,6 +11,9 @@
 //! There is one exception. As in JavaScript, an integral number is an integer, so `1.0` in JSON becomes the CBOR
 //! integer 1, provided that it fits in 64 bits. The float 1.0, which Rust code can put, is printed as `1.0`.
 //!
+//! Conversions from and to text keep the order of an object's members. A `serde_json::Value` sorts them, unless the
+//! application enables `serde_json/preserve_order`.
+//!
 //! ```
 //! use paxoskv::json;
 //! assert_eq!(json::to_cbor(&serde_json::json!({ "a": 1.0 }))?, b"\xa1\x61a\x01");
@@ -19,14 +22,17 @@
 //! ```
 
 pub mod objects;
+#[doc(hidden)]
+pub mod ordered;
 mod read;
 
 use std::borrow::Cow;
 
 use paxoskv_core::codec::{Head, Hex, MAX_DEPTH, Reader, Writer};
 use paxoskv_core::{Error, Malformed, Value};
-use serde_json::{Map, Number, Value as Json};
+use serde_json::Number;
 
+use ordered::{Json, Map};
 use read::{may_be_json, read};
 
 /// The member name of the escape for CBOR that JSON cannot represent.
@@ -48,7 +54,7 @@ pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
     if may_be_json(text)
         && let Ok(json) = read(text)?
     {
-        return to_cbor(&json);
+        return json.to_cbor();
     }
     let mut w = Writer::new();
     w.text(text);
@@ -60,7 +66,7 @@ pub fn from_argument(text: &str) -> Result<Vec<u8>, Error> {
 /// # Errors
 /// Returns [`Error::InvalidArgument`] if the text is not valid JSON, and in the same cases as [`from_argument`].
 pub fn from_text(text: &str) -> Result<Vec<u8>, Error> {
-    to_cbor(&read(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))?)
+    read(text)?.map_err(|error| Error::invalid(format!("invalid JSON: {error}")))?.to_cbor()
 }
 
 /// Lists the numbers in JSON text that do not print back as typed, each with its printed form.
@@ -84,24 +90,37 @@ pub fn rewritten_numbers(text: &str) -> impl Iterator<Item = (&str, String)> {
 /// # Errors
 /// Returns [`Error::InvalidArgument`] if the value is nested more than 64 levels deep, or contains a `{"$cbor":…}`
 /// escape that is not one CBOR item in hexadecimal.
-pub fn to_cbor(json: &Json) -> Result<Vec<u8>, Error> {
-    let mut w = Writer::new();
-    write(json, &mut w, 0)?;
-    Ok(w.finish())
+pub fn to_cbor(json: &serde_json::Value) -> Result<Vec<u8>, Error> {
+    // The text of an escape is one level below the item that it stands for.
+    Json::from_value(json, MAX_DEPTH + 1).ok_or_else(too_deep)?.to_cbor()
 }
 
 /// Converts a CBOR data item to JSON. Invalid CBOR is returned as a `{"$cbor":…}` escape.
-pub fn from_cbor(bytes: &[u8]) -> Json {
-    let mut r = Reader::new(bytes);
-    match item(&mut r, bytes).and_then(|json| r.end().map(|()| json)) {
-        Ok(json) => json,
-        Err(Malformed { .. }) => mark(bytes),
+pub fn from_cbor(bytes: &[u8]) -> serde_json::Value {
+    Json::from_cbor(bytes).into_value()
+}
+
+impl Json {
+    /// Like [`to_cbor`].
+    pub fn to_cbor(&self) -> Result<Vec<u8>, Error> {
+        let mut w = Writer::new();
+        write(self, &mut w, 0)?;
+        Ok(w.finish())
+    }
+
+    /// Like [`from_cbor`].
+    pub fn from_cbor(bytes: &[u8]) -> Self {
+        let mut r = Reader::new(bytes);
+        match item(&mut r, bytes).and_then(|json| r.end().map(|()| json)) {
+            Ok(json) => json,
+            Err(Malformed { .. }) => mark(bytes),
+        }
     }
 }
 
 /// Formats a CBOR data item for output: a string verbatim, and anything else as JSON.
 pub fn display(bytes: &[u8]) -> String {
-    match from_cbor(bytes) {
+    match Json::from_cbor(bytes) {
         Json::String(text) => text,
         other => other.to_string(),
     }
@@ -112,7 +131,7 @@ pub fn display(bytes: &[u8]) -> String {
 /// A string is quoted if it is empty, would parse as JSON, or contains control characters. Control characters are
 /// escaped, so that a key cannot send commands to a terminal.
 pub fn display_key(bytes: &[u8]) -> String {
-    let json = from_cbor(bytes);
+    let json = Json::from_cbor(bytes);
     match json {
         Json::String(text)
             if !text.is_empty() && !text.contains(char::is_control) && matches!(read(&text), Ok(Err(_))) =>
@@ -375,9 +394,9 @@ mod tests {
     #[test]
     fn bytes_that_are_no_cbor_are_shown_all_the_same() {
         for bytes in ["", "ff", "0000", "5a00ffffff00", "9b7fffffffffffffff", "61ff", "1c"] {
-            assert_eq!(from_cbor(&hex(bytes)), mark(&hex(bytes)), "{bytes}");
+            assert_eq!(Json::from_cbor(&hex(bytes)), mark(&hex(bytes)), "{bytes}");
         }
-        assert_eq!(from_cbor(&[0x81; 100_000]), mark(&[0x81; 100_000]));
+        assert_eq!(Json::from_cbor(&[0x81; 100_000]), mark(&[0x81; 100_000]));
     }
 
     #[test]
@@ -426,22 +445,23 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn json_comes_back_as_it_was(json in any_json()) {
-            prop_assert_eq!(from_cbor(&to_cbor(&json)?), json);
-        }
+            #[test]
+            fn json_comes_back_as_it_was(json in any_json()) {
+                let json = json.into_value();
+    prop_assert_eq!(from_cbor(&to_cbor(&json)?), json);
+            }
 
-        #[test]
-        fn cbor_comes_back_as_it_was(item in any_cbor()) {
-            let mut bytes = Vec::new();
-            ciborium::into_writer(&item, &mut bytes)?;
-            let back = to_cbor(&from_cbor(&bytes))?;
-            prop_assert_eq!(back, bytes);
-        }
+            #[test]
+            fn cbor_comes_back_as_it_was(item in any_cbor()) {
+                let mut bytes = Vec::new();
+                ciborium::into_writer(&item, &mut bytes)?;
+                let back = Json::from_cbor(&bytes).to_cbor()?;
+                prop_assert_eq!(back, bytes);
+            }
 
-        #[test]
-        fn any_bytes_have_json(bytes in prop::collection::vec(any::<u8>(), 0..100)) {
-            prop_assert!(!from_cbor(&bytes).is_null() || bytes == [0xf6]);
+            #[test]
+            fn any_bytes_have_json(bytes in prop::collection::vec(any::<u8>(), 0..100)) {
+                prop_assert!(!from_cbor(&bytes).is_null() || bytes == [0xf6]);
+            }
         }
-    }
 }

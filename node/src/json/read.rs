@@ -7,7 +7,9 @@ use std::fmt;
 
 use paxoskv_core::Error;
 use serde::de::{Deserialize, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
-use serde_json::{Map, Number, Value as Json};
+use serde_json::Number;
+
+use super::ordered::{Json, Map};
 
 /// Some programs start files with this. It is ignored.
 const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -29,8 +31,8 @@ pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error>
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let refused = |why: String| Err(Error::invalid(format!("{why}: quote it to make it a string")));
     match serde_json::from_str(text) {
-        Ok(Exact(json @ Json::String(_))) => Ok(Ok(json)),
-        Ok(Exact(json)) => match numbers(text).find(|number| !keeps_its_value(number)) {
+        Ok(json @ Json::String(_)) => Ok(Ok(json)),
+        Ok(json) => match numbers(text).find(|number| !keeps_its_value(number)) {
             Some(number) => refused(format!("{number} does not fit in 64 bits")),
             None => Ok(Ok(json)),
         },
@@ -41,12 +43,10 @@ pub(super) fn read(text: &str) -> Result<Result<Json, serde_json::Error>, Error>
     }
 }
 
-/// JSON without duplicate member names, of which only one could be stored.
-struct Exact(Json);
-
-impl<'de> Deserialize<'de> for Exact {
+/// Rejects duplicate member names, of which only one could be stored.
+impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ExactVisitor).map(Self)
+        deserializer.deserialize_any(ExactVisitor)
     }
 }
 
@@ -81,14 +81,14 @@ impl<'de> Visitor<'de> for ExactVisitor {
     }
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Json, A::Error> {
         let mut items = Vec::new();
-        while let Some(Exact(item)) = seq.next_element()? {
+        while let Some(item) = seq.next_element()? {
             items.push(item);
         }
         Ok(Json::Array(items))
     }
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Json, A::Error> {
         let mut map = Map::new();
-        while let Some((name, Exact(value))) = members.next_entry::<String, Exact>()? {
+        while let Some((name, value)) = members.next_entry::<String, Json>()? {
             if map.contains_key(&name) {
                 return Err(A::Error::custom(format!("the name {name:?} appears twice in one object")));
             }
@@ -226,7 +226,7 @@ mod tests {
             let float = f64::from_bits(bits);
             prop_assume!(float.is_finite() && float.fract() != 0.0);
             for text in [format!("{float:?}"), format!("{float:.16e}")] {
-                prop_assert_eq!(read(&text).unwrap().unwrap().as_f64(), Some(float));
+                prop_assert_eq!(read(&text).unwrap().unwrap(), Json::from(float));
             }
         }
     }

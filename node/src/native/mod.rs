@@ -50,7 +50,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         libp2p: Libp2p::default(),
         settings: Settings::default(),
         routes: Router::new(),
-        #[cfg(feature = "http")]
+        #[cfg(feature = "_http")]
         http: false,
     }
 }
@@ -92,7 +92,7 @@ pub struct NativeBuilder {
     libp2p: Libp2p,
     settings: Settings,
     routes: Router,
-    #[cfg(feature = "http")]
+    #[cfg(feature = "_http")]
     http: bool,
 }
 
@@ -290,7 +290,7 @@ impl NativeBuilder {
     /// Serves the HTTP API on the node's listen address (see `docs/reference/http.md`).
     ///
     /// If the cluster has a secret, requests need a [pass](crate::pass) (access token).
-    #[cfg(feature = "http")]
+    #[cfg(feature = "_http")]
     pub fn http(mut self) -> Self {
         self.http = true;
         self

@@ -75,7 +75,7 @@ impl NativeBuilder {
         #[cfg(not(feature = "libp2p"))]
         let libp2p = None;
         let links = budget.limit_ws(WsConfig { link: self.link_settings(), ..self.links });
-        #[cfg(feature = "http")]
+        #[cfg(feature = "_http")]
         let http = self.http.then_some((self.secret, self.settings.max_value));
         let builder = builder.settings(self.settings);
         let (by_ws, routes) = (self.by_ws, self.routes);
@@ -90,7 +90,7 @@ impl NativeBuilder {
             routes,
             tls,
             budget,
-            #[cfg(feature = "http")]
+            #[cfg(feature = "_http")]
             http,
         };
         NativeNode::start(builder, parts)
@@ -110,7 +110,7 @@ impl NativeBuilder {
     /// Divides the file descriptors, and lowers the core's link limit to fit.
     fn budget(&mut self) -> Budget {
         let uses = Uses {
-            http: cfg_select! { feature = "http" => self.http, _ => false },
+            http: cfg_select! { feature = "_http" => self.http, _ => false },
             libp2p: cfg_select! { feature = "libp2p" => self.libp2p.wanted, _ => false },
         };
         let budget = Budget::new(self.max_open_files, &self.settings, uses);

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use futures::StreamExt;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::backup::{BackupReader, BackupWriter, restore};
+use paxoskv::json::ordered::{Json, object};
 use paxoskv::storage::LogStorage;
 use paxoskv::{Cluster, Contents, Error, SavedKey, Seat, data_folder};
-use serde_json::json;
 
 use super::deadline::{Deadline, TIMEOUT};
 use crate::cli::args::{BackupArgs, InspectArgs, RestoreArgs};
@@ -34,7 +34,7 @@ pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadlin
     let count = write(cluster, output_file.file(), name, deadline).await?;
     let bytes = blocking(|| output_file.commit()).await.map_err(write_failed)?;
     output::line(&match args.call.json {
-        true => json!({ "keys": count, "bytes": bytes }).to_string(),
+        true => object!({ "keys": count, "bytes": bytes }).to_string(),
         false => format!("{}, {bytes} bytes", format_key_count(count)),
     })
 }
@@ -131,7 +131,7 @@ pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
     let count = keys.iter().filter(|key| has_user_value(key)).count();
     restore(&dir, &cluster, keys).await.map_err(|e| Failure::error(e.to_string()))?;
     output::line(&match args.json {
-        true => json!({ "cluster": cluster, "keys": count, "data": dir }).to_string(),
+        true => object!({ "cluster": cluster, "keys": count, "data": dir.display().to_string() }).to_string(),
         false => {
             let named = if cluster == "default" { String::new() } else { format!(" --cluster {cluster}") };
             let data = args.data.map_or_else(String::new, |data| format!(" --data {}", data.display()));
@@ -168,10 +168,10 @@ pub(crate) fn inspect(args: &InspectArgs) -> Result<Exit, Failure> {
         let seat = Seat::all(contents.roster.cluster_size).find(|seat| {
             contents.roster.holder(*seat).is_some_and(|holder| contents.stores.contains(&holder))
         });
-        let summary = json!({
-            "kind": "store", "cluster": contents.cluster, "cluster_size": contents.roster.cluster_size,
-            "epoch": contents.roster.epoch, "cluster_id": contents.cluster_id.map(|id| id.to_string()),
-            "store": contents.stores[0].to_string(), "seat": seat, "ended_leases": contents.ended_leases(),
+        let summary = object!({
+            "kind": "store", "cluster": &contents.cluster, "cluster_size": contents.roster.cluster_size,
+            "epoch": contents.roster.epoch.0, "cluster_id": contents.cluster_id.map(|id| id.to_string()),
+            "store": contents.stores[0].to_string(), "seat": Json::of(&seat), "ended_leases": contents.ended_leases(),
             "undecided": contents.undecided(),
         });
         let keys: Vec<SavedKey> = contents.keys().collect();
@@ -179,9 +179,9 @@ pub(crate) fn inspect(args: &InspectArgs) -> Result<Exit, Failure> {
     } else {
         let backup = open(path)?;
         let status = backup.status();
-        let summary = json!({
-            "kind": "backup", "cluster": status.cluster, "cluster_size": status.cluster_size,
-            "epoch": status.epoch,
+        let summary = object!({
+            "kind": "backup", "cluster": &status.cluster, "cluster_size": status.cluster_size,
+            "epoch": status.epoch.0,
         });
         (summary, Box::new(backup))
     };

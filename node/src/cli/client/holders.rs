@@ -1,9 +1,9 @@
 //! `locks` and `sessions`.
 
 use futures::TryStreamExt;
-use paxoskv::json::{self, objects};
+use paxoskv::json;
+use paxoskv::json::ordered::{Json, objects};
 use paxoskv::{Cluster, Keys, Listed};
-use serde_json::{Value as Json, json as object};
 
 use super::deadline::Deadline;
 use crate::cli::args::{LocksArgs, SessionsArgs};
@@ -16,8 +16,10 @@ pub(crate) async fn locks(cluster: &Cluster, args: &LocksArgs, deadline: Deadlin
         for held in collect_keys(keys, deadline).await? {
             let mut held = objects::held(&held);
             if args.call.json {
-                held[kind] = held["name"].take();
-                held.as_object_mut().map(|held| held.remove("name"));
+                held[kind] = held["name"].clone();
+                if let Json::Object(members) = &mut held {
+                    members.swap_remove("name");
+                }
                 output::line(&held.to_string())?;
             } else {
                 let session = held["session"].as_str().unwrap_or("no session");
@@ -65,12 +67,12 @@ async fn collect_keys(keys: Keys, deadline: Deadline) -> Result<Vec<Listed>, Fai
 /// name. The value `true` means an anonymous holder, and is omitted.
 fn describe(held: &Json, name: &str) -> String {
     let mut words = vec![display_json(&held[name]), format!("token {}", held["token"])];
-    words.extend(Some(display_json(&held["value"])).filter(|_| held["value"] != object!(true)));
+    words.extend(Some(display_json(&held["value"])).filter(|_| held["value"] != Json::Bool(true)));
     words.extend(held["since"].as_str().map(|since| format!("since {since}")));
     words.join("  ")
 }
 
 /// Formats a name or a holder's value as `keys` formats a key.
 fn display_json(json: &Json) -> String {
-    json::to_cbor(json).map_or_else(|_| json.to_string(), |cbor| json::display_key(&cbor))
+    json.to_cbor().map_or_else(|_| json.to_string(), |cbor| json::display_key(&cbor))
 }

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::io;
 use std::process::Stdio;
 
+use paxoskv::json::ordered::Json;
 use paxoskv::{Cluster, Effect, Error, Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
@@ -81,7 +82,7 @@ async fn apply(args: &UpdateArgs, old: &[u8], deadline: Deadline) -> Result<Valu
 
 /// Formats the command's input so that echoing it keeps the value: the string `"7"` must not become a number.
 fn render(cbor: &[u8], form: Form) -> Result<Vec<u8>, Failure> {
-    let as_json = || format!("{}\n", json::from_cbor(cbor)).into_bytes();
+    let as_json = || format!("{}\n", Json::from_cbor(cbor)).into_bytes();
     match form {
         Form::Json => Ok(as_json()),
         Form::Auto => {

@@ -1,9 +1,8 @@
 //! `watch`.
 
 use futures::{StreamExt, TryStreamExt};
-use paxoskv::json::objects;
+use paxoskv::json::ordered::{object, objects};
 use paxoskv::{Cluster, Generation, Watched};
-use serde_json::json;
 
 use super::value::key;
 use crate::cli::args::WatchArgs;
@@ -49,7 +48,7 @@ pub(super) async fn run(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failu
 
 fn notice(has_quorum: bool, as_json: bool) -> String {
     match (as_json, has_quorum) {
-        (true, quorum) => format!("{}\n", json!({ "quorum": quorum })),
+        (true, quorum) => format!("{}\n", object!({ "quorum": quorum })),
         (_, true) => "quorum restored: the watch continues\n".into(),
         (_, false) => "no quorum: the watch is waiting, and its output may be outdated\n".into(),
     }

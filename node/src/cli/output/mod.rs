@@ -10,9 +10,9 @@ pub(super) mod logs;
 
 use std::io::{self, Write};
 
-use paxoskv::json::{self, objects};
+use paxoskv::json;
+use paxoskv::json::ordered::{Json, object, objects};
 use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status};
-use serde_json::{Value as Json, json as object};
 
 use super::args::CallArgs;
 use super::failure::{Exit, Failure};
@@ -87,7 +87,7 @@ pub(crate) fn default(cbor: &[u8], as_json: bool) -> String {
     if !as_json {
         return json::display(cbor);
     }
-    object!({ "value": json::from_cbor(cbor), "generation": Json::Null }).to_string()
+    object!({ "value": Json::from_cbor(cbor), "generation": Json::Null }).to_string()
 }
 
 /// A key in a listing.
@@ -103,10 +103,9 @@ pub(crate) fn saved(saved: &SavedKey, as_json: bool) -> String {
     if !as_json {
         return json::display_key(saved.id.key());
     }
-    let value = saved.entry.as_ref().map(|entry| json::from_cbor(entry.value.cbor()));
-    let (key, generation) = (json::from_cbor(saved.id.key()), saved.generation);
-    let mut object =
-        object!({ "bucket": saved.id.bucket(), "key": key, "value": value, "generation": generation });
+    let value = saved.entry.as_ref().map(|entry| Json::from_cbor(entry.value.cbor()));
+    let (key, generation) = (Json::from_cbor(saved.id.key()), saved.generation.0);
+    let mut object = object!({ "bucket": Json::of(&saved.id.bucket()), "key": key, "value": value, "generation": generation });
     if let Some(entry) = saved.entry.as_ref().filter(|entry| entry.is_mutable()) {
         object["revision"] = entry.revision().into();
     }
@@ -126,12 +125,12 @@ pub(crate) fn status(status: &Status, vacant: u64, as_json: bool) -> String {
         return object.to_string();
     }
     let Status { cluster, epoch, observers, seats, .. } = status;
-    let mut text = format!("{status} of cluster {cluster}, epoch {}, observers: {observers}", object!(epoch));
+    let mut text = format!("{status} of cluster {cluster}, epoch {}, observers: {observers}", epoch.0);
     if vacant > 0 {
         text += &format!(", vacant keys: {vacant}");
     }
     for seat in seats {
-        let state = object!(seat.state);
+        let state = Json::of(&seat.state);
         text += &format!("\n{}  {}", seat.seat, state.as_str().unwrap_or_default());
     }
     text
@@ -139,11 +138,11 @@ pub(crate) fn status(status: &Status, vacant: u64, as_json: bool) -> String {
 
 /// A seat with its store, the epoch in which the store took it, and its catch-up progress.
 pub(crate) fn seat(seat: &SeatStatus, as_json: bool) -> String {
-    let mut line = object!(seat);
+    let mut line = Json::of(seat);
     let store = seat.store.map(|store| store.to_string());
     if as_json {
         (line["store"], line["since"], line["copied"]) =
-            (object!(store), object!(seat.since), object!(seat.copied));
+            (Json::of(&store), Json::of(&seat.since), Json::of(&seat.copied));
         return line.to_string();
     }
     let mut text = format!("{}  {}", seat.seat, line["state"].as_str().unwrap_or_default());
@@ -151,7 +150,7 @@ pub(crate) fn seat(seat: &SeatStatus, as_json: bool) -> String {
         text += &format!("  {store}");
     }
     if let Some(since) = seat.since {
-        text += &format!("  since epoch {}", object!(since));
+        text += &format!("  since epoch {}", since.0);
     }
     match seat.copied {
         Some(percent) if percent < 100 => text + &format!("  copied {percent} %"),

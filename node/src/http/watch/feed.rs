@@ -5,12 +5,11 @@ use std::future::ready;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use paxoskv_core::{Bucket, Error, Generation, State, Watched};
-use serde_json::Value as Json;
 
 use crate::http::Served;
 use crate::http::access::{Need, Rights};
 use crate::http::problem::Problem;
-use crate::json::objects;
+use crate::json::ordered::{Json, objects};
 use crate::pass::Action;
 
 /// What to watch, as the client wrote it.

@@ -12,7 +12,6 @@ use futures::stream::{self, AbortHandle, BoxStream, SelectAll};
 use paxoskv_core::codec::Hex;
 use paxoskv_transport_ws::Slot;
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
@@ -23,6 +22,7 @@ use super::{HEARTBEAT, SILENCE};
 use crate::http::Served;
 use crate::http::access::Rights;
 use crate::http::problem::Problem;
+use crate::json::ordered::{Json, object};
 
 const PROTOCOL: &str = "paxoskv.watch";
 
@@ -96,7 +96,7 @@ impl Watches {
         let mut heartbeats = interval_at(heard + HEARTBEAT, HEARTBEAT);
         heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let cluster = self.served.cluster.id().map(|id| Hex(&id.0).to_string());
-        socket.send(json!({ "event": "ready", "cluster": cluster })).await?;
+        socket.send(object!({ "event": "ready", "cluster": cluster })).await?;
         loop {
             let reply = tokio::select! {
                 _ = &mut stopped => return None,
@@ -115,7 +115,7 @@ impl Watches {
                     }
                     // Browsers answer pings, but hide them from scripts.
                     socket.ping().await?;
-                    Some(json!({ "event": "heartbeat" }))
+                    Some(object!({ "event": "heartbeat" }))
                 }
             };
             if let Some(reply) = reply {
@@ -162,8 +162,12 @@ impl Watches {
 
     fn describe(&mut self, watch: u64, event: Event) -> Json {
         match event {
-            Event::State { id, data } => json!({ "watch": watch, "event": "state", "id": id, "data": data }),
-            Event::Quorum(has) => json!({ "watch": watch, "event": "quorum", "data": { "quorum": has } }),
+            Event::State { id, data } => {
+                object!({ "watch": watch, "event": "state", "id": id, "data": data })
+            }
+            Event::Quorum(has) => {
+                object!({ "watch": watch, "event": "quorum", "data": object!({ "quorum": has }) })
+            }
             Event::Failed(error) => {
                 self.cancel(watch);
                 failure(Some(watch), &error.into())
@@ -173,5 +177,5 @@ impl Watches {
 }
 
 fn failure(watch: Option<u64>, problem: &Problem) -> Json {
-    json!({ "watch": watch, "event": "error", "data": problem.to_json() })
+    object!({ "watch": watch, "event": "error", "data": problem.to_json() })
 }

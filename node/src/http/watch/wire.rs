@@ -9,7 +9,6 @@ use futures::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use paxoskv_transport_ws::Slot;
-use serde_json::Value as Json;
 use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
@@ -17,6 +16,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::protocol::{Message, Role, WebSocketConfig};
 
 use super::{LINGER, SILENCE};
+use crate::json::ordered::Json;
 
 /// The size limit of a client's message, in bytes. A request's URL has the same.
 const MAX_MESSAGE: usize = 64 << 10;

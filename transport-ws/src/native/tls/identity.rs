@@ -24,7 +24,7 @@ impl Identity {
         let private = PrivateKeyDer::from_pem_slice(key.text()).map_err(|_| {
             key.error("it has no private key: expected PEM (BEGIN PRIVATE KEY) without a passphrase")
         })?;
-        let config = ServerConfig::builder_with_provider(provider())
+        let config = ServerConfig::builder_with_provider(provider().map_err(|why| key.error(why))?)
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain.clone(), private));
         let mut config = config.map_err(|error| match error {

@@ -91,6 +91,12 @@ fn parse_authorities(file: &Pem) -> Result<Vec<CertificateDer<'static>>, TlsErro
 }
 
 /// Chosen explicitly, because rustls panics if a process has several providers and no default.
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+fn provider() -> Result<Arc<CryptoProvider>, &'static str> {
+    cfg_select! {
+        feature = "aws-lc-rs" => Ok(Arc::new(rustls::crypto::aws_lc_rs::default_provider())),
+        feature = "ring" => Ok(Arc::new(rustls::crypto::ring::default_provider())),
+        _ => CryptoProvider::get_default()
+            .cloned()
+            .ok_or("no TLS provider: enable the feature `ring` or `aws-lc-rs` of paxoskv-transport-ws"),
+    }
 }

@@ -29,10 +29,11 @@ pub(in crate::native) fn connector(
     configured: Vec<CertificateDer<'static>>,
 ) -> Result<TlsConnector, String> {
     roots.add_parsable_certificates(configured.iter().cloned());
-    let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider()).build().map_err(
-        |_| "no root certificates found: use --ca-file, install ca-certificates or set SSL_CERT_FILE",
-    )?;
-    let config = ClientConfig::builder_with_provider(provider())
+    let standard =
+        WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider()?).build().map_err(
+            |_| "no root certificates found: use --ca-file, install ca-certificates or set SSL_CERT_FILE",
+        )?;
+    let config = ClientConfig::builder_with_provider(provider()?)
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
         .dangerous()

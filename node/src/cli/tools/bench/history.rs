@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread::JoinHandle;
 
-use paxoskv::{Found, Generation, KeyVersion, json};
+use paxoskv::json::ordered::Json;
+use paxoskv::{Found, Generation, KeyVersion};
 use serde::Serialize;
-use serde_json::Value as Json;
 
 use crate::cli::failure::Failure;
 
@@ -58,7 +58,7 @@ pub(super) struct Answer {
 impl Answer {
     pub(super) fn found(found: Option<&Found>) -> Self {
         Self {
-            value: found.map_or(Json::Null, |found| json::from_cbor(found.cbor())),
+            value: found.map_or(Json::Null, |found| Json::from_cbor(found.cbor())),
             generation: found.map(Found::generation),
             revision: found.and_then(Found::revision),
             ..Self::default()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
-use serde_json::{Map, Value as Json, json};
+use paxoskv::json::ordered::{Json, Map, object};
 
 use crate::cli::failure::{Exit, Failure};
 
@@ -80,7 +80,7 @@ impl Report {
             let (per_second, p50, p99) = (count as f64 / seconds, stats.quantile(0.5), stats.quantile(0.99));
             object.insert(
                 (*name).into(),
-                json!({
+                object!({
                     "count": count, "per_second": round(per_second), "p50_ms": p50, "p99_ms": p99, "failed": failed,
                 }),
             );
@@ -133,7 +133,8 @@ mod tests {
         all.record(Kind::Put, Duration::from_millis(1), None);
         all.record(Kind::Put, Duration::from_millis(3), None);
         all.record(Kind::Get, Duration::from_millis(3), Some("timed out"));
-        let json: Json = serde_json::from_str(&all.render(Duration::from_secs(2), 2, true)).unwrap();
+        let json: serde_json::Value =
+            serde_json::from_str(&all.render(Duration::from_secs(2), 2, true)).unwrap();
         assert_eq!(json["puts"]["count"], 2);
         assert_eq!(json["puts"]["per_second"], 1.0);
         assert_eq!(json["puts"]["p50_ms"], 1.0);

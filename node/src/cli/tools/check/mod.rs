@@ -6,8 +6,8 @@ mod nodes;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use paxoskv::json::ordered::object;
 use paxoskv::{Seat, data_folder};
-use serde_json::json;
 use tokio::net::TcpListener;
 
 use super::ticket;
@@ -45,7 +45,7 @@ pub(crate) async fn run(args: CheckArgs) -> Result<Exit, Failure> {
     for (what, found) in &findings {
         let (is_ok, text) = (found.is_ok(), found.as_ref().unwrap_or_else(|why| why));
         output::line(&match args.json {
-            true => json!({ "check": what, "ok": is_ok, "detail": text }).to_string(),
+            true => object!({ "check": what, "ok": is_ok, "detail": text }).to_string(),
             false => format!("{:<5}  {what}: {text}", if is_ok { "ok" } else { "wrong" }),
         })?;
     }

@@ -1,0 +1,109 @@
+//! The objects that `json::objects` describes, with their members in the order in which they are printed.
+
+#[cfg(feature = "_http")]
+use std::collections::BTreeMap;
+#[cfg(feature = "_http")]
+use std::time::UNIX_EPOCH;
+
+#[cfg(feature = "_http")]
+use paxoskv_core::SessionId;
+use paxoskv_core::{Chosen, Found, Key, Listed, State, Status};
+use serde::Serialize;
+
+use super::{Json, object};
+
+/// The result of a get, put or swap, which can be serialised without building a map.
+#[derive(Serialize)]
+pub(crate) struct Entry {
+    value: Json,
+    generation: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    revision: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    won: Option<bool>,
+}
+
+impl Entry {
+    pub(crate) fn new(found: &Found, won: Option<bool>) -> Self {
+        Self {
+            value: Json::from_cbor(found.cbor()),
+            generation: found.generation().0,
+            revision: found.revision(),
+            won,
+        }
+    }
+}
+
+pub fn chosen(chosen: &Chosen) -> Json {
+    Json::of(&Entry::new(chosen.found(), Some(chosen.won())))
+}
+
+pub fn found(found: &Found) -> Json {
+    Json::of(&Entry::new(found, None))
+}
+
+fn add_revision(object: &mut Json, found: &Found) {
+    if let Some(revision) = found.revision() {
+        object["revision"] = revision.into();
+    }
+}
+
+pub fn listed(listed: &Listed) -> Json {
+    let (key, value) = (Json::from_cbor(listed.key.cbor()), Json::from_cbor(listed.found.cbor()));
+    let mut object = object!({ "key": key, "value": value, "generation": listed.found.generation().0 });
+    add_revision(&mut object, &listed.found);
+    if let Some(owner) = listed.found.owner() {
+        object["owner"] = owner.to_string().into();
+    }
+    object
+}
+
+pub fn state(key: Option<&Key>, state: &State) -> Json {
+    let mut object = object!({});
+    if let Some(key) = key {
+        object["key"] = Json::from_cbor(key.cbor());
+    }
+    object["generation"] = state.generation.0.into();
+    match &state.found {
+        Some(found) => {
+            add_revision(&mut object, found);
+            object["value"] = Json::from_cbor(found.cbor());
+        }
+        None => object["vacant"] = true.into(),
+    }
+    object
+}
+
+#[cfg(feature = "_http")]
+pub fn held(held: &Listed) -> Json {
+    let mut object = holds("name", held);
+    object["session"] = Json::from(held.found.owner().map(|owner| owner.to_string()));
+    object
+}
+
+#[cfg(feature = "_http")]
+pub fn sessions(held: impl IntoIterator<Item = (&'static str, Listed)>) -> Vec<Json> {
+    let mut sessions: BTreeMap<SessionId, Vec<Json>> = BTreeMap::new();
+    for (kind, held) in held {
+        if let Some(session) = held.found.owner() {
+            sessions.entry(session).or_default().push(holds(kind, &held));
+        }
+    }
+    sessions.into_iter().map(|(id, holds)| object!({ "session": id.to_string(), "holds": holds })).collect()
+}
+
+/// Formats a held entry, with its name under the member `kind`.
+#[cfg(feature = "_http")]
+fn holds(kind: &str, held: &Listed) -> Json {
+    let Listed { key, found } = held;
+    let (name, value) = (Json::from_cbor(key.cbor()), Json::from_cbor(found.cbor()));
+    let mut object = object!({ kind: name, "value": value, "token": found.generation().0 });
+    if let Some(since) = found.held_since().and_then(|since| UNIX_EPOCH.checked_add(since)) {
+        object["since"] = humantime::format_rfc3339_seconds(since).to_string().into();
+    }
+    object
+}
+
+pub fn status(status: &Status) -> Json {
+    Json::of(status)
+}
