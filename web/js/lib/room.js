@@ -4,6 +4,9 @@
 // complete it. So a write is admitted before it is proposed. Small writes are covered by a reserve, and others need a
 // probe. A store that runs out of space frees the reserve and repeats its transaction, which to the replica is only a
 // slow disk.
+//
+// Seats also write for their own bookkeeping. An application that is still filling the storage would take a reserve
+// that was freed for such a write, so a store first waits a little, unless some tab depends on it.
 
 import { Channel } from "./channel.js";
 import { clock } from "./clock.js";
@@ -24,6 +27,10 @@ const UNPROBED = RESERVE / 2;
 const BATCH = 16 << 20;
 /** Milliseconds between a store's attempts. After the last pause it counts as stalled, and repeats that one. */
 const PAUSES = [20, 80, 400, 1_000, 1_500];
+/** How many attempts a store makes without the reserve while all tabs are idle, and the milliseconds between them. */
+const [IDLE_ATTEMPTS, IDLE_PAUSE] = [40, 50];
+/** The message that asks busy tabs to free the reserve. A boolean reports that it was freed, and whether in a stall. */
+const WANTED = null;
 
 /** @param {string} effect */
 const full = (effect) =>
@@ -57,7 +64,7 @@ export class Room {
   constructor(tab) {
     this.#tab = tab;
     this.#name = `paxoskv/${tab.plan.name}/room/`;
-    this.#channel = new Channel(this.#name, this.#noteFull.bind(this));
+    this.#channel = new Channel(this.#name, this.#receive.bind(this));
     onAbort([tab.leaving], () => this.#channel.close());
   }
 
@@ -185,16 +192,55 @@ export class Room {
     for (let failures = 0; ; failures++) {
       const isStalled = failures >= PAUSES.length;
       try {
-        return await attempt();
+        return await (failures === 0 ? this.#retryWhileIdle(attempt) : attempt());
       } catch (error) {
         if (!isFull(error) || this.#tab.leaving.aborted || (isStalled && !this.#tab.hasJoined)) throw error;
       }
-      release(this.#tab.plan.name);
-      this.#channel.post(isStalled);
-      this.#noteFull(isStalled);
+      this.#release(isStalled);
       if (failures === 2) this.#prune();
       await clock.sleep(PAUSES[failures] ?? PAUSES.at(-1), this.#tab.leaving);
     }
+  }
+
+  /**
+   * @template T
+   * @param {() => Promise<T>} attempt
+   * @returns {Promise<T>}
+   */
+  async #retryWhileIdle(attempt) {
+    const releases = this.#releases;
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!isFull(error) || !this.#isIdle || this.#releases !== releases || attempts === IDLE_ATTEMPTS) throw error;
+      }
+      this.#channel.post(WANTED);
+      this.#receive(WANTED);
+      await clock.sleep(IDLE_PAUSE, this.#tab.leaving);
+    }
+  }
+
+  /** Whether this tab has no call or session that needs the seats. Those of Rust and of other devices are unknown. */
+  get #isIdle() {
+    const { plan, hasJoined, leaving, sessions, holdings } = this.#tab;
+    const isKnown = plan.queues && !plan.isRust && hasJoined && !leaving.aborted;
+    return isKnown && this.#guarded.size + sessions.size + holdings.size === 0;
+  }
+
+  /** @param {boolean | typeof WANTED} message */
+  #receive(message) {
+    if (message !== WANTED) return this.#noteFull(message);
+    // Storage is full, so even a small write needs a probe.
+    this.#seenAt = -1;
+    if (!this.#isIdle) this.#release(false);
+  }
+
+  /** @param {boolean} isStalled */
+  #release(isStalled) {
+    release(this.#tab.plan.name);
+    this.#channel.post(isStalled);
+    this.#noteFull(isStalled);
   }
 
   /** @param {boolean} isStalled */

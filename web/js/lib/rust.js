@@ -21,7 +21,7 @@ export function paxosKvTab(bindings, name, options) {
     incarnation: bindings.incarnation.bind(bindings),
     checksum: bindings.checksum.bind(bindings),
   };
-  const plan = { ...makePlan(wasm, name, options), agreeOnLocks: claimLocksForRust };
+  const plan = { ...makePlan(wasm, name, options), agreeOnLocks: claimLocksForRust, isRust: true };
   // Rust tasks run between listeners, so this one must precede the tab's own, which wakes them.
   const over = new AbortController();
   onFreeze(bindings.pause.bind(bindings), over.signal);
