@@ -1,75 +1,24 @@
 //! Many clients put one fresh key at the same moment, over links that take their time.
 
-use std::collections::VecDeque;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::future::join_all;
-use paxoskv_core::memory::{MemoryStorage, MemoryTransport};
-use paxoskv_core::transport::{CloseReason, Event, LinkId};
-use paxoskv_core::{Cluster, Timer, Transport};
+use paxoskv_core::memory::MemoryStorage;
+use paxoskv_core::{Cluster, Timer};
 
-use crate::virtual_time::{VirtualTimer, World, test};
+use crate::virtual_time::{World, test};
 
 /// How long a frame is on its way.
 const DELAY: Duration = Duration::from_millis(10);
 
-/// A transport whose frames take [`DELAY`].
-struct Distant {
-    inner: MemoryTransport,
-    timer: VirtualTimer,
-    coming: VecDeque<(Duration, Event)>,
-    sleep: Option<Pin<Box<dyn Future<Output = ()>>>>,
-}
-
-impl Transport for Distant {
-    fn addresses(&self) -> Vec<String> {
-        self.inner.addresses()
-    }
-    fn dial(&mut self, addresses: &[String]) {
-        self.inner.dial(addresses);
-    }
-    fn send(&mut self, link: LinkId, frame: Vec<u8>) {
-        self.inner.send(link, frame);
-    }
-    fn close(&mut self, link: LinkId, reason: CloseReason) {
-        self.inner.close(link, reason);
-    }
-    fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        while let Poll::Ready(event) = self.inner.poll_event(cx) {
-            self.coming.push_back((self.timer.now() + DELAY, event));
-        }
-        while let Some((at, _)) = self.coming.front() {
-            if *at <= self.timer.now() {
-                self.sleep = None;
-                return self.coming.pop_front().map_or(Poll::Pending, |(_, event)| Poll::Ready(event));
-            }
-            let (at, timer) = (*at, self.timer.clone());
-            let sleep =
-                self.sleep.get_or_insert_with(|| Box::pin(async move { timer.sleep_until(at).await }));
-            if sleep.as_mut().poll(cx).is_pending() {
-                return Poll::Pending;
-            }
-            self.sleep = None;
-        }
-        Poll::Pending
-    }
-    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.inner.poll_flush(cx)
-    }
-}
-
 /// The seats of a cluster that are up.
 fn seats(world: &mut World, size: u8, up: u8) -> Vec<Cluster> {
     let seats = (1..=up).map(|seat| {
-        let inner = world.network.endpoint(&format!("seat {seat}"));
-        let timer = world.timer.clone();
         let built = Cluster::builder("test")
             .cluster_size(size)
             .seat(seat)
             .storage(MemoryStorage::new())
-            .transport(Distant { inner, timer, coming: VecDeque::new(), sleep: None })
+            .transport(world.network.endpoint(&format!("seat {seat}")))
             .timer(world.timer.clone())
             .entropy([seat; 32])
             .dial((1..=size).map(|seat| format!("seat {seat}")))
@@ -84,7 +33,7 @@ fn seats(world: &mut World, size: u8, up: u8) -> Vec<Cluster> {
 /// How many round trips so many clients wait who put a fresh key at the same moment, for each of them and for each of many
 /// keys, in order.
 fn round_trips(size: u8, up: u8, clients: i32) -> Vec<f64> {
-    let mut world = World::new();
+    let mut world = World::with_delay(DELAY);
     let seats = seats(&mut world, size, up);
     let mut all = Vec::new();
     for key in 0..40 {

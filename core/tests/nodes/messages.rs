@@ -1,43 +1,19 @@
 //! Messages from member to member, and requests to leaders.
 
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
-use paxoskv_core::memory::MemoryTransport;
-use paxoskv_core::transport::{CloseReason, Event, LinkId};
-use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId, Transport};
+use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId};
 
 use crate::virtual_time::{World, test};
 
-/// A transport that reaches one seat, wherever the others are said to be.
-struct OneSeat(MemoryTransport, [String; 1]);
-
-impl Transport for OneSeat {
-    fn addresses(&self) -> Vec<String> {
-        self.0.addresses()
-    }
-    fn dial(&mut self, _: &[String]) {
-        self.0.dial(&self.1);
-    }
-    fn send(&mut self, link: LinkId, frame: Vec<u8>) {
-        self.0.send(link, frame);
-    }
-    fn close(&mut self, link: LinkId, closing: CloseReason) {
-        self.0.close(link, closing);
-    }
-    fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        self.0.poll_event(cx)
-    }
-    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.0.poll_flush(cx)
-    }
-}
-
 /// A node without a seat that has a link to one seat only.
 fn observer(world: &mut World, name: &str, seat: u8) -> Cluster {
+    (1..=3)
+        .filter(|other| *other != seat)
+        .for_each(|other| world.network.cut(name, &format!("seat {other}")));
     let built = Cluster::builder("test")
-        .transport(OneSeat(world.network.endpoint(name), [format!("seat {seat}")]))
+        .transport(world.network.endpoint(name))
         .timer(world.timer.clone())
         .entropy([name.as_bytes()[0]; 32])
         .settings(world.settings.clone())

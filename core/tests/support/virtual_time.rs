@@ -170,6 +170,15 @@ impl World {
         Self { timer, network, settings, pool: LocalPool::new() }
     }
 
+    /// A world whose network has this one-way delay.
+    pub fn with_delay(delay: Duration) -> Self {
+        let world = Self::new();
+        let (network, delivery) = Network::with_timer(world.timer.clone());
+        network.delay(delay);
+        world.spawner().spawn_local(delivery).unwrap();
+        Self { network, ..world }
+    }
+
     pub fn spawner(&self) -> LocalSpawner {
         self.pool.spawner()
     }

@@ -52,10 +52,6 @@ impl Site {
         self.run(self.at(host).lock(name).release_for(session, None)).unwrap()
     }
 
-    fn heal(&self) {
-        self.network.borrow_mut().stalled.clear();
-    }
-
     /// A session of the observer that has recovered after being cut off for this long.
     fn recovered(&mut self, ms: u64) -> Session {
         let session = self.run(self.at(OBSERVER).open_session()).unwrap();
@@ -63,7 +59,7 @@ impl Site {
         self.isolate(OBSERVER);
         self.pass(ms);
         assert!(session.state().suspended);
-        self.heal();
+        self.network.heal();
         self.until(|| !session.state().suspended);
         session
     }
@@ -72,17 +68,16 @@ impl Site {
 #[test]
 fn a_late_end_of_a_recovered_session_makes_no_second_holder() {
     let mut site = Site::new();
-    site.network.borrow_mut().loses =
-        Some(|message| message.register().is_some_and(|of| of.id.bucket() == "$end"));
+    site.lose(|message| message.register().is_some_and(|of| of.id.bucket() == "$end"));
     let session = site.recovered(4_000);
     let first = site.run(site.at(OBSERVER).lock("a").bound_to(&session)).unwrap();
     let second = site.begin(site.at(1).lock("a"));
     // The end is chosen now, but the holder is not notified.
-    site.network.borrow_mut().loses = Some(|message| matches!(message, Message::Response { .. }));
+    site.lose(|message| matches!(message, Message::Response { .. }));
     site.run(site.at(1).monitor(session.id())).unwrap();
     site.pass(500);
     assert!(first.is_held() && !second.is_done());
-    site.network.borrow_mut().loses = None;
+    site.lose(|_| false);
     site.until(|| second.is_done());
     assert!(!first.is_held() && second.take().unwrap().is_held());
 }
@@ -167,7 +162,7 @@ fn a_delayed_release_does_not_end_a_lock_that_its_session_has_taken_since() {
         site.pass(delay);
         site.isolate(OBSERVER);
         let second = site.run(site.at(2).lock("b").bound_to(&session));
-        site.heal();
+        site.network.heal();
         site.until(|| release.is_done());
         assert_eq!(site.is_free("b"), second.is_err(), "after {delay} ms");
     }
@@ -177,10 +172,11 @@ fn a_delayed_release_does_not_end_a_lock_that_its_session_has_taken_since() {
 fn a_seat_that_has_missed_a_lock_does_not_end_its_session() {
     let mut site = Site::new();
     let session = site.run(site.at(1).lock("a").ttl(LONG)).unwrap().detach();
-    site.network.borrow_mut().loses = Some(|message| matches!(message, Message::Pull { .. }));
     site.isolate(2);
     site.acquire(1, "b", session);
-    site.heal();
+    site.lose(|_| true);
+    site.network.heal();
+    site.lose(|message| matches!(message, Message::Pull { .. }));
     assert!(site.release(2, "a", session));
     assert!(!site.is_free("b"));
 }
@@ -190,14 +186,14 @@ fn a_failed_nodes_request_is_not_granted_after_a_release() {
     let mut site = Site::new();
     let session = site.open(LONG);
     // Only seat 1 votes for the request.
-    site.network.borrow_mut().loses = Some(|message| {
+    site.lose(|message| {
         matches!(message, Message::Accept { register, .. } | Message::Forward { register, .. }
             if register.id.bucket() == "$lock")
     });
     site.request(1, "a", session);
     site.pass(3_000);
     site.stop(1, Stop::Kill);
-    site.network.borrow_mut().loses = None;
+    site.lose(|_| false);
     assert!(!site.release(2, "a", session));
     site.start(1, Settings::default());
     site.pass(5_000);
@@ -214,7 +210,7 @@ fn a_release_withdraws_the_requests_at_an_unreachable_node() {
     site.isolate(1);
     assert!(!site.release(2, "a", session));
     drop(held);
-    site.heal();
+    site.network.heal();
     site.until(|| other.is_done() && requests.iter().all(Begun::is_done));
     assert!(requests.iter().all(|request| request.take() == Err(Error::LeaseEnded)));
     assert!(site.is_free("a") && !site.is_free("b"));

@@ -12,9 +12,9 @@ use super::site::{OBSERVER, Site};
 fn a_watch_finds_the_quorum_over_a_slow_link() {
     fn schedule() {
         let mut site = Site::new();
-        site.network.borrow_mut().stalled = vec![[OBSERVER, 2], [OBSERVER, 3]];
+        site.cut(OBSERVER, [2, 3]);
         for delay in 1..=4 {
-            site.network.borrow_mut().delay = Duration::from_millis(500 * delay);
+            site.network.delay(Duration::from_millis(500 * delay));
             site.pass(3_000);
         }
         let node = site.at(OBSERVER);

@@ -2,11 +2,11 @@
 
 mod claims;
 mod distant;
-mod network;
 mod site;
 
 use std::time::Duration;
 
+use paxoskv_core::transport::Event;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Rule, Rules, Settings};
 
@@ -28,7 +28,7 @@ fn a_holder_keeps_its_lock_through_rolling_restarts() {
     for how in [Stop::Leave, Stop::Kill, Stop::PowerOff] {
         for (holder, delay) in [(OBSERVER, 2), (OBSERVER, 20), (1, 2), (1, 20)] {
             let mut site = Site::new();
-            site.network.borrow_mut().delay = Duration::from_millis(delay);
+            site.network.delay(Duration::from_millis(delay));
             let contest = site.contest("lock", holder, OTHER_OBSERVER);
             for (n, seat) in (0..30).zip((1..=3).filter(|seat| *seat != holder).cycle()) {
                 site.restart(seat, how, if n == 0 { 4_000 } else { 20 + 8 * n });
@@ -46,7 +46,7 @@ fn a_holder_keeps_its_lock_while_a_seat_is_frozen() {
         site.pass(phase);
         site.isolate(2);
         site.pass(5_000);
-        site.network.borrow_mut().stalled.clear();
+        site.network.heal();
         site.pass(5_000);
         assert!(contest.is_unchanged(), "holder {holder}, phase {phase}");
     }
@@ -74,11 +74,11 @@ fn one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost() {
             Site::with(|_| {}, |host| timeouts(if host == OBSERVER { 3_000 } else { 2_000 }, 1_000, 500));
         site.pass(phase);
         let contest = site.contest("lock", OBSERVER, OTHER_OBSERVER);
-        site.network.borrow_mut().stalled = vec![[OBSERVER, 2], [OBSERVER, 3]];
+        site.cut(OBSERVER, [2, 3]);
         site.pass(600 + phase);
-        site.network.borrow_mut().loses = Some(|message| matches!(message, Message::Heartbeat { .. }));
+        site.lose(|message| matches!(message, Message::Heartbeat { .. }));
         site.pass(150);
-        site.network.borrow_mut().loses = None;
+        site.lose(|_| false);
         site.pass(4_000);
         assert!(contest.is_unchanged(), "phase {phase}");
     }
@@ -114,10 +114,10 @@ fn a_killed_holder_is_replaced_when_the_grace_ends() {
 fn lost_suspicion_queries_delay_failover_by_one_check() {
     let mut site = Site::new();
     let contest = site.contest("lock", OBSERVER, OTHER_OBSERVER);
-    site.network.borrow_mut().loses = Some(|message| matches!(message, Message::SuspicionQuery { .. }));
+    site.lose(|message| matches!(message, Message::SuspicionQuery { .. }));
     site.stop(OBSERVER, Stop::Kill);
     site.pass(1_100);
-    site.network.borrow_mut().loses = None;
+    site.lose(|_| false);
     let time = site.failover(&contest);
     assert!(time <= 250, "{time} ms");
 }
@@ -137,7 +137,13 @@ fn the_holder_gives_up_first_whatever_the_nodes_settings_are() {
 
 #[test]
 fn a_busy_tab_keeps_its_lock_for_a_minute_and_loses_it_within_two() {
-    let mut site = Site::with(|network| network.attested = true, |_| timeouts(3_000, 90_000, 75_000));
+    let attest = |_: &str, _: &str, event: &mut Event| {
+        if let Event::Up { attested, .. } = event {
+            *attested = true;
+        }
+        Duration::ZERO
+    };
+    let mut site = Site::with(|network| network.intercept(attest), |_| timeouts(3_000, 90_000, 75_000));
     let contest = site.contest("lock", OBSERVER, OTHER_OBSERVER);
     site.isolate(OBSERVER);
     site.pass(60_000);
@@ -150,9 +156,11 @@ fn a_busy_tab_keeps_its_lock_for_a_minute_and_loses_it_within_two() {
 fn links_outlast_a_ping_interval_above_the_peer_timeout() {
     let mut site =
         Site::with(|_| {}, |_| Settings { heartbeat: Duration::from_millis(2_500), ..Settings::default() });
-    let links = site.network.borrow().last_link;
+    site.network.intercept(|_, _, event| {
+        assert!(!matches!(event, Event::Up { .. }), "a link was replaced");
+        Duration::ZERO
+    });
     site.pass(10_000);
-    assert_eq!(site.network.borrow().last_link, links);
 }
 
 #[test]

@@ -1,17 +1,16 @@
-//! Three seats and two observers on that network.
+//! Three seats and two observers on a network with faults.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::RemoteHandle;
 use futures::task::LocalSpawnExt;
-use paxoskv_core::memory::MemoryStorage;
+use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::recipes::LockGuard;
+use paxoskv_core::transport::Event;
+use paxoskv_core::wire::{Message, read_frame, write_frame};
 use paxoskv_core::{Cluster, Error, Settings, Timer};
 
-use super::network::{Endpoint, Network};
 use crate::virtual_time::{Begun, SlowStorage, World};
 
 pub(super) const OBSERVER: u8 = 4;
@@ -28,7 +27,7 @@ pub(super) enum Stop {
 }
 
 pub(super) struct Site {
-    pub(super) network: Rc<RefCell<Network>>,
+    pub(super) network: Network,
     /// The time that a write takes at nodes started from now on.
     pub(super) sync: Duration,
     world: World,
@@ -54,11 +53,10 @@ impl Site {
         Self::with(|_| {}, |_| Settings::default())
     }
 
-    pub(super) fn with(configure: impl FnOnce(&mut Network), settings: impl Fn(u8) -> Settings) -> Self {
-        let (network, nodes, stores) = Default::default();
-        let mut site = Self { network, sync: STEP, world: World::new(), nodes, stores, starts: 0 };
-        site.network.borrow_mut().delay = STEP;
-        configure(&mut site.network.borrow_mut());
+    pub(super) fn with(configure: impl FnOnce(&Network), settings: impl Fn(u8) -> Settings) -> Self {
+        let (world, (nodes, stores)) = (World::with_delay(STEP), Default::default());
+        let mut site = Self { network: world.network.clone(), sync: STEP, world, nodes, stores, starts: 0 };
+        configure(&site.network);
         (1..=OTHER_OBSERVER).for_each(|host| site.start(host, settings(host)));
         site.pass(1_000);
         site
@@ -69,7 +67,8 @@ impl Site {
         let (inner, timer) = (self.stores.entry(host).or_default().clone(), self.world.timer.clone());
         let builder = Cluster::builder("test")
             .storage(SlowStorage { inner, timer: timer.clone(), write: self.sync })
-            .transport(Endpoint::new(&self.network, host))
+            .transport(self.network.endpoint(&host.to_string()))
+            .dial(["1", "2", "3"].map(String::from))
             .timer(timer)
             .entropy([self.starts; 32])
             .settings(settings);
@@ -83,12 +82,11 @@ impl Site {
         if how == Stop::Leave {
             self.run(async move { node.leave().await });
         }
+        if how == Stop::PowerOff {
+            self.network.power_off(&host.to_string());
+        }
         drop(driver);
         self.world.settle();
-        if how != Stop::PowerOff {
-            self.network.borrow_mut().reset_links(host);
-        }
-        self.network.borrow_mut().power_off(host);
     }
 
     /// Returns as soon as the seat reports a quorum again.
@@ -106,7 +104,26 @@ impl Site {
 
     /// To its peers, the host now looks frozen.
     pub(super) fn isolate(&self, host: u8) {
-        self.network.borrow_mut().stalled = (1..=OTHER_OBSERVER).map(|other| [host, other]).collect();
+        self.cut(host, 1..=OTHER_OBSERVER);
+    }
+
+    pub(super) fn cut(&self, host: u8, peers: impl IntoIterator<Item = u8>) {
+        for peer in peers {
+            self.network.cut(&host.to_string(), &peer.to_string());
+            self.network.cut(&peer.to_string(), &host.to_string());
+        }
+    }
+
+    /// From now on, exactly these messages are lost.
+    pub(super) fn lose(&self, is_lost: fn(&Message) -> bool) {
+        self.network.intercept(move |_, _, event| {
+            if let Event::Frame { bytes, .. } = event {
+                let mut messages = read_frame(bytes).unwrap();
+                messages.retain(|message| !is_lost(message));
+                *bytes = write_frame(&messages);
+            }
+            Duration::ZERO
+        });
     }
 
     pub(super) fn contest(&mut self, name: &str, holder: u8, waiter: u8) -> Contest {
@@ -156,7 +173,5 @@ impl Site {
 
     fn step(&mut self) {
         self.world.pass(STEP);
-        self.network.borrow_mut().advance(self.world.timer.now());
-        self.world.settle();
     }
 }

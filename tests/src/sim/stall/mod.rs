@@ -5,13 +5,12 @@
 //! * Without a fault, fewer than 1 % of requests are hedged.
 
 mod clients;
-mod network;
+mod hardware;
 mod scenario;
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::pin::pin;
-use std::rc::Rc;
 use std::task::ready;
 use std::time::Duration;
 
@@ -19,13 +18,13 @@ use futures::FutureExt;
 use futures::executor::{LocalPool, LocalSpawner};
 use futures::future::try_join_all;
 use futures::task::LocalSpawnExt;
-use paxoskv_core::memory::MemoryStorage;
+use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::{Cluster, Timer};
 
 use super::clock::Clock;
 use super::dice::Dice;
 use clients::Worker;
-use network::{Network, Ports, address};
+use hardware::{Disk, Shared};
 pub use scenario::{Client, Scenario};
 use scenario::{Fault, Links, Workload};
 
@@ -43,7 +42,8 @@ const THINK_TIME: Duration = Duration::from_millis(25);
 struct Run {
     scenario: Scenario,
     clock: Clock,
-    network: Rc<RefCell<Network>>,
+    network: Network,
+    hardware: Shared,
     spawner: LocalSpawner,
     hosts: Cell<usize>,
     /// When each request started and ended.
@@ -56,11 +56,17 @@ struct Run {
 /// The bound that was exceeded, or the request that failed.
 pub fn run(scenario: &Scenario) -> Result<String, String> {
     let (mut pool, clock) = (LocalPool::new(), Clock::default());
-    let network = Rc::new(RefCell::new(Network::new(scenario.clone(), clock.clone())));
+    let (network, delivery) = Network::with_timer(clock.clone());
+    pool.spawner().spawn_local(delivery).map_err(|e| e.to_string())?;
+    let hardware = Shared::new(scenario.clone(), clock.clone());
+    let timing = hardware.clone();
+    network.delay(scenario.links.delay());
+    network.intercept(move |from, to, event| timing.get().added_delay(from, to, event));
     let run = Run {
         scenario: scenario.clone(),
         clock: clock.clone(),
-        network: network.clone(),
+        network,
+        hardware,
         spawner: pool.spawner(),
         hosts: Cell::new(0),
         requests: RefCell::default(),
@@ -72,8 +78,7 @@ pub fn run(scenario: &Scenario) -> Result<String, String> {
         if let Some(result) = (&mut done).now_or_never() {
             return result.map_err(|why| format!("{why} in {scenario:?}"));
         }
-        let next = network.borrow().next_event();
-        network.borrow_mut().advance(clock.advance(next.unwrap_or(Duration::MAX)));
+        clock.advance(Duration::MAX);
     }
 }
 
@@ -81,22 +86,21 @@ impl Run {
     fn start_node(&self, seat: Option<u8>) -> Checked<Cluster> {
         let host = self.hosts.get() + 1;
         self.hosts.set(host);
-        let ports = Ports { network: self.network.clone(), host, store: MemoryStorage::new() };
         let seats = self.scenario.faulty.iter().copied().chain(self.scenario.healthy_seats());
         let mut builder = Cluster::builder("simulated")
-            .storage(ports.clone())
-            .transport(ports)
+            .storage(Disk { hardware: self.hardware.clone(), host, store: MemoryStorage::new() })
+            .transport(self.network.endpoint(&host.to_string()))
             .timer(self.clock.clone())
             .entropy(Dice::new((self.scenario.seed << 32) + host as u64).bytes())
-            .dial(seats.map(|seat| address(seat.into())));
+            .dial(seats.map(|seat| seat.to_string()));
         if let Some(seat) = seat {
             builder = builder.seat(seat).cluster_size(self.scenario.seats);
         }
         let (cluster, driver) = builder.build()?;
-        let (network, clock, mut driver) = (self.network.clone(), self.clock.clone(), Box::pin(driver));
+        let (hardware, clock, mut driver) = (self.hardware.clone(), self.clock.clone(), Box::pin(driver));
         self.spawner.spawn_local(poll_fn(move |cx| {
-            if network.borrow().fault_of(host) == Some(Fault::Frozen) {
-                ready!(pin!(clock.sleep_until(network.borrow().fault_time.end)).poll(cx));
+            if hardware.get().fault_of(host) == Some(Fault::Frozen) {
+                ready!(pin!(clock.sleep_until(hardware.get().fault_time.end)).poll(cx));
             }
             driver.poll_unpin(cx).map(drop)
         }))?;
@@ -153,7 +157,7 @@ impl Run {
         let is_uneven = (links, self.scenario.workload) == (Links::Loopback, Workload::Contended);
         let (start, window) = (self.clock.now(), links.window() * if is_uneven { 2 } else { 1 });
         let fault_at = if is_cold { start } else { start + window };
-        self.network.borrow_mut().fault_time = fault_at..fault_at + lasts;
+        self.hardware.get().fault_time = fault_at..fault_at + lasts;
         let windows = [RECOVERY, RECOVERY + window, LINKS_CLOSED].map(|after| fault_at + after);
         let pause = || {
             let now = self.clock.now();
