@@ -186,7 +186,7 @@ impl Call {
         value: Value,
     ) -> Result<Option<Chosen>, Error> {
         check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
-        swapped(self.replace(id, expected, Some(value)).await?)
+        swapped(id.to_key(), self.replace(id, expected, Some(value)).await?)
     }
 
     /// Ends a lease.
@@ -215,9 +215,10 @@ impl Call {
 
     /// Runs a read or watch operation and returns the key's state.
     pub(crate) async fn state(&self, op: Op) -> Result<State, Error> {
+        let key = keyed(&op).ok_or_else(|| Error::invalid("a read needs a key"))?.1.to_key();
         match self.run(op).await? {
             Outcome::Value { entry, generation, .. } => {
-                Ok(State { generation, found: Some(Found::new(entry, generation)) })
+                Ok(State { generation, found: Some(Found::new(key, entry, generation)) })
             }
             Outcome::Absent { generation } => Ok(State { generation, found: None }),
             other => Err(unexpected(&other)),
@@ -226,29 +227,37 @@ impl Call {
 
     /// Validates the target, and warns if its key is ambiguous.
     pub(super) fn key_id(&self, target: Target) -> Result<KeyId, Error> {
+        let is_system = target.bucket.as_ref().is_ok_and(Bucket::is_system);
         let id = KeyId::new(target.bucket?, target.key?);
         check_size("key", id.key().len(), self.cluster.shared.settings.max_key)?;
-        self.cluster.shared.key_warnings.check(id.key());
+        if !is_system {
+            self.cluster.shared.key_warnings.check(id.key());
+        }
         Ok(id)
+    }
+}
+
+/// The name and the key of an operation on one key.
+fn keyed(op: &Op) -> Option<(&'static str, &KeyId)> {
+    match op {
+        Op::Put { id, .. } => Some(("put", id)),
+        Op::Get { id } | Op::Peek { id } => Some(("get", id)),
+        Op::Swap { id, .. } => Some(("swap", id)),
+        Op::Watch { id, .. } | Op::WatchRevision { id, .. } => Some(("watch", id)),
+        _ => None,
     }
 }
 
 /// Creates the call's tracing span. The key is hashed, because logs often have a wider audience than the data. The hash
 /// is not keyed, so a guessed key can be confirmed.
 fn span_of(op: &Op) -> Span {
-    let (name, id) = match op {
-        Op::Put { id, .. } => ("put", id),
-        Op::Get { id } | Op::Peek { id } => ("get", id),
-        Op::Swap { id, .. } => ("swap", id),
-        Op::Watch { id, .. } | Op::WatchRevision { id, .. } => ("watch", id),
-        _ => return debug_span!("call"),
-    };
+    let Some((name, id)) = keyed(op) else { return debug_span!("call") };
     debug_span!("call", op = name, key = format_args!("{:016x}", id.fnv()))
 }
 
-pub(super) fn swapped(outcome: Outcome) -> Result<Option<Chosen>, Error> {
+pub(super) fn swapped(key: Key, outcome: Outcome) -> Result<Option<Chosen>, Error> {
     match outcome {
-        Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(entry, generation, won))),
+        Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(key, entry, generation, won))),
         Outcome::Absent { .. } => Ok(None),
         other => Err(unexpected(&other)),
     }

@@ -54,7 +54,9 @@ impl Erase {
             }
             current = match call.replace(id.clone(), found.version(), None).await {
                 Ok(Outcome::Ended {}) => return Ok(true),
-                Ok(Outcome::Value { entry, generation, .. }) => Some(Found::new(entry, generation)),
+                Ok(Outcome::Value { entry, generation, .. }) => {
+                    Some(Found::new(id.to_key(), entry, generation))
+                }
                 Ok(Outcome::Absent { .. }) => None,
                 Ok(other) => return Err(unexpected(&other)),
                 Err(Error::Unsupported { .. }) if found.revision().is_none() => {

@@ -4,20 +4,23 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 
+use crate::codec::{deserialize, display};
 use crate::rules::Rules;
-use crate::types::{Entry, Error, Generation, KeyVersion, Lease, SessionId, Value};
+use crate::types::{Entry, Error, Generation, Key, KeyVersion, Lease, SessionId, Value};
 use crate::wire::Version;
 
 /// A key's value, with its generation and leases.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
+    /// Named in decoding errors.
+    key: Key,
     entry: Entry,
     generation: Generation,
 }
 
 impl Found {
-    pub(super) fn new(entry: Entry, generation: Generation) -> Self {
-        Self { entry, generation }
+    pub(super) fn new(key: Key, entry: Entry, generation: Generation) -> Self {
+        Self { key, entry, generation }
     }
 
     pub(crate) fn entry(&self) -> &Entry {
@@ -26,7 +29,7 @@ impl Found {
 
     /// Returns a copy with the value replaced.
     pub(crate) fn with_answer(&self, value: Value) -> Self {
-        Self::new(Entry { value, ..self.entry.clone() }, self.generation)
+        Self::new(self.key.clone(), Entry { value, ..self.entry.clone() }, self.generation)
     }
 
     /// Replaces the generation with a derived fencing token.
@@ -34,12 +37,14 @@ impl Found {
         Self { generation: token, ..self }
     }
 
-    /// Decodes the value.
+    /// Decodes the value, as [`Value::decode`] does.
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] if the value cannot be decoded as `T`.
     pub fn value<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        self.entry.value.decode()
+        deserialize(self.cbor()).map_err(|e| {
+            Error::invalid(format!("cannot decode the value of {} as {e}", display(self.key.cbor())))
+        })
     }
 
     /// Returns the value as CBOR.
@@ -127,8 +132,8 @@ pub struct Chosen {
 }
 
 impl Chosen {
-    pub(super) fn new(entry: Entry, generation: Generation, won: bool) -> Self {
-        Self { found: Found::new(entry, generation), won }
+    pub(super) fn new(key: Key, entry: Entry, generation: Generation, won: bool) -> Self {
+        Self { found: Found::new(key, entry, generation), won }
     }
 
     /// Decodes the chosen value.

@@ -46,7 +46,7 @@ impl Get {
         let shared = &self.caller.cluster.shared;
         let known = |id: &[u8]| shared.known.entry(id);
         let (generation, entry) = KeyId::with_bytes(bucket.name(), key.cbor(), known)?;
-        (!shared.commands.is_closed()).then(|| Found::new(entry, generation))
+        (!shared.commands.is_closed()).then(|| Found::new(key.clone(), entry, generation))
     }
 
     async fn run(self) -> Result<Option<Found>, Error> {

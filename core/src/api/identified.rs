@@ -46,9 +46,11 @@ fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chos
         let is_overtaken = |chosen: &Chosen| {
             !chosen.won() && chosen.generation() == expected.generation && chosen.version() > expected.next()
         };
-        match swapped(send(attempt.is_retry).await?)? {
+        match swapped(id.to_key(), send(attempt.is_retry).await?)? {
             // A proxy may have repeated the request without marking it. Only the receipt can tell.
-            Some(chosen) if !attempt.is_retry && is_overtaken(&chosen) => swapped(send(true).await?),
+            Some(chosen) if !attempt.is_retry && is_overtaken(&chosen) => {
+                swapped(id.to_key(), send(true).await?)
+            }
             chosen => Ok(chosen),
         }
     })

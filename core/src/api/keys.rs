@@ -112,7 +112,7 @@ impl Listing {
         loop {
             if let Some(wire::Listed { key, generation, entry }) = self.page.next() {
                 self.after = Some(key.clone());
-                return Ok(Some(Listed { key, found: Found::new(entry, generation) }));
+                return Ok(Some(Listed { found: Found::new(key.clone(), entry, generation), key }));
             }
             if !self.more {
                 return Ok(None);

@@ -101,8 +101,12 @@ impl Put {
     }
 
     /// Attaches the entry to a session, so that the key becomes vacant when the [`Session`] ends.
-    pub fn bound_to(mut self, session: &Session) -> Self {
-        self.leases.extend(session.leases());
+    pub fn bound_to(self, session: &Session) -> Self {
+        self.with_leases(session.leases())
+    }
+
+    pub(super) fn with_leases(mut self, leases: impl Iterator<Item = Lease>) -> Self {
+        self.leases.extend(leases);
         self
     }
 
@@ -122,8 +126,12 @@ impl Put {
     }
 
     /// Like [`bound_to_key`](Self::bound_to_key), for a key in the named bucket.
-    pub fn bound_to_key_in(mut self, bucket: &str, key: impl IntoKey) -> Self {
-        self.parents.push(Target { bucket: Bucket::new(bucket), key: key.into_key() });
+    pub fn bound_to_key_in(self, bucket: &str, key: impl IntoKey) -> Self {
+        self.with_parent(Target { bucket: Bucket::new(bucket), key: key.into_key() })
+    }
+
+    pub(super) fn with_parent(mut self, parent: Target) -> Self {
+        self.parents.push(parent);
         self
     }
 
@@ -188,8 +196,9 @@ impl Put {
 }
 
 async fn put(call: &Call, id: KeyId, entry: Entry, turn: Option<Turn>) -> Result<Chosen, Error> {
+    let key = id.to_key();
     match call.run(Op::Put { id, entry, within: None, turn }).await? {
-        Outcome::Value { entry, generation, won } => Ok(Chosen::new(entry, generation, won)),
+        Outcome::Value { entry, generation, won } => Ok(Chosen::new(key, entry, generation, won)),
         other => Err(unexpected(&other)),
     }
 }

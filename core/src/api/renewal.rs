@@ -56,7 +56,8 @@ impl Renewal {
             let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
             match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
                 Ok(Outcome::Value { entry, generation, won: true }) => {
-                    let opened = Self { id, state: Found::new(entry, generation), sent };
+                    let opened =
+                        Self { id, state: Found::new(id.state_key().to_key(), entry, generation), sent };
                     // The put may have waited for a quorum for most of the TTL.
                     if call.cluster.shared.published.moment().is_before(opened.next_at()) {
                         return Ok(opened);

@@ -210,7 +210,7 @@ impl Following {
     async fn next(&mut self) -> Result<(Key, State), Error> {
         loop {
             while let Some(Change { key, generation, entry }) = self.page.next() {
-                let found = entry.map(|entry| Found::new(entry, generation));
+                let found = entry.map(|entry| Found::new(key.clone(), entry, generation));
                 if let Some(news) = self.take_in(key, State { generation, found }) {
                     return Ok(news);
                 }

@@ -40,13 +40,14 @@ mod hex;
 mod numbers;
 mod quoted;
 mod reader;
+mod typed;
 mod writer;
 
 pub(crate) use canonical::{canonical, is_canonical, skip, well_formed};
 pub(crate) use encoding::{Wire, decode, encode, wire_enum, wire_struct};
 pub use head::Head;
 pub use hex::Hex;
-pub(crate) use numbers::deserialize;
 pub(crate) use quoted::Quoted;
 pub use reader::{MAX_DEPTH, Malformed, Reader};
+pub(crate) use typed::{deserialize, display};
 pub use writer::Writer;

@@ -6,28 +6,15 @@
 use std::fmt;
 
 use serde::de::{
-    Deserialize, DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess,
-    SeqAccess, Unexpected, VariantAccess, Visitor,
+    Deserialize, DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess,
+    Unexpected, VariantAccess, Visitor,
 };
 
 /// 2^53: JavaScript stores whole numbers of this magnitude or more as floats.
 const UNSAFE_INTEGER: f64 = 9_007_199_254_740_992.0;
 
-/// Decodes one data item. Numbers are converted only if the item does not decode as it is.
-pub(crate) fn deserialize<T: DeserializeOwned>(
-    cbor: &[u8],
-) -> Result<T, ciborium::de::Error<std::io::Error>> {
-    ciborium::from_reader(cbor).or_else(|_| ciborium::from_reader(cbor).map(|Lenient(item)| item))
-}
-
 /// Wraps each of serde's roles, so that the conversion reaches numbers at any depth.
-struct Lenient<T>(T);
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Lenient<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::deserialize(Lenient(deserializer)).map(Self)
-    }
-}
+pub(super) struct Lenient<T>(pub(super) T);
 
 impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Lenient<S> {
     type Value = S::Value;

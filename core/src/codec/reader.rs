@@ -155,6 +155,11 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Reads the content of tag 2 or 3. Returns `None` if it has more than 128 bits.
+    pub(crate) fn bignum(&mut self) -> Result<Option<u128>, Malformed> {
+        Ok(self.bytes()?.iter().try_fold(0_u128, |n, byte| Some(n.checked_mul(256)? | u128::from(*byte))))
+    }
+
     /// Reads a definite-length text string.
     ///
     /// # Errors

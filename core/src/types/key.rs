@@ -66,13 +66,12 @@ impl Key {
         &self.0
     }
 
-    /// Deserialises the key. Numbers are converted as in [`Value::decode`](super::Value::decode).
+    /// Deserialises the key. It accepts the same forms as [`Value::decode`](super::Value::decode).
     ///
     /// # Errors
     /// Returns [`Error::InvalidArgument`] if the key cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor())
-            .map_err(|e| Error::invalid(format!("cannot decode the key as the requested type: {e}")))
+        deserialize(self.cbor()).map_err(|e| Error::invalid(format!("cannot decode the key as {e}")))
     }
 }
 

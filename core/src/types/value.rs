@@ -77,13 +77,12 @@ impl Value {
     /// Deserialises the value.
     ///
     /// Integers are accepted for floats, and whole floats for integers, because JSON and JavaScript do not distinguish
-    /// them.
+    /// them. A value that was written as JSON decodes as it would with serde_json, such as a `SocketAddr` from a string.
     ///
     /// # Errors
     /// Returns [`Error::InvalidArgument`] if the value cannot be deserialised as `T`.
     pub fn decode<T: DeserializeOwned>(&self) -> Result<T, Error> {
-        deserialize(self.cbor())
-            .map_err(|e| Error::invalid(format!("cannot decode the value as the requested type: {e}")))
+        deserialize(self.cbor()).map_err(|e| Error::invalid(format!("cannot decode the value as {e}")))
     }
 
     /// CBOR `true`: the value of internal registers for which it only matters that they are decided.
