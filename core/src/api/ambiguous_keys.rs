@@ -2,6 +2,7 @@
 //! (`docs/reference/keys.md`).
 //!
 //! `web/js/lib/ambiguous_keys.js` has the same rules for JavaScript values. `core/tests/keys.tsv` tests both.
+//! Only Rust writes UUIDs and addresses in binary.
 
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
@@ -17,12 +18,16 @@ const MAP: u64 = 259;
 /// The simple value `undefined`.
 const UNDEFINED: u8 = 23;
 
+const UUID_LEN: usize = 16;
+
 /// What makes a key ambiguous.
 #[derive(Clone, Copy)]
 enum Ambiguity {
     WholeFloat,
     LargeInteger,
     JavaScriptOnly,
+    Uuid,
+    Address,
 }
 
 impl Ambiguity {
@@ -35,6 +40,8 @@ impl Ambiguity {
             Self::JavaScriptOnly => {
                 "a JavaScript Set, Map or undefined, which is a different key from the equal array, object or null"
             }
+            Self::Uuid => "16 bytes, such as a Uuid, which is a different key from its text",
+            Self::Address => "an IpAddr or SocketAddr, which is a different key from its text",
         }
     }
 
@@ -50,7 +57,7 @@ pub(super) struct KeyWarnings(AtomicU8);
 impl KeyWarnings {
     /// Warns once about each kind of ambiguity. The key is not logged, since it may be confidential.
     pub(super) fn check(&self, key: &[u8]) {
-        if let [0x40..0x80, ..] = key {
+        if let [0x60..0x80, ..] = key {
             return; // A string is never ambiguous.
         }
         let mut report = |ambiguity: Ambiguity| {
@@ -73,8 +80,7 @@ fn scan(r: &mut Reader<'_>, report: &mut dyn FnMut(Ambiguity)) -> Result<(), Mal
         Head::Simple(UNDEFINED) => report(Ambiguity::JavaScriptOnly),
         Head::Tag(tag @ (2 | 3)) if matches!(r.peek()?, Head::Bytes(_)) => {
             // A bignum; tag 3 stands for -1 - n.
-            let n =
-                r.bytes()?.iter().try_fold(0_u128, |n, byte| Some(n.checked_mul(256)? | u128::from(*byte)));
+            let n = r.bignum()?;
             if n.and_then(|n| n.checked_add(u128::from(tag == 3))).is_none_or(is_float_in_javascript) {
                 report(Ambiguity::LargeInteger);
             }
@@ -86,7 +92,14 @@ fn scan(r: &mut Reader<'_>, report: &mut dyn FnMut(Ambiguity)) -> Result<(), Mal
             r.nested(|r| scan(r, report))?;
         }
         Head::Array(len) => r.members(len, |r| scan(r, report))?,
+        Head::Map(Some(1)) if r.peek()? == Head::Text(Some(2)) => {
+            if matches!((r.text()?, r.peek()?), ("V4" | "V6", Head::Array(_))) {
+                report(Ambiguity::Address);
+            }
+            r.nested(|r| scan(r, report))?;
+        }
         Head::Map(len) => r.members(len, |r| scan(r, report).and_then(|()| scan(r, report)))?,
+        Head::Bytes(len @ Some(UUID_LEN)) => r.bytes_of(len).map(|_| report(Ambiguity::Uuid))?,
         Head::Bytes(len) => drop(r.bytes_of(len)?),
         Head::Text(len) => drop(r.text_of(len)?),
         _ => {}

@@ -98,4 +98,8 @@ fn keys_are_encoded_and_warned_about_as_the_table_says() {
             assert_eq!(warnings(&key, &count), usize::from(result.starts_with('!')), "{name}: {result}");
         }
     }
+    let (uuid, address) = (Cbor::Bytes(vec![7; 16]), std::net::SocketAddr::from(([10, 0, 0, 1], 80)));
+    for key in [Key::new(&uuid), Key::new(&("user", &uuid)), Key::new(&address), Key::new(&address.ip())] {
+        assert_eq!(warnings(key.as_ref().unwrap(), &count), 1, "{key:?}");
+    }
 }
