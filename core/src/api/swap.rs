@@ -2,13 +2,14 @@
 
 use std::future::{Future, IntoFuture};
 use std::pin::Pin;
+use std::time::{Duration, SystemTime};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method};
-use super::{Chosen, Cluster, IntoKey, IntoValue, Put};
-use crate::types::{Error, KeyVersion, Value};
+use super::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
+use crate::types::{Bucket, Error, KeyVersion, SessionId, Value};
 use crate::wire::Op;
 
 impl Cluster {
@@ -80,8 +81,13 @@ impl Cluster {
         key: impl IntoKey,
         mut change: impl FnMut(Option<T>) -> T + Send + 'a,
     ) -> Update<'a> {
-        let change = move |old: Option<&Value>| Value::new(&change(old.map(Value::decode).transpose()?));
-        Update { caller: self.caller(), target: Target::new(key.into_key()), change: Box::new(change) }
+        let change = move |old: Option<&Found>| Value::new(&change(old.map(Found::value).transpose()?));
+        Update {
+            caller: self.caller(),
+            target: Target::new(key.into_key()),
+            change: Box::new(change),
+            leases: Vec::new(),
+        }
     }
 }
 
@@ -114,19 +120,61 @@ impl IntoFuture for Swap {
     }
 }
 
-type Change<'a> = Box<dyn FnMut(Option<&Value>) -> Result<Value, Error> + Send + 'a>;
+type Change<'a> = Box<dyn FnMut(Option<&Found>) -> Result<Value, Error> + Send + 'a>;
 
 /// A read-modify-write and its options. Created by [`Cluster::update`].
+///
+/// The lease options apply only if the update creates the key, and an existing entry keeps its leases. Give them in
+/// every update of a key that can expire: otherwise the update that finds it vacant creates a permanent key.
 #[must_use = "an update does nothing until it is awaited"]
 pub struct Update<'a> {
     caller: Caller,
     target: Target,
     change: Change<'a>,
+    /// Applied to each put, because every put needs leases that are named after its own request.
+    leases: Vec<Box<dyn Fn(Put) -> Put + Send>>,
 }
 
 impl Update<'_> {
     timeout_method!(caller);
     bucket_method!(target.bucket);
+
+    /// See [`Put::bound_to`].
+    pub fn bound_to(self, session: &Session) -> Self {
+        let leases = Vec::from_iter(session.leases());
+        self.with_lease(move |put| put.with_leases(leases.iter().cloned()))
+    }
+
+    /// See [`Put::bound_to_peer`].
+    pub fn bound_to_peer(self, session: SessionId) -> Self {
+        self.with_lease(move |put| put.bound_to_peer(session))
+    }
+
+    /// See [`Put::bound_to_key`].
+    pub fn bound_to_key(self, key: impl IntoKey) -> Self {
+        self.bound_to_key_in("", key)
+    }
+
+    /// See [`Put::bound_to_key_in`].
+    pub fn bound_to_key_in(self, bucket: &str, key: impl IntoKey) -> Self {
+        let parent = Target { bucket: Bucket::new(bucket), key: key.into_key() };
+        self.with_lease(move |put| put.with_parent(parent.clone()))
+    }
+
+    /// See [`Put::until`].
+    pub fn until(self, moment: SystemTime) -> Self {
+        self.with_lease(move |put| put.until(moment))
+    }
+
+    /// See [`Put::expires_in`].
+    pub fn expires_in(self, time: Duration) -> Self {
+        self.with_lease(move |put| put.expires_in(time))
+    }
+
+    fn with_lease(mut self, lease: impl Fn(Put) -> Put + Send + 'static) -> Self {
+        self.leases.push(Box::new(lease));
+        self
+    }
 
     async fn run(mut self) -> Result<Chosen, Error> {
         let call = self.caller.clone().begin();
@@ -135,11 +183,10 @@ impl Update<'_> {
         loop {
             let chosen = match current {
                 Some(found) if found.revision().is_none() => return Err(Error::WriteOnce),
-                Some(found) => {
-                    call.swap(id.clone(), found.version(), (self.change)(Some(&found.entry().value))?).await?
-                }
+                Some(found) => call.swap(id.clone(), found.version(), (self.change)(Some(&found))?).await?,
                 None => {
                     let put = Put::new(self.caller.clone(), self.target.clone(), (self.change)(None));
+                    let put = self.leases.iter().fold(put, |put, lease| lease(put));
                     Some(put.mutable().due(call.due).await?)
                 }
             };

@@ -166,6 +166,11 @@ impl<'a> Audit<'a> {
     fn why_unused(&self, id: &str) -> Option<&'static str> {
         match id {
             "bound_to_bucket" if !self.is_given("bound_to") => Some("it needs --bound-to"),
+            "until" | "bound_to" | "bound_to_session" | "ephemeral"
+                if self.command.get_name() == "update" && !self.is_given("default") =>
+            {
+                Some("only an update with --default creates a key")
+            }
             "default" if self.is_given("wait") => Some("--wait prints a stored value or fails"),
             "at" | "cluster" | "cluster_size" | "ca_file" | "timeout" if self.makes_pass() => {
                 Some("a pass is signed offline, and is valid wherever its secret is")

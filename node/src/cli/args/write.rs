@@ -81,7 +81,8 @@ pub(crate) struct SwapArgs {
 #[derive(Args, Debug)]
 #[command(after_help = "\
 If another client changes the key first, the command runs again, so it should have no side effects. If it fails or \
-prints nothing, the key is unchanged. --strict-json, --text and --raw apply to both its input and its output.
+prints nothing, the key is unchanged. --strict-json, --text and --raw apply to both its input and its output. \
+Leases such as --until apply only if the update creates the key.
 
 Example: paxoskv update visits --default 0 -- awk '{ print $1 + 1 }'")]
 pub(crate) struct UpdateArgs {
@@ -93,6 +94,8 @@ pub(crate) struct UpdateArgs {
     pub(crate) default: Option<String>,
     #[command(flatten)]
     pub(crate) form: FormArgs,
+    #[command(flatten)]
+    pub(crate) leases: LeaseArgs,
     #[command(flatten)]
     pub(crate) write: WriteArgs,
     #[command(flatten)]

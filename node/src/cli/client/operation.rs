@@ -11,7 +11,7 @@ use super::value::{self, Dash, key};
 use super::{backup, holders, update, watch, write};
 use crate::cli::args::{
     CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, Operation, OwnerArgs, PutArgs, SeatsArgs,
-    SessionArgs, SetArgs, StatusArgs, SwapArgs,
+    SessionArgs, SetArgs, StatusArgs, SwapArgs, UpdateArgs,
 };
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
@@ -19,7 +19,9 @@ use crate::cli::output::{self, Style};
 /// Rejects options that work only in the shell.
 pub(crate) fn check(operation: &Operation) -> Result<(), Failure> {
     match operation {
-        Operation::Put(PutArgs { leases, .. }) | Operation::Set(SetArgs { leases, .. })
+        Operation::Put(PutArgs { leases, .. })
+        | Operation::Set(SetArgs { leases, .. })
+        | Operation::Update(UpdateArgs { leases, default: Some(_), .. })
             if leases.ephemeral =>
         {
             Err(Failure::new(

@@ -11,7 +11,7 @@ use tokio::process::Command;
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Form, MAX_INPUT_LEN};
-use super::write::{swap_failure, vacant};
+use super::write::{put_with_leases, swap_failure, vacant};
 use crate::cli::args::UpdateArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
@@ -37,7 +37,11 @@ pub(super) async fn run(cluster: &Cluster, args: &UpdateArgs, deadline: Deadline
             }
             (None, Some(default)) => {
                 let new = apply(args, default, deadline).await?;
-                timed!(cluster.put(key.clone(), new), deadline).bucket(bucket).mutable().await.map(Some)
+                let put = cluster.put(key.clone(), new).bucket(bucket).mutable();
+                match put_with_leases(cluster, put, &args.leases, deadline).await {
+                    Err(error @ Error::LeaseEnded) => return Err(error.into()),
+                    created => created.map(Some),
+                }
             }
             (None, None) => {
                 return Err(vacant(&args.key, &args.call, "create it with `set`, or add --default"));
@@ -55,7 +59,7 @@ pub(super) async fn run(cluster: &Cluster, args: &UpdateArgs, deadline: Deadline
     }
 }
 
-/// Unlike other writes, an update with an unknown outcome is not safe to repeat.
+/// An update with an unknown outcome is not safe to repeat.
 fn failure(error: Error, key: &str) -> Failure {
     let cause = match error {
         Error::Timeout { effect: Effect::Unknown } => "timed out",

@@ -50,7 +50,7 @@ pub(super) async fn set(
     output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)))
 }
 
-async fn put_with_leases(
+pub(super) async fn put_with_leases(
     cluster: &Cluster,
     mut put: Put,
     leases: &LeaseArgs,

@@ -244,9 +244,10 @@ async fn access_key(call: &Call<'_>) -> Result<Json, Error> {
             let swap = keyed!(call, cluster.swap(key, text(&args[1])?.parse()?, value(&args[2])?));
             swap.await?.as_ref().map(objects::chosen).into()
         }
-        "update" => objects::chosen(
-            &keyed!(call, cluster.update(key, |old: Option<u64>| old.unwrap_or(0) + 1)).await?,
-        ),
+        "update" => {
+            let update = keyed!(call, cluster.update(key, |old: Option<u64>| old.unwrap_or(0) + 1));
+            objects::chosen(&with!(call, update, "expiresIn" => expires_in(duration)).await?)
+        }
         "get" => {
             let get = with!(call, keyed!(call, cluster.get(key)), "local" => local(), "wait" => wait());
             get.await?.as_ref().map(objects::found).into()
