@@ -103,8 +103,9 @@ pub use with_quorum::{Watched, WithQuorum};
 /// # Timeouts and cancellation
 ///
 /// There is no default timeout: without a quorum, a call waits indefinitely. A timeout covers all steps of the call.
-/// Dropping a call's future cancels it. A put that timed out or was cancelled **may still take effect**, and is safe to
-/// retry.
+/// Dropping a call's future cancels it. A write that timed out or was cancelled **may still take effect**. See
+/// [`Effect::Unknown`](crate::Effect::Unknown) for what is safe to retry. Streams are cancel-safe: dropping the future
+/// of `next` loses no item.
 ///
 /// # Errors
 ///
@@ -423,7 +424,8 @@ impl Cluster {
     /// Waits until this node, without ever having joined, has been refused by every seat that it could reach, and
     /// returns the reason. It also resolves if the node's [addresses](Builder::dial) lead to different clusters.
     ///
-    /// This never resolves for a node that is accepted, so race it against other work.
+    /// This never resolves for a node that is accepted, so race it against other work. A node that seats have refused
+    /// keeps dialling, and no longer counts as refused once it has a quorum.
     pub async fn refused(&self) -> Error {
         let mut waiting = self.waiting(Topic::Refusal);
         poll_fn(|cx| waiting.poll(cx, |state| state.refused())).await
@@ -432,6 +434,9 @@ impl Cluster {
     /// Shuts the node down cleanly: notifies its peers, waits until pending writes are durable, and stops the driver.
     ///
     /// This ends the node's sessions, and so releases its locks. Later calls on any handle fail with [`Error::Closed`].
+    ///
+    /// What has a TTL outlasts the node, unless its guard or session was dropped before. The node waits up to two
+    /// seconds for such releases.
     pub async fn leave(&self) {
         self.shared.releases.finish(self).await;
         let (done, left) = oneshot::channel();

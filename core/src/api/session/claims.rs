@@ -1,26 +1,18 @@
 //! How a session holds locks, leaderships and names (`docs/internals/protocol.md#claims`).
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures::channel::oneshot;
 use futures::future::{Either, select};
 
 use super::{Part, Session};
 use crate::api::call::Call;
 use crate::api::renewal::{Purpose, Renewal};
-use crate::api::{Cluster, release_opener};
-use crate::driver::{Command, Deadline};
+use crate::driver::Command;
 use crate::rules::Rules;
 use crate::types::{Error, Grant, Lease, Value};
-
-/// How long a dropped claim tries to close its session. After that only the claim ends, and the session expires.
-const CLOSING_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// How long a node that leaves waits for such claims.
-const LEAVING_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Session {
     /// Opens a TTL session for one claim.
@@ -115,43 +107,5 @@ impl Session {
     /// Records that the claim was granted. From now on, others can know the session and use it for further claims.
     pub(crate) fn mark_granted(&mut self) {
         self.may_be_shared = self.is_opener();
-    }
-
-    /// Releases the claim for which the session was opened.
-    pub(super) fn release_in_background(&self) {
-        let (shared, (done, pending)) = (&self.cluster.shared, oneshot::channel());
-        let due = Deadline::after(shared.published.now(), CLOSING_TIMEOUT);
-        let (call, id, latch) = (Call { cluster: self.cluster.clone(), due }, self.id, self.own_lease());
-        shared.releases.add(latch.clone(), pending);
-        let release = async move {
-            if release_opener(&call, id).await.is_err() {
-                call.cluster.shared.send(Command::End(latch)).ok();
-            }
-            drop(done);
-        };
-        shared.send(Command::Spawn(Box::pin(release))).ok();
-    }
-}
-
-/// The releases that run in the background, with the latches of their claims. Each drops its sender when it is over.
-#[derive(Default)]
-pub(in crate::api) struct Releases(Mutex<Vec<(Lease, oneshot::Receiver<()>)>>);
-
-impl Releases {
-    fn add(&self, latch: Lease, release: oneshot::Receiver<()>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        all.retain_mut(|(_, release)| release.try_recv().is_ok());
-        all.push((latch, release));
-    }
-
-    /// Waits for them, for a limited time. A claim whose session is not closed by then is ended by itself.
-    pub(in crate::api) async fn finish(&self, cluster: &Cluster) {
-        let all = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
-        let end = cluster.now().saturating_add(LEAVING_TIMEOUT);
-        for (latch, release) in all {
-            if let Either::Right(_) = select(release, pin!(cluster.sleep_until(end))).await {
-                cluster.shared.send(Command::End(latch)).ok();
-            }
-        }
     }
 }

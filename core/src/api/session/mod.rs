@@ -1,6 +1,7 @@
 //! Sessions: leases that end when their node closes them or fails, or when their TTL runs out.
 
 mod claims;
+mod releases;
 
 use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
@@ -20,7 +21,7 @@ use crate::driver::{Command, Deadline, Task, Topic, Waiting};
 use crate::timer::Moment;
 use crate::types::{Error, Lease, SessionId, SessionState};
 
-pub(super) use claims::Releases;
+pub(super) use releases::Releases;
 
 /// The first number under which TTL sessions are published. The node's other sessions use their own numbers.
 const FIRST_TTL_KEY: u64 = 1 << 63;
@@ -323,7 +324,10 @@ impl Session {
         for stand_in in stand_ins.into_iter().filter(|_| self.parts.is_empty()) {
             call.end(stand_in.lease()).await?;
         }
-        call.end(self.closing_lease()).await
+        call.end(self.closing_lease()).await?;
+        // Nothing is left to release in the background.
+        self.owned &= !self.id.has_ttl();
+        Ok(())
     }
 
     /// The lease that closing this value ends, unless its session may be shared.
@@ -353,7 +357,7 @@ impl Drop for Session {
             self.give_up();
         }
         // If the driver has stopped, the session ends anyway, at the latest after its TTL.
-        if self.owned && self.may_be_shared {
+        if self.owned && self.id.has_ttl() {
             self.release_in_background();
         } else if self.owned {
             let end = if self.keeps_state {
