@@ -33,7 +33,7 @@ async fn print_two_pages(cluster: &Cluster, printer: &mut Printer) -> Result<(),
     tokio::select! {
         // Check for loss first, so that no work runs once the lock is known to be lost.
         biased;
-        loss = guard.lost() => return Err(format!("the lock was lost: {loss:?}").into()),
+        loss = guard.lost() => return Err(format!("the lock was lost: {loss}").into()),
         printed = async {
             printer.print(token, "page 1")?;
             tokio::time::sleep(Duration::from_millis(50)).await;

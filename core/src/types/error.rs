@@ -9,8 +9,8 @@ pub enum Effect {
     None,
     /// The message may have been delivered. It is not sent again.
     Once,
-    /// The write was submitted. It may have taken effect, may do so later, or may never do so. Retrying is safe,
-    /// except that a second [`update`](crate::Cluster::update) may apply its function a second time.
+    /// The write was submitted. It may have taken effect, may do so later, or may never do so. A put, a swap or a
+    /// conditional erase is safe to retry. A set, an update or an unconditional erase can then apply twice.
     Unknown,
 }
 
@@ -19,7 +19,9 @@ impl fmt::Display for Effect {
         f.write_str(match self {
             Self::None => "try again with a longer timeout",
             Self::Once => "the message may have been delivered, and will not be sent again",
-            Self::Unknown => "the call may still take effect, and retrying is safe except for an update",
+            Self::Unknown => {
+                "the call may still take effect, so a repeated set, update or erase can apply twice"
+            }
         })
     }
 }

@@ -1,5 +1,7 @@
 //! The state of a node's own sessions, and the grants that depend on them.
 
+use std::fmt;
+
 /// The state of a session, as seen by the node that owns it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SessionState {
@@ -28,6 +30,17 @@ pub enum Loss {
     /// The session has ended.
     Ended,
 }
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Suspended => "no quorum confirmed the session in time",
+            Self::Ended => "the session has ended",
+        })
+    }
+}
+
+impl std::error::Error for Loss {}
 
 impl Grant {
     /// Creates a grant that starts in `state`. Returns `None` if the session is suspended or has ended.

@@ -46,7 +46,8 @@ pub(super) async fn settle(promise: Promise) -> Result<JsValue, Error> {
 /// Converts a `PaxosError`, or any other exception of the browser.
 pub(super) fn to_error(thrown: &JsValue) -> Error {
     let text = |name: &str| Reflect::get(thrown, &name.into()).ok().and_then(|text| text.as_string());
-    let message = text("message").unwrap_or_else(|| format!("{thrown:?}"));
+    let message =
+        text("message").or_else(|| thrown.as_string()).unwrap_or_else(|| "unknown browser error".into());
     // The variants add these prefixes again.
     let why = message.trim_start_matches("refused: ").trim_start_matches("storage failed: ").to_owned();
     let version = || message.split_once("protocol version ")?.1.split_once(')')?.0.parse().ok();
