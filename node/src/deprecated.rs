@@ -6,8 +6,8 @@
 pub(crate) mod root {
     #[doc(hidden)]
     pub use paxoskv_core::{
-        Ballot, CallId, Founding, FoundingId, Grant, KeyId, Life, Malformed, Moment, NoTimer, Register,
-        Roster, Round, Seated, Seats, StoreId, message, node, paxos, quorum,
+        Ballot, CallId, Founding, FoundingId, Grant, Life, Moment, Register, Round, Seated, Seats, message,
+        node, paxos, quorum,
     };
 
     #[cfg(feature = "_ws")]

@@ -56,9 +56,12 @@ pub mod pass;
 #[cfg(feature = "_ws")]
 mod running;
 #[cfg(feature = "_ws")]
+mod shutdown;
+#[cfg(feature = "_ws")]
 mod start_error;
 #[cfg(feature = "disk")]
 pub mod storage;
+pub mod testing;
 mod timer;
 
 #[cfg(feature = "libp2p")]
@@ -71,11 +74,12 @@ pub use folder::data_folder;
 #[cfg(feature = "_ws")]
 pub use native::{NativeBuilder, native};
 pub use paxoskv_core::{
-    Backup, Bucket, BucketKind, Builder, ChangeSeats, Chosen, Cluster, ClusterId, CreateBucket, DropBucket,
-    Effect, Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation, IntoKey, IntoValue, Key,
-    KeyVersion, Keys, Lease, Listed, Loss, Monitor, NodeId, OpenSession, Opening, Owner, Put, RequestId,
-    SavedKey, Seat, SeatState, SeatStatus, Session, SessionCall, SessionId, SessionInfo, SessionState,
-    Settings, Stamp, State, Status, StatusCall, Statuses, Storage, Swap, SwapId, Timer, Transport, Update,
+    Backup, Bucket, BucketKind, Builder, CallMember, ChangeSeats, Chosen, Cluster, ClusterId, Counters,
+    CreateBucket, DropBucket, Effect, Entry, Epoch, Erase, Error, Found, Generation, Get, Incarnation,
+    IntoKey, IntoValue, Key, KeyId, KeyVersion, Keys, Lease, Listed, Loss, Malformed, Messages, Monitor,
+    NoTimer, NodeId, OpenSession, Opening, Owner, Put, Received, RequestId, Roster, SavedKey, Seat,
+    SeatState, SeatStatus, SendMessage, Session, SessionCall, SessionId, SessionInfo, SessionState, Settings,
+    Stamp, State, Status, StatusCall, Statuses, Storage, StoreId, Swap, SwapId, Timer, Transport, Update,
     Value, WallClock, Watch, WatchPrefix, Watched, WithQuorum, codec, memory, recipes, replica::Contents,
     transport,
 };
@@ -95,12 +99,16 @@ pub use timer::TokioTimer;
 #[doc(hidden)]
 pub use {addresses::bind_public, budget::open_file_limit};
 
-/// Compiles the README's example as a doc test.
+/// The crates whose types appear in this crate's signatures, in the versions that it uses.
+pub mod reexports {
+    #[cfg(feature = "libp2p")]
+    pub use paxoskv_transport_libp2p::libp2p;
+    #[cfg(feature = "_ws")]
+    pub use {axum, paxoskv_links};
+    pub use {futures, paxoskv_core, serde, serde_json, tokio};
+}
+
+/// Runs the README's examples as doc tests.
 #[cfg(doctest)]
 #[doc = include_str!("../../README.md")]
 pub struct Readme;
-
-/// Runs the examples of the Rust tutorial as doc tests.
-#[cfg(doctest)]
-#[doc = include_str!("../../docs/start/rust.md")]
-pub struct Tutorial;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 #[cfg(feature = "disk")]
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -14,8 +14,7 @@ use axum::middleware::{Next, from_fn_with_state};
 #[cfg(not(feature = "_http"))]
 use axum::response::IntoResponse;
 use axum::response::Response;
-#[cfg(feature = "disk")]
-use futures::FutureExt;
+use futures::StreamExt;
 use paxoskv_core::Transport;
 use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::storage::{Batch, Loaded, NoStorage, StorageError};
@@ -26,10 +25,11 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 #[cfg(feature = "disk")]
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::budget::Budget;
 use crate::links::{Known, Libp2pTransport, Links, TlsFailures};
+use crate::shutdown::{LeaveOnDrop, Resources};
 use crate::start_error::StartError;
 #[cfg(feature = "disk")]
 use crate::storage::{Aside, LogStorage};
@@ -50,6 +50,9 @@ pub struct NativeNode {
     join_addresses: Vec<String>,
     tls_failures: TlsFailures,
     doors: Arc<Doors>,
+    /// Set when the node starts to leave: to the refusal, if that is the reason.
+    leaving: Arc<OnceLock<Result<(), Error>>>,
+    /// The driver's result, once the ports and the directory are free.
     end: watch::Receiver<Option<Result<(), Error>>>,
 }
 
@@ -122,20 +125,12 @@ impl NativeNode {
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
         let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
-        #[cfg(feature = "disk")]
-        let (its, its_folder) = (cluster.clone(), folder.clone());
+        let resources = Resources { server, multiaddrs: multiaddrs.clone(), folder: folder.clone() };
+        let handle = cluster.clone();
         tokio::spawn(async move {
             // The result is sent even if the driver panics. The node then counts as closed.
             let result = tokio::spawn(driver).await.unwrap_or(Err(Error::Closed));
-            if let Some(server) = server {
-                server.abort();
-                // Wait until the port is released.
-                server.await.ok();
-            }
-            #[cfg(feature = "disk")]
-            if let (Some(Error::Removed { .. }), Some(folder)) = (its.refused().now_or_never(), its_folder) {
-                set_aside(folder).await;
-            }
+            resources.free(&handle).await;
             ended.send_replace(Some(result));
         });
         Ok(Self {
@@ -148,8 +143,19 @@ impl NativeNode {
             join_addresses,
             tls_failures,
             doors,
+            leaving: Arc::default(),
             end,
         })
+    }
+
+    /// Waits until the driver has loaded and checked the store, after which it publishes a status.
+    pub(crate) async fn opened(self) -> Result<Self, StartError> {
+        let mut unclaimed = LeaveOnDrop(Some(self.cluster.clone()));
+        if self.cluster.statuses().next().await.is_none() {
+            self.ended().await?;
+        }
+        unclaimed.0 = None;
+        Ok(self)
     }
 
     /// Returns the [`Cluster`] handle, which provides puts, gets, locks and all other operations.
@@ -159,12 +165,15 @@ impl NativeNode {
 
     /// Shuts the node down gracefully: makes pending writes durable, notifies its peers and stops.
     ///
-    /// HTTP requests in flight first get up to two seconds to complete. New ones are rejected.
+    /// HTTP requests in flight first get up to two seconds to complete. New ones are rejected. Then this does what
+    /// [`Cluster::leave`] does. When it returns, the node's ports and its data directory are free.
     pub async fn leave(&self) {
+        self.leaving.get_or_init(|| Ok(()));
         let requests = &self.doors.requests;
         drop(timeout(FINISH, requests.acquire_many(REQUESTS)).await);
         requests.close();
         self.cluster.leave().await;
+        self.ended().await.ok();
     }
 
     /// Returns the seat that the node was started with, or `None` for an observer.
@@ -210,26 +219,31 @@ impl NativeNode {
         self.folder.as_deref()
     }
 
-    /// Waits until the node has stopped, for any reason.
+    /// Waits until the node has stopped, for any reason, and its ports and its data directory are free.
+    ///
+    /// If the node is [refused](Cluster::refused) while this waits, it leaves instead of dialling again.
     ///
     /// # Errors
-    /// Returns [`Error::Storage`] if the node's storage failed, and [`Error::Closed`] if its task panicked or was
-    /// cancelled.
+    /// * [`Error::Refused`] if the cluster refused the node, or [`Error::Removed`] if its store lost its seat.
+    /// * [`Error::Storage`] if its storage failed.
+    /// * [`Error::Closed`] if its task panicked or was cancelled.
     pub async fn stopped(&self) -> Result<(), Error> {
+        tokio::select! {
+            biased;
+            _ = self.ended() => {}
+            refusal = self.cluster.refused() => {
+                self.leaving.get_or_init(|| Err(refusal));
+                self.leave().await;
+            }
+        }
+        self.ended().await?;
+        self.leaving.get().cloned().unwrap_or(Ok(()))
+    }
+
+    async fn ended(&self) -> Result<(), Error> {
         let mut end = self.end.clone();
         let result = end.wait_for(Option::is_some).await.map(|result| (*result).clone());
         result.ok().flatten().unwrap_or(Err(Error::Closed))
-    }
-}
-
-/// Moves away a store that has been removed from the roster and can never vote again.
-#[cfg(feature = "disk")]
-async fn set_aside(folder: PathBuf) {
-    let place = folder.display().to_string();
-    match tokio::task::spawn_blocking(move || LogStorage::set_aside(&folder, Aside::TakenOut)).await {
-        Ok(Ok(())) => info!("moved this node's store to {place}/taken-out"),
-        Ok(Err(error)) => warn!("{error}"),
-        Err(_) => {}
     }
 }
 

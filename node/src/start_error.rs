@@ -79,7 +79,7 @@ pub enum StartError {
     /// A certificate or private key cannot be used.
     #[error(transparent)]
     Tls(#[from] TlsError),
-    /// The cluster's configuration is invalid.
+    /// The cluster's configuration is invalid or, with [`Error::Storage`], the store is damaged or not this seat's.
     #[error(transparent)]
     Cluster(#[from] Error),
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 /// A [`Timer`] backed by Tokio's clock.
 ///
 /// Pausing Tokio's clock in a test pauses the node but not the wall clock. The node treats the real time that passes
-/// meanwhile as a system suspend.
+/// meanwhile as a system suspend. For tests in virtual time, use [`TestCluster`](crate::testing::TestCluster).
 #[derive(Clone, Copy, Debug)]
 pub struct TokioTimer {
     start: Instant,

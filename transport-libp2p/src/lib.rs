@@ -50,5 +50,6 @@ mod swarm;
 
 pub use deprecated::*;
 pub use identity::{BadIdentity, Identity};
+pub use libp2p;
 pub use paxoskv_links::{BadSecret, LinkSettings, Secret};
 pub use swarm::{Libp2pConfig, Libp2pTransport, SetupError};

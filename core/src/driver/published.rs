@@ -258,6 +258,9 @@ impl Published {
 
     pub(super) fn set_status(&self, status: Status) {
         self.change(Some(Topic::Status), |state| {
+            if status.quorum && !state.status.as_ref().is_some_and(|before| before.quorum) {
+                state.refused.take_if(|error| matches!(error, Error::Refused { .. }));
+            }
             state.version += 1;
             state.status = Some(status);
         });

@@ -23,14 +23,15 @@ const CLUSTER_SIZE: u8 = 3;
 const REPLACE_IN_MEMORY: Duration = Duration::from_secs(10);
 
 impl NativeBuilder {
-    /// Starts the node on the current Tokio runtime.
+    /// Starts the node on the current Tokio runtime, and waits until it has loaded its data.
     ///
     /// The node runs until it [leaves](NativeNode::leave) or its storage fails (see [`NativeNode::stopped`]). Dropping
     /// the handle does not stop it.
     ///
     /// # Errors
     /// Returns a [`StartError`] if the configuration is invalid, or the listen address or data directory cannot be
-    /// used. Unreachable peers are not an error, because they may start later.
+    /// used. That includes a directory that is damaged, or belongs to another seat or cluster. Unreachable peers are
+    /// not an error, because they may start later.
     pub async fn start(mut self) -> Result<NativeNode, StartError> {
         let size = self.cluster_size.or(self.seat.map(|_| CLUSTER_SIZE));
         let seats = if self.spare || self.no_bootstrap { Seat::MAX } else { size.unwrap_or(CLUSTER_SIZE) };
@@ -93,7 +94,7 @@ impl NativeBuilder {
             #[cfg(feature = "_http")]
             http,
         };
-        NativeNode::start(builder, parts)
+        NativeNode::start(builder, parts)?.opened().await
     }
 
     async fn load_tls(&self) -> Result<Tls, StartError> {

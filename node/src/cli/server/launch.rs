@@ -161,7 +161,7 @@ pub(super) async fn start_lowest(
     for seat in seats {
         match start(args, secret, *seat).await {
             Ok(node) => return Ok(node),
-            Err(failure) if failure.exit == Exit::Usage => return Err(failure),
+            Err(failure) if failure.exit == Exit::Usage || failure.code == "Storage" => return Err(failure),
             Err(failure) => {
                 warn!("seat {seat} is not free: {}", failure.message);
                 let code = if failure.code == IN_USE { last.code } else { failure.code };
@@ -200,6 +200,7 @@ pub(super) async fn wait<T>(
     restart: impl Future<Output = T>,
 ) -> Result<Option<T>, Failure> {
     tokio::select! {
+        biased;
         restart = restart => {
             leave(std::slice::from_ref(node)).await;
             Ok(Some(restart))
