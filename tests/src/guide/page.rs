@@ -8,11 +8,12 @@ const START: &str = "for seat in 1 2 3; do paxoskv node $seat 2> node-$seat.log 
 /// Languages of blocks that show something, and are neither run nor saved.
 const SHOWN: [&str; 4] = ["ini", "mermaid", "sql", "text"];
 
-/// Pages that show Cargo commands in `sh` blocks, which are not run.
+/// Pages that show Cargo commands or manifests, which are not run.
 const WITH_CARGO: [&str; 5] = ["../README", "reference/hooks", "start/cli", "start/rust", "start/workers"];
 
-/// Pages whose Rust blocks are doc tests, included by `node/src/lib.rs`.
-const WITH_DOC_TESTS: [&str; 2] = ["../README", "start/rust"];
+/// Tested files that contain the Rust blocks of all pages. The README's are doc tests, included by `node/src/lib.rs`.
+const RUST_SOURCES: [&str; 3] =
+    ["../README.md", "../node/examples/service.rs", "../node/tests/embedding/recipes.rs"];
 
 /// A page.
 #[derive(Default)]
@@ -52,8 +53,15 @@ pub(super) fn read(page: &str) -> Page {
                 assert!(is_checked(lines), "{page}.md:{line}: no example in TypeScript has this code")
             }
             (language, _) if SHOWN.contains(&language) => {}
-            ("sh", _) if WITH_CARGO.contains(&page) => {}
-            ("rust" | "rust,no_run", _) if WITH_DOC_TESTS.contains(&page) => {}
+            ("sh" | "toml", _) if WITH_CARGO.contains(&page) => {}
+            ("rust" | "rust,no_run" | "rust,test_harness", _) => {
+                let mut sources =
+                    RUST_SOURCES.iter().flat_map(|file| std::fs::read_to_string(folder().join(file)));
+                assert!(
+                    sources.any(|text| text.contains(&lines.join("\n"))),
+                    "{page}.md:{line}: no test has this code"
+                );
+            }
             _ => panic!("{page}.md:{line}: commands are in a block of `console`, and a file says its name"),
         }
     }

@@ -57,7 +57,7 @@ const WEBKIT: &str = "::webkit::";
 const SEARCHES: [&str; 2] = ["model", "simulation"];
 
 /// Examples that serve until they are killed. All others are run, and must succeed.
-const SERVERS: &[&str] = &["echo"];
+const SERVERS: &[&str] = &["echo", "service"];
 
 /// Unit tests, integration tests that have no part of their own, and examples.
 pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {

@@ -1,0 +1,27 @@
+//! The crate as an application uses it.
+#![cfg(feature = "cli")]
+#![allow(clippy::unwrap_used)]
+
+mod decoding;
+mod failover;
+mod lifecycle;
+mod recipes;
+#[path = "../../examples/service.rs"]
+#[expect(dead_code, reason = "`main` listens on a fixed port")]
+mod service;
+mod updates;
+
+#[test]
+fn the_types_in_signatures_can_be_named() {
+    use paxoskv::{
+        CallMember, Cluster, Counters, Messages, Received, SendMessage, Session, SessionId, reexports,
+    };
+
+    let _: fn(&Cluster) -> Counters = Cluster::counters;
+    let _: fn(&Session) -> Messages = Session::messages;
+    let _: fn(&Received) -> SessionId = Received::sender;
+    let _: fn(&Cluster, SessionId) -> (SendMessage, CallMember) =
+        |node, to| (node.send(to, ""), node.call(to, ""));
+    let _ = paxoskv::native("test").routes(reexports::axum::Router::new());
+    assert_eq!(paxoskv::Loss::Ended.to_string(), "the session has ended");
+}

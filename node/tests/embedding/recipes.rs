@@ -1,0 +1,172 @@
+//! The Rust code of `docs/recipes`, with its tests. The tests of the manual check that the pages show this code.
+
+use std::net::SocketAddr;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use futures::future::try_join_all;
+use paxoskv::recipes::Leadership;
+use paxoskv::testing::TestCluster;
+use paxoskv::{Cluster, Error, Generation, KeyVersion};
+use serde_json::json;
+use tokio::time::sleep;
+
+const SETTLE: Duration = Duration::from_secs(15);
+
+#[derive(serde::Deserialize)]
+struct Limits {
+    users: u32,
+}
+
+async fn follow(cluster: Cluster, current: tokio::sync::watch::Sender<Limits>) -> Result<(), Error> {
+    let mut states = cluster.watch("limits");
+    while let Some(state) = states.try_next().await? {
+        match state.found.map(|found| found.value()) {
+            Some(Ok(limits)) => drop(current.send_replace(limits)),
+            Some(Err(error)) => eprintln!("keeping the old limits: {error}"),
+            None => {}
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn configuration_survives_a_bad_value() {
+    let cluster = TestCluster::new(3).await;
+    let (sender, current) = tokio::sync::watch::channel(Limits { users: 0 });
+    tokio::spawn(follow(cluster.node(1), sender));
+    for (users, expected) in [(json!(100), 100), (json!("many"), 100), (json!(200), 200)] {
+        cluster.node(2).set("limits", &json!({ "users": users })).await.unwrap();
+        sleep(SETTLE).await;
+        assert_eq!(current.borrow().users, expected);
+    }
+}
+
+async fn reserve(cluster: &Cluster, count: u64) -> Result<RangeInclusive<u64>, Error> {
+    let last: u64 = cluster.update("orders", |last| last.unwrap_or(0) + count).await?.value()?;
+    Ok(last - count + 1..=last)
+}
+
+async fn is_allowed(cluster: &Cluster, user: &str) -> Result<bool, Error> {
+    let hit = cluster.update(&format!("hits/{user}"), |hits| hits.unwrap_or(0) + 1);
+    Ok(hit.expires_in(Duration::from_secs(60)).await?.value::<u32>()? <= 10)
+}
+
+#[tokio::test(start_paused = true)]
+async fn counters_give_distinct_ids_and_limit_a_rate() {
+    let cluster = TestCluster::new(3).await;
+    let nodes = [1, 2, 3].map(|node| cluster.node(node));
+    let ranges = try_join_all(nodes.iter().map(|node| reserve(node, 10))).await.unwrap();
+    assert!(std::collections::BTreeSet::from_iter(ranges.into_iter().flatten()).into_iter().eq(1..=30));
+    for hit in 0..12 {
+        assert_eq!(is_allowed(&nodes[hit % 3], "anna").await, Ok(hit < 10));
+    }
+    sleep(5 * SETTLE).await;
+    assert_eq!(is_allowed(&nodes[0], "anna").await, Ok(true));
+}
+
+async fn announce(cluster: Cluster, name: &str, address: SocketAddr) -> Result<(), Error> {
+    let key = format!("alive/{name}");
+    loop {
+        let session = cluster.session().await?;
+        match cluster.put(&key, &address.to_string()).bound_to(&session).await {
+            Ok(chosen) if chosen.won() => session.ended().await,
+            Ok(_) | Err(Error::LeaseEnded) => tokio::time::sleep(Duration::from_secs(1)).await,
+            Err(error) => return Err(error),
+        }
+    }
+}
+
+async fn instances(cluster: &Cluster) -> Result<Vec<SocketAddr>, Error> {
+    cluster.keys("alive/").and_then(async |listed| listed.found.value::<SocketAddr>()).try_collect().await
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_instance_is_listed_while_it_is_reachable() {
+    let (cluster, address) = (TestCluster::new(3).await, "10.0.0.1:8080".parse().unwrap());
+    tokio::spawn(announce(cluster.node(1), "web-1", address));
+    for _ in 0..2 {
+        sleep(SETTLE).await;
+        assert_eq!(instances(&cluster.node(2)).await, Ok(vec![address]));
+        cluster.partition(&[1]);
+        sleep(SETTLE).await;
+        assert_eq!(instances(&cluster.node(2)).await, Ok(vec![]));
+        cluster.heal();
+    }
+}
+
+async fn take_over(cluster: &Cluster, address: &str) -> Result<Leadership, Error> {
+    let leadership = cluster.election("scheduler").campaign(address).await?;
+    cluster.set("scheduler/state", "loading").bound_to(leadership.session()).await?;
+    Ok(leadership)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leaders_state_passes_to_its_successor() {
+    let cluster = TestCluster::new(3).await;
+    let first = take_over(&cluster.node(1), "one").await.unwrap();
+    cluster.partition(&[1]);
+    let second = take_over(&cluster.node(2), "two").await.unwrap();
+    assert!(!first.is_held());
+    assert_eq!(cluster.node(3).owner("scheduler/state").await, Ok(Some(second.session().id())));
+}
+
+/// Returns whether the work was completed.
+async fn with_lock(cluster: &Cluster, work: impl AsyncFnOnce(Generation)) -> Result<bool, Error> {
+    let guard = cluster.lock("accounts").await?;
+    tokio::select! {
+        biased;
+        _ = guard.lost() => Ok(false),
+        () = work(guard.token()) => Ok(true),
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn work_stops_when_its_lock_is_lost() {
+    let cluster = TestCluster::new(3).await;
+    let cut_off = async |_| {
+        cluster.partition(&[1]);
+        sleep(SETTLE).await;
+    };
+    assert_eq!(with_lock(&cluster.node(1), cut_off).await, Ok(false));
+    for next in [1, 2] {
+        assert_eq!(with_lock(&cluster.node(2), async |token| assert_eq!(token.0, next)).await, Ok(true));
+    }
+}
+
+async fn claim(cluster: &Cluster, name: &str, account: &str) -> Result<bool, Error> {
+    let put = cluster.put(&format!("user/{}", name.to_lowercase()), account);
+    Ok(put.timeout(Duration::from_secs(5)).await?.value::<String>()? == account)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_claim_can_be_repeated() {
+    let cluster = TestCluster::new(3).await;
+    for (node, account, expected) in [(1, "7f3a", true), (2, "91c0", false), (3, "7f3a", true)] {
+        assert_eq!(claim(&cluster.node(node), "Anna", account).await, Ok(expected));
+    }
+}
+
+/// Returns `false` if another writer has committed since `base`.
+async fn commit(
+    cluster: &Cluster,
+    base: KeyVersion,
+    id: &str,
+    parts: &[(&str, &str)],
+) -> Result<bool, Error> {
+    for (name, value) in parts {
+        cluster.put(&format!("site/{id}/{name}"), value).erasable().await?;
+    }
+    Ok(cluster.swap("site/root", base, id).await?.is_some_and(|root| root.won()))
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_of_two_snapshots_is_committed() {
+    let cluster = TestCluster::new(3).await;
+    let base = cluster.node(1).set("site/root", "empty").await.unwrap().version();
+    assert_eq!(commit(&cluster.node(1), base, "7f3a", &[("pools", "blue")]).await, Ok(true));
+    assert_eq!(commit(&cluster.node(2), base, "91c0", &[("pools", "green")]).await, Ok(false));
+    let get = async |key: &str| cluster.node(3).get_or(key, String::new()).await.unwrap();
+    assert_eq!(get(&format!("site/{}/pools", get("site/root").await)).await, "blue");
+}
