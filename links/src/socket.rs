@@ -17,6 +17,9 @@ use crate::goodbye::{CloseCode, Goodbye, printable};
 /// The inbox's capacity, in bytes. Browser sockets have no receive backpressure.
 const WAITING: usize = 64 << 20;
 
+/// The close code of a connection that ended without a close frame.
+const ABNORMAL: u16 = 1006;
+
 /// An event of a [`Socket`].
 pub enum SocketEvent {
     /// The socket can send.
@@ -84,6 +87,7 @@ pub struct Socket {
     _opened: Listener,
     _message: Listener,
     _closed: Listener,
+    _failed: Listener,
 }
 
 /// One closure type for all events, because each type adds code to the WebAssembly module.
@@ -99,7 +103,17 @@ impl Socket {
             .map_err(|error| Forbidden(format!("the browser refused to connect: {}", describe(&error))))?;
         inner.set_binary_type(BinaryType::Arraybuffer);
         let (opens, messages, closes) = (Rc::clone(inbox), Rc::clone(inbox), Rc::clone(inbox));
-        let opened = Listener::new(move |_| opens.borrow_mut().push(number, SocketEvent::Opened));
+        let (failures, opening, failing) = (Rc::clone(inbox), inner.clone(), inner.clone());
+        let opened = Listener::new(move |_| {
+            // From now on a close event follows each error, and has more detail.
+            opening.set_onerror(None);
+            opens.borrow_mut().push(number, SocketEvent::Opened);
+        });
+        // Unlike browsers, Node 20 sends no close event if it cannot connect.
+        let failed = Listener::new(move |_| {
+            failing.set_onclose(None);
+            failures.borrow_mut().push(number, SocketEvent::Closed { code: ABNORMAL, reason: String::new() });
+        });
         let message = Listener::new(move |message: Event| {
             let message: &MessageEvent = message.unchecked_ref();
             // Under jsdom the buffer can belong to another realm, for which `instanceof` is false.
@@ -111,7 +125,6 @@ impl Socket {
             };
             messages.borrow_mut().push(number, event);
         });
-        // No error handler is needed: error events carry no detail, and a close event follows.
         let closed = Listener::new(move |event: Event| {
             let event: &CloseEvent = event.unchecked_ref();
             let event = SocketEvent::Closed { code: event.code(), reason: printable(&event.reason()) };
@@ -120,7 +133,8 @@ impl Socket {
         inner.set_onopen(Some(opened.as_ref().unchecked_ref()));
         inner.set_onmessage(Some(message.as_ref().unchecked_ref()));
         inner.set_onclose(Some(closed.as_ref().unchecked_ref()));
-        Ok(Self { inner, number, _opened: opened, _message: message, _closed: closed })
+        inner.set_onerror(Some(failed.as_ref().unchecked_ref()));
+        Ok(Self { inner, number, _opened: opened, _message: message, _closed: closed, _failed: failed })
     }
 
     /// The tag of this socket's events in the inbox.
@@ -156,6 +170,7 @@ impl Drop for Socket {
         self.inner.set_onopen(None);
         self.inner.set_onmessage(None);
         self.inner.set_onclose(None);
+        self.inner.set_onerror(None);
         // No effect if the socket is already closing.
         let _ = self.inner.close();
     }
