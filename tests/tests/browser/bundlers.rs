@@ -7,6 +7,8 @@ use paxoskv_browsers::{Browser, Kind, Process, Site, Tab};
 use serde_json::json;
 use tempfile::TempDir;
 
+use crate::bounded::bounded;
+
 /// The example, whose page shows what came of its first put.
 fn example() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../web/examples/bundlers")
@@ -19,7 +21,7 @@ fn bundle(script: &str, arguments: impl FnOnce(&str) -> Vec<String>) -> TempDir 
     let arguments = arguments(made.path().to_str().unwrap());
     let mut npm = Command::new("npm");
     npm.args(["run", script, "--"]).args(arguments).current_dir(example());
-    let output = npm.output().unwrap();
+    let output = bounded(&npm).output().unwrap();
     assert!(output.status.success(), "{script}: {output:?}");
     made
 }
@@ -90,7 +92,7 @@ fn tool(name: &str, project: &Path) -> Command {
 
 #[track_caller]
 fn succeed(command: &mut Command) {
-    let output = command.output().unwrap();
+    let output = bounded(command).output().unwrap();
     let printed = [output.stdout, output.stderr].concat();
     assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&printed));
 }

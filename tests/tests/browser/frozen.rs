@@ -8,6 +8,8 @@ use paxoskv_tests::processes::Cluster;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
+use crate::bounded::bounded;
+
 in_both_browsers!(released_members_and_options_exist, the_entry_for_tabs_takes_ws);
 
 /// The releases that have examples for members and bundlers.
@@ -50,7 +52,7 @@ pub(crate) fn import(tab: &Tab, name: &str, source: &str) {
 
 #[track_caller]
 fn succeed(command: &mut Command) -> String {
-    let output = command.output().unwrap();
+    let output = bounded(command).output().unwrap();
     assert!(output.status.success(), "{command:?}: {output:?}");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }

@@ -7,6 +7,8 @@ use std::process::{Command, Output, Stdio};
 use paxoskv_browsers::Process;
 use paxoskv_tests::processes::{Cluster, Shell, instead, rolling};
 
+use crate::bounded::bounded;
+
 /// The programs and their arguments. Before version 22 Node has WebSockets only if it is told to.
 const RUNTIMES: [&[&str]; 3] = [
     &["node", "--experimental-websocket"],
@@ -23,7 +25,9 @@ fn example(runtime: &[&str], script: &str) -> Command {
 }
 
 fn member(runtime: &[&str], arguments: &[&str]) -> Output {
-    example(runtime, "member.js").args(arguments).output().unwrap_or_else(|e| panic!("{runtime:?}: {e}"))
+    bounded(example(runtime, "member.js").args(arguments))
+        .output()
+        .unwrap_or_else(|e| panic!("{runtime:?}: {e}"))
 }
 
 /// The command for seat 2 of a cluster.
@@ -114,7 +118,7 @@ fn a_folder_has_one_process_and_damage_is_refused() {
     let mut cluster = Cluster::new(&[]);
     let data = cluster.folder().join("of a script");
     cluster.start(1);
-    let mut first = seat(RUNTIMES[0], &cluster, &data).stdout(Stdio::piped()).spawn().unwrap();
+    let mut first = bounded(&seat(RUNTIMES[0], &cluster, &data)).stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(first.stdout.take().unwrap()).lines().map(Result::unwrap);
     assert_eq!(lines.next().unwrap(), "seat 2 is up");
     let second = up(seat(RUNTIMES[0], &cluster, &data));
@@ -126,7 +130,7 @@ fn a_folder_has_one_process_and_damage_is_refused() {
     let mut written = std::fs::read(log(&data)).unwrap();
     written[30] ^= 1;
     std::fs::write(log(&data), written).unwrap();
-    let refused = seat(RUNTIMES[0], &cluster, &data).output().unwrap();
+    let refused = bounded(&seat(RUNTIMES[0], &cluster, &data)).output().unwrap();
     assert!(String::from_utf8_lossy(&refused.stderr).contains("store is damaged"), "{refused:?}");
 }
 
@@ -137,7 +141,12 @@ fn node_tests_pass() {
         std::fs::read_dir(crate::frozen::root().join("web/tests")).unwrap().map(|file| file.unwrap().path());
     let files: Vec<PathBuf> = files.filter(|file| file.to_string_lossy().ends_with(".test.mjs")).collect();
     assert!(!files.is_empty());
-    let output = Command::new("node").arg("--test").args(files).output().unwrap();
+    // Node names a file whose process does not exit in time, but still waits for the children of that process.
+    let output = bounded(&Command::new("node"))
+        .args(["--test", "--test-timeout=600000"])
+        .args(files)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
 

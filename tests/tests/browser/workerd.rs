@@ -5,11 +5,13 @@ use std::process::Command;
 use paxoskv_tests::guide::Reader;
 use paxoskv_tests::processes::program;
 
+use crate::bounded::bounded;
 use crate::frozen::root;
 
 fn run(subject: &str) {
     let script = root().join(format!("web/tests/workerd/{subject}.test.mjs"));
-    let output = Command::new("node").arg(script).env("PAXOSKV_TEST_PROGRAM", program()).output().unwrap();
+    let output =
+        bounded(Command::new("node").arg(script)).env("PAXOSKV_TEST_PROGRAM", program()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }
 

@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 
 use super::lab::{Lab, RELAY, command};
 use super::room::long_grace;
+use crate::bounded::bounded;
 
 in_both_browsers!(webrtc);
 
@@ -20,7 +21,7 @@ fn webrtc(kind: Kind) {
     let setup =
         json!({ "surface": "/webrtc", "relay": RELAY, "grace": grace, "origin": "http://127.0.0.1:8000" });
     let words = ["node", concat!(env!("CARGO_MANIFEST_DIR"), "/conformance/run.mjs"), &setup.to_string()];
-    let mut node = command(&lab.network, machine, &words);
+    let mut node = bounded(&command(&lab.network, machine, &words));
     let mut interpreter = node.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     for line in BufReader::new(interpreter.stdout.take().unwrap()).lines() {
         let request: Json = serde_json::from_str(&line.unwrap()).unwrap();
