@@ -80,6 +80,7 @@ const BY_STEPS: &[&str] = &[
     "report_isolation",
     "report_stalled_quorum",
     "hedges_are_limited",
+    "recall_hedged_swaps",
     "retries_are_spread",
     "voters_take_calls_back",
     "waiters_keep_their_place",

@@ -11,6 +11,7 @@
 //! | `status` | The cluster's status as this node sees it |
 
 mod listing;
+mod recall;
 mod remote;
 mod requests;
 mod routing;

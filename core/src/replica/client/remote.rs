@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use super::recall::Recall;
 use super::routing::{
     best_seat, can_execute, can_serve, first_seat, is_hedgeable, is_local, is_renewal, is_stranded,
     seat_paces, seat_timeout, unsupported, waits_by_design,
@@ -70,6 +71,7 @@ struct Call {
     since: Duration,
     /// The number of slow seats that it has left.
     hedges: usize,
+    recall: Recall,
 }
 
 impl Call {
@@ -181,6 +183,7 @@ impl Remote {
                 sent: 0,
                 since: cx.now,
                 hedges: 0,
+                recall: Recall::default(),
             },
         );
         self.send_to_next_seat(cx, electorate, call);
@@ -223,8 +226,8 @@ impl Remote {
         if !uses_first_link {
             call.next_seat = best_seat(cx, electorate.claimant_links(), call.next_seat, &call.op);
         }
-        let link = match self.backup.filter(has_backup) {
-            Some((_, link)) => link,
+        let link = match call.recall.target.take().or(self.backup.filter(has_backup).map(|(_, link)| link)) {
+            Some(link) => link,
             None if uses_first_link => first,
             None => seats[call.next_seat % seats.len()].1,
         };
@@ -257,7 +260,7 @@ impl Remote {
         cx.timers.set(cx.after(timeout), Timer::TryAnotherSeat(id));
         // The seat times out slightly before this node does, so that it can report the reason.
         let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
-        let patience = patience.map(millis);
+        let patience = patience.filter(|_| !call.recall.has_begun).map(millis);
         cx.outbox.send(&[link], &Message::Request { number, op: call.next_try(cx), patience });
         call.sent = call.sent.saturating_add(1);
     }
@@ -324,7 +327,9 @@ impl Remote {
                 && let Some(link) = call.link.filter(|link| cx.probes.is_slow(*link))
                 && is_hedgeable(cx, &call.op, link, call.since)
                 && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
+                && !call.recall.has_begun
             {
+                call.recall.record_hedge(&call.op, link);
                 call.hedges += 1;
                 cx.counters.hedged += 1;
                 self.send_to_next_seat(cx, electorate, id);
@@ -395,6 +400,10 @@ impl Remote {
             }
         }
         if call.link == Some(link) {
+            let links = electorate.claimant_links();
+            if cx.rules.recall_hedged_swaps() && call.recall.continues(&outcome, &mut call.sent, links) {
+                return self.send_to_next_seat(cx, electorate, id);
+            }
             if let Outcome::Backup { number, .. } = &outcome {
                 self.backup = Some((*number, link));
             }

@@ -2,6 +2,7 @@
 
 mod erasing;
 mod fallbacks;
+mod hedged;
 mod reads;
 mod recovery;
 mod ttl;
