@@ -96,6 +96,18 @@ impl Cluster {
         cluster
     }
 
+    /// Like [`up`](Self::up), but the stores are on tmpfs if there is one. On a disk, the writes of other programs can
+    /// delay a sync for long enough to suspend a session with the default grace.
+    #[track_caller]
+    pub fn up_on_tmpfs(options: &[&str]) -> Self {
+        let mut cluster = Self::new(options);
+        if let Ok(folder) = TempDir::new_in("/dev/shm") {
+            cluster.folder = folder;
+        }
+        cluster.start_all();
+        cluster
+    }
+
     /// Starts the seats that do not run, and waits until each has seen all.
     #[track_caller]
     pub fn start_all(&mut self) {

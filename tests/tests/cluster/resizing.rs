@@ -14,7 +14,7 @@ fn waiting(cluster: &Cluster, wanted: usize) {
 
 #[test]
 fn three_seats_become_five_and_three_again() {
-    let mut cluster = Cluster::up(&[]);
+    let mut cluster = Cluster::up_on_tmpfs(&[]);
     cluster.run(1, &["put", "before", "1"]).done();
     let mut lock = cluster.lock(&[1, 2, 3], "held");
     lock.prints(0);
