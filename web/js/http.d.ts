@@ -27,7 +27,10 @@ export type Version = string | { readonly generation: number; readonly revision?
 /** A key's state: `vacant` is there, and true, where it has no value. */
 export type State<T = unknown> = { generation: number; revision?: number; value?: T; vacant?: true };
 
-/** The reason of rejected promises. An aborted call is rejected with its signal's reason. */
+/**
+ * The reason of rejected promises. An aborted call is rejected with its signal's reason. All entry points export the
+ * same class, but only this client's errors have `status` and `outcomeUnknown`.
+ */
 export class PaxosError extends Error {
   private constructor();
   readonly name: "PaxosError";

@@ -1,12 +1,13 @@
 // The module "paxoskv/http": a client for the nodes' HTTP API. It does not join the cluster and needs no WebAssembly.
 
 import { DISPOSE } from "./lib/dispose.js";
+import { PaxosError } from "./lib/errors.js";
 import { call } from "./lib/http_call.js";
 import { erase, get, keys, put, swap, update } from "./lib/http_keys.js";
 import { election, lock } from "./lib/http_locks.js";
 import { Nodes } from "./lib/http_nodes.js";
 import { lacking, read, readPrefix } from "./lib/http_options.js";
-import { PaxosError, invalid, warn } from "./lib/http_request.js";
+import { invalid, warn } from "./lib/http_request.js";
 import { end, idOf, open, renew, resume } from "./lib/http_session.js";
 import { SharedSocket } from "./lib/http_socket.js";
 import { Watch, iteration } from "./lib/http_watch.js";

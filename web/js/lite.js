@@ -3,13 +3,14 @@
 
 import { AMBIGUOUS, isAmbiguousNumber } from "./lib/ambiguous_keys.js";
 import { DISPOSE } from "./lib/dispose.js";
+import { PaxosError, invalid } from "./lib/errors.js";
 import { anySignal } from "./lib/signals.js";
 import { updateFrom } from "./lib/update.js";
 import { Hold } from "./lite_lock.js";
 import { checkRevisable, isAt, refuseOlderTabs, revisionsLock, shown, versionOf } from "./lite_mutable.js";
 import { known } from "./lite_options.js";
 import { Store } from "./lite_store.js";
-import { PaxosError, Tab, aborted, copied, invalid, iterate, restored, sleep, tabOf } from "./lite_tab.js";
+import { Tab, aborted, copied, iterate, restored, sleep, tabOf } from "./lite_tab.js";
 import { UNSUPPORTED, noOptions, warn } from "./lite_warnings.js";
 
 export { PaxosError };

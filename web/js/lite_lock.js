@@ -1,7 +1,8 @@
 // A Web Lock that a tab has, or waits for, for "paxoskv/lite".
 
+import { PaxosError } from "./lib/errors.js";
 import { anySignal } from "./lib/signals.js";
-import { PaxosError, aborted, probe, sleep } from "./lite_tab.js";
+import { aborted, probe, sleep } from "./lite_tab.js";
 
 /** While others wait for a lock, its holder is asked whether it is there. It loses the lock when it has not answered so often. */
 const PINGS = 6;

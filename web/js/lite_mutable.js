@@ -1,8 +1,8 @@
 // Mutable keys for "paxoskv/lite". Their records have a `revision`, and are otherwise like erasable ones.
 
+import { PaxosError, invalid } from "./lib/errors.js";
 import { WRITE_ONCE } from "./lib/update.js";
 import { EXPECTED_VERSION, parseVersion } from "./lib/versions.js";
-import { PaxosError, invalid } from "./lite_tab.js";
 
 /**
  * @typedef {{ generation: number, revision?: number }} Version

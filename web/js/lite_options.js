@@ -1,7 +1,7 @@
 // Checks the options of "paxoskv/lite". Mistakes that a release accepted get a warning instead of an error.
 
+import { invalid } from "./lib/errors.js";
 import { tagOf } from "./lib/realms.js";
-import { invalid } from "./lite_tab.js";
 import { UNSUPPORTED, warn } from "./lite_warnings.js";
 
 /** @param {string} message */

@@ -1,7 +1,8 @@
 // The IndexedDB store of "paxoskv/lite". It reconnects when the browser drops the connection, as Safari does while the
 // device sleeps, and leaves no transaction open while the page is frozen, which would block all other tabs.
 
-import { PaxosError, invalid, sleep } from "./lite_tab.js";
+import { PaxosError, invalid } from "./lib/errors.js";
+import { sleep } from "./lite_tab.js";
 
 /** @typedef {import("./lite_mutable.js").Stored | undefined} Stored */
 

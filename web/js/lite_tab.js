@@ -1,6 +1,7 @@
 // A tab among others, for "paxoskv/lite": a Web Lock says that it is alive, and a BroadcastChannel carries what tabs say.
 
 import { DISPOSE } from "./lib/dispose.js";
+import { PaxosError, invalid } from "./lib/errors.js";
 import { anySignal } from "./lib/signals.js";
 import { withoutProxies } from "./lite_values.js";
 import { noOptions } from "./lite_warnings.js";
@@ -10,17 +11,6 @@ const MAILBOX = 1_000;
 
 /** Pending from when the page is left until it is restored. Errors wait for it, or they would be logged as uncaught. */
 export let restored;
-
-export class PaxosError extends Error {
-  name = "PaxosError";
-
-  constructor(code, message) {
-    super(message);
-    this.code = code;
-  }
-}
-
-export const invalid = (message) => new PaxosError("InvalidArgument", message);
 
 /** The id of the tab that an address belongs to, which is a UUID. */
 export const tabOf = (address) => address.slice(0, 36);

@@ -2,7 +2,7 @@
 
 import { CLUSTER_ID } from "./http_identity.js";
 import { RETRY } from "./http_nodes.js";
-import { PaxosError, isTransient, query, sleep, time } from "./http_request.js";
+import { HttpError, isTransient, query, sleep, time } from "./http_request.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
@@ -57,7 +57,7 @@ export async function call(nodes, { parameters, ...request }, { timeout, signal 
       const limit = Math.min(left(), request.identify ? 2 * ATTEMPT : Math.max(share, PATIENCE)) + GRACE;
       return nodes.codec.entry(await nodes.send({ ...request, path, signal, limit }));
     } catch (error) {
-      if (signal?.aborted || !(error instanceof PaxosError)) throw error;
+      if (signal?.aborted || !(error instanceof HttpError)) throw error;
       isDoubtful ||= error.outcomeUnknown;
       const mayRepeat = isDoubtful ? isRepeatable : timeout !== undefined;
       const isFinal = !isTransient(error) || error.code === "LeaseEnded" || nodes.hasLeft;

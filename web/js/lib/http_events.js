@@ -1,6 +1,6 @@
 // One watch of "paxoskv/http" as server-sent events, where no WebSocket gets through.
 
-import { PaxosError, query, warn } from "./http_request.js";
+import { HttpError, query, warn } from "./http_request.js";
 import { SILENCE } from "./http_socket.js";
 
 /**
@@ -29,7 +29,7 @@ export async function stream(nodes, { key, prefix, bucket, last }, receive, done
   try {
     const { body, headers, status } = await nodes.open(request, done.signal, (response) => response);
     if (headers.get("content-type")?.startsWith("text/html")) {
-      throw new PaxosError({ detail: "the address answers with a page: check the proxy's path" }, status);
+      throw new HttpError({ detail: "the address answers with a page: check the proxy's path" }, status);
     }
     if ((openStreams += counted = 1) >= CONNECTIONS - 1 && globalThis.location) {
       warn("without a WebSocket or HTTP/2, six watches block all other requests: let the proxy forward Upgrade");

@@ -1,10 +1,10 @@
 // Checks that all responses to a "paxoskv/http" client come from one cluster.
 
-import { PaxosError, warn } from "./http_request.js";
+import { HttpError, warn } from "./http_request.js";
 
 export const CLUSTER_ID = "paxoskv-cluster-id";
 
-export class MixedClusters extends PaxosError {}
+export class MixedClusters extends HttpError {}
 
 export class Identity {
   /** @type {string | undefined} The cluster's ID. Older nodes do not send it. */

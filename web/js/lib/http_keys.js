@@ -3,7 +3,7 @@
 import { GRACE, PATIENCE, call, callOnce } from "./http_call.js";
 import { RETRY } from "./http_nodes.js";
 import { ignore } from "./http_options.js";
-import { PaxosError, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
+import { HttpError, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
 import { idOf } from "./http_session.js";
 import { POLL_PAUSE, waitOrPoll } from "./http_waiting.js";
 import { updateFrom } from "./update.js";
@@ -43,7 +43,7 @@ function steps(options, detail) {
   const deadline = performance.now() + (options.timeout ?? Infinity);
   return () => {
     const timeout = deadline - performance.now();
-    if (timeout <= 0) throw new PaxosError({ code: "Timeout", detail });
+    if (timeout <= 0) throw new HttpError({ code: "Timeout", detail });
     return options.timeout === undefined ? options : { ...options, timeout };
   };
 }
@@ -128,8 +128,8 @@ export function swap(nodes, key, version, value, options) {
   return callOnce(nodes, { method: "PUT", path, parameters, headers, body }, options).catch(ignoreAbsent);
 }
 
-/** `PaxosError` with the constructor of the other entry points. */
-class UpdateError extends PaxosError {
+/** `HttpError` with the constructor of the other entry points. */
+class UpdateError extends HttpError {
   /**
    * @param {string} code
    * @param {string} detail

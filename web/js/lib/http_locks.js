@@ -5,7 +5,7 @@ import { isBroken } from "./encode.js";
 import { GRACE, LONGEST, PATIENCE, call } from "./http_call.js";
 import { RETRY } from "./http_nodes.js";
 import { ignore, lacking, read } from "./http_options.js";
-import { PaxosError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
+import { HttpError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./http_session.js";
 import { POLL_PAUSE, waitOrPoll } from "./http_waiting.js";
 import { afterWithdrawal, finish } from "./http_withdrawals.js";
@@ -96,8 +96,8 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
       const share = Math.round(Math.min(left(now), isDoubtful ? DOUBTFUL_WAIT : LONGEST));
       return await waitOrPoll(claim.kind, share < QUEUES ? 0 : share, signal, send);
     } catch (error) {
-      claim.isUnanswered ||= signal?.aborted || !(error instanceof PaxosError) || error.outcomeUnknown;
-      if (signal?.aborted || !(error instanceof PaxosError) || error.code === "LeaseEnded") throw error;
+      claim.isUnanswered ||= signal?.aborted || !(error instanceof HttpError) || error.outcomeUnknown;
+      if (signal?.aborted || !(error instanceof HttpError) || error.code === "LeaseEnded") throw error;
       const { code, status, message, outcomeUnknown } = error;
       isDoubtful ||= outcomeUnknown && session !== undefined;
       const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
@@ -105,7 +105,7 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
       if (left() <= 0 || !(code === "Taken" ? isClear : await recovers())) {
         const detail = isDoubtful ? `${message}; the session may hold ${claim.what}: close it to be sure` : message;
         const isLate = code === "Taken" && deadline < end;
-        throw new PaxosError({ code: isLate ? "Timeout" : code, detail }, status, isDoubtful || outcomeUnknown);
+        throw new HttpError({ code: isLate ? "Timeout" : code, detail }, status, isDoubtful || outcomeUnknown);
       }
       await sleep(pause, signal);
     }
@@ -207,10 +207,10 @@ export async function lock(nodes, name, options, task) {
     return result;
   } finally {
     // A failed release matters only if the session is still renewed. Otherwise the lock expires.
-    const report = (/** @type {PaxosError} */ { code, message, status }) => {
+    const report = (/** @type {HttpError} */ { code, message, status }) => {
       if (options.session === undefined || held.signal.aborted) return;
       const detail = `cannot release ${claim.what} after its task, so close the session: ${message}`;
-      throw new PaxosError({ code, detail }, status, true);
+      throw new HttpError({ code, detail }, status, true);
     };
     if (!isOver()) await held.release().catch(report);
   }

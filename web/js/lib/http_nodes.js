@@ -5,7 +5,7 @@
 
 import { now } from "./expiry.js";
 import { CLUSTER_ID, Identity, MixedClusters } from "./http_identity.js";
-import { PaxosError, after, attempt, either, isAbsent, isTransient, unlessAborted, warn } from "./http_request.js";
+import { HttpError, after, attempt, either, isAbsent, isTransient, unlessAborted, warn } from "./http_request.js";
 import { Codec } from "./http_values.js";
 
 /** @typedef {import("./http_request.js").Request} Request */
@@ -20,7 +20,7 @@ export const RETRY = 100;
 /** The fewest attempts at a request that reaches no node, since one address may be a load balancer for several. */
 const ATTEMPTS = 3;
 
-const left = () => new PaxosError({ code: "Closed", detail: "this client has left: connect again" });
+const left = () => new HttpError({ code: "Closed", detail: "this client has left: connect again" });
 
 export class Nodes {
   hasLeft = false;
@@ -36,9 +36,9 @@ export class Nodes {
   #survey;
   /** @type {Set<string>} The addresses of older nodes, to which a page may not send the cluster's ID. */
   #older = new Set();
-  /** @type {PaxosError | undefined} A node's report that it has no quorum, until a request succeeds. */
+  /** @type {HttpError | undefined} A node's report that it has no quorum, until a request succeeds. */
   #noQuorum;
-  /** @type {Set<(reason: PaxosError) => unknown>} */
+  /** @type {Set<(reason: HttpError) => unknown>} */
   #onLeave = new Set();
 
   /**
@@ -61,7 +61,7 @@ export class Nodes {
   /**
    * Has `leave` call `action`, unless `done` is aborted first. Throws if the client has left.
    *
-   * @param {(reason: PaxosError) => unknown} action
+   * @param {(reason: HttpError) => unknown} action
    * @param {AbortSignal} done
    */
   onLeave(action, done) {
@@ -112,7 +112,7 @@ export class Nodes {
 
   #timeout() {
     const { code = "Timeout", message = "no node answered in time" } = this.#noQuorum ?? {};
-    return new PaxosError({ code, detail: message });
+    return new HttpError({ code, detail: message });
   }
 
   /**
@@ -167,7 +167,7 @@ export class Nodes {
     request.signal?.throwIfAborted();
     const [count, done, absentAt] = [this.#addresses.length, new AbortController(), new Set()];
     const signal = either(request.signal, done.signal);
-    let failure = new PaxosError({ code: "Timeout", detail: "no node answered in time" });
+    let failure = new HttpError({ code: "Timeout", detail: "no node answered in time" });
     /** @type {ReturnType<typeof setTimeout>[]} The time limit and the next attempt. */
     const timers = [];
     let tries = 0;
@@ -202,7 +202,7 @@ export class Nodes {
   /**
    * Moves to a node that has a quorum after a transient error. Resolves to `false` if there is none.
    *
-   * @param {PaxosError} error
+   * @param {HttpError} error
    * @param {AbortSignal} [signal]
    */
   async canRecover(error, signal) {
@@ -265,7 +265,7 @@ export class Nodes {
       }
       this.identity.check(address, id, isWrite && (ok || status >= 500));
       if (!id && status === 404 && swapId?.endsWith(";retry")) {
-        throw new PaxosError({ code: "Unsupported", detail: `${address} cannot recognise a repeat: upgrade it` });
+        throw new HttpError({ code: "Unsupported", detail: `${address} cannot recognise a repeat: upgrade it` });
       }
     };
     try {
@@ -274,7 +274,7 @@ export class Nodes {
       this.#noQuorum = undefined;
       return body;
     } catch (error) {
-      if (error instanceof PaxosError && error.code === "NoQuorum") this.#noQuorum = error;
+      if (error instanceof HttpError && error.code === "NoQuorum") this.#noQuorum = error;
       throw error;
     }
   }

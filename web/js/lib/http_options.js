@@ -1,6 +1,6 @@
 // The options of "paxoskv/http", and its refusal of methods that only members of a cluster have.
 
-import { PaxosError, invalid, warn } from "./http_request.js";
+import { HttpError, invalid, warn } from "./http_request.js";
 
 /**
  * Checked options. Times are in milliseconds.
@@ -160,7 +160,7 @@ export function readPrefix(given) {
 export function lacking(target, { calls = [], iterations = [] }) {
   for (const name of [...calls, ...iterations]) {
     const refuse = () => {
-      throw new PaxosError({ code: "Unsupported", detail: `paxoskv/http does not support ${name}: use paxoskv/ws` });
+      throw new HttpError({ code: "Unsupported", detail: `paxoskv/http does not support ${name}: use paxoskv/ws` });
     };
     const value = calls.includes(name) ? async () => refuse() : refuse;
     Object.defineProperty(target, name, { value, writable: true, configurable: true });

@@ -1,5 +1,6 @@
 // One request of "paxoskv/http" to one node: its encoding and its errors.
 
+import { PaxosError } from "./errors.js";
 import { anySignal } from "./signals.js";
 
 /**
@@ -22,37 +23,35 @@ const MISCONFIGURED = /CERT|UNABLE_TO_VERIFY|WRONG_VERSION_NUMBER|INVALID_URL|^u
 /** The most characters of another program's text in an error. */
 const EXCERPT = 200;
 
-export class PaxosError extends Error {
-  name = "PaxosError";
-
+/** The `PaxosError` of this client, as opposed to one that is the reason of a caller's signal. */
+export class HttpError extends PaxosError {
   /**
    * @param {{ code?: string, detail: string }} problem
    * @param {number} [status]
    */
   constructor({ code = "Refused", detail }, status, outcomeUnknown = false) {
-    super(detail);
-    this.code = code;
+    super(code, detail);
     this.status = status;
     this.outcomeUnknown = outcomeUnknown;
   }
 }
 
 /** @param {string} detail */
-export const invalid = (detail) => new PaxosError({ code: "InvalidArgument", detail });
+export const invalid = (detail) => new HttpError({ code: "InvalidArgument", detail });
 
 /**
  * Whether another node, or a later attempt, might succeed.
  *
  * @param {unknown} error
- * @returns {error is PaxosError}
+ * @returns {error is HttpError}
  */
 export const isTransient = (error) =>
-  error instanceof PaxosError &&
+  error instanceof HttpError &&
   error.code !== "Unsupported" &&
   (["Closed", "Timeout", "NoQuorum"].includes(error.code) || error.status === 429 || (error.status ?? 0) >= 500);
 
 /** @param {unknown} error */
-export const isAbsent = (error) => error instanceof PaxosError && error.code === "Absent";
+export const isAbsent = (error) => error instanceof HttpError && error.code === "Absent";
 
 /**
  * @param {unknown} error
@@ -147,7 +146,7 @@ function unreachable(address, { cause, code }, isWrite) {
   const advice = /^(https?:|[./]|$)/i.test(address) ? "" : "; start the address with http:// or https://";
   const detail = `${address} is unreachable${why || " or blocks this origin"}${advice}`;
   const outcome = isUnknown ? "; the outcome is unknown" : "";
-  return new PaxosError({ code: "Closed", detail: detail + outcome }, undefined, isUnknown);
+  return new HttpError({ code: "Closed", detail: detail + outcome }, undefined, isUnknown);
 }
 
 /**
@@ -177,7 +176,7 @@ export async function attempt(address, { path, method, headers, body, signal }, 
     if (response.ok) return await parsed;
     problem = Object(await (response.status === 412 ? parsed : parsed.catch(() => {})));
   } catch (error) {
-    if (error instanceof PaxosError && error !== signal?.reason) throw error;
+    if (error instanceof HttpError && error !== signal?.reason) throw error;
     throw unreachable(address, Object(error), isWrite);
   }
   const { status, statusText } = response;
@@ -186,5 +185,5 @@ export async function attempt(address, { path, method, headers, body, signal }, 
   const isFromNode = problem.status === status && typeof problem.code === "string";
   const why = (response.headers.get("content-type") ?? "text/plain").startsWith("text/plain") ? excerpt(text) : "";
   if (!isFromNode) problem = { detail: `${address} answered ${status} ${statusText}`.trim() + why, ...problem };
-  throw new PaxosError(problem, status, isWrite && status >= 500 && !(isFromNode && status === 503));
+  throw new HttpError(problem, status, isWrite && status >= 500 && !(isFromNode && status === 503));
 }

@@ -4,7 +4,7 @@ import { DISPOSE } from "./dispose.js";
 import { Expiry } from "./expiry.js";
 import { GRACE, LONGEST, PATIENCE } from "./http_call.js";
 import { lacking } from "./http_options.js";
-import { PaxosError, ignoreAbsent, isAbsent, query, time } from "./http_request.js";
+import { HttpError, ignoreAbsent, isAbsent, query, time } from "./http_request.js";
 import { warnAllIgnored } from "./ignored.js";
 
 /**
@@ -58,7 +58,7 @@ export async function renew(nodes, id, options) {
     const { body, sent } = await insist(nodes, id, "PUT", pathOf(id), options);
     return { ttl: body.ttl_ms, sent };
   } catch (error) {
-    throw isAbsent(error) ? new PaxosError({ code: "LeaseEnded", detail: `session ${id} has ended` }, 404) : error;
+    throw isAbsent(error) ? new HttpError({ code: "LeaseEnded", detail: `session ${id} has ended` }, 404) : error;
   }
 }
 
@@ -117,7 +117,7 @@ export class Renewals {
     this.#nodes = nodes;
     this.id = id;
     this.ttl = ttl;
-    this.expiry = new Expiry(ttl * (1 - DRIFT), new PaxosError({ code: "LeaseEnded", detail }));
+    this.expiry = new Expiry(ttl * (1 - DRIFT), new HttpError({ code: "LeaseEnded", detail }));
     nodes.onLeave(() => this.expiry.expire(), this.#stopped.signal);
     this.expiry.signal.addEventListener("abort", () => this.stop());
     this.expiry.renewed(sent);
@@ -144,7 +144,7 @@ export class Renewals {
       this.expiry.renewed(sent);
       this.#schedule(sent.steady);
     } catch (error) {
-      if (error instanceof PaxosError && error.code === "LeaseEnded") this.expiry.expire();
+      if (error instanceof HttpError && error.code === "LeaseEnded") this.expiry.expire();
       else this.#schedule(started);
     }
   }

@@ -1,6 +1,6 @@
 // The WebSocket that carries all watches of a "paxoskv/http" client (`docs/reference/http-watches.md`).
 
-import { PaxosError } from "./http_request.js";
+import { HttpError } from "./http_request.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
@@ -48,7 +48,7 @@ class Socket {
           const message = nodes.codec.parse(data);
           const watch = this.#watches.get(message.watch);
           if (message.event === "ready") resolve(nodes.identity.check(address, message.cluster));
-          else if (message.event === "error") watch?.end(new PaxosError(message.data, message.data.status));
+          else if (message.event === "error") watch?.end(new HttpError(message.data, message.data.status));
           else watch?.receive(message);
         } catch {
           close();

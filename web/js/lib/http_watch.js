@@ -3,7 +3,7 @@
 import { DISPOSE } from "./dispose.js";
 import { stream } from "./http_events.js";
 import { RETRY } from "./http_nodes.js";
-import { PaxosError, isTransient, sleep } from "./http_request.js";
+import { HttpError, isTransient, sleep } from "./http_request.js";
 import { REDIAL } from "./http_socket.js";
 
 /**
@@ -107,7 +107,7 @@ export class Watch {
         await this.#connect(done);
       } catch (error) {
         // A new watch is refused by a full node. One that was running waits for capacity.
-        if (error instanceof PaxosError && (error.status === 429 ? !this.#wasOpen : !isTransient(error))) throw error;
+        if (error instanceof HttpError && (error.status === 429 ? !this.#wasOpen : !isTransient(error))) throw error;
       } finally {
         ended.removeEventListener("abort", stop);
       }

@@ -1,7 +1,7 @@
 // Withdraws lock requests of "paxoskv/http" that got no answer, and that a node could still grant to their session.
 
 import { GRACE, PATIENCE } from "./http_call.js";
-import { PaxosError, after, either, isTransient, query, sleep, unlessAborted } from "./http_request.js";
+import { HttpError, after, either, isTransient, query, sleep, unlessAborted } from "./http_request.js";
 import { claimsOf } from "./http_session.js";
 
 /**
@@ -54,7 +54,7 @@ async function withdraw(nodes, path, session) {
     try {
       await nodes.send({ method: "DELETE", path, limit: PATIENCE + GRACE });
     } catch (error) {
-      isOver &&= !(error instanceof PaxosError && error.outcomeUnknown);
+      isOver &&= !(error instanceof HttpError && error.outcomeUnknown);
       if (!isTransient(error)) break;
       await sleep(PAUSE);
     }
@@ -75,10 +75,10 @@ export async function afterWithdrawal({ what }, session, timeout, signal) {
   const withdrawal = pending?.get(what);
   if (!withdrawal) return;
   const late = new AbortController();
-  const error = new PaxosError({ code: "Timeout", detail: `an earlier request for ${what} is not withdrawn yet` });
+  const error = new HttpError({ code: "Timeout", detail: `an earlier request for ${what} is not withdrawn yet` });
   const timer = after(timeout, () => late.abort(error));
   await unlessAborted(withdrawal, either(signal, late.signal)).finally(() => clearTimeout(timer));
   if (!pending?.has(what)) return;
   const detail = `a release of ${what} got no answer, and could end a new hold: close this session and open another`;
-  throw new PaxosError({ code: "Refused", detail });
+  throw new HttpError({ code: "Refused", detail });
 }

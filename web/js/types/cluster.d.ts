@@ -58,6 +58,10 @@ export class PaxosError extends Error {
   readonly name: "PaxosError";
   /** The kind of the error, for programs. */
   readonly code: ErrorCode;
+  /** Only from a client that has joined with a pass: see `paxoskv/http`, which also has further codes. */
+  readonly status?: number | undefined;
+  /** Only from such a client. A member's write may have taken effect although this is absent. */
+  readonly outcomeUnknown?: boolean;
 }
 
 /** For calls that take time. */
