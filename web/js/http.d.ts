@@ -204,9 +204,13 @@ export interface Client extends Disposes {
   swap<T>(key: Key, version: Version, value: T, options?: KeyOptions): Promise<Revised<T> | undefined>;
   /**
    * Reads the key, calls `change` and swaps the result in, until a swap wins or a given `timeout` has passed. A vacant
-   * key is created. `change` may run several times, but at most one result takes effect.
+   * key is created, with the leases. `change` may run several times, but at most one result takes effect.
    */
-  update<T>(key: Key, change: (old: T | undefined) => T | PromiseLike<T>, options?: KeyOptions): Promise<Revised<T>>;
+  update<T>(
+    key: Key,
+    change: (old: T | undefined) => T | PromiseLike<T>,
+    options?: Omit<WriteOptions, "erasable" | "mutable">,
+  ): Promise<Revised<T>>;
   /** The value of a key, if it has one. With `wait`, waits for it for so long. */
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /** Erases an erasable or mutable key. Resolves to `false` if it is vacant or does not have `ifVersion`. */

@@ -72,11 +72,11 @@ export interface Cluster extends Disposes {
   swap<T>(key: Key, version: Version, value: T, options?: TimedOptions): Promise<Revised<T> | undefined>;
   /** Creates a mutable key, or overwrites its value. It cannot change the leases of an existing entry. */
   set<T>(key: Key, value: T, options?: Omit<PutOptions, "erasable" | "mutable">): Promise<Revised<T>>;
-  /** Reads a key, applies `change` and swaps the result in, until a swap wins. Creates a vacant key. */
+  /** Reads a key, applies `change` and swaps the result in, until a swap wins. Creates a vacant key, with the leases. */
   update<T>(
     key: Key,
     change: (value: T | undefined) => T | PromiseLike<T>,
-    options?: TimedOptions,
+    options?: Omit<PutOptions, "erasable" | "mutable">,
   ): Promise<Revised<T>>;
   /** The states of a key, now and as they change. */
   watch<T = unknown>(key: Key, options?: QuorumOptions): Iteration<State<T>>;

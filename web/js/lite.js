@@ -205,8 +205,9 @@ class Cluster {
   async update(given, change, options) {
     const [, key] = idOf(given);
     if (typeof change !== "function") throw invalid("update: expected a function");
-    return this.#tab.call(known(options), async (signal) => {
-      const create = (value) => this.put(key, value, { mutable: true, signal });
+    const checked = known(options, "timeout expiresIn session");
+    return this.#tab.call(checked, async (signal) => {
+      const create = (value) => this.put(key, value, { ...checked, mutable: true, signal });
       const swap = (version, value) => this.swap(key, version, value, { signal });
       return updateFrom(await this.get(key, { signal }), { change, create, swap }, PaxosError);
     });

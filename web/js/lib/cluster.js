@@ -68,11 +68,11 @@ export class Cluster extends Handle {
     if (checked.mutable && checked.erasable === false) {
       throw invalid("options.erasable: mutable keys are always erasable");
     }
-    return this.#put(key, value, checked);
+    return this.#put(keyOf(key), value, checked);
   }
 
   async set(key, value, options) {
-    return this.#put(key, value, { ...read("set", options, LEASED), overwrites: true });
+    return this.#put(keyOf(key), value, { ...read("set", options, LEASED), overwrites: true });
   }
 
   async swap(key, expected, value, options) {
@@ -80,11 +80,15 @@ export class Cluster extends Handle {
   }
 
   async update(key, change, options) {
-    return update(this.#tab, keyOf(key), change, read("update", options, KEY)).catch(this.#tab.fail);
+    const [bytes, checked] = [keyOf(key), read("update", options, LEASED)];
+    // A promise of a session is awaited only if the key is vacant.
+    checked.session?.catch?.(ignore);
+    const create = (value, timeout) => this.#put(bytes, value, { ...checked, mutable: true, timeout });
+    return update(this.#tab, bytes, change, create, checked).catch(this.#tab.fail);
   }
 
-  async #put(key, value, { bucket, timeout, signal, ...leases }) {
-    const [bytes, item, tab] = [keyOf(key), encode(value), this.#tab];
+  async #put(bytes, value, { bucket, timeout, signal, ...leases }) {
+    const [item, tab] = [encode(value), this.#tab];
     const end = performance.now() + timeout;
     // It may be a promise, as `cluster.session` is, which waits for a quorum.
     if (leases.session?.then) {

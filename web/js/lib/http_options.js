@@ -17,7 +17,8 @@ import { HttpError, invalid, warn } from "./http_request.js";
 
 const TIMED = "timeout signal";
 const KEY = `bucket ${TIMED}`;
-const WRITE = `until expiresIn session boundTo boundToBucket erasable mutable ${KEY}`;
+const LEASES = "until expiresIn session boundTo boundToBucket";
+const WRITE = `${LEASES} erasable mutable ${KEY}`;
 const HOLD = `ttl session wait steal ${TIMED}`;
 
 const OPTIONS = {
@@ -26,7 +27,7 @@ const OPTIONS = {
   set: WRITE,
   get: `wait local ${KEY}`,
   swap: KEY,
-  update: KEY,
+  update: `${LEASES} ${KEY}`,
   erase: `ifVersion ${KEY}`,
   keys: KEY,
   watch: "bucket from onQuorum signal",

@@ -29,9 +29,10 @@ export function swap(tab, key, { generation, revision = 0 }, value, { bucket, ti
  * @param {Tab} tab
  * @param {Uint8Array} key
  * @param {(value: unknown) => unknown} change
+ * @param {(value: unknown, timeout: number) => Promise<any>} create Puts a vacant key, with its leases.
  * @param {Options} options
  */
-export async function update(tab, key, change, { bucket, timeout, signal }) {
+export async function update(tab, key, change, create, { bucket, timeout, signal }) {
   if (typeof change !== "function") throw invalid("update: expected a function");
   const end = performance.now() + timeout;
   const left = () => end - performance.now();
@@ -42,11 +43,7 @@ export async function update(tab, key, change, { bucket, timeout, signal }) {
       const run = (/** @type {AbortSignal} */ late) => unlessAborted(change(value), signal, late, tab.leaving);
       return clock.within(left(), timedOut, run);
     },
-    create(value) {
-      const item = encode(value);
-      const run = () => tab.request((core) => core.put(bucket, key, item, { mutable: true }, left()), signal);
-      return tab.admit(key, item, run, { timeout: left(), signal });
-    },
+    create: (value) => create(value, left()),
     swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal }),
   };
   const current = await tab.request((core) => core.get(bucket, key, false, false, timeout), signal);

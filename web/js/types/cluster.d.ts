@@ -109,7 +109,7 @@ export interface PutOptions extends KeyOptions {
   boundToBucket?: string | undefined;
 }
 
-/** For `set`. The leases apply when it creates the key. */
+/** For `set` and `update`. The leases apply when the call creates the key. */
 export type SetOptions = Omit<PutOptions, "erasable" | "mutable">;
 
 /** For `erase`. */
@@ -392,7 +392,7 @@ export interface Cluster extends Disposes {
    * Reads a key, applies `change` and swaps the result in, until a swap wins. For a vacant key, `change` gets
    * `undefined` and the key is created as mutable. It may run several times, and only its last result takes effect.
    */
-  update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: KeyOptions): Promise<Revised<T>>;
+  update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: SetOptions): Promise<Revised<T>>;
   /** The `id` of the session that a key is bound to, if any. */
   owner(key: Key, options?: KeyOptions): Promise<string | undefined>;
   /** The text keys that begin with `prefix`, or all keys, as far as one seat has learned them. */
