@@ -81,6 +81,14 @@ export interface PutOptions extends KeyOptions {
 /** `PutOptions` that also accept a `Session`. */
 export type WriteOptions = Omit<PutOptions, "session"> & { session?: Session | string | undefined };
 
+/** `WriteOptions` that also accept an expiry as text or as a `Date`. */
+export interface EntryOptions extends Omit<WriteOptions, "expiresIn" | "until"> {
+  /** The key is vacant after this long: milliseconds, or text such as `"10s"`. */
+  expiresIn?: Milliseconds | `${number}${"ms" | "s" | "m" | "h" | "d"}` | undefined;
+  /** The key is vacant at this `Date`, by this machine's clock. A number is a duration, like `expiresIn`. */
+  until?: Date | Milliseconds | undefined;
+}
+
 /** For `get`. */
 export interface GetOptions extends KeyOptions {
   /** Waits for a value: for this long, or with `true` until the `timeout`, which rejects. */
@@ -194,9 +202,9 @@ export interface Election<T = unknown> {
 /** A client of a cluster. */
 export interface Client extends Disposes {
   /** Associates a key with a value, once: a later put gets the value that was chosen. `won`: whether that is this one. */
-  put<T>(key: Key, value: T, options?: WriteOptions): Promise<Found<T> & { won: boolean }>;
+  put<T>(key: Key, value: T, options?: EntryOptions): Promise<Found<T> & { won: boolean }>;
   /** Creates a mutable key or overwrites its value. It cannot change the `session` or `until` of an existing key. */
-  set<T>(key: Key, value: T, options?: WriteOptions): Promise<Revised<T>>;
+  set<T>(key: Key, value: T, options?: EntryOptions): Promise<Revised<T>>;
   /**
    * Replaces a mutable key's value if it still has `version`. Resolves to `undefined` if the key is vacant, and rejects
    * with `WriteOnce` if it is not mutable. If the response is lost, it retries and learns the true result.
@@ -209,7 +217,7 @@ export interface Client extends Disposes {
   update<T>(
     key: Key,
     change: (old: T | undefined) => T | PromiseLike<T>,
-    options?: Omit<WriteOptions, "erasable" | "mutable">,
+    options?: Omit<EntryOptions, "erasable" | "mutable">,
   ): Promise<Revised<T>>;
   /** The value of a key, if it has one. With `wait`, waits for it for so long. */
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;

@@ -81,15 +81,25 @@ export async function get(nodes, key, options) {
 }
 
 /**
+ * Nodes take only a duration, so the time until a `Date` is computed for each attempt.
+ *
+ * @param {Options} options
+ */
+function lifetimeOf({ until = Infinity, expiresIn = Infinity }) {
+  const end = Number(until);
+  if (typeof until !== "number") return () => Math.min(Math.max(0, end - Date.now()), expiresIn);
+  if (until > MOMENT && until < Infinity) warn("options.until: a duration if it is a number; pass a Date for a moment");
+  return () => Math.min(until, expiresIn);
+}
+
+/**
  * @param {Nodes} nodes
  * @param {Options} options
  */
-async function leases(nodes, { bucket = "", until = Infinity, expiresIn = Infinity, session, boundTo, boundToBucket }) {
-  if (until > MOMENT && until < Infinity) warn("options.until: a duration here, not a moment; use expiresIn");
-  const [lifetime, isBound] = [Math.min(until, expiresIn), boundTo !== undefined];
+async function leases(nodes, { bucket = "", session, boundTo, boundToBucket }) {
+  const isBound = boundTo !== undefined;
   if (!isBound && boundToBucket !== undefined) warn("options.boundToBucket: has no effect without boundTo");
   return {
-    until: lifetime < Infinity && time(lifetime),
     session: session !== undefined && idOf(await session),
     bound_to: isBound && nodes.codec.key(boundTo),
     // Older nodes refuse this parameter, and all default to the key's bucket.
@@ -110,8 +120,9 @@ export async function put(nodes, key, value, options, { set } = {}) {
   if (set && (mutable === false || erasable === false)) throw invalid("set always writes a mutable, erasable key");
   if (mutable && erasable === false) mutable = ignore("mutable", "it cannot be used with erasable: false");
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
+  const lifetime = lifetimeOf(options);
   const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
-  return call(nodes, { ...request, parameters }, options);
+  return call(nodes, { ...request, parameters, lifetime }, options);
 }
 
 /**

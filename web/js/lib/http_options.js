@@ -1,12 +1,15 @@
 // The options of "paxoskv/http", and its refusal of methods that only members of a cluster have.
 
+import { parseDuration } from "./durations.js";
 import { HttpError, invalid, warn } from "./http_request.js";
+import { isA } from "./realms.js";
 
 /**
  * Checked options. Times are in milliseconds.
  *
  * @typedef {Partial<
- *   Record<"timeout" | "wait" | "ttl" | "until" | "expiresIn" | "from", number> &
+ *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from", number> &
+ *   Record<"until", number | Date> &
  *   Record<"erasable" | "mutable" | "local" | "ifAvailable" | "steal" | "typed", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
@@ -81,7 +84,7 @@ const TEXT = ["a well-formed string", (value) => (value === false ? null : wellF
 const KINDS = {
   timeout: TIME,
   ttl: TIME,
-  until: TIME,
+  until: [`a Date, or ${TIME[0]}`, (value) => (isA(value, Date) && !isNaN(+value) ? value : TIME[1](value))],
   expiresIn: TIME,
   wait: [`true, or ${TIME[0]}`, (value) => (value === true ? Infinity : TIME[1](value))],
   from: ["a non-negative integer", (value) => (Number.isSafeInteger(value) && value >= 0 ? value : undefined)],
@@ -100,6 +103,17 @@ const KINDS = {
   signal: ["an AbortSignal", (value) => (typeof value.throwIfAborted === "function" ? value : undefined)],
   onQuorum: ["a function", (value) => (typeof value === "function" ? value : undefined)],
 };
+
+/**
+ * Converts a duration that is given as text, and returns any other value as it is.
+ *
+ * @param {string} name
+ * @param {any} value
+ */
+function inMilliseconds(name, value) {
+  if (name === "expiresIn" && typeof value === "string" && /^\d+$/.test(value)) return Number(value);
+  return KINDS[name] === TIME || ["until", "wait"].includes(name) ? (parseDuration(value) ?? value) : value;
+}
 
 /**
  * Checks a method's options. `null` counts as missing, except as a key, a bucket or a version.
@@ -127,7 +141,7 @@ export function read(method, given) {
   /** @type {Record<string, unknown>} */
   const options = {};
   for (const name of known.filter((name) => name in given)) {
-    const [value, kind] = [given[name], KINDS[name]];
+    const [value, kind] = [inMilliseconds(name, given[name]), KINDS[name]];
     if (!kind) options[name] = value;
     // Existing programs can have keys in the bucket "null".
     if (!kind || value === undefined || (value === null && name !== "bucket")) continue;

@@ -11,6 +11,7 @@ import { anySignal } from "./signals.js";
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
  * @property {number} [limit] The time for all attempts, in milliseconds.
+ * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds.
  * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  */
 
@@ -160,7 +161,9 @@ function unreachable(address, { cause, code }, isWrite) {
  * @param {(response: Response) => unknown} [reader.read]
  * @returns {Promise<any>}
  */
-export async function attempt(address, { path, method, headers, body, signal }, { check, parse, read }) {
+export async function attempt(address, { path, method, headers, body, signal, lifetime }, { check, parse, read }) {
+  const until = lifetime?.() ?? Infinity;
+  if (until < Infinity) path += `${path.includes("?") ? "&" : "?"}until=${time(until)}`;
   const isWrite = method !== "GET";
   if (body !== undefined) headers = { "content-type": "application/json", ...headers };
   // Older nodes do not forbid caching. Some server runtimes refuse this option.

@@ -21,6 +21,18 @@ async function leases() {
   await client.erase("parent");
   assert.equal(await client.get("child", { bucket: "b" }), undefined);
   await until(async () => !(await client.get("a")));
+  for (const [at, lease] of [() => ({ until: new Date(Date.now() + 500) }), () => ({ expiresIn: "0.5s" })].entries()) {
+    // On a busy machine, the lease can end before the write returns.
+    const writes = ["put", "set", "update"].map(async (method) => {
+      const written = client[method]([method, at], method === "update" ? () => 1 : 1, lease());
+      await written.catch(({ code }) => assert.equal(code, "LeaseEnded"));
+      await until(async () => !(await client.get([method, at])));
+    });
+    await Promise.all(writes);
+  }
+  await assert.rejects(client.put("past", 1, { until: new Date(0) }), { code: "LeaseEnded" });
+  await assert.rejects(client.put("past", 1, { until: new Date(NaN) }), { code: "InvalidArgument" });
+  assert.deepEqual(warnings, []);
   await client.put("moment", 1, { until: Date.now() });
   assertWarned(/options.until: a duration/);
 }
@@ -61,8 +73,8 @@ async function invalidOptions() {
     await iterator.return();
   };
   for (const [call, ...cases] of [
-    [put, { expiresIn: "10s" }, { mutable: "perhaps" }, { mutable: true, erasable: false }, { boundToBucket: 7 }],
-    [lock, { timeout: "5s" }, { mode: "readwrite" }, { ifAvailable: "yes" }, { steal: "" }, { session: "mine" }],
+    [put, { expiresIn: "soon" }, { mutable: "perhaps" }, { mutable: true, erasable: false }, { boundToBucket: 7 }],
+    [lock, { timeout: "soon" }, { mode: "readwrite" }, { ifAvailable: "yes" }, { steal: "" }, { session: "mine" }],
     [lock, { ttl: LONG, session }, { steal: true, ifAvailable: true }, { steal: true, mode: "shared" }],
     [(options) => client.get("k", options), { local: "yes" }],
     [(options) => connect(urls[0], options), { typed: "yes" }],
@@ -74,8 +86,8 @@ async function invalidOptions() {
     }
   }
   // Warnings are not repeated.
-  await Promise.all([put({ expiresIn: false }), first("keys")({ timeout: "5s" }), client.status({ timeout: -1 })]);
-  await assert.rejects(client.set("s", 1, { expiresIn: "10s" }), { code: "InvalidArgument", message: /expiresIn/ });
+  await Promise.all([put({ expiresIn: false }), first("keys")({ timeout: "soon" }), client.status({ timeout: -1 })]);
+  await assert.rejects(client.set("s", 1, { expiresIn: "soon" }), { code: "InvalidArgument", message: /expiresIn/ });
   await session.close();
 }
 
