@@ -3,6 +3,7 @@
 import { Iteration } from "./calls.js";
 import { Channel, once, randomHex } from "./channel.js";
 import { checkOnRead } from "./checked_signal.js";
+import { whileQuorum } from "./cleanup.js";
 import { decode } from "./decode.js";
 import { DISPOSE } from "./dispose.js";
 import { PaxosError, ignore, invalid } from "./errors.js";
@@ -200,15 +201,20 @@ export class Owner {
     if (!this.#isDetached) this.#lost.signal.throwIfAborted();
   }
 
-  /** Releases it for a holder, who must not wait for storage space. The release itself goes on. */
+  /** Releases it at the end of a scope, which must not wait for a quorum. */
   dispose() {
+    return whileQuorum(this.#tab, this.#releaseForHolder());
+  }
+
+  /** A holder must not wait for storage space. The release itself goes on. */
+  #releaseForHolder() {
     return this.#tab.guard((stall) => unlessAborted(this.release(), stall));
   }
 
-  /** Like `dispose`, but also fails if the tab had already left it held. */
+  /** Like `dispose`, but waits for a quorum, and fails if the tab had already left it held. */
   async confirmRelease() {
     if (this.#isLeftHeld) await this.#tab.fail(this.#tab.leaving.reason);
-    await this.dispose();
+    await this.#releaseForHolder();
   }
 
   /** Releases it; resolves when that is decided, or at once if it is lost. */

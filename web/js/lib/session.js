@@ -1,6 +1,7 @@
 // Sessions, and messages to them.
 
 import { follow } from "./calls.js";
+import { whileQuorum } from "./cleanup.js";
 import { decode } from "./decode.js";
 import { DISPOSE } from "./dispose.js";
 import { encode } from "./encode.js";
@@ -103,7 +104,7 @@ class Session extends Handle {
 
   /** Unlike `close`, this leaves a detached session alone. */
   async [DISPOSE]() {
-    if (this.#opened && !this.#tab.leaving.aborted) await this.close();
+    if (this.#opened && !this.#tab.leaving.aborted) await whileQuorum(this.#tab, this.close());
   }
 
   async close(options) {

@@ -413,7 +413,7 @@ export interface Cluster extends Disposes {
   /**
    * Calls `task` while this tab holds the lock of that name, one at a time in the whole cluster, and resolves to what that
    * resolves to. Rejected with `LeaseEnded` where the lock was lost before the task was done: a task should heed
-   * `held.signal`. `signal` and `timeout` end the waiting only.
+   * `held.signal`. `signal` and `timeout` end the waiting only. Without a quorum, it does not wait for the release.
    *
    * Tabs without native nodes and without `memory` queue in the browser, which is several times as fast. They count their fencing tokens in the
    * bucket `"paxoskv"`: leave that one alone.

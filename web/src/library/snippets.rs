@@ -18,11 +18,13 @@ macro_rules! ship {
 }
 
 ship! {
+    "/js/lib/adaptive_timeout.js"
     "/js/lib/ambiguous_keys.js"
     "/js/lib/calls.js"
     "/js/lib/channel.js"
     "/js/lib/checked_signal.js"
     "/js/lib/checked_store.js"
+    "/js/lib/cleanup.js"
     "/js/lib/clock.js"
     "/js/lib/clock_worker.js"
     "/js/lib/database.js"
