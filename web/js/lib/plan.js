@@ -64,12 +64,18 @@ function checkLinks(transports, { ws, libp2p }) {
   }
 }
 
-function checkFolder({ data, memory }, tabs, seats) {
+function checkFolder({ data, memory, transport }, tabs, seats) {
   if (data === undefined) return;
   if (!globalThis["process"]?.getBuiltinModule) throw invalid("options.data: no file system; browsers use IndexedDB");
-  if (memory || tabs || seats.length !== 1) {
-    throw invalid("options.data: needs exactly one `seat`, and cannot be used with `memory` or the tabs transport");
+  if (memory) throw invalid("options.data: cannot be used with `memory`");
+  if (tabs && transport) throw invalid("options.data: cannot be used with the tabs transport");
+  if (tabs) {
+    throw invalid(
+      'options.data: needs the addresses of other nodes in `ws` (import "paxoskv/ws"), or `links`; ' +
+        "for a single node, set clusterSize: 1 and transport: []",
+    );
   }
+  if (seats.length !== 1) throw invalid("options.data: needs exactly one `seat`, given as a number");
 }
 
 function checkStorageHook({ storage, memory, data }, { tabs, dials, seats, size }) {
@@ -93,9 +99,10 @@ function checkLinksHook({ links, secret }, { tabs, dialsNodes, usesIndexedDb }) 
 }
 
 function checkSpare({ spare, seat, memory }, tabs, dials) {
-  if (spare && (seat?.length !== 1 || memory || tabs || !dials)) {
-    throw invalid("options.spare: needs native nodes or `links`, and exactly one `seat`, without `memory` or the tabs transport");
-  }
+  if (!spare) return;
+  if (!dials) throw invalid("options.spare: needs the addresses of other nodes in `ws` or `libp2p`, or `links`");
+  if (memory || tabs) throw invalid(`options.spare: cannot be used with ${memory ? "`memory`" : "the tabs transport"}`);
+  if (seat?.length !== 1) throw invalid("options.spare: needs exactly one `seat`, given as a number");
 }
 
 /** The times of sessions. A session is suspended before its grace is over. */
