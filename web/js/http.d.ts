@@ -239,9 +239,15 @@ export interface Client extends Disposes {
   lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   lock<R>(
     name: string,
-    options: LockOptions & { ifAvailable: true },
+    options: LockOptions & { ifAvailable?: false | undefined },
+    task: (held: HeldLock) => R | PromiseLike<R>,
+  ): Promise<R>;
+  lock<R>(
+    name: string,
+    options: LockOptions & { ifAvailable: boolean | undefined },
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
+  /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
   lock<R>(name: string, options: LockOptions, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;

@@ -1,13 +1,14 @@
 import type { Election as FullElection, PaxosError, State } from "./paxoskv.js";
 import type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds } from "./paxoskv.js";
 import type { Disposes, HeldLock, QuorumOptions, Revised, TimedOptions, Version } from "./paxoskv.js";
+import type { DatabaseKey } from "./types/globals.js";
 
 export type { CallOptions, Chosen, Found, Held, Iteration, Message, Milliseconds, Revised, State, Version };
 export type { HeldLock, QuorumOptions, TimedOptions };
 export { PaxosError } from "./paxoskv.js";
 
 /** A key: a string, a number, a `Date`, bytes, or an array of such. */
-export type Key = IDBValidKey;
+export type Key = DatabaseKey;
 
 /** A tab's session, its `id`, or `held.session`. */
 export type SessionLike = string | { readonly id: string };
@@ -88,9 +89,15 @@ export interface Cluster extends Disposes {
   lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   lock<R>(
     name: string,
-    options: LockOptions & { ifAvailable: true },
+    options: (LockOptions & { ifAvailable?: false | undefined }) | undefined,
+    task: (held: HeldLock) => R | PromiseLike<R>,
+  ): Promise<R>;
+  lock<R>(
+    name: string,
+    options: LockOptions & { ifAvailable: boolean | undefined },
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
+  /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
   lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;

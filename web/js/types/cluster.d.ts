@@ -421,9 +421,15 @@ export interface Cluster extends Disposes {
   lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   lock<R>(
     name: string,
-    options: LockOptions & { ifAvailable: true },
+    options: (LockOptions & { ifAvailable?: false | undefined }) | undefined,
+    task: (held: HeldLock) => R | PromiseLike<R>,
+  ): Promise<R>;
+  lock<R>(
+    name: string,
+    options: LockOptions & { ifAvailable: boolean | undefined },
     task: (held: HeldLock | null) => R | PromiseLike<R>,
   ): Promise<R>;
+  /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
   lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /**
    * The locks that are held, as far as one seat has learned: `key` is a lock's name, `value` is what its holder gave as `by`, or

@@ -1,7 +1,8 @@
 import type { InitOutput, SyncInitInput } from "./deprecated.js";
+import type { Bytes, WasmModule } from "./globals.js";
 
 /** Where the WebAssembly is, or what it is. */
-export type InitInput = RequestInfo | URL | Response | BufferSource | WebAssembly.Module;
+export type InitInput = string | Request | URL | Response | Bytes | WasmModule;
 
 /** Loads the WebAssembly. `join` does so by itself; call this before where `paxoskv_bg.wasm` is not beside the package's modules. */
 export default function init(options?: { module_or_path: InitInput | Promise<InitInput> }): Promise<InitOutput>;
@@ -9,6 +10,6 @@ export default function init(options?: { module_or_path: InitInput | Promise<Ini
 export default function init(module_or_path: InitInput | Promise<InitInput>): Promise<InitOutput>;
 
 /** The same at once, for WebAssembly that is there already. Browsers permit that in workers only. */
-export function initSync(options: { module: BufferSource | WebAssembly.Module }): InitOutput;
+export function initSync(options: { module: Bytes | WasmModule }): InitOutput;
 /** @deprecated Use `initSync({ module })`. */
 export function initSync(module: SyncInitInput): InitOutput;
