@@ -37,6 +37,10 @@ const WEBRTC: &str = "webrtc";
 const GLUE: &[(&str, &str)] =
     &[("paxoskv.js", "glue.js"), ("paxoskv.d.ts", "glue.d.ts"), ("paxoskv_bg.wasm", "paxoskv_bg.wasm")];
 
+/// Ends the bindings of builds that dial, so that their sockets cannot keep Node alive. The bindings for workerd are
+/// cut off before it.
+const SOCKETS: &str = "\nimport { openSocket as WebSocket } from \"../lib/sockets.js\";\n";
+
 /// LLVM options that shrink the download.
 const SMALL_CODE: &[&str] = &[
     // Move and clear values with one instruction instead of word by word, and keep the counters of loops.
@@ -260,6 +264,11 @@ fn lay_out(builds: &[(&str, PathBuf)], written: &Path, package: &Path) -> Result
     for (folder, made) in builds {
         lay_out_glue(made, &fresh.join(folder))?;
         lay_out_entry(&fresh, folder)?;
+        if !folder.is_empty() {
+            let glue = fresh.join(folder).join("glue.js");
+            let text = fs::read_to_string(&glue).map_err(failed(&glue))?;
+            fs::write(&glue, text + SOCKETS).map_err(failed(&glue))?;
+        }
     }
     build_qr_encoder(&fresh)?;
     workerd::lay_out(&fresh)?;

@@ -1,6 +1,7 @@
 // The WebSocket that carries all watches of a "paxoskv/http" client (`docs/reference/http-watches.md`).
 
 import { HttpError } from "./http_request.js";
+import { openSocket } from "./sockets.js";
 
 /**
  * @typedef {import("./http_nodes.js").Nodes} Nodes
@@ -31,7 +32,7 @@ class Socket {
     const url = new URL(`${address}/v1/watches`, globalThis.document?.baseURI ?? globalThis.location?.href);
     // URLs are logged, so the pass goes into the only header that a page can set.
     const protocols = ["paxoskv.watch", ...(nodes.pass ? [nodes.pass] : [])];
-    this.#socket = new WebSocket(url.href.replace(/^http/, "ws"), protocols);
+    this.#socket = openSocket(url.href.replace(/^http/, "ws"), protocols);
     const close = () => this.#close();
     this.#timer = setTimeout(close, HANDSHAKE);
     this.#socket.onclose = this.#socket.onerror = close;
