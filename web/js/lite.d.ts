@@ -73,7 +73,7 @@ export interface Cluster extends Disposes {
   swap<T>(key: Key, version: Version, value: T, options?: TimedOptions): Promise<Revised<T> | undefined>;
   /** Creates a mutable key, or overwrites its value. It cannot change the leases of an existing entry. */
   set<T>(key: Key, value: T, options?: Omit<PutOptions, "erasable" | "mutable">): Promise<Revised<T>>;
-  /** Reads a key, applies `change` and swaps the result in, until a swap wins. Creates a vacant key, with the leases. */
+  /** Reads a key, applies `change` and swaps the result in, until a swap wins. The leases are for a new key. */
   update<T>(
     key: Key,
     change: (value: T | undefined) => T | PromiseLike<T>,

@@ -1,0 +1,43 @@
+// A program for Node, which `entries.test.mjs` compiles.
+
+import type * as http from "../../pkg/http.js";
+import type {} from "../../pkg/libp2p/paxoskv.js";
+import type * as lite from "../../pkg/lite.js";
+import type {} from "../../pkg/react.js";
+import type {} from "../../pkg/testing.js";
+import type {} from "../../pkg/webrtc.js";
+import * as ws from "../../pkg/ws/paxoskv.js";
+
+ws.initSync({ module: Buffer.alloc(0) });
+const [tried, shared] = [{ ifAvailable: true }, { mode: "shared" as const }];
+
+export async function useWs(cluster: ws.Cluster, declared: ws.LockOptions) {
+  // @ts-expect-error the lock may be null
+  await cluster.lock("l", tried, (held) => held.fencingToken);
+  await cluster.lock("l", tried, (held) => held?.fencingToken);
+  await cluster.lock("l", { ifAvailable: false }, (held) => held.fencingToken);
+  await cluster.lock("l", shared, (held) => held.fencingToken);
+  await cluster.lock("l", declared, (held) => held.fencingToken);
+  await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
+}
+
+export async function useLite(cluster: lite.Cluster, declared: lite.LockOptions) {
+  // @ts-expect-error the lock may be null
+  await cluster.lock("l", tried, (held) => held.fencingToken);
+  await cluster.lock("l", tried, (held) => held?.fencingToken);
+  await cluster.lock("l", { ifAvailable: false }, (held) => held.fencingToken);
+  await cluster.lock("l", shared, (held) => held.fencingToken);
+  await cluster.lock("l", declared, (held) => held.fencingToken);
+  await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
+}
+
+export async function useHttp(cluster: http.Client, declared: http.LockOptions) {
+  // @ts-expect-error the lock may be null
+  await cluster.lock("l", tried, (held) => held.fencingToken);
+  await cluster.lock("l", tried, (held) => held?.fencingToken);
+  await cluster.lock("l", { ifAvailable: false }, (held) => held.fencingToken);
+  await cluster.lock("l", shared, (held) => held.fencingToken);
+  await cluster.lock("l", declared, (held) => held.fencingToken);
+  await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
+  await cluster.put("k", 1, { expiresIn: "10s", until: new Date() });
+}
