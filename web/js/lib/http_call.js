@@ -20,7 +20,7 @@ export const PATIENCE = 60_000;
 export const LONGEST = 240_000;
 
 /** A node's default timeout, in milliseconds. */
-const ATTEMPT = 10_000;
+export const ATTEMPT = 10_000;
 
 /**
  * The idle lanes of swap IDs. The cluster keeps a record of each lane for ever, so all clients share them.

@@ -73,7 +73,8 @@ export async function get(nodes, key, options) {
     try {
       found = nodes.codec.entry(await waitOrPoll("keys", share, signal, send));
     } catch (error) {
-      if (isTransient(error) && (await nodes.canRecover(error, signal))) await sleep(RETRY, signal);
+      const remaining = Math.min(end, deadline) - performance.now();
+      if (isTransient(error) && (await nodes.canRecover(error, remaining, signal))) await sleep(RETRY, signal);
       else ignoreAbsent(error);
     }
   }
@@ -122,7 +123,11 @@ export async function put(nodes, key, value, options, { set } = {}) {
   const request = { method: "PUT", path: pathOf(nodes, key), body: nodes.codec.value(value) };
   const lifetime = lifetimeOf(options);
   const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
-  return call(nodes, { ...request, parameters, lifetime }, options);
+  const chosen = await call(nodes, { ...request, parameters, lifetime }, options);
+  if (chosen?.won && typeof options.until === "object" && lifetime() === 0) {
+    throw new HttpError({ code: "LeaseEnded", detail: "the entry's deadline has passed" });
+  }
+  return chosen;
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { DISPOSE } from "./dispose.js";
 import { isBroken } from "./encode.js";
-import { GRACE, LONGEST, PATIENCE, call } from "./http_call.js";
+import { ATTEMPT, GRACE, LONGEST, PATIENCE, call } from "./http_call.js";
 import { RETRY } from "./http_nodes.js";
 import { ignore, lacking, read } from "./http_options.js";
 import { HttpError, either, ignoreAbsent, invalid, isTransient, query, sleep, time, warn } from "./http_request.js";
@@ -88,7 +88,12 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
     pause = allowed === 0 && left() >= QUEUES ? POLL_PAUSE : RETRY;
     const path = claim.path + query({ ...parameters, wait: time(allowed) });
     const limit = Math.min(deadline - performance.now(), allowed + PATIENCE) + GRACE;
-    return nodes.send({ method: "POST", path, body: claim.body, signal, limit });
+    const post = { method: "POST", path, body: claim.body, signal, limit };
+    const long = Math.min(deadline - performance.now(), LONGEST);
+    if (allowed > 0 || timeout === undefined || long <= ATTEMPT) return nodes.send(post);
+    // A request that does not queue would get only the node's default time. Older nodes refuse this parameter.
+    const extended = { ...post, path: `${path}&timeout=${time(long)}`, limit: long + GRACE };
+    return nodes.send(extended).catch((error) => (error?.status === 400 ? nodes.send(post) : Promise.reject(error)));
   };
   await afterWithdrawal(claim, String(session), timeout ?? left() + PATIENCE, signal);
   for (let [isDoubtful, now] = [false, started]; ; now = performance.now()) {
@@ -101,7 +106,7 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
       const { code, status, message, outcomeUnknown } = error;
       isDoubtful ||= outcomeUnknown && session !== undefined;
       const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
-      const recovers = () => isTransient(error) && nodes.canRecover(error, signal);
+      const recovers = () => isTransient(error) && nodes.canRecover(error, left(), signal);
       if (left() <= 0 || !(code === "Taken" ? isClear : await recovers())) {
         const detail = isDoubtful ? `${message}; the session may hold ${claim.what}: close it to be sure` : message;
         const isLate = code === "Taken" && deadline < end;

@@ -14,6 +14,9 @@ import { Codec } from "./http_values.js";
 const TRUSTED = 1000;
 const SLOW = 2000;
 
+/** The longest readiness check, in milliseconds: as long as a request without a timeout may take. */
+const LONGEST_CHECK = 60_000;
+
 /** The delay after every node has failed, in milliseconds. */
 export const RETRY = 100;
 
@@ -32,6 +35,9 @@ export class Nodes {
   #trustedUntil = 0;
   /** @type {Map<number, Promise<number | undefined>>} The pending readiness checks, by the node that each prefers. */
   #checks = new Map();
+  /** The number of calls that wait for a readiness check. */
+  #waiting = 0;
+  #left = new AbortController();
   /** @type {Promise<void> | undefined} */
   #survey;
   /** @type {Set<string>} The addresses of older nodes, to which a page may not send the cluster's ID. */
@@ -72,6 +78,7 @@ export class Nodes {
 
   async leave() {
     this.hasLeft = true;
+    this.#left.abort(left());
     await Promise.allSettled([...this.#onLeave].map((action) => action(left())));
   }
 
@@ -80,9 +87,10 @@ export class Nodes {
     if (this.#addresses.length === 1) return;
     const run = async () => {
       const done = new AbortController();
+      const signal = either(done.signal, this.#left.signal);
       const timers = [after(SLOW, () => done.abort())];
       const ask = (/** @type {number} */ at) =>
-        this.#attempt(at, { method: "GET", path: "/readyz", signal: done.signal }, (response) => response.text())
+        this.#attempt(at, { method: "GET", path: "/readyz", signal }, (response) => response.text())
           .then(() => void timers.push(after(TRUSTED, () => done.abort())), (error) => error);
       const errors = await Promise.all([...this.#addresses.keys()].map(ask));
       timers.forEach((timer) => clearTimeout(timer));
@@ -131,7 +139,7 @@ export class Nodes {
     }
     // A write cannot move once it is sent, so it must not be what discovers a failed node.
     if (count > 1 && request.method !== "GET" && performance.now() > this.#trustedUntil) {
-      await unlessAborted(this.#check(this.#current), stopped);
+      await this.#ready(this.#current, 0, stopped);
     }
     for (let attempts = 1; ; attempts++) {
       const [at, abandon] = [this.#current, new AbortController()];
@@ -160,17 +168,19 @@ export class Nodes {
    * @param {number} plan.limit The total time, in milliseconds.
    * @param {number} [plan.first] The node to start with.
    * @param {boolean} [plan.isLocal] Whether only one node knows the resource, so that it is absent only if all say so.
+   * @param {() => boolean} [plan.mayOverrun] Whether to wait beyond the limit for nodes that have not answered yet.
    * @param {(response: Response) => unknown} [read]
    * @returns {Promise<{ body: any, at: number, sent: import("./expiry.js").Moment }>}
    */
-  async hedge(request, { gap, limit, first = this.#current, isLocal = false }, read) {
+  async hedge(request, { gap, limit, first = this.#current, isLocal = false, mayOverrun }, read) {
     request.signal?.throwIfAborted();
     const [count, done, absentAt] = [this.#addresses.length, new AbortController(), new Set()];
     const signal = either(request.signal, done.signal);
     let failure = new HttpError({ code: "Timeout", detail: "no node answered in time" });
     /** @type {ReturnType<typeof setTimeout>[]} The time limit and the next attempt. */
     const timers = [];
-    let tries = 0;
+    const silent = new Set(this.#addresses.keys());
+    let [tries, isLate] = [0, false];
     return new Promise((resolve, reject) => {
       const schedule = (/** @type {number} */ delay) => {
         clearTimeout(timers[1]);
@@ -178,12 +188,15 @@ export class Nodes {
       };
       const start = async () => {
         const [at, sent] = [(first + tries++) % count, now()];
+        // A silent node has an attempt pending already.
+        if (isLate && silent.has(at)) return schedule(RETRY);
         schedule(gap);
         try {
           const body = await this.#attempt(at, { ...request, signal }, read);
           [this.#current, this.#trustedUntil] = [at, performance.now() + TRUSTED];
           resolve({ body, at, sent });
         } catch (error) {
+          silent.delete(at);
           if (error instanceof MixedClusters) warn(error.message);
           if (error instanceof MixedClusters || isTransient(error)) failure = error;
           else if (!isLocal || !isAbsent(error) || absentAt.add(at).size === count) return reject(error);
@@ -191,7 +204,12 @@ export class Nodes {
         }
       };
       signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-      timers[0] = after(limit, () => reject(Object.assign(failure, { outcomeUnknown: true })));
+      const expire = () => {
+        isLate = true;
+        if (silent.size > 0 && mayOverrun?.()) timers[0] = after(RETRY, expire);
+        else reject(Object.assign(failure, { outcomeUnknown: true }));
+      };
+      timers[0] = after(limit, expire);
       start();
     }).finally(() => {
       timers.forEach((timer) => clearTimeout(timer));
@@ -203,11 +221,37 @@ export class Nodes {
    * Moves to a node that has a quorum after a transient error. Resolves to `false` if there is none.
    *
    * @param {HttpError} error
+   * @param {number} time What is left of the call's time, in milliseconds.
    * @param {AbortSignal} [signal]
    */
-  async canRecover(error, signal) {
+  async canRecover(error, time, signal) {
     if (this.hasLeft || (error.status === 429 && this.#addresses.length === 1)) return false;
-    return (await unlessAborted(this.#check(this.#current), signal)) !== undefined;
+    return (await this.#ready(this.#current, time, signal)) !== undefined;
+  }
+
+  /** The time in which a readiness check asks every node, in milliseconds. */
+  get #round() {
+    return SLOW * Math.max(this.#addresses.length, ATTEMPTS);
+  }
+
+  /**
+   * Waits for a readiness check. Slow nodes get `time` milliseconds, if that is more than a round.
+   *
+   * @param {number} first
+   * @param {number} time
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<number | undefined>}
+   */
+  async #ready(first, time, signal) {
+    let timer;
+    const late = new Promise((resolve) => (timer = after(Math.max(time, this.#round), resolve)));
+    this.#waiting++;
+    try {
+      return await unlessAborted(Promise.race([this.#check(first), late]), signal);
+    } finally {
+      this.#waiting--;
+      clearTimeout(timer);
+    }
   }
 
   /**
@@ -216,10 +260,12 @@ export class Nodes {
    * @param {number} first
    */
   #check(first) {
-    const plan = { gap: SLOW, limit: SLOW * Math.max(this.#addresses.length, ATTEMPTS), first };
+    const end = performance.now() + LONGEST_CHECK;
+    const mayOverrun = () => this.#waiting > 0 && performance.now() < end;
+    const plan = { gap: SLOW, limit: this.#round, first, mayOverrun };
     const check =
       this.#checks.get(first) ??
-      this.hedge({ method: "GET", path: "/readyz" }, plan, (response) => response.text())
+      this.hedge({ method: "GET", path: "/readyz", signal: this.#left.signal }, plan, (response) => response.text())
         .then(({ at }) => at, () => undefined)
         .finally(() => this.#checks.delete(first));
     this.#checks.set(first, check);
@@ -236,9 +282,13 @@ export class Nodes {
   supervise(address, signal, abandon) {
     const at = this.#addresses.indexOf(address);
     if (this.#addresses.length === 1 || signal.aborted) return;
+    let isChecking = false;
     const timer = setInterval(async () => {
-      if (at === this.#current && performance.now() < this.#trustedUntil) return;
-      if (((await this.#check(at)) ?? at) !== at && !signal.aborted) abandon();
+      if (isChecking || (at === this.#current && performance.now() < this.#trustedUntil)) return;
+      isChecking = true;
+      const ready = await this.#ready(at, Infinity, signal).catch(() => undefined);
+      isChecking = false;
+      if ((ready ?? at) !== at && !signal.aborted) abandon();
     }, TRUSTED);
     signal.addEventListener("abort", () => clearInterval(timer), { once: true });
   }

@@ -82,9 +82,9 @@ export async function open(nodes, { ttl, timeout, signal }) {
   const deadline = performance.now() + (timeout ?? Infinity);
   // If the first attempt did open a session, that one holds nothing and expires.
   const opened = await nodes.send(request).catch(async (error) => {
-    const limit = Math.min(deadline - performance.now(), PATIENCE);
-    if (!error?.outcomeUnknown || limit <= 0 || !(await nodes.canRecover(error, signal))) throw error;
-    return nodes.send({ ...request, limit });
+    const left = () => Math.min(deadline - performance.now(), PATIENCE);
+    if (!error?.outcomeUnknown || left() <= 0 || !(await nodes.canRecover(error, left(), signal))) throw error;
+    return nodes.send({ ...request, limit: Math.max(left(), GRACE) });
   });
   const session = await resume(nodes, opened.session, { ttl: opened.ttl_ms, timeout, signal });
   claimsOf.set(session.id, new Set());
