@@ -37,10 +37,6 @@ const WEBRTC: &str = "webrtc";
 const GLUE: &[(&str, &str)] =
     &[("paxoskv.js", "glue.js"), ("paxoskv.d.ts", "glue.d.ts"), ("paxoskv_bg.wasm", "paxoskv_bg.wasm")];
 
-/// Ends the bindings of builds that dial, so that their sockets cannot keep Node alive. The bindings for workerd are
-/// cut off before it.
-const SOCKETS: &str = "\nimport { openSocket as WebSocket } from \"../lib/sockets.js\";\n";
-
 /// LLVM options that shrink the download.
 const SMALL_CODE: &[&str] = &[
     // Move and clear values with one instruction instead of word by word, and keep the counters of loops.
@@ -185,6 +181,17 @@ pub(crate) fn lay_out_glue(made: &Path, folder: &Path) -> Result<(), String> {
     GLUE.iter().try_for_each(|(from, to)| copy(made.join(from), folder.join(to)))
 }
 
+/// Makes a build dial through `lib/sockets.js`. The bindings get a copy, because applications may serve them alone. It
+/// goes at the end, which the bindings for workerd leave out.
+fn wrap_sockets(package: &Path, folder: &str) -> Result<(), String> {
+    let read = |file: &Path| fs::read_to_string(file).map_err(failed(file));
+    let module = read(&package.join("lib/sockets.js"))?.replace("\nexport ", "\n");
+    let file = package.join(folder).join("glue.js");
+    let glue = read(&file)?;
+    let wrapped = format!("{glue}\nconst WebSocket = (() => {{\n{module}return openSocket;\n}})();\n");
+    fs::write(&file, wrapped).map_err(failed(&file))
+}
+
 /// Copies a folder with all that is in it.
 pub(crate) fn copy_all(from: &Path, to: &Path) -> Result<(), String> {
     fs::create_dir_all(to).map_err(failed(to))?;
@@ -265,9 +272,7 @@ fn lay_out(builds: &[(&str, PathBuf)], written: &Path, package: &Path) -> Result
         lay_out_glue(made, &fresh.join(folder))?;
         lay_out_entry(&fresh, folder)?;
         if !folder.is_empty() {
-            let glue = fresh.join(folder).join("glue.js");
-            let text = fs::read_to_string(&glue).map_err(failed(&glue))?;
-            fs::write(&glue, text + SOCKETS).map_err(failed(&glue))?;
+            wrap_sockets(&fresh, folder)?;
         }
     }
     build_qr_encoder(&fresh)?;

@@ -2,8 +2,8 @@
 //
 // Node, Deno and Bun wait for the peer's close frame, which keeps the process alive. Node's WebSocket has no method to
 // drop the connection, but its diagnostics channels reveal the TCP socket.
-
-import { isWorkerd } from "./realms.js";
+//
+// `xtask/src/web.rs` copies this module into the generated bindings, so it must not import anything.
 
 /** @typedef {{ localPort: number, destroy(): void }} TcpSocket */
 
@@ -49,15 +49,15 @@ function drop(socket) {
 }
 
 /**
- * Like `new WebSocket`. The generated bindings import it under that name, and call it with `new`.
+ * Like `new WebSocket`. The generated bindings call it under that name, with `new`.
  *
  * @param {[url: string, protocols?: string[]]} given
  * @returns {WebSocket}
  */
 export function openSocket(...given) {
-  const socket = new WebSocket(...given);
+  const socket = new globalThis.WebSocket(...given);
   const { process } = /** @type {any} */ (globalThis);
-  if (!process?.getBuiltinModule || isWorkerd()) return socket;
+  if (!process?.getBuiltinModule || globalThis.navigator?.userAgent === "Cloudflare-Workers") return socket;
   if (!isObserving && process.versions?.undici) observe(process.getBuiltinModule("node:diagnostics_channel"));
   socket.addEventListener("open", () => void (opening && connections.set(socket, opening)));
   const close = socket.close.bind(socket);
