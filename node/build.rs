@@ -11,7 +11,7 @@ const ENTRIES: [&str; 4] = ["www/index.html", "www/style.css", "www/icon.svg", "
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");
-    if env::var_os("CARGO_FEATURE_HTTP").is_none() {
+    if env::var_os("CARGO_FEATURE__HTTP").is_none() {
         return Ok(());
     }
     // On Windows, Git checks a symbolic link out as a text file.

@@ -91,6 +91,7 @@ fn parse_authorities(file: &Pem) -> Result<Vec<CertificateDer<'static>>, TlsErro
 }
 
 /// Chosen explicitly, because rustls panics if a process has several providers and no default.
+#[allow(deprecated, reason = "newer versions of rustls deprecate ring, and would warn in applications")]
 fn provider() -> Result<Arc<CryptoProvider>, &'static str> {
     cfg_select! {
         feature = "aws-lc-rs" => Ok(Arc::new(rustls::crypto::aws_lc_rs::default_provider())),
