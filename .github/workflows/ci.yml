@@ -17,7 +17,7 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 150
     container:
       # The tests install Debian's browsers, and create network namespaces.
       image: rust:1.95-bookworm

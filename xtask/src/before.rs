@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
+use crate::files::failed;
 use crate::run::{cargo_command, command, git, run, target};
 use crate::setup;
 use crate::tools::WASM_BINDGEN;
@@ -33,8 +34,8 @@ pub fn program(commit: &str) -> Result<PathBuf, String> {
         run(&mut cargo_in(&source, &build))?;
         // A copy keeps Cargo's own file, and the rename never exposes half a binary.
         let copy = program.with_extension("part");
-        fs::copy(shared_target().join("demo/paxoskv"), &copy).map_err(web::failed(&copy))?;
-        fs::rename(&copy, &program).map_err(web::failed(&program))?;
+        fs::copy(shared_target().join("demo/paxoskv"), &copy).map_err(failed(&copy))?;
+        fs::rename(&copy, &program).map_err(failed(&program))?;
     }
     Ok(program)
 }
@@ -80,7 +81,7 @@ pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> 
 /// All releases write the same output file, so a build that Cargo skips could yield that of another release.
 fn force_rebuild(crate_root: &Path) -> Result<(), String> {
     let file = fs::File::options().append(true).open(crate_root);
-    file.and_then(|file| file.set_modified(SystemTime::now())).map_err(web::failed(crate_root))
+    file.and_then(|file| file.set_modified(SystemTime::now())).map_err(failed(crate_root))
 }
 
 pub(crate) fn folder() -> PathBuf {
@@ -103,13 +104,13 @@ pub(crate) fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
 /// Extracts the files of a commit, and returns their directory.
 fn check_out(commit: &str) -> Result<PathBuf, String> {
     let [source, archive] = ["source", "source.tar"].map(|name| folder().join(commit).join(name));
-    fs::create_dir_all(&source).map_err(web::failed(&source))?;
+    fs::create_dir_all(&source).map_err(failed(&source))?;
     run(git().args(["archive", "--output"]).arg(&archive).arg(commit))
         .map_err(|error| format!("{error}; `git fetch --unshallow` fetches the history that this needs"))?;
     run(command("tar").arg("-xf").arg(&archive).arg("-C").arg(&source))?;
     let manifest = source.join("Cargo.toml");
-    let text = fs::read_to_string(&manifest).map_err(web::failed(&manifest))?;
-    fs::write(&manifest, tag_version(&text, &commit[..7])?).map_err(web::failed(&manifest))?;
+    let text = fs::read_to_string(&manifest).map_err(failed(&manifest))?;
+    fs::write(&manifest, tag_version(&text, &commit[..7])?).map_err(failed(&manifest))?;
     Ok(source)
 }
 

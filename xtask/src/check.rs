@@ -9,7 +9,7 @@ use crate::rust_tabs;
 use crate::setup::{self, WASI, WASM};
 use crate::structure;
 use crate::summary::Summary;
-use crate::tools::{CARGO_DENY, NODE, NPM};
+use crate::tools::{ACTIONLINT, CARGO_DENY, NODE, NPM};
 use crate::versions;
 
 /// The crates that others can depend on.
@@ -40,6 +40,11 @@ const CHECKS: &[Check] = &[
     Check { name: "versions", needs: &[], run: versions::check },
     Check { name: "javascript", needs: &[Need::Tools(&[NODE, NPM])], run: javascript::check },
     Check { name: "dependencies", needs: &[Need::Tools(&[CARGO_DENY])], run: dependencies },
+    Check {
+        name: "workflows",
+        needs: &[Need::Commit("HEAD"), Need::Tools(&[ACTIONLINT])],
+        run: || run(&mut command(ACTIONLINT.need()?)),
+    },
     Check { name: "clippy", needs: &[], run: || clippy(ALL_TARGETS) },
     Check { name: "clippy-demo", needs: &[], run: clippy_demo },
     Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },
@@ -103,7 +108,8 @@ pub(crate) fn more_lints() -> Result<(), String> {
 }
 
 fn formatting() -> Result<(), String> {
-    all_errors([cargo(&["fmt", "--all", "--check"]), fuzz::check()])
+    let consumer = cargo(&["fmt", "--check", "--manifest-path", "tests/consumer/Cargo.toml"]);
+    all_errors([cargo(&["fmt", "--all", "--check"]), consumer, fuzz::check()])
 }
 
 /// Checks licences, bans and sources by `deny.toml`.

@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 use xtask::parts::{self, Build};
 use xtask::run::cargo;
 use xtask::summary::Summary;
-use xtask::{before, bench, check, demo, fuzz, release, setup, structure, windows};
+use xtask::{before, bench, check, demo, dist, fuzz, release, setup, structure, windows};
 
 /// PaxosKV's own commands.
 #[derive(Parser)]
@@ -40,6 +40,11 @@ enum Task {
     Build { build: Build },
     /// Check that the crates compile as others will have them: from their packages, with all features, on other systems.
     Release,
+    /// Build the files of a release, with checksums, into `target/dist`.
+    Dist {
+        /// What to build [default: all]
+        artifacts: Vec<dist::Artifact>,
+    },
     /// Run tests for Windows under Wine, which `release` does, too
     Windows,
     /// Check the structure: import circles, layers, long files.
@@ -103,6 +108,7 @@ fn main() -> ExitCode {
         Task::Advisories => check::advisories(),
         Task::Build { build } => build.run(),
         Task::Release => release::check(),
+        Task::Dist { artifacts } => dist::build(&artifacts),
         Task::Windows => windows::check(),
         Task::Structure { crates } if crates.is_empty() => structure::check_all(),
         Task::Structure { crates } => {

@@ -1,19 +1,16 @@
 //! Checks before a release that take too long for CI.
 
 use crate::check::PUBLIC;
-use crate::run::{cargo, cargo_command, command, run, target};
+use crate::run::{cargo, cargo_command, command, run};
 use crate::setup::{self, WASM};
 use crate::tools::CARGO_HACK;
-use crate::windows;
+use crate::{dist, windows};
 
 /// macOS, for which there is no C compiler here.
 const MACOS: &str = "aarch64-apple-darwin";
 
-/// The most bytes that the program may have.
-const LARGEST: u64 = 15_000_000;
-
 /// Checks what is handed out: that the crates compile as others will have them, from their packages, with any two features, for
-/// Windows and for macOS; that tests succeed under Wine; and how large the program is.
+/// Windows and for macOS; that tests succeed under Wine; and that the files of a release build within their size limits.
 ///
 /// # Errors
 ///
@@ -21,18 +18,9 @@ const LARGEST: u64 = 15_000_000;
 pub fn check() -> Result<(), String> {
     packages()?;
     features()?;
-    program()?;
+    dist::build(&[])?;
     windows::check()?;
     macos()
-}
-
-/// Builds the program as it is handed out.
-fn program() -> Result<(), String> {
-    cargo(&["build", "--locked", "--profile", "dist", "-p", "paxoskv"])?;
-    let file = target().join("dist/paxoskv");
-    let bytes = std::fs::metadata(&file).map_err(|error| format!("{}: {error}", file.display()))?.len();
-    println!("{}: {bytes} bytes, {LARGEST} allowed", file.display());
-    if bytes > LARGEST { Err(format!("{} is too large", file.display())) } else { Ok(()) }
 }
 
 /// Compiles each public crate from its package, beside the packages of the others.

@@ -68,6 +68,7 @@ pub fn tools(wanted: &[Tool]) -> Result<(), String> {
         match tool.source {
             Source::Crate(name, version) if tool.find().is_none() => install(name, &version.number()?)?,
             Source::Python(_) if tool.find().is_none() => python()?,
+            Source::Conda(version) if tool.find().is_none() => conda(tool.program, version)?,
             _ => {}
         }
     }
@@ -112,9 +113,7 @@ fn debian(packages: &[&str]) -> Result<(), String> {
 fn install(name: &str, version: &str) -> Result<(), String> {
     println!("installing {name} {version}");
     let root = tools::installed();
-    let words = ["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"];
-    let compiled = tools::compiled().join(name);
-    if output(command("micromamba").args(words).arg(compiled).arg(format!("{name}={version}"))).is_some() {
+    if conda(name, version).is_ok() {
         return Ok(());
     }
     run(cargo_command()
@@ -124,6 +123,14 @@ fn install(name: &str, version: &str) -> Result<(), String> {
         .env("CARGO_TARGET_DIR", root.join("build"))
         .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .env("CARGO_INCREMENTAL", "0"))
+}
+
+fn conda(name: &str, version: &str) -> Result<(), String> {
+    let words = ["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", "--prefix"];
+    let prefix = tools::compiled().join(name);
+    output(command("micromamba").args(words).arg(prefix).arg(format!("{name}={version}")))
+        .map(drop)
+        .ok_or_else(|| format!("needs {name} {version}: install it, or micromamba to download it"))
 }
 
 /// Installs what the tests need of Python, apart from what the system has of it.

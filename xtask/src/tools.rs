@@ -23,6 +23,8 @@ pub enum Source {
     Crate(&'static str, Version),
     /// The Python package of the program's name, in that version; `tests/requirements.txt` pins all that it needs.
     Python(&'static str),
+    /// The conda-forge package of the program's name, in that version.
+    Conda(&'static str),
 }
 
 /// The version of a crate.
@@ -70,6 +72,12 @@ pub const CXX: Tool = Tool { program: "c++", source: Source::Debian("g++") };
 /// Checks crates with all combinations of their features.
 pub const CARGO_HACK: Tool =
     Tool { program: "cargo-hack", source: Source::Crate("cargo-hack", Version::Exactly("0.6.46")) };
+/// Lints the GitHub workflows.
+pub const ACTIONLINT: Tool = Tool { program: "actionlint", source: Source::Conda("1.7.12") };
+/// Compiles C for the static Linux binary.
+pub const MUSL_GCC: Tool = Tool { program: "musl-gcc", source: Source::Debian("musl-tools") };
+/// Shows whether a binary is static.
+pub const READELF: Tool = Tool { program: "readelf", source: Source::Debian("binutils") };
 /// Compiles C for Windows.
 pub const MINGW: Tool =
     Tool { program: "x86_64-w64-mingw32-gcc", source: Source::Debian("gcc-mingw-w64-x86-64") };
@@ -179,7 +187,7 @@ impl Tool {
         let wanted = match self.source {
             Source::Debian(_) => None,
             Source::Crate(_, version) => Some(version.number().ok()?),
-            Source::Python(version) => Some(version.to_owned()),
+            Source::Python(version) | Source::Conda(version) => Some(version.to_owned()),
         };
         let name = format!("{}{}", self.program, std::env::consts::EXE_SUFFIX);
         folders().map(|folder| folder.join(&name)).filter(|path| path.is_file()).find(|path| {
@@ -203,7 +211,7 @@ impl Tool {
             let version = match self.source {
                 Source::Debian(_) => String::new(),
                 Source::Crate(_, version) => format!(" {}", version.number().unwrap_or_default()),
-                Source::Python(version) => format!(" {version}"),
+                Source::Python(version) | Source::Conda(version) => format!(" {version}"),
             };
             format!("{}{version} is not installed: `cargo xtask setup` installs it", self.program)
         })

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 
+use crate::files::failed;
 use crate::run::{cargo_command, command, output, root, run, target};
 use crate::setup::{self, WASM};
 use crate::tools::{NODE, NPM, WASM_BINDGEN};
@@ -213,11 +214,6 @@ pub(crate) fn lay_out_entry(package: &Path, folder: &str) -> Result<(), String> 
         fs::write(&to, text).map_err(failed(&to))?;
     }
     Ok(())
-}
-
-pub(crate) fn failed(path: &Path) -> impl Fn(std::io::Error) -> String {
-    let path = path.display().to_string();
-    move |e| format!("{path}: {e}")
 }
 
 fn copy(from: PathBuf, to: PathBuf) -> Result<(), String> {

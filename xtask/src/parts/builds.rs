@@ -9,7 +9,7 @@ use clap::ValueEnum;
 
 use super::wasm;
 use crate::run::{command, run_captured, took};
-use crate::{before, fuzz, later, rust_tabs, web};
+use crate::{before, consumer, fuzz, later, rust_tabs, web};
 
 /// A build, in the order in which the parts need them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -24,6 +24,8 @@ pub enum Build {
     OtherPackages,
     /// The Rust applications for tabs.
     RustTabs,
+    /// The native application outside the workspace.
+    Consumer,
     /// The binary of the last release without swaps.
     BeforeSwaps,
     /// Its npm package.
@@ -50,6 +52,7 @@ impl Build {
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
             Self::RustTabs => rust_tabs::build(),
+            Self::Consumer => consumer::build(),
             Self::Fuzz => fuzz::build(None).map(drop),
         }
     }
@@ -68,7 +71,7 @@ impl Build {
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::BeforeSwaps, Build::Fuzz],
+    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::Consumer, Build::BeforeSwaps, Build::Fuzz],
     &[Build::Package, Build::OtherPackages, Build::PackageBeforeSwaps, Build::BeforeQueue],
 ];
 

@@ -7,10 +7,11 @@ use crate::before::{BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
-    BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, NFT, NGINX, NODE, NPM, OPENSSL, PROMETHEUS, PROTOC,
-    PYTHON, SCHEMATHESIS, SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
+    BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL,
+    PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK,
+    WASM_TEST_RUNNER, WEBKIT,
 };
-use crate::{check, fuzz, web};
+use crate::{check, consumer, dist, fuzz, web};
 
 /// The native test binaries that a part runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +126,9 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("browser/rust", Binaries::One(BROWSER), native::rust_tabs)
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::OtherPackages, Build::RustTabs]),
+    Part::new("native/consumer", Binaries::None, |_| consumer::test())
+        .needs(&[Commit("HEAD")])
+        .after(&[Build::Consumer]),
     Part::new("cluster/before-swaps", Binaries::One(CLUSTER), native::upgrade_before_swaps)
         .needs(&[Tools(&[NODE]), Commit(BEFORE_SWAPS)])
         .after(&[Build::BeforeSwaps])
@@ -162,7 +166,10 @@ pub(super) const PARTS: &[Part] = &[
         .after(&[Build::Fuzz])
         .long(),
     Part::new("native/long-searches", Binaries::All, native::long_searches).long(),
-    Part::new("native/packages", Binaries::None, |_| check::packages()).long(),
+    Part::new("native/dist", Binaries::None, |_| dist::build(&[]))
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, MUSL_GCC, READELF])])
+        .after(&[Build::Package])
+        .long(),
     Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
         .needs(&[Wasm, Tools(&[PROTOC])])
         .long(),

@@ -1,0 +1,124 @@
+//! Adds the crate to an existing application, `tests/consumer`, as the README instructs.
+//!
+//! The crate comes from a Git URL of `HEAD`, so uncommitted changes are not tested. With a path, Cargo would change the
+//! application's locked versions instead of reporting a conflict.
+
+use std::path::{Path, PathBuf};
+
+use crate::certificate;
+use crate::files::{copy, empty_directory, read, write};
+use crate::run::{cargo_command, git, root, run, target};
+
+const SOURCE: &str = "tests/consumer";
+
+fn path(name: &str) -> PathBuf {
+    target().join("consumer").join(name)
+}
+
+fn cargo(application: &Path, arguments: &[&str]) -> Result<(), String> {
+    run(cargo_command().args(arguments).current_dir(application).env("CARGO_TARGET_DIR", path("target")))
+}
+
+/// Builds the application with the README's features, and with the HTTP API. With the default features, it only
+/// resolves the dependencies.
+pub(crate) fn build() -> Result<(), String> {
+    let readme = read(&root().join("README.md"))?;
+    let (source, options) = (git_source()?, dependency_options(&readme)?);
+
+    let small = create("small", &format!("{source},{options}"))?;
+    write(&small.join("tests/readme.rs"), failover_test(&readme)?)?;
+    cargo(&small, &["test", "--no-run", "--test", "readme"])?;
+    check_versions(&read(&root().join(SOURCE).join("Cargo.lock"))?, &read(&small.join("Cargo.lock"))?)?;
+
+    let http = create("http", &format!("{source},{}", options.replace("\"ws", "\"http")))?;
+    cargo(&http, &["test", "--no-run", "--test", "http"])?;
+
+    // libp2p pins wasm-bindgen. This is the remedy in `docs/reference/cargo.md`.
+    let full = create("full", &source)?;
+    cargo(&full, &["update", "--quiet"])?;
+    if preserves_order(&read(&full.join("Cargo.lock"))?) {
+        return Err("the default features enable serde_json/preserve_order in applications".into());
+    }
+    Ok(())
+}
+
+/// Runs what [`build`] has built.
+pub(crate) fn test() -> Result<(), String> {
+    let small = path("small");
+    certificate::self_signed(&small, &["127.0.0.1".to_owned()])?;
+    cargo(&small, &["run", "--locked"])?;
+    cargo(&small, &["test", "--locked", "--test", "readme"])?;
+    cargo(&path("http"), &["test", "--locked", "--test", "http"])
+}
+
+/// Copies `HEAD` to a repository of its own, because Cargo refuses a clone that belongs to another user.
+fn git_source() -> Result<String, String> {
+    let repository = path("paxoskv.git");
+    run(git().args(["init", "--quiet", "--bare", "--initial-branch=main"]).arg(&repository))?;
+    run(git().arg("--git-dir").arg(&repository).args(["config", "receive.shallowUpdate", "true"]))?;
+    run(git().args(["send-pack", "--quiet", "--force"]).arg(&repository).arg("HEAD:refs/heads/main"))?;
+    Ok(format!("git = {:?}", format!("file://{}", repository.display())))
+}
+
+/// Copies the application, and adds the dependency.
+fn create(name: &str, dependency: &str) -> Result<PathBuf, String> {
+    let (from, to) = (root().join(SOURCE), path(name));
+    empty_directory(&to)?;
+    for file in ["Cargo.lock", "src/main.rs", "tests/http.rs"] {
+        copy(&from.join(file), &to.join(file))?;
+    }
+    let manifest = read(&from.join("Cargo.toml"))?;
+    write(&to.join("Cargo.toml"), format!("{manifest}paxoskv = {{ {dependency} }}\n"))?;
+    Ok(to)
+}
+
+/// The README's dependency without its source, which is the first entry.
+fn dependency_options(readme: &str) -> Result<&str, &'static str> {
+    let entries = readme.lines().find_map(|line| line.strip_prefix("paxoskv = {")?.strip_suffix('}'));
+    let options = entries.and_then(|entries| Some(entries.split_once(',')?.1));
+    options.ok_or("README.md has no line `paxoskv = { git = …, features = … }`")
+}
+
+fn failover_test(readme: &str) -> Result<&str, &'static str> {
+    let blocks = readme.split("\n```rust").skip(1);
+    blocks
+        .filter_map(|block| block.split_once('\n')?.1.split("\n```").next())
+        .find(|code| code.contains("TestCluster") && code.contains("#[tokio::test"))
+        .ok_or("README.md has no Rust block with a `#[tokio::test]` that uses `TestCluster`")
+}
+
+fn packages(lock: &str) -> impl Iterator<Item = &str> {
+    lock.split("[[package]]\n").skip(1)
+}
+
+/// Checks that the application still has every version that it had locked.
+fn check_versions(before: &str, after: &str) -> Result<(), String> {
+    let name_and_version = |package: &str| package.lines().take(2).collect::<Vec<_>>().join(", ");
+    let kept: Vec<String> = packages(after).map(name_and_version).collect();
+    let lost: Vec<String> =
+        packages(before).map(name_and_version).filter(|old| !kept.contains(old)).collect();
+    if lost.is_empty() { Ok(()) } else { Err(format!("adding the crate replaced:\n{}", lost.join("\n"))) }
+}
+
+fn preserves_order(lock: &str) -> bool {
+    packages(lock)
+        .any(|package| package.starts_with("name = \"serde_json\"") && package.contains("\"indexmap"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn detects_a_downgrade() {
+        let package = |version| format!("[[package]]\nname = \"a\"\nversion = \"{version}\"\n\n");
+        assert_eq!(check_versions(&package("1.2.0"), &(package("1.2.0") + &package("2.0.0"))), Ok(()));
+        assert!(check_versions(&package("1.2.0"), &(package("1.1.0") + &package("2.0.0"))).is_err());
+    }
+
+    #[test]
+    fn detects_preserve_order() {
+        assert!(preserves_order(&read(&root().join("Cargo.lock")).unwrap()));
+        assert!(!preserves_order(&read(&root().join(SOURCE).join("Cargo.lock")).unwrap()));
+    }
+}
