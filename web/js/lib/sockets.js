@@ -55,10 +55,12 @@ function drop(socket) {
  * @returns {WebSocket}
  */
 export function openSocket(...given) {
-  const socket = new globalThis.WebSocket(...given);
   const { process } = /** @type {any} */ (globalThis);
-  if (!process?.getBuiltinModule || globalThis.navigator?.userAgent === "Cloudflare-Workers") return socket;
+  const hasProcess = process?.getBuiltinModule && globalThis.navigator?.userAgent !== "Cloudflare-Workers";
+  if (!hasProcess) return new globalThis.WebSocket(...given);
+  // On an idle connection, the constructor already sends the handshake.
   if (!isObserving && process.versions?.undici) observe(process.getBuiltinModule("node:diagnostics_channel"));
+  const socket = new globalThis.WebSocket(...given);
   socket.addEventListener("open", () => void (opening && connections.set(socket, opening)));
   const close = socket.close.bind(socket);
   socket.close = (...reason) => {

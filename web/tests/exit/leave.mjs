@@ -18,6 +18,8 @@ async function start() {
   return (await import(`../../pkg/${entry}/paxoskv.js`)).join("demo", { ws: `ws://${address}` });
 }
 
+// Node then upgrades this idle connection, and does so before the constructor of WebSocket returns.
+await (await fetch(`http://${address}/`)).text();
 const member = await start();
 await (await fetch(`http://${address}/opened`)).text();
 await member.leave();
