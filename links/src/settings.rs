@@ -29,7 +29,7 @@ pub struct LinkSettings {
     /// The maximum number of addresses to dial. Default: 256.
     pub max_addresses: usize,
     /// The time allowed for the first reply on a new connection. Later steps of the handshake get more if the earlier
-    /// ones were slow. Default: 5 s.
+    /// ones were slow, and later attempts get up to four times as much. Default: 5 s.
     pub handshake_timeout: Duration,
     /// The time allowed for a closing link to send its queued frames. Default: 1 s.
     pub flush_timeout: Duration,

@@ -75,6 +75,21 @@ async fn websockets_link_directly_and_through_a_relay() {
     link(&mut dialing(config()), &mut behind, relayed).await;
 }
 
+#[tokio::test]
+async fn websockets_link_although_a_round_trip_exceeds_the_handshake_timeout() {
+    let short = LinkSettings { handshake_timeout: DELAY / SPEED_UP * 3 / 2, ..quick_retries() };
+    let config = || WsConfig { link: short.clone(), secret: secret("secret"), ..WsConfig::default() };
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let at = listener.local_addr().unwrap();
+    let (transport, route) = WsTransport::new(WsConfig { listen: Some(at), ..config() }).unwrap();
+    tokio::spawn(serve(listener, route));
+    let (mut dialer, _) = WsTransport::new(config()).unwrap();
+    dialer.dial(&[format!("ws://127.0.0.1:{}", delayed(at.port()).await)]);
+    let mut listener = Observed { transport };
+    let up = listener.until(|event| matches!(event, Event::Up { .. }).then_some(()));
+    timeout(PATIENCE, up).await.expect("a later attempt succeeds");
+}
+
 async fn libp2p(listen: Vec<String>, link: LinkSettings) -> Observed<Libp2pTransport> {
     let (cluster, secret, wait_at_relays) = (Some("test".into()), secret("secret"), listen.is_empty());
     let config =

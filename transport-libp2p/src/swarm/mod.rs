@@ -8,7 +8,7 @@
 //! | `config` | Configuration |
 //! | `driver` | The task that runs the swarm |
 //! | `native`, `browser` | Each platform's behaviours and transports |
-//! | `handshakes`, `timeouts` | Limits on the number and duration of handshakes |
+//! | `dials`, `handshakes`, `timeouts` | Limits on the number and duration of handshakes |
 //! | `events` | Behaviour events for the driver |
 //! | `socket` | A libp2p transport over browser WebSockets |
 //! | `targets` | Dial targets and their schedule |
@@ -17,6 +17,8 @@
 //! | `hub` | Shared state |
 
 mod config;
+#[cfg(not(target_family = "wasm"))]
+mod dials;
 mod driver;
 mod events;
 #[cfg(not(target_family = "wasm"))]

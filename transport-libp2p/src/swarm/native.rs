@@ -5,7 +5,6 @@ use std::time::Duration;
 use libp2p::connection_limits::{self, ConnectionLimits};
 use libp2p::core::muxing::StreamMuxerBox;
 use libp2p::core::transport::Boxed;
-use libp2p::core::transport::timeout::TransportTimeout;
 use libp2p::core::upgrade::Version;
 use libp2p::identity::Keypair;
 use libp2p::swarm::NetworkBehaviour;
@@ -16,6 +15,7 @@ use libp2p::{
 };
 
 use super::config::{Libp2pConfig, SetupError};
+use super::dials::Dials;
 use super::events::DriverEvent;
 use super::handshakes::Handshakes;
 use super::timeouts;
@@ -130,16 +130,16 @@ fn transport(
     Ok(sockets.or_transport(direct).map(|either, _| either.into_inner()).boxed())
 }
 
-/// TCP that gives up after `timeout` if a dialled peer does not accept, or an accepted one sends nothing.
+/// TCP that gives up if a dialled peer does not accept, or an accepted one sends nothing.
 fn responsive_tcp(timeout: Duration) -> Boxed<tcp::tokio::TcpStream> {
     let tcp = tcp::tokio::Transport::new(tcp::Config::new().nodelay(true));
-    let tcp = tcp.and_then(|socket, endpoint| async move {
+    let tcp = tcp.and_then(move |socket, endpoint| async move {
         if endpoint.is_listener() {
-            socket.0.peek(&mut [0]).await?;
+            tokio::time::timeout(timeout, socket.0.peek(&mut [0])).await??;
         }
         Ok::<_, std::io::Error>(socket)
     });
-    TransportTimeout::new(tcp, timeout).boxed()
+    Dials::new(tcp.boxed(), timeout).boxed()
 }
 
 /// Adds name resolution to a transport. Without name servers, IP addresses and the hosts file still work.

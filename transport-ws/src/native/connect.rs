@@ -19,7 +19,7 @@ use crate::address::Address;
 
 /// `turn` is the number of failed attempts so far.
 pub(super) async fn connect(hub: &Hub, address: &Address, turn: u32) -> Result<Ready, Failure> {
-    let steps = Steps::start(hub);
+    let steps = Steps::dialled(hub, turn);
     establish(open(hub, address, turn, steps).await?, hub, true, steps).await
 }
 

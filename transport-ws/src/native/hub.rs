@@ -12,6 +12,7 @@ use tokio::sync::OnceCell;
 use super::capacity::{Queue, ThrottledLog};
 use super::config::{SetupError, WsConfig};
 use super::guard::Guard;
+use super::steps::Overtime;
 use super::tls::Tls;
 use super::waiting::Waiting;
 use crate::address::Address;
@@ -36,6 +37,7 @@ pub(super) struct Hub {
     pub(super) guard: Guard,
     /// Incoming handshakes in progress.
     pub(super) handshakes: Queue,
+    pub(super) overtime: Overtime,
     pub(super) overload_log: ThrottledLog,
     pub(super) tls: Tls,
     /// Loaded on first use.
@@ -55,6 +57,7 @@ impl Hub {
         let hub = Self {
             guard: Guard::new(&config.allow_origins, &config.allow_hosts)?,
             handshakes: Queue::default(),
+            overtime: Overtime::default(),
             overload_log: ThrottledLog::default(),
             tls,
             system_roots: OnceCell::new(),

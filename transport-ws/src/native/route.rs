@@ -68,12 +68,13 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
 
 /// Runs the handshake with a timeout. Only refusals are reported to the core; other failures are just logged.
 async fn accept(hub: &Hub, upgraded: Upgraded, peer: Option<SocketAddr>) -> Option<Ready> {
-    let steps = Steps::start(hub);
+    let steps = Steps::accepted(hub);
     let attempt = async { establish(steps.run(upgraded.socket(hub)).await??, hub, false, steps).await };
     let failure = match attempt.await {
         Ok(ready) => return Some(ready),
         Err(failure) => failure,
     };
+    steps.record_failure(hub);
     let from = sender(peer);
     match failure {
         Failure::Refused(reason) => hub.links.turned_away(&from, &reason),

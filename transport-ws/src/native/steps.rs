@@ -1,5 +1,6 @@
 //! The time limits of a connection attempt, which takes several round trips.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use paxoskv_links::frames::{FrameReader, FrameWriter, Incoming};
@@ -8,7 +9,25 @@ use tokio::time::{Instant, timeout};
 
 use super::hub::Hub;
 
-/// Gives each step the handshake timeout, plus the time that the earlier steps took.
+/// The multiples of the handshake timeout for consecutive dials. They repeat, because a long attempt is slow to notice
+/// that the network has returned.
+const DIAL_FACTORS: [u32; 3] = [1, 2, 4];
+
+/// After an incoming handshake has timed out, new ones get this multiple for [`OVERTIME_PERIOD`].
+const OVERTIME_FACTOR: u32 = 4;
+const OVERTIME_PERIOD: Duration = Duration::from_secs(120);
+
+/// When an incoming handshake last timed out. Its peer may only be slow, and cannot be recognised when it returns.
+#[derive(Default)]
+pub(super) struct Overtime(Mutex<Option<Instant>>);
+
+impl Overtime {
+    fn since(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Gives each step a timeout, plus the time that the earlier steps took.
 ///
 /// A peer that is silent, or quick and then silent, thus gets little more than that timeout. A slow path earns more,
 /// which a relayed step needs. The number of steps is fixed, so the total is bounded.
@@ -19,8 +38,24 @@ pub(super) struct Steps {
 }
 
 impl Steps {
-    pub(super) fn start(hub: &Hub) -> Self {
-        Self { started: Instant::now(), timeout: hub.settings().handshake_timeout }
+    fn start(hub: &Hub, factor: u32) -> Self {
+        Self { started: Instant::now(), timeout: hub.settings().handshake_timeout.saturating_mul(factor) }
+    }
+
+    pub(super) fn dialled(hub: &Hub, failures: u32) -> Self {
+        Self::start(hub, DIAL_FACTORS[failures as usize % DIAL_FACTORS.len()])
+    }
+
+    pub(super) fn accepted(hub: &Hub) -> Self {
+        let has_overtime = hub.overtime.since().is_some_and(|since| since.elapsed() < OVERTIME_PERIOD);
+        Self::start(hub, if has_overtime { OVERTIME_FACTOR } else { 1 })
+    }
+
+    /// Call this when an accepted connection has failed its handshake.
+    pub(super) fn record_failure(self, hub: &Hub) {
+        if self.started.elapsed() >= self.timeout {
+            *hub.overtime.since() = Some(Instant::now());
+        }
     }
 
     pub(super) async fn run<T>(self, step: impl Future<Output = T>) -> Result<T, Failure> {

@@ -25,7 +25,7 @@ pub(super) async fn wait(hub: Arc<Hub>, relay: Address, mut kept: watch::Receive
     let mut failures = 0;
     while !hub.links.is_leaving() {
         let once = async {
-            let socket = open(&hub, &at, failures, Steps::start(&hub)).await?;
+            let socket = open(&hub, &at, failures, Steps::dialled(&hub, failures)).await?;
             Ok(joined(socket, hub.config.relay_ping_interval * MISSED).await)
         };
         let came = tokio::select! {
@@ -74,11 +74,15 @@ async fn joined(mut socket: Socket, patience: Duration) -> Option<Socket> {
 }
 
 async fn accept(hub: Arc<Hub>, socket: Socket) {
-    match establish(socket, &hub, false, Steps::start(&hub)).await {
+    let steps = Steps::accepted(&hub);
+    match establish(socket, &hub, false, steps).await {
         Ok(ready) => {
             let end = run(&hub, ready, Path::Relayed).await;
             tracing::debug!(?end, "relayed link closed");
         }
-        Err(failure) => tracing::debug!(reason = failure.reason(), "relayed handshake failed"),
+        Err(failure) => {
+            steps.record_failure(&hub);
+            tracing::debug!(reason = failure.reason(), "relayed handshake failed");
+        }
     }
 }
