@@ -21,7 +21,7 @@ use crate::json::ordered::object;
 use crate::pass::Action;
 
 /// A request with a shorter `wait` than this tries once and does not queue.
-const NO_WAIT: Duration = Duration::from_secs(1);
+pub(super) const NO_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -60,7 +60,7 @@ pub(super) async fn lock(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query = HoldQuery::of_post(request.uri())?;
+    let query = HoldQuery::of_claim(request.uri())?;
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
     let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
@@ -76,7 +76,7 @@ pub(super) async fn campaign(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query = HoldQuery::of_post(request.uri())?;
+    let query = HoldQuery::of_claim(request.uri())?;
     let (head, body) = request.into_parts();
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
@@ -203,7 +203,8 @@ impl Claim<'_> {
     }
 
     fn deadline(&self) -> Deadline {
-        Deadline(self.started + if self.queues() { self.wait() } else { TIMEOUT })
+        let timeout = self.query.timeout.map_or(TIMEOUT, |timeout| timeout.at_most_longest("timeout"));
+        Deadline(self.started + if self.queues() { self.wait() } else { timeout })
     }
 
     fn taken(&self) -> Problem {

@@ -54,6 +54,13 @@ impl HoldQuery {
         }
     }
 
+    /// A claim that tries once cannot use `wait` as its time limit, so it takes `timeout`.
+    pub(super) fn of_claim(uri: &Uri) -> Result<Self, Problem> {
+        let query: Self = body::query(uri)?;
+        let tries_once = query.wait.is_some_and(|Time(wait)| wait < super::locks::NO_WAIT);
+        if tries_once && query.token.is_none() { Ok(query) } else { Self::of_post(uri) }
+    }
+
     pub(super) fn ttl(&self) -> Duration {
         self.ttl.map_or(USUAL, |Time(ttl)| clamp("ttl", ttl, SHORTEST, LONGEST))
     }

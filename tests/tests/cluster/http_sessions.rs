@@ -191,3 +191,13 @@ fn stealing_ends_the_holders_session_and_its_keys() {
         at(&cluster, 3, "GET /v1/kv/child").is(404);
     }
 }
+
+#[test]
+fn only_a_claim_that_tries_once_takes_a_timeout() {
+    let cluster = Cluster::up(&[]);
+    for path in ["locks/a", "elections/a"] {
+        at(&cluster, 1, &format!("POST /v1/{path}?wait=0s&timeout=1m&ttl=10m")).is(200);
+        at(&cluster, 1, &format!("POST /v1/{path}?wait=0s&timeout=1m")).is(409);
+        at(&cluster, 1, &format!("POST /v1/{path}?wait=5s&timeout=1m")).is(400);
+    }
+}
