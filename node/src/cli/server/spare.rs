@@ -25,6 +25,9 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How often to probe a hung node.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
+/// No link comes up if a round trip takes longer.
+const MAX_ROUND_TRIP: Duration = Duration::from_secs(20);
+
 /// A spare starts to stand in after the `--auto-replace` time divided by this. The seats then wait the full time.
 const STAND_IN_DIVISOR: u32 = 10;
 /// It gives up after this multiple of the `--auto-replace` time.
@@ -172,7 +175,7 @@ async fn wait_while_hung(node: &NativeNode, seat: Seat, warned: &mut Option<Seat
     let Some(status) = node.cluster().statuses().next().await else { return };
     let holds = |of: &&SeatStatus| of.seat == seat && of.state == SeatState::Lost;
     let Some(store) = status.seats.iter().find(holds).and_then(|of| of.store) else { return };
-    while is_hung(&node.cluster().addresses(store).await).await {
+    while is_hung(&node.cluster().addresses(store).await, round_trip(node).await).await {
         if warned.replace(seat) != Some(seat) {
             warn!(
                 "the node in {seat} is hung and keeps its seat; kill its process, or run `paxoskv replace {}`",
@@ -181,6 +184,13 @@ async fn wait_while_hung(node: &NativeNode, seat: Seat, warned: &mut Option<Seat
         }
         sleep(PROBE_INTERVAL).await;
     }
+}
+
+/// Times a local get, which a spare sends to a seat.
+async fn round_trip(node: &NativeNode) -> Duration {
+    let started = tokio::time::Instant::now();
+    let answer = node.cluster().get("").local().timeout(MAX_ROUND_TRIP).await;
+    answer.map_or(Duration::ZERO, |_| started.elapsed())
 }
 
 /// The seat that the node was given instead of `waits_for`, if any.

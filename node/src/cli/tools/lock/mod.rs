@@ -85,7 +85,7 @@ async fn hold(
         }
     };
     match session.take() {
-        Some(session) => ttl::release(session, &args.name).await,
+        Some(session) => ttl::release(node.cluster(), session, &args.name).await,
         // If the release times out, leaving the cluster also releases the lock.
         None => drop(tokio::time::timeout(LEAVE_TIMEOUT, guard.release()).await),
     }
