@@ -288,6 +288,12 @@ rules! {
     heartbeats_follow_links: HeartbeatsFollowLinks,
     /// Heartbeats are relayed to a seat until it acknowledges one directly.
     relay_until_direct: RelayUntilDirect,
+    /// With the default session times, heartbeats count for longer while a quorum is slow.
+    heartbeats_are_extended: HeartbeatsAreExtended,
+    /// A seat counts no silence during an extension that it has granted.
+    extensions_delay_suspicion: ExtensionsDelaySuspicion,
+    /// After a restart or a reconfiguration, a seat waits for every extension that may have been granted before.
+    extensions_are_inherited: ExtensionsAreInherited,
     /// When a link times out, its peer's silence counts from the last frame.
     silence_from_last_frame: SilenceFromLastFrame,
     /// Silence never counts from before a relayed heartbeat, on whose acknowledgement the owner may rely.
@@ -407,6 +413,10 @@ rules! {
     requests_announce_intents: RequestsAnnounceIntents,
     /// A scan of a session's keys needs a quorum, because one seat may have missed some.
     scans_ask_a_quorum: ScansAskAQuorum,
+    /// A scan counts only replies of the current epoch.
+    scans_of_one_epoch: ScansOfOneEpoch,
+    /// A scan is refused while a seat without scans votes.
+    scans_need_version: ScansNeedVersion,
     /// Requests that wait for a slow seat move to another.
     hedge_at_slow_seats: HedgeAtSlowSeats,
     /// New requests avoid a slow seat.
@@ -433,8 +443,12 @@ rules! {
     leave_stranded_seats: LeaveStrandedSeats,
     /// Calls that have timed out together are not retried together again.
     retries_are_spread: RetriesAreSpread,
+    /// A node limits how many overdue calls it sends to seats at once.
+    retries_have_a_window: RetriesHaveAWindow,
     /// A seat with a quorum executes the calls that it forwarded before it could vote, if others do not answer them.
     voters_take_calls_back: VotersTakeCallsBack,
+    /// A seat that refuses a write that it has taken back reports an unknown outcome.
+    taken_calls_may_have_won: TakenCallsMayHaveWon,
     /// A call is hedged at most once for each other seat.
     hedges_are_limited: HedgesAreLimited,
     /// A put that has been waiting in a queue is not hedged.

@@ -62,7 +62,8 @@ pub struct Settings {
     /// Default: 1 s. Range: 0 to 1 day.
     pub session_grace: Duration,
     /// How long a session may go without a response from a quorum before it is suspended. Must be less than
-    /// [`session_grace`](Self::session_grace), unless that is 0.
+    /// [`session_grace`](Self::session_grace), unless that is 0. If both have their default values, they are extended
+    /// while a quorum is slow to reply.
     ///
     /// Default: 500 ms. Range: 10 ms to 1 day.
     pub suspend_after: Duration,

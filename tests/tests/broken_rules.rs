@@ -24,6 +24,7 @@ const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 const BY_STEPS: &[&str] = &[
     "heartbeats_from_sending",
     "suspicion_is_fresh",
+    "nothing_by_generation",
     "redial_announced",
     "close_restarted",
     "heartbeats_follow_links",
@@ -82,7 +83,14 @@ const BY_STEPS: &[&str] = &[
     "hedges_are_limited",
     "recall_hedged_swaps",
     "retries_are_spread",
+    "retries_have_a_window",
     "voters_take_calls_back",
+    "taken_calls_may_have_won",
+    "heartbeats_are_extended",
+    "extensions_delay_suspicion",
+    "extensions_are_inherited",
+    "scans_of_one_epoch",
+    "scans_need_version",
     "waiters_keep_their_place",
     "no_wait_for_stragglers",
     "home_relays_decisions",
@@ -159,6 +167,7 @@ fn first_find(rule: &str) -> Option<(u64, String)> {
 }
 
 #[test]
+#[ignore = "long tier: about one schedule in a thousand finds it"]
 fn a_late_promise_is_caught_at_the_fence_before_seats_disagree() {
     let (_, what) = first_find("nothing_by_generation").expect("the simulation passes without this rule");
     assert!(what.contains("Fenced leaves"), "{what}");
@@ -214,7 +223,6 @@ found!(
     home_once,
     home_only,
     fence_before_round_zero,
-    nothing_by_generation,
     queries_end_with_epoch,
     sealed_seats_are_silent,
     take_over_from_quorum,

@@ -10,9 +10,10 @@ pub(super) struct Logged(Mutex<Vec<String>>);
 
 impl Cluster {
     /// Not part of the API: returns a handle whose calls pass these warnings to `warn` instead of logging them, so that
-    /// the CLI, HTTP and JavaScript can show them to their users.
+    /// the CLI, HTTP and JavaScript can show them to their users. `warn` also gets warnings about slow sessions.
     #[doc(hidden)]
     pub fn warn_with(&self, warn: fn(&str)) -> Self {
+        self.shared.published.warn_with(warn);
         Self { warn: Some(warn), ..self.clone() }
     }
 

@@ -16,6 +16,9 @@ use crate::sorted::{Gather, Map};
 use crate::timer::{Moment, WallClock};
 use crate::types::{ClusterId, Counters, Effect, Error, SessionId, SessionState, Status};
 
+const TOO_SLOW: &str = "the seats reply too slowly for a session or lock without a TTL: use a TTL, or raise \
+                        session_grace (--session-grace, sessionGrace) and suspend_after on all nodes";
+
 /// Reads the node's timer from any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;
 
@@ -49,6 +52,8 @@ pub(crate) struct State {
     sessions: Map<u64, NodeSession>,
     ttl_sessions: Map<u64, TtlSession>,
     liveness: Liveness,
+    /// Shows a warning to a user who sees no logs.
+    warn: Option<fn(&str)>,
     /// Whether a handle has seen the deadline of `liveness` pass. Remembered because the wall clock may be set back.
     overdue: Cell<bool>,
     /// Suspensions that a handle saw and the replica did not. They count all the same, since a loss is final.
@@ -111,7 +116,7 @@ impl State {
         let Some(NodeSession { state, .. }) = self.sessions.get(&n) else {
             return SessionState { suspended: true, suspensions: 0, ended: true };
         };
-        let Liveness { deadline, suspensions } = self.liveness;
+        let Liveness { deadline, suspensions, .. } = self.liveness;
         if deadline.is_some_and(|deadline| !now.is_before(deadline)) {
             self.overdue.set(true);
         }
@@ -230,13 +235,22 @@ impl Published {
         });
     }
 
+    pub(crate) fn warn_with(&self, warn: fn(&str)) {
+        self.state().warn = Some(warn);
+    }
+
     /// Wakes waiters only for a suspension that the replica missed: it publishes the others itself.
     pub(super) fn set_liveness(&self, liveness: Liveness) {
         let mut state = self.state();
         let missed = state.overdue.take() && liveness.suspensions == state.liveness.suspensions;
         state.missed_suspensions += u64::from(missed);
+        let (warns, warn) = (liveness.is_too_slow && !state.liveness.is_too_slow, state.warn);
         state.liveness = liveness;
         drop(state);
+        if warns {
+            tracing::warn!(target: "paxoskv::input", "{TOO_SLOW}");
+            warn.inspect(|warn| warn(TOO_SLOW));
+        }
         if missed {
             self.change(None, |_| {});
         }
@@ -430,7 +444,7 @@ mod tests {
         let published = Published::new(Arc::new(move || *time.lock().unwrap()), None);
         published.set_session(1, SessionState::default());
         let deadline = Some(Moment::default().after(Duration::from_secs(5)));
-        published.set_liveness(Liveness { deadline, suspensions: 0 });
+        published.set_liveness(Liveness { deadline, ..Liveness::default() });
         assert!(!published.session(1).suspended);
         *clock.lock().unwrap() = Duration::from_secs(5);
         assert!(published.session(1).suspended);

@@ -332,6 +332,11 @@ impl World {
         self.run([(at, Input::Cancel { call })]);
     }
 
+    /// Whether a node still relies on its sessions.
+    pub fn is_answered(&self, name: u8) -> bool {
+        self.nodes[&name].answered_until() > Some(self.now)
+    }
+
     /// When a node has to be woken.
     pub fn wake_at(&self, name: u8) -> Option<Duration> {
         self.nodes.get(&name)?.wake_at()

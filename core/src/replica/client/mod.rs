@@ -4,12 +4,15 @@
 //! |---|---|
 //! | `requests` | Requests that this seat executes: validation, timeouts, cancellation |
 //! | `remote` | Requests that this node sends to a seat, because it has no vote itself |
+//! | `forwarded` | The state of one such call |
+//! | `window` | Congestion control for those calls |
 //! | `routing` | Which seat gets such a request, and for how long |
 //! | `listing` | Reads that one seat answers without a quorum |
 //! | `scans` | Quorum reads of the keys that are attached to a session |
 //! | `watches` | Requests that wait for a key or a bucket to change |
 //! | `status` | The cluster's status as this node sees it |
 
+mod forwarded;
 mod listing;
 mod recall;
 mod remote;
@@ -18,6 +21,7 @@ mod routing;
 pub(crate) mod scans;
 pub(crate) mod status;
 mod watches;
+mod window;
 
 pub(crate) use remote::{Remote, Response};
 pub(crate) use requests::{Request, Requests, respond, timer_of};

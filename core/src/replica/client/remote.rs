@@ -6,14 +6,16 @@
 
 use std::time::Duration;
 
+use super::Request;
+use super::forwarded::Call;
 use super::recall::Recall;
 use super::routing::{
     best_seat, can_execute, can_serve, first_seat, is_hedgeable, is_local, is_renewal, is_stranded,
     seat_paces, seat_timeout, unsupported, waits_by_design,
 };
-use crate::replica::compat;
+use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
-use crate::replica::runtime::{Context, Event, Output, Timer, own_session};
+use crate::replica::runtime::{Context, Event, Origin, Output, Timer, own_session};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
@@ -45,78 +47,11 @@ pub(crate) struct Remote {
     /// The operation of each internal call, kept for retries until it succeeds.
     internal: Map<CallId, Op>,
     next_internal: u64,
+    window: Window,
     /// The number of the last backup, and the link to the seat that has it.
     backup: Option<(u64, LinkId)>,
     /// Whether unsent calls wait, because more seats are about to be linked.
     pub(crate) is_deferred: bool,
-}
-
-/// A forwarded call that has no outcome yet.
-#[derive(Clone)]
-struct Call {
-    op: Op,
-    deadline: Option<Duration>,
-    link: Option<LinkId>,
-    /// The number of the latest request. Responses to earlier ones are ignored.
-    number: u64,
-    /// The index of the next seat to try, modulo the number of connected seats.
-    next_seat: usize,
-    /// The number of seats that have timed out.
-    timeouts: u32,
-    /// The number of seats that have refused the call, or were skipped because they are catching up.
-    refused: usize,
-    /// The number of requests sent that a seat may have executed.
-    sent: u32,
-    /// When the latest request was sent.
-    since: Duration,
-    /// The number of slow seats that it has left.
-    hedges: usize,
-    recall: Recall,
-}
-
-impl Call {
-    fn schedule_probe(&self, cx: &mut Context) {
-        if self.link.is_some_and(|link| is_hedgeable(cx, &self.op, link, self.since)) {
-            cx.probes.review(self.since);
-        }
-    }
-
-    /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
-    fn overall(&self, outcome: Outcome) -> Outcome {
-        let is_misleading = match (&self.op, &outcome) {
-            (Op::Swap { value: Some(_), .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => true,
-            // A session whose ID nobody has received can only expire.
-            (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
-            (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
-                self.hedges > 0 || compat::needs_swaps(&self.op)
-            }
-            _ => false,
-        };
-        if is_misleading && self.sent > 1 {
-            Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
-        } else {
-            outcome
-        }
-    }
-
-    /// The operation for the next seat that executes it.
-    fn next_try(&self, cx: &Context) -> Op {
-        let mut op = self.op.clone();
-        if let Op::Swap { is_retry, .. } = &mut op {
-            *is_retry |= self.sent > 0 && cx.rules.retries_are_marked();
-        }
-        op
-    }
-
-    /// Whether an outcome describes a cluster's state, and not just a seat, which may not be in a cluster yet.
-    fn describes_cluster(&self, outcome: &Outcome) -> bool {
-        match outcome {
-            Outcome::Failed { .. } | Outcome::Status { .. } | Outcome::Clock { .. } => false,
-            Outcome::Keys { items, .. } => !items.is_empty(),
-            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. }),
-            _ => true,
-        }
-    }
 }
 
 impl Default for Remote {
@@ -126,6 +61,7 @@ impl Default for Remote {
             by_number: Table::new(),
             internal: Map::new(),
             next_internal: FIRST_INTERNAL,
+            window: Window::default(),
             backup: None,
             is_deferred: false,
         }
@@ -182,6 +118,7 @@ impl Remote {
                 refused: 0,
                 sent: 0,
                 since: cx.now,
+                created: cx.now,
                 hedges: 0,
                 recall: Recall::default(),
             },
@@ -205,8 +142,28 @@ impl Remote {
         }
     }
 
-    /// Sends a call to the next seat, if any is connected, and cancels it at the previous one.
     fn send_to_next_seat(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
+        let Some(call) = self.calls.get(&id) else { return };
+        let is_exempt = waits_by_design(&call.op) || is_local(&call.op) || is_renewal(&call.op);
+        if is_exempt
+            || id.0 >= FIRST_INTERNAL
+            || !cx.rules.retries_have_a_window()
+            || self.window.admits(id, cx.now.saturating_sub(call.created))
+        {
+            return self.send(cx, electorate, id);
+        }
+        self.fill_window(cx, electorate);
+    }
+
+    /// Sends the waiting calls for which places have become free.
+    pub(crate) fn fill_window(&mut self, cx: &mut Context, electorate: &Electorate) {
+        while let Some(id) = self.window.admit_next() {
+            self.send(cx, electorate, id);
+        }
+    }
+
+    /// Sends a call to the next seat, if any is connected, and cancels it at the previous one.
+    fn send(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
         let seats = electorate.claimants();
         let number = if cx.rules.match_requests() { cx.next_query().number } else { id.0 };
         let Some(call) = self.calls.get_mut(&id) else { return };
@@ -329,10 +286,14 @@ impl Remote {
                 && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
                 && !call.recall.has_begun
             {
-                call.recall.record_hedge(&call.op, link);
+                let sent = call.sent;
                 call.hedges += 1;
                 cx.counters.hedged += 1;
                 self.send_to_next_seat(cx, electorate, id);
+                // A recall counts requests, and the window may have delayed this one.
+                if let Some(call) = self.calls.get_mut(&id).filter(|call| call.sent > sent) {
+                    call.recall.record_hedge(&call.op, link);
+                }
             }
         }
     }
@@ -380,7 +341,7 @@ impl Remote {
                 }
                 // Retry at the same seat, which knows this generation.
                 call.next_seat = call.next_seat.wrapping_sub(1);
-                self.send_to_next_seat(cx, electorate, id);
+                self.send(cx, electorate, id);
             }
             return;
         }
@@ -402,10 +363,13 @@ impl Remote {
         if call.link == Some(link) {
             let links = electorate.claimant_links();
             if cx.rules.recall_hedged_swaps() && call.recall.continues(&outcome, &mut call.sent, links) {
-                return self.send_to_next_seat(cx, electorate, id);
+                return self.send(cx, electorate, id);
             }
             if let Outcome::Backup { number, .. } = &outcome {
                 self.backup = Some((*number, link));
+            }
+            if self.window.is_active() {
+                self.window.record_answer(id, call.is_prompt(cx));
             }
             let outcome = call.overall(outcome);
             self.remove_call(cx, id);
@@ -430,6 +394,7 @@ impl Remote {
 
     fn remove_call(&mut self, cx: &mut Context, id: CallId) -> Option<Call> {
         let call = self.calls.remove(&id)?;
+        self.window.remove(id);
         self.by_number.remove(&call.number);
         cx.timers.cancel(Timer::TryAnotherSeat(id));
         cx.timers.cancel(Timer::Call(id));
@@ -452,13 +417,9 @@ impl Remote {
         true
     }
 
-    /// Removes calls, and returns those of the handle with their remaining timeouts. The node executes them itself,
+    /// Removes calls, and returns those of the handle with their effects so far. The node executes them itself,
     /// because it votes now: all of them if it `is_alone`, and otherwise those that several seats have not answered.
-    pub(crate) fn take_back(
-        &mut self,
-        cx: &mut Context,
-        is_alone: bool,
-    ) -> Vec<(CallId, Op, Option<Duration>)> {
+    pub(crate) fn take_back(&mut self, cx: &mut Context, is_alone: bool) -> Vec<(Request, Effect)> {
         let calls = self.select(&mut |call| is_alone || call.timeouts > 1 && !is_local(&call.op));
         let mut taken = Vec::new();
         for id in calls {
@@ -474,7 +435,11 @@ impl Remote {
                     if let Op::Put { within, .. } = &mut op {
                         *within = None;
                     }
-                    taken.push((id, op, call.deadline.map(|at| at.saturating_sub(cx.now))));
+                    let is_write =
+                        matches!(&op, Op::Put { id, .. } | Op::Swap { id, .. } if !id.is_in(SESSIONS));
+                    let effect = if is_write && call.sent > 0 { Effect::Unknown } else { Effect::None };
+                    let timeout = call.deadline.map(|at| at.saturating_sub(cx.now));
+                    taken.push((Request { origin: Origin::Own(id), op, timeout }, effect));
                 }
             }
         }

@@ -14,7 +14,8 @@ use crate::replica::runtime::{Context, Event, Origin, Output, Page, Timer};
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{
-    Bootstrap, Bucket, CallId, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, SessionId, Value,
+    Bootstrap, Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, SessionId,
+    Value,
 };
 use crate::wire::{Cursor, Message, Op, Outcome, Version};
 
@@ -47,6 +48,8 @@ pub(crate) struct Requests {
     gated: Vec<(Origin, KeyId, Goal)>,
     /// The highest request number of a swap or a mutable put on each observer's link.
     last_swap: Map<LinkId, u64>,
+    /// The writes that another seat may already have executed.
+    repeated: Vec<Origin>,
     pub(crate) scans: Scans,
 }
 
@@ -89,7 +92,11 @@ impl Requests {
         cx.counters.local_gets += u64::from(matches!(op, Op::Peek { .. }));
         let action = match self.validate(cx, electorate, registers, op) {
             Ok(action) => action,
-            Err(outcome) => return respond(cx, origin, *outcome),
+            Err(outcome) => {
+                let outcome = self.overall(origin, *outcome);
+                self.repeated.retain(|other| *other != origin);
+                return respond(cx, origin, outcome);
+            }
         };
         if let (Some(timeout), Some(timer)) = (timeout, timer_of(origin)) {
             cx.timers.set(cx.after(timeout), timer);
@@ -191,6 +198,23 @@ impl Requests {
         }
     }
 
+    /// Call this before starting a write that another seat may already have executed.
+    pub(crate) fn mark_repeated(&mut self, origin: Origin) {
+        self.repeated.push(origin);
+    }
+
+    /// Replaces an error that says that nothing happened, if that only holds at this seat.
+    fn overall(&self, origin: Origin, outcome: Outcome) -> Outcome {
+        match outcome {
+            Outcome::Failed { error: Error::Overloaded { .. } | Error::Unsupported { .. } }
+                if self.repeated.contains(&origin) =>
+            {
+                Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
+            }
+            outcome => outcome,
+        }
+    }
+
     /// Whether a request waits for swaps to be enabled.
     pub(crate) fn wants_swaps(&self) -> bool {
         !self.gated.is_empty()
@@ -206,7 +230,9 @@ impl Requests {
         for (origin, id, goal) in std::mem::take(&mut self.gated) {
             match verdict {
                 Ok(()) => registers.submit(cx, &id, origin, goal),
-                Err(error) => self.answer(cx, origin, Outcome::Failed { error: error.clone() }),
+                Err(error) => {
+                    self.answer(cx, origin, self.overall(origin, Outcome::Failed { error: error.clone() }))
+                }
             }
         }
     }
@@ -224,6 +250,7 @@ impl Requests {
     fn remove(&mut self, origin: Origin) -> Option<Waiting> {
         if let Origin::Own(call) = origin {
             self.early.remove(&call);
+            self.repeated.retain(|other| *other != origin);
         }
         let waiting = self.waiting.remove(&origin);
         if let Some(Waiting::Scan(number)) = waiting {

@@ -79,7 +79,8 @@ impl Scans {
         let Some(scan) = self.0.get_mut(&query.number).filter(|_| query.opening == cx.me.opening) else {
             return;
         };
-        if epoch != scan.epoch || epoch != electorate.epoch() || !scan.replied.insert(from) {
+        let is_of_other_epoch = epoch != scan.epoch || epoch != electorate.epoch();
+        if is_of_other_epoch && cx.rules.scans_of_one_epoch() || !scan.replied.insert(from) {
             return;
         }
         scan.keys.extend(keys);
@@ -102,7 +103,9 @@ impl Scan {
         let age = cx.now.saturating_sub(self.started);
         self.resend_at = cx.after(age.min(MAX_RESEND_INTERVAL).max(cx.settings.retry_after));
         // An older seat writes no intents for its clients, and the only working quorum may include it.
-        if electorate.voter_links().iter().any(|link| cx.without_scans.contains(link)) {
+        if electorate.voter_links().iter().any(|link| cx.without_scans.contains(link))
+            && cx.rules.scans_need_version()
+        {
             return cx
                 .emit(Event::Answer(self.origin, Outcome::Failed { error: compat::scans_unsupported() }));
         }

@@ -6,7 +6,7 @@ use crate::replica::Replica;
 use crate::replica::client::{self, Request, status};
 use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::{CallId, Error};
+use crate::types::{CallId, Effect, Error};
 use crate::wire::{Op, Outcome};
 
 impl Replica {
@@ -53,12 +53,16 @@ impl Replica {
         if electorate.may_vote() && electorate.claimants().is_empty() {
             self.take_back_calls(true);
         }
+        self.remote.fill_window(&mut self.cx, self.peers.electorate());
     }
 
     /// Executes calls that this seat has sent to others before it could vote. It may be the only one with a quorum.
     pub(super) fn take_back_calls(&mut self, is_alone: bool) {
-        for (call, op, timeout) in self.remote.take_back(&mut self.cx, is_alone) {
-            self.handle_request(Request { origin: Origin::Own(call), op, timeout });
+        for (request, effect) in self.remote.take_back(&mut self.cx, is_alone) {
+            if effect == Effect::Unknown && self.cx.rules.taken_calls_may_have_won() {
+                self.requests.mark_repeated(request.origin);
+            }
+            self.handle_request(request);
         }
     }
 

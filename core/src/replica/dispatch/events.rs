@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
+use crate::replica::liveness::extension;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
@@ -20,6 +21,7 @@ impl Replica {
             Event::ToSelf(Message::HeartbeatAck { number, seat, terms }) => {
                 self.sessions.handle_ack(cx, number, seat, terms);
             }
+            Event::ToSelf(Message::Heartbeat { number, .. }) => self.acknowledge_own(number),
             Event::ToSelf(Message::State { epoch, votes, .. }) => self.transfer.persisted(cx, epoch, votes),
             Event::ToSelf(ref mut message) => {
                 if let Some(seat) = cx.me.seat {
@@ -64,6 +66,14 @@ impl Replica {
             Event::Unused(lease) => self.end_lease(lease),
             Event::SessionEnded(n) => self.sessions.record_end(n),
         }
+    }
+
+    /// A seat never suspects itself, but its successors would, so its own extensions have to be decided too.
+    fn acknowledge_own(&mut self, number: u64) {
+        let (me, cx, electorate) = (self.cx.me.incarnation(), &mut self.cx, self.peers.electorate());
+        let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) else { return };
+        let terms = extension::grant(cx, electorate, &mut self.registers, me, number).terms(cx, electorate);
+        cx.send_to_self(Message::HeartbeatAck { number, seat, terms });
     }
 
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
@@ -123,7 +133,7 @@ impl Replica {
         self.store.vote_in(cx.rules, membership.roster());
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
         if cx.rules.grace_from_take_over() {
-            self.detector.restart_grace(cx);
+            self.detector.restart_grace(cx, self.registers.records());
         }
         self.peers.review(cx, membership);
         self.registers.wake_all();

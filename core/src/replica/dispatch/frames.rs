@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::codec::{Malformed, decode};
 use crate::replica::client::{Request, Response};
+use crate::replica::liveness::extension;
 use crate::replica::peers::{GreetedAs, SeatAddresses};
 use crate::replica::reconfig::bootstrap;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, PartHeader, Sender};
@@ -122,14 +123,9 @@ impl Replica {
             }
             Message::Voting { votes } => self.peers.record_voting(cx, link, votes),
             Message::Heartbeat { number, relay } => {
-                self.detector.handle_heartbeat(
-                    cx,
-                    self.peers.electorate(),
-                    link,
-                    peer.incarnation,
-                    number,
-                    &relay,
-                );
+                let electorate = self.peers.electorate();
+                let granted = extension::grant(cx, electorate, &mut self.registers, peer.incarnation, number);
+                self.detector.handle_heartbeat(cx, electorate, link, granted, &relay);
             }
             Message::HeartbeatAck { number: number @ FIRST_ECHO.., seat, .. } => {
                 self.record_echo(number, seat)

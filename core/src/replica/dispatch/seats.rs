@@ -5,7 +5,7 @@ use std::mem::{replace, take};
 use crate::paxos::QueryId;
 use crate::replica::client::scans;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
-use crate::replica::liveness::failure_detector;
+use crate::replica::liveness::{extension, failure_detector};
 use crate::replica::maintenance::{Ack, Deferred, Step};
 use crate::replica::reconfig::{Head, Part, bootstrap};
 use crate::replica::registers::{Query, Reply};
@@ -263,7 +263,8 @@ impl Replica {
                 self.detector.record_left(cx, electorate, registers, &self.watches, incarnation);
             }
             Message::RelayedHeartbeat { incarnation, number } => {
-                self.detector.handle_relayed(cx, electorate, link, incarnation, number);
+                let granted = extension::grant(cx, electorate, &mut self.registers, incarnation, number);
+                self.detector.handle_relayed(cx, electorate, link, granted);
             }
             Message::RelayedHeartbeatAck { incarnation, number, terms } => {
                 failure_detector::handle_relayed_ack(cx, &self.peers, seat, incarnation, number, terms);

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `sessions` | This node's sessions and their heartbeats |
 //! | `failure_detector` | Ending the sessions of nodes that a quorum suspects, and expired deadlines |
+//! | `extension` | Longer session times for a node whose quorum is slow |
 //! | `expiry` | Ending TTL sessions that are not renewed |
 //! | `mailboxes` | Messages to sessions |
 //! | `pacing` | Flow control for those messages |
 
 mod expiry;
+pub(crate) mod extension;
 pub(crate) mod failure_detector;
 mod mailboxes;
 mod pacing;

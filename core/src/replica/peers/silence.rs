@@ -11,8 +11,8 @@ use crate::transport::{CloseReason, LinkId};
 /// must free up quickly, because a seat needs one to introduce itself.
 const CROWDED_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that stays
-/// unresponsive must not block the others.
+/// The least timeout of an attested link, as a multiple of `peer_timeout`. Its peer is known to be alive, but one that
+/// stays unresponsive must not block the others.
 const ATTESTED_TIMEOUT_FACTOR: u32 = 7;
 
 /// The most that a timeout is multiplied by.
@@ -42,8 +42,7 @@ impl Peers {
 
     fn timeout(&self, cx: &Context, link: &Link) -> Duration {
         let (settings, peer_timeout) = (&cx.settings, cx.settings.peer_timeout);
-        match link.hello {
-            _ if link.attested => ATTESTED_TIMEOUT_FACTOR * peer_timeout,
+        let timeout = match link.hello {
             None if self.links.len() > settings.max_links => peer_timeout.min(CROWDED_TIMEOUT),
             None => shortest_timeout(settings) * link.growth.before_hello,
             // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout. So do all links
@@ -52,7 +51,8 @@ impl Peers {
                 shortest_timeout(settings) * link.growth.after_hello
                     + 2 * link.round_trip.min(peer_timeout).max(cx.recent_pace())
             }
-        }
+        };
+        if link.attested { timeout.max(ATTESTED_TIMEOUT_FACTOR * peer_timeout) } else { timeout }
     }
 
     /// Restores the configured timeouts once none has grown for a while.

@@ -165,4 +165,6 @@ pub(crate) struct Liveness {
     pub(crate) deadline: Option<Moment>,
     /// The number of suspensions so far.
     pub(crate) suspensions: u64,
+    /// Whether the seats keep replying, but too late.
+    pub(crate) is_too_slow: bool,
 }

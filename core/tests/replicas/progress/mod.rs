@@ -8,10 +8,11 @@ use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::replica::Input;
 use paxoskv_core::wire::{Message, Op, Outcome, Turn};
 use paxoskv_core::{
-    CallId, Cluster, Entry, Epoch, KeyId, KeyVersion, Lease, RequestId, Rule, Rules, Seat, Value,
+    CallId, Cluster, Effect, Entry, Epoch, Error, KeyId, KeyVersion, Lease, RequestId, Rule, Rules, Seat,
+    Value,
 };
 
-use crate::stepped::{get, key, key_at, put};
+use crate::stepped::{get, key, key_at, put, watch};
 use crate::virtual_time::{self, SlowStorage};
 use world::{Delays, MS, SECOND, World};
 
@@ -205,12 +206,60 @@ fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
 }
 
 #[test]
+fn a_full_seat_does_not_deny_a_write_that_it_had_forwarded() {
+    use crate::stepped::World;
+    crate::rules::needs!(TakenCallsMayHaveWon, |mut world| {
+        [1, 2].into_iter().for_each(|seat| world.start(seat));
+        world.link_all(&[1, 2]);
+        world.pass(3);
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Response { .. }));
+        world.settings.max_requests = 1;
+        world.start(3);
+        let call = world.call(3, create(&key("key"), 1, None), None);
+        world.link_all(&[1, 2, 3]);
+        world.pass(3);
+        world.call(3, watch(&key("other")), None);
+        world.pass(20);
+        assert!(world.knows(1, &key("key")));
+        world.outcome(call) == Some(&Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } })
+    });
+}
+
+#[test]
+fn a_session_without_a_ttl_opens_and_is_not_suspended_again() {
+    for node in [1, 4] {
+        needs(Rule::HeartbeatsAreExtended, |mut world, delays| {
+            world.begin(3);
+            slow_down(&mut world, delays);
+            world.input(node, Input::OpenSession { call: CallId(u64::MAX), timeout: None });
+            let mut writes = (0..).map(|n| create(&key(&n.to_string()), n, None));
+            let mut work = |world: &mut World| writes.by_ref().take(10).all(|write| world.run(2, write, 10));
+            assert!(work(&mut world));
+            let settled = world.state.take();
+            work(&mut world) && settled.is_some_and(|state| !state.suspended) && world.state.is_none()
+        });
+    }
+}
+
+#[test]
 fn a_slow_cluster_links_and_bootstraps() {
     needs(Rule::LinkTimeoutsGrow, |mut world, delays| {
         world.delays = delays;
         world.begin(3);
         world.run(4, put(&key("key"), "first", Vec::new()), 20)
     });
+}
+
+#[test]
+fn attested_links_outwait_a_round_trip_of_ten_peer_timeouts() {
+    let succeeds = |rules| {
+        let mut world = World::new(rules, 0);
+        (world.attested, world.delays.one_way) = (true, 10 * SECOND);
+        world.begin(3);
+        world.run(4, put(&key("key"), "first", Vec::new()), 20)
+    };
+    assert!(succeeds(Rules::default()));
+    assert!(!succeeds(Rules::without(Rule::LinkTimeoutsGrow)));
 }
 
 #[test]
@@ -304,6 +353,13 @@ fn a_burst_that_overflows_the_outbox_is_not_retried_as_a_burst() {
 fn a_burst_finishes_although_turns_outlast_the_peer_timeout() {
     assert!(burst_fits(Rules::default(), 1, 10 * MS, 20_000));
     assert!(!burst_fits(Rules::without(Rule::LinkTimeoutsGrow), 1, 10 * MS, 20_000));
+}
+
+/// The limit includes about 5,000 pings and echoes, which are sent by the clock.
+#[test]
+fn an_observer_does_not_repeat_a_burst_that_has_closed_its_links() {
+    assert!(burst_fits(Rules::default(), 4, 10 * MS, 20_000));
+    assert!(!burst_fits(Rules::without(Rule::RetriesHaveAWindow), 4, 10 * MS, 20_000));
 }
 
 #[test]

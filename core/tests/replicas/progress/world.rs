@@ -7,7 +7,7 @@ use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::Loaded;
 use paxoskv_core::transport::LinkId;
 use paxoskv_core::wire::{Op, Outcome, read_frame};
-use paxoskv_core::{CallId, Moment, Opening, Rules, Seat, SessionId, Settings};
+use paxoskv_core::{CallId, Moment, Opening, Rules, Seat, SessionId, SessionState, Settings};
 
 /// Times are in microseconds.
 pub(super) const MS: u64 = 1_000;
@@ -53,6 +53,7 @@ pub(super) struct World {
     pub(super) delays: Delays,
     /// A node that is not subject to `delays`.
     pub(super) fast: Option<u8>,
+    pub(super) attested: bool,
     /// A seat whose writes never finish.
     pub(super) hung: Option<u8>,
     /// Pairs of nodes that are not dialled, the lower one first.
@@ -61,6 +62,8 @@ pub(super) struct World {
     pub(super) messages: usize,
     pub(super) frames: usize,
     pub(super) session: Option<SessionId>,
+    /// The last published state of a session.
+    pub(super) state: Option<SessionState>,
     pub(super) outcomes: BTreeMap<CallId, Outcome>,
     rules: Rules,
     random: u64,
@@ -196,7 +199,8 @@ impl World {
             let is_linked = self.links.values().any(|other| *other == ends);
             if ends.0 < ends.1 && !is_linked && !self.blocked.contains(&ends) {
                 let link = LinkId(self.sequence);
-                let up = |dialed| Input::LinkUp { link, dialed, attested: false, addresses: Vec::new() };
+                let attested = self.attested;
+                let up = |dialed| Input::LinkUp { link, dialed, attested, addresses: Vec::new() };
                 self.links.insert(link, ends);
                 // One end learns of a connection before the other, and so waits a whole round trip for the Hello.
                 self.input(ends.1, up(true));
@@ -236,6 +240,7 @@ impl World {
                 Output::Close { link, .. } => self.close(name, link, now),
                 Output::Reply { call, outcome } => drop(self.outcomes.insert(call, outcome)),
                 Output::Opened { result, .. } => self.session = result.ok(),
+                Output::Session { state, .. } => self.state = Some(state),
                 _ => {}
             }
         }

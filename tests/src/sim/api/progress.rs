@@ -28,8 +28,7 @@ impl Run {
     }
 
     fn usable_tenure(&self) -> Tenure<'static> {
-        let has_long_grace = self.scenario.lasting.as_ref().is_some_and(|lasting| lasting.has_long_grace);
-        match (has_long_grace || !self.scenario.is_slow()) && self.chance(600) {
+        match self.chance(600) {
             true => Tenure::Connection,
             false => Tenure::Ttl(self.sufficient_ttl()),
         }

@@ -46,7 +46,7 @@ pub(super) struct Lasting {
     /// A seat outside the quorum that has clients until it dies.
     pub(super) doomed: Option<usize>,
     pub(super) delays: Delays,
-    /// Whether the session timeouts are configured for these delays. If not, only TTL sessions are usable.
+    /// Whether the session timeouts are configured for these delays. If not, heartbeats have to be extended.
     pub(super) has_long_grace: bool,
 }
 

@@ -34,6 +34,7 @@ pub(super) struct Incarnations {
 pub(super) struct Known {
     pub(super) links: usize,
     /// The latest contact: a relayed heartbeat, the break of a link, or the last frame of a link that timed out.
+    /// An extended heartbeat puts it in the future.
     heard: Duration,
     pub(super) left: bool,
 }
@@ -86,7 +87,16 @@ impl Incarnations {
     /// Records a heartbeat that another seat has relayed.
     pub(super) fn heard(&mut self, cx: &Context, incarnation: Incarnation) {
         if cx.rules.relayed_heartbeats() {
-            self.get_or_insert(incarnation, cx.now).heard = cx.now;
+            let known = self.get_or_insert(incarnation, cx.now);
+            known.heard = known.heard.max(cx.now);
+        }
+    }
+
+    /// Counts no silence until `extension` has passed.
+    pub(super) fn extend(&mut self, cx: &Context, incarnation: Incarnation, extension: Duration) {
+        if !extension.is_zero() && cx.rules.extensions_delay_suspicion() {
+            let known = self.get_or_insert(incarnation, cx.now);
+            known.heard = known.heard.max(cx.after(extension));
         }
     }
 

@@ -12,10 +12,11 @@ mod incarnations;
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use super::extension::{self, Granted};
 use crate::paxos::QueryId;
 use crate::replica::client::Watches;
 use crate::replica::peers::{Electorate, Peers};
-use crate::replica::registers::Registers;
+use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Event, Output, Timer};
 use crate::settings::millis;
 use crate::sorted::{Gather, Map, Set};
@@ -82,9 +83,12 @@ fn is_exempt(cx: &Context, incarnation: Incarnation) -> bool {
 }
 
 impl FailureDetector {
-    /// Discards the silence measured so far.
-    pub(crate) fn restart_grace(&mut self, cx: &Context) {
+    /// Discards the silence measured so far, and assumes that every recorded extension has just been granted.
+    pub(crate) fn restart_grace(&mut self, cx: &Context, records: &Records) {
         self.incarnations.restart_grace(cx);
+        if cx.rules.extensions_are_inherited() {
+            extension::recorded(records).for_each(|(of, time)| self.incarnations.extend(cx, of, time));
+        }
     }
 
     /// Discards the silence measured before a pause of this process, unless it has lasted through many pauses.
@@ -357,19 +361,20 @@ impl FailureDetector {
 
     /// Acknowledges a heartbeat, and relays it to the seats in `relay`, which its sender cannot reach.
     pub(crate) fn handle_heartbeat(
-        &self,
+        &mut self,
         cx: &mut Context,
         electorate: &Electorate,
         link: LinkId,
-        incarnation: Incarnation,
-        number: u64,
+        granted @ Granted { incarnation, number, extension }: Granted,
         relay: &[Seat],
     ) {
         let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) else { return };
         if self.incarnations.has_left(cx, &incarnation) {
             return;
         }
-        cx.outbox.send(&[link], &Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
+        self.incarnations.extend(cx, incarnation, extension);
+        cx.outbox
+            .send(&[link], &Message::HeartbeatAck { number, seat, terms: granted.terms(cx, electorate) });
         let relay: Seats = relay.iter().copied().collect();
         let seats = electorate.seats().filter(|seat| relay.contains(*seat));
         let links: Vec<LinkId> = seats.filter_map(|seat| electorate.voter(seat)).gather();
@@ -382,15 +387,15 @@ impl FailureDetector {
         cx: &mut Context,
         electorate: &Electorate,
         link: LinkId,
-        incarnation: Incarnation,
-        number: u64,
+        granted @ Granted { incarnation, number, extension }: Granted,
     ) {
         let own = incarnation == cx.me.incarnation();
         if !electorate.may_vote() || self.incarnations.has_left(cx, &incarnation) || own {
             return;
         }
         self.incarnations.heard(cx, incarnation);
-        let terms = electorate.terms(cx);
+        self.incarnations.extend(cx, incarnation, extension);
+        let terms = granted.terms(cx, electorate);
         cx.outbox.send(&[link], &Message::RelayedHeartbeatAck { incarnation, number, terms });
     }
 
@@ -437,7 +442,7 @@ mod tests {
         registers.learner(&mut cx).learn(slot, Generation(0), entry);
         let mut detector = FailureDetector::default();
         detector.set_quorum(&cx, true);
-        detector.restart_grace(&cx);
+        detector.restart_grace(&cx, registers.records());
         cx.now += cx.settings.session_grace;
         (detector, cx, electorate, registers, owner)
     }
@@ -466,7 +471,8 @@ mod tests {
     fn a_relayed_heartbeat_prevents_suspicion() {
         let (mut detector, mut cx, electorate, mut registers, owner) = suspected();
         let link = LinkId(2);
-        detector.handle_relayed(&mut cx, &electorate, link, owner, 1);
+        let granted = extension::grant(&mut cx, &electorate, &mut registers, owner, 1);
+        detector.handle_relayed(&mut cx, &electorate, link, granted);
         detector.check_all(&mut cx, &electorate, &mut registers, &Watches::default());
         let sent = cx.take_sent();
         assert!(matches!(sent[..], [(_, Message::RelayedHeartbeatAck { .. })]), "{sent:?}");

@@ -8,17 +8,21 @@
 //! A steady clock may stop while the machine sleeps, so the age of a heartbeat is measured on the wall clock too, and
 //! the greater age counts.
 
+mod demand;
+
 use std::time::Duration;
 
+use super::extension::{self, Level};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
-use crate::settings::millis;
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
 use crate::transport::LinkId;
 use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
 use crate::wire::{Message, Terms};
+
+use demand::Demand;
 
 /// The number of heartbeats per `suspend_after`.
 const HEARTBEATS_PER_TIMEOUT: u32 = 3;
@@ -44,10 +48,11 @@ pub(crate) struct Sessions {
     /// Sessions whose state may have changed since it was last published.
     changed: Set<u64>,
     next: u64,
-    /// The number of the last heartbeat.
-    number: u64,
+    /// The number of heartbeats sent.
+    count: u64,
+    demand: Demand,
     heartbeats: Vec<(u64, Heartbeat)>,
-    /// The send time of the latest heartbeat that a quorum has acknowledged.
+    /// The send time of the latest heartbeat that a quorum has acknowledged, plus its extension.
     acknowledged: Option<Moment>,
     suspend_after: Duration,
     suspended: bool,
@@ -72,6 +77,16 @@ struct Heartbeat {
     epoch: Epoch,
     /// The seats that acknowledged it on their own links.
     direct: Seats,
+    /// The extension that each of `seats` has granted.
+    grants: Vec<Duration>,
+}
+
+impl Heartbeat {
+    /// The longest extension that a quorum has granted, if a quorum has replied.
+    fn extension(&self, quorum: u64) -> Option<Duration> {
+        let granting = |time: &Duration| self.grants.iter().filter(|other| *other >= time).count() as u64;
+        self.grants.iter().copied().filter(|time| granting(time) >= quorum).max()
+    }
 }
 
 impl Sessions {
@@ -82,7 +97,8 @@ impl Sessions {
             opening: Set::new(),
             changed: Set::new(),
             next: 0,
-            number: 0,
+            count: 0,
+            demand: Demand::default(),
             heartbeats: Vec::new(),
             acknowledged: None,
             suspend_after,
@@ -129,7 +145,8 @@ impl Sessions {
     /// is overdue: the session could then be suspended before that heartbeat is acknowledged.
     fn start_heartbeats(&mut self, cx: &mut Context, electorate: &Electorate) {
         let due = self.acknowledged.map(|sent| sent.after(self.heartbeat_interval()));
-        if let Some(due) = due.filter(|due| moment(cx).is_before(*due)) {
+        let is_prompt = self.demand.level(cx.now) == Level::NONE;
+        if let Some(due) = due.filter(|due| is_prompt && moment(cx).is_before(*due)) {
             cx.timers.set(due.steady, Timer::Heartbeat);
             return self.schedule_suspension(cx);
         }
@@ -221,20 +238,25 @@ impl Sessions {
     }
 
     fn send_heartbeat(&mut self, cx: &mut Context, electorate: &Electorate) {
-        self.number += 1;
-        let number = self.number;
+        self.count += 1;
+        let number = self.demand.level(cx.now).heartbeat(self.count);
+        if extension::is_enabled(cx) {
+            self.demand.record_sent(cx.now, number);
+        }
         let oldest = cx.now.saturating_sub(self.suspend_after);
         let kept = match cx.rules.heartbeats_from_sending() {
             true => oldest,
             false => oldest.saturating_sub(LATE_ACK_RETENTION),
         };
-        self.heartbeats.retain(|(_, heartbeat)| heartbeat.sent.steady >= kept);
-        let (seats, direct) = Default::default();
-        self.heartbeats.push((number, Heartbeat { sent: moment(cx), seats, epoch: Epoch(0), direct }));
+        self.heartbeats.retain(|(of, heartbeat)| {
+            heartbeat.sent.steady >= kept.saturating_sub(Level::of_heartbeat(*of).extension())
+        });
+        let before = self.heartbeats.last().map(|(_, heartbeat)| heartbeat.direct);
+        let (seats, direct, grants) = Default::default();
+        self.heartbeats
+            .push((number, Heartbeat { sent: moment(cx), seats, epoch: Epoch(0), direct, grants }));
         // Request relaying to seats that have no link, or that missed the previous heartbeat: their link may be dead
         // without having closed.
-        let before =
-            self.heartbeats.iter().find(|(of, _)| *of == number - 1).map(|(_, heartbeat)| heartbeat.direct);
         let silent = |seat: &Seat| {
             electorate.claimant(*seat).is_none() || before.is_some_and(|heard| !heard.contains(*seat))
         };
@@ -242,7 +264,12 @@ impl Sessions {
             electorate.seats().filter(|seat| electorate.own() != Some(*seat) && silent(seat)).gather();
         cx.outbox.send(electorate.claimant_links(), &Message::Heartbeat { number, relay });
         if let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) {
-            cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) });
+            match Level::of_heartbeat(number) {
+                Level::NONE => {
+                    cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) })
+                }
+                _ => cx.emit(Event::ToSelf(Message::Heartbeat { number, relay: Vec::new() })),
+            }
         }
         // Retry sooner while suspended, because there may have been no seat that could reply.
         let interval = if self.suspended {
@@ -291,20 +318,23 @@ impl Sessions {
             // The next heartbeat was scheduled for the longer timeout.
             cx.timers.set(cx.now, Timer::Heartbeat);
         }
+        self.demand.record_ack(cx.now, number, seat, quorum);
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else {
-            return self.record_late_ack();
+            return self.record_late_ack(cx);
         };
         if epoch != heartbeat.epoch && cx.rules.heartbeats_of_one_roster() {
             if epoch < heartbeat.epoch {
                 return;
             }
-            (heartbeat.epoch, heartbeat.seats) = (epoch, Seats::default());
+            (heartbeat.epoch, heartbeat.seats, heartbeat.grants) = (epoch, Seats::default(), Vec::new());
         }
-        heartbeat.seats.insert(seat);
-        if (heartbeat.seats.count() as u64) < quorum {
-            return;
+        if heartbeat.seats.insert(seat) {
+            let granted = theirs.saturating_sub(cx.settings.suspend_after);
+            heartbeat.grants.push(granted.min(Level::of_heartbeat(number).extension()));
         }
-        let since = if cx.rules.heartbeats_from_sending() { heartbeat.sent } else { moment(cx) };
+        let Some(extension) = heartbeat.extension(quorum) else { return };
+        let since =
+            if cx.rules.heartbeats_from_sending() { heartbeat.sent.after(extension) } else { moment(cx) };
         if self.acknowledged.is_none_or(|last| (last.steady, last.unix) < (since.steady, since.unix)) {
             self.acknowledged = Some(since);
         }
@@ -313,21 +343,15 @@ impl Sessions {
             self.set_suspended(false);
             self.answer_openers(cx);
         } else {
-            self.record_late_ack();
+            self.record_late_ack(cx);
         }
         self.schedule_suspension(cx);
     }
 
-    /// `suspend_after` cannot follow the cluster's pace, so the user has to learn why no session opens.
-    fn record_late_ack(&mut self) {
-        self.late_acks = self.late_acks.saturating_add(self.suspended.into());
-        if self.late_acks == WARN_AFTER {
-            tracing::warn!(
-                target: "paxoskv::input",
-                "seats take over {} ms to reply, which is too slow for a session or lock without a TTL: use a TTL, or \
-                 raise session_grace (--session-grace) and suspend_after",
-                millis(self.suspend_after)
-            );
+    /// If no extension is coming, the user has to learn why no session opens.
+    fn record_late_ack(&mut self, cx: &Context) {
+        if self.suspended && (!extension::is_enabled(cx) || self.demand.is_overdue(cx.now)) {
+            self.late_acks = self.late_acks.saturating_add(1);
         }
     }
 
@@ -404,7 +428,11 @@ impl Sessions {
 
     /// The state from which a handle can detect suspension using only its clock.
     pub(crate) fn liveness(&self) -> Liveness {
-        Liveness { deadline: self.deadline().filter(|_| !self.suspended), suspensions: self.suspensions }
+        Liveness {
+            deadline: self.deadline().filter(|_| !self.suspended),
+            suspensions: self.suspensions,
+            is_too_slow: self.late_acks >= WARN_AFTER,
+        }
     }
 }
 

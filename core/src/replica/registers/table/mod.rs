@@ -197,6 +197,13 @@ impl Table {
         }
     }
 
+    /// Like [`mark_urgent`](Self::mark_urgent), but only if the key has an unwritten change.
+    pub(crate) fn write_now(&mut self, id: &KeyId) {
+        if self.records.by_id(id).is_some_and(|record| record.dirty == Dirty::Lazy) {
+            self.mark_urgent(id);
+        }
+    }
+
     /// Updates the index of leases for a key whose entry had the leases `before`.
     fn reindex_leases(&mut self, slot: Slot, before: &[Lease]) {
         let now = self.records.get(slot).map_or(&[][..], KeyRecord::leases);

@@ -1,0 +1,86 @@
+//! The state of one forwarded call.
+
+use std::time::Duration;
+
+use super::recall::Recall;
+use super::routing::is_hedgeable;
+use crate::replica::compat;
+use crate::replica::runtime::Context;
+use crate::transport::LinkId;
+use crate::types::{Effect, Error, SESSIONS};
+use crate::wire::{Op, Outcome};
+
+/// A forwarded call that has no outcome yet.
+#[derive(Clone)]
+pub(super) struct Call {
+    pub(super) op: Op,
+    pub(super) deadline: Option<Duration>,
+    pub(super) link: Option<LinkId>,
+    /// The number of the latest request. Responses to earlier ones are ignored.
+    pub(super) number: u64,
+    /// The index of the next seat to try, modulo the number of connected seats.
+    pub(super) next_seat: usize,
+    /// The number of seats that have timed out.
+    pub(super) timeouts: u32,
+    /// The number of seats that have refused the call, or were skipped because they are catching up.
+    pub(super) refused: usize,
+    /// The number of requests sent that a seat may have executed.
+    pub(super) sent: u32,
+    /// When the latest request was sent.
+    pub(super) since: Duration,
+    pub(super) created: Duration,
+    /// The number of slow seats that it has left.
+    pub(super) hedges: usize,
+    pub(super) recall: Recall,
+}
+
+impl Call {
+    pub(super) fn schedule_probe(&self, cx: &mut Context) {
+        if self.link.is_some_and(|link| is_hedgeable(cx, &self.op, link, self.since)) {
+            cx.probes.review(self.since);
+        }
+    }
+
+    /// Whether the latest request has spent little time in queues.
+    pub(super) fn is_prompt(&self, cx: &Context) -> bool {
+        cx.now.saturating_sub(self.since)
+            <= cx.settings.retry_after.saturating_add(cx.probes.round_trip() * 4)
+    }
+
+    /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
+    pub(super) fn overall(&self, outcome: Outcome) -> Outcome {
+        let is_misleading = match (&self.op, &outcome) {
+            (Op::Swap { value: Some(_), .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => true,
+            // A session whose ID nobody has received can only expire.
+            (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
+            (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
+                self.hedges > 0 || compat::needs_swaps(&self.op)
+            }
+            _ => false,
+        };
+        if is_misleading && self.sent > 1 {
+            Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
+        } else {
+            outcome
+        }
+    }
+
+    /// The operation for the next seat that executes it.
+    pub(super) fn next_try(&self, cx: &Context) -> Op {
+        let mut op = self.op.clone();
+        if let Op::Swap { is_retry, .. } = &mut op {
+            *is_retry |= self.sent > 0 && cx.rules.retries_are_marked();
+        }
+        op
+    }
+
+    /// Whether an outcome describes a cluster's state, and not just a seat, which may not be in a cluster yet.
+    pub(super) fn describes_cluster(&self, outcome: &Outcome) -> bool {
+        match outcome {
+            Outcome::Failed { .. } | Outcome::Status { .. } | Outcome::Clock { .. } => false,
+            Outcome::Keys { items, .. } => !items.is_empty(),
+            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. }),
+            _ => true,
+        }
+    }
+}

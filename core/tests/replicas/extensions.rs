@@ -1,0 +1,133 @@
+//! Sessions without a TTL at a node whose quorum takes longer than `suspend_after` to reply.
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use paxoskv_core::wire::{Message, write_frame};
+use paxoskv_core::{NextRoster, Rule, Rules, Settings};
+
+use crate::rules::{needs, sent_by};
+use crate::stepped::{World, key, put};
+use crate::virtual_time;
+
+const HOLDER: u8 = 5;
+
+/// Requests a session over links with a round trip of 1.2 s, for which a heartbeat must count for 4 s.
+fn open(world: &mut World, seats: &[u8]) {
+    world.distant = Some((HOLDER, 600));
+    world.start(HOLDER);
+    seats.iter().for_each(|seat| world.link(HOLDER, *seat));
+    world.open_session(HOLDER);
+    world.pass(10);
+}
+
+/// Whether a holder that is cut off loses its key, but only after it has given up.
+fn gives_up_first(world: World, seats: &[u8], then: fn(&mut World)) -> bool {
+    let mut world = world.begin();
+    open(&mut world, seats);
+    world.call(HOLDER, put(&key("lock"), "held", vec![world.session.unwrap().lease()]), None);
+    world.pass(5);
+    seats.iter().for_each(|seat| world.unlink(HOLDER, *seat));
+    then(&mut world);
+    world.pass(2);
+    assert!(world.is_answered(HOLDER));
+    world.pass(2);
+    assert!(!world.is_answered(HOLDER));
+    let was_kept = world.knows(1, &key("lock"));
+    world.pass(2);
+    was_kept && !world.knows(1, &key("lock"))
+}
+
+#[test]
+fn seats_wait_for_the_extension_that_they_have_granted() {
+    needs!(ExtensionsDelaySuspicion, |world| gives_up_first(world, &[1, 2, 3], |_| {}));
+}
+
+#[test]
+fn relayed_heartbeats_are_extended_too() {
+    needs!(ExtensionsDelaySuspicion, |world| gives_up_first(world, &[1], |_| {}));
+}
+
+#[test]
+fn restarted_seats_wait_for_the_extension() {
+    needs!(ExtensionsAreInherited, |world| gives_up_first(world, &[1, 2, 3], |world| {
+        (1..=3).for_each(|seat| world.start(seat));
+        world.link_all(&[1, 2, 3]);
+    }));
+}
+
+#[test]
+fn a_new_quorum_waits_for_an_extension_that_it_never_granted() {
+    needs!(ExtensionsAreInherited, |mut world| {
+        world.arrives =
+            Some(|_, to, message| to != 1 || !matches!(message, Message::RelayedHeartbeat { .. }));
+        gives_up_first(world, &[2, 3], |world| {
+            let next = NextRoster::resized(&world.status(1), 1);
+            world.propose_roster(1, &next);
+        })
+    });
+}
+
+#[test]
+fn a_grant_by_a_minority_extends_nothing() {
+    let mut world = World::new();
+    world.settings.session_grace *= 2;
+    [2, 3].into_iter().for_each(|seat| world.start(seat));
+    world.link_all(&[1, 2, 3]);
+    world.settings = Settings::default();
+    open(&mut world, &[1, 2, 3]);
+    assert!(world.stored(1, "$grace").is_some());
+    assert_eq!(world.session, None);
+}
+
+#[test]
+fn nothing_is_granted_beside_an_older_seat() {
+    let mut world = World::new();
+    crate::scans::downgrade(&mut world, 3, 1);
+    let frame = write_frame(&[Message::Heartbeat { number: 3 << 56, relay: Vec::new() }]);
+    let is_granted = |world: &mut World| {
+        let sent = sent_by(world, 1, |world| (0..2).for_each(|_| world.frame(2, 1, frame.clone())));
+        sent.iter()
+            .any(|sent| matches!(sent, Message::HeartbeatAck { terms, .. } if terms.suspend_after > 500))
+    };
+    assert!(!is_granted(&mut world));
+    world.unlink(1, 3);
+    assert!(is_granted(&mut world));
+}
+
+#[test]
+fn a_single_stall_extends_nothing() {
+    let mut world = World::new();
+    world.open_session(3);
+    world.distant = Some((3, 600));
+    world.pass(1);
+    world.distant = None;
+    world.pass(5);
+    assert_eq!(world.stored(1, "$grace"), None);
+}
+
+/// Whether a lock is taken and kept on a slow disk, and the warnings that the user sees.
+fn lock_on_slow_disk(settings: Settings) -> (bool, String) {
+    thread_local!(static WARNED: RefCell<String> = RefCell::default());
+    let mut world = virtual_time::World::with(settings);
+    let node = world.slow(Duration::from_millis(1_200)).warn_with(|text| WARNED.set(text.into()));
+    let lock = world.begin(node.lock("lock"));
+    world.pass(Duration::from_secs(60));
+    (lock.is_done() && lock.take().unwrap().is_held(), WARNED.take())
+}
+
+#[test]
+fn a_lock_is_kept_on_a_slow_disk() {
+    fn schedule() {
+        assert_eq!(lock_on_slow_disk(Settings::default()), (true, String::new()));
+    }
+    schedule();
+    assert!(Rules::without(Rule::HeartbeatsAreExtended).fail(schedule));
+}
+
+#[test]
+fn other_session_times_stay_as_given_with_a_warning() {
+    let (is_held, warning) =
+        lock_on_slow_disk(Settings { session_grace: Duration::from_secs(2), ..Settings::default() });
+    assert!(!is_held && warning.contains("use a TTL"), "{is_held}: {warning}");
+}
