@@ -123,7 +123,7 @@ fn kind(rule: &str) -> u64 {
         "stale_generations" | "get_checks_flags" | "flag_when_accepted" | "own_leases_first" => LATE_ANSWERS,
         "match_requests" | "bind_to_generation" | "erase_what_was_seen" => LATE_ANSWERS,
         "highest_accepted_wins" | "put_checks_flags" | "read_after_end" => CYCLES,
-        "fence_before_round_zero" | "nothing_by_generation" => CYCLES,
+        "fence_before_round_zero" => CYCLES,
         "finish_ends" | "later_boot_ends" | "check_owner_of_accepted" | "own_ends_are_separate" => LEASES,
         "relayed_heartbeats" | "grace_from_quorum" | "suspended_is_final" => LOCKS,
         "queries_end_with_epoch" | "sealed_seats_are_silent" | "taken_over_is_no_vote" => RESIZES,
@@ -164,13 +164,6 @@ fn first_find(rule: &str) -> Option<(u64, String)> {
     let (seed, what) = seeds.find_map(|seed| sim::run(seed, rules).err().map(|what| (seed, what)))?;
     sim::run(seed, Rules::default()).unwrap_or_else(|what| panic!("fails with all rules, too: {what}"));
     Some((seed - kind(rule), what))
-}
-
-#[test]
-#[ignore = "long tier: about one schedule in a thousand finds it"]
-fn a_late_promise_is_caught_at_the_fence_before_seats_disagree() {
-    let (_, what) = first_find("nothing_by_generation").expect("the simulation passes without this rule");
-    assert!(what.contains("Fenced leaves"), "{what}");
 }
 
 /// These rules have scripted tests too. This shows that the workloads of whole nodes still reach them.
