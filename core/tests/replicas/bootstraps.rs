@@ -251,7 +251,7 @@ fn a_refused_node_waits_for_a_hello_that_is_on_its_way() {
     world.distant = Some((3, 1600));
     world.link(3, 1);
     world.pass(2);
-    assert_eq!(world.refused, []);
+    assert_eq!(world.refused, [0u8; 0]);
 }
 
 /// Nodes that were told of another size found no second cluster of that name, also where they would be a quorum of that size.
@@ -284,7 +284,7 @@ fn only_the_first_seat_founds_a_cluster_where_that_is_wanted() {
     assert_eq!(world.put_number(2, "key", 2), None);
     world.link_all(&[1, 2, 3]);
     world.pass(3);
-    assert_eq!(world.refused, []);
+    assert_eq!(world.refused, [0u8; 0]);
     // They wait for seats that it may get.
     assert_eq!(world.put_number(3, "key", 3), Some((1, false)));
     assert_eq!(world.status(2).cluster_size, 1);
@@ -314,7 +314,7 @@ fn a_node_that_waited_for_long_joins_a_cluster_of_another_size() {
     world.start(1);
     world.link(1, 2);
     world.pass(5);
-    assert_eq!(world.refused, []);
+    assert_eq!(world.refused, [0u8; 0]);
     assert_eq!(world.status(2).cluster_size, 1);
 }
 

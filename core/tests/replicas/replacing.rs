@@ -125,7 +125,7 @@ fn a_new_store_waits_until_the_last_one_has_been_away_for_long() {
     }
     world.pass(5);
     assert_ne!(world.holder(1, 3), lost);
-    assert_eq!(world.refused, []);
+    assert_eq!(world.refused, [0u8; 0]);
     world.kill(1);
     assert_eq!(world.put_number(3, "before", 2), Some((1, false)), "the new store votes");
 }

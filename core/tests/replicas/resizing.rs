@@ -292,7 +292,7 @@ fn seats_that_are_gone_are_there_until_nobody_needs_them() {
         Some(|from, to, message| to != 2 && from != 2 || !matches!(message, Message::State { .. }));
     assert!(resize(&mut world, 1, 3));
     world.pass(1);
-    assert_eq!(world.refused, [], "seat 2 could need them");
+    assert_eq!(world.refused, [0u8; 0], "seat 2 could need them");
     world.kill(1);
     world.arrives = None;
     world.pass(3);
@@ -341,7 +341,7 @@ fn a_store_that_is_still_needed_outlives_other_refusals() {
     for seat in [2, 3] {
         world.frame(1, seat, write_frame(&[Message::Refuse { reason: "sizes differ".into() }]));
     }
-    assert_eq!(world.refused, [], "seat 1 has yet to take over from them");
+    assert_eq!(world.refused, [0u8; 0], "seat 1 has yet to take over from them");
     world.arrives = None;
     world.link_all(&[1, 2, 3]);
     world.pass(5);
@@ -362,7 +362,7 @@ fn a_node_that_waits_for_its_seat_turns_nobody_away() {
     world.link(6, 5);
     (1..=5).for_each(|other| world.unlink(6, other));
     world.pass(3);
-    assert_eq!(world.refused, [], "who is turned away by all ends");
+    assert_eq!(world.refused, [0u8; 0], "who is turned away by all ends");
 }
 
 fn one_seat() -> World {

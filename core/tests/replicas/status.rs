@@ -55,7 +55,7 @@ fn a_routine_reconfiguration_does_not_show_as_a_lost_quorum() {
     let mut world = with_observer();
     world.slow_disk = Some(2);
     reconfigure(&mut world);
-    assert_eq!(world.without_quorum, []);
+    assert_eq!(world.without_quorum, [0u8; 0]);
 }
 
 #[test]
