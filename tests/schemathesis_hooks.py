@@ -19,6 +19,9 @@ def filter_failure(context, failure, case, response):
     # OpenAPI cannot express that one header needs another.
     if "Paxoskv-Swap-Id" in (case.headers or {}) and response.status_code == 400 and "needs If-Match" in response.text:
         return False
+    # Nor that a claim takes `timeout` only with a short `wait`.
+    if "timeout" in (case.query or {}) and response.status_code == 400 and "use wait to limit" in response.text:
+        return False
     if "If-Match" not in (case.headers or {}):
         return True
     # OpenAPI cannot express that parameters exclude each other.
