@@ -81,9 +81,9 @@ fn session_opens_at_once_after_a_recent_ack() {
         states(cx);
         sessions.open(cx, &electorate, registers.records(), CallId(call), None);
         let is_open = states(cx).len() == 1;
-        [2, 3].into_iter().for_each(|n| sessions.handle_ack(cx, sessions.number, seat(n), of_three(0)));
+        [2, 3].into_iter().for_each(|n| sessions.handle_ack(cx, sessions.count, seat(n), of_three(0)));
         sessions.close(cx, sessions.next - 1);
-        (is_open, sessions.number)
+        (is_open, sessions.count)
     };
     assert_eq!(open(&mut sessions, &mut cx, 1), (false, 1));
     cx.now += Duration::from_millis(166);
@@ -101,7 +101,7 @@ fn an_owner_may_be_busy_for_a_minute_at_any_time() {
     let mut sessions = Sessions::new(suspend_after);
     sessions.open(&mut cx, &electorate, Registers::new("test".into(), 3).records(), CallId(1), None);
     for _ in 0..100 {
-        [2, 3].into_iter().for_each(|n| sessions.handle_ack(&mut cx, sessions.number, seat(n), terms));
+        [2, 3].into_iter().for_each(|n| sessions.handle_ack(&mut cx, sessions.count, seat(n), terms));
         let next = cx.timers.next().unwrap();
         let answered_until = sessions.answered_until().unwrap();
         assert!(answered_until >= next + Duration::from_secs(60), "it is busy just before {next:?}");
@@ -134,7 +134,7 @@ fn acknowledgements_that_are_always_late_reach_the_warning() {
     }
     assert_eq!(sessions.late_acks, WARN_AFTER);
     for from in [2, 3] {
-        sessions.handle_ack(&mut cx, sessions.number, seat(from), of_three(0));
+        sessions.handle_ack(&mut cx, sessions.count, seat(from), of_three(0));
     }
     assert_eq!(sessions.late_acks, 0);
 }
