@@ -69,6 +69,21 @@ fn a_new_quorum_waits_for_an_extension_that_it_never_granted() {
 }
 
 #[test]
+fn an_epoch_with_the_same_stores_does_not_renew_an_extension() {
+    let mut world = World::new();
+    open(&mut world, &[1, 2, 3]);
+    world.call(HOLDER, put(&key("lock"), "held", vec![world.session.unwrap().lease()]), None);
+    world.pass(5);
+    world.kill(HOLDER);
+    for is_held in [true, true, false] {
+        let next = NextRoster::resized(&world.status(1), 3);
+        assert!(world.change_roster(1, &next));
+        world.pass(1);
+        assert_eq!(world.knows(1, &key("lock")), is_held);
+    }
+}
+
+#[test]
 fn a_grant_by_a_minority_extends_nothing() {
     let mut world = World::new();
     world.settings.session_grace *= 2;

@@ -146,6 +146,7 @@ impl Remote {
         let Some(call) = self.calls.get(&id) else { return };
         let is_exempt = waits_by_design(&call.op) || is_local(&call.op) || is_renewal(&call.op);
         if is_exempt
+            || matches!(call.op, Op::End { .. })
             || id.0 >= FIRST_INTERNAL
             || !cx.rules.retries_have_a_window()
             || self.window.admits(id, cx.now.saturating_sub(call.created))
@@ -420,7 +421,9 @@ impl Remote {
     /// Removes calls, and returns those of the handle with their effects so far. The node executes them itself,
     /// because it votes now: all of them if it `is_alone`, and otherwise those that several seats have not answered.
     pub(crate) fn take_back(&mut self, cx: &mut Context, is_alone: bool) -> Vec<(Request, Effect)> {
-        let calls = self.select(&mut |call| is_alone || call.timeouts > 1 && !is_local(&call.op));
+        let mut calls = self.select(&mut |call| is_alone || call.timeouts > 1 && !is_local(&call.op));
+        // These have no timers, so they would never qualify.
+        calls.extend(self.window.queued());
         let mut taken = Vec::new();
         for id in calls {
             let is_from_handle = self.internal.remove(&id).is_none();

@@ -55,6 +55,10 @@ impl Window {
         }
     }
 
+    pub(super) fn queued(&self) -> impl Iterator<Item = CallId> {
+        self.queued.iter().copied()
+    }
+
     pub(super) fn is_active(&self) -> bool {
         !self.admitted.is_empty() || !self.queued.is_empty()
     }

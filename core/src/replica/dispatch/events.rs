@@ -129,11 +129,14 @@ impl Replica {
     pub(super) fn start_voting(&mut self) {
         let (cx, membership) = (&mut self.cx, &mut self.membership);
         self.transfer.adopt_revisions(cx, &mut self.registers);
+        if !membership.keeps_its_quorums() {
+            self.detector.inherit_extensions(cx, self.registers.records());
+        }
         membership.start_voting();
         self.store.vote_in(cx.rules, membership.roster());
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
         if cx.rules.grace_from_take_over() {
-            self.detector.restart_grace(cx, self.registers.records());
+            self.detector.restart_grace(cx);
         }
         self.peers.review(cx, membership);
         self.registers.wake_all();

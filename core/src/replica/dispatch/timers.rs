@@ -13,7 +13,8 @@ impl Replica {
         let cx = &mut self.cx;
         if cx.started.is_none() {
             cx.started = Some(cx.now);
-            self.detector.restart_grace(cx, self.registers.records());
+            self.detector.restart_grace(cx);
+            self.detector.inherit_extensions(cx, self.registers.records());
             cx.timers.set(cx.after(cx.settings.heartbeat), Timer::Ping);
             cx.timers.set(cx.after(cx.settings.heartbeat), Timer::Housekeeping);
             if cx.me.seat.is_some() {

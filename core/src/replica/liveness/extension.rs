@@ -33,6 +33,10 @@ impl Level {
         (0..Self::MAX.0).map(Self).find(|level| level.timeout() >= timeout).unwrap_or(Self::MAX)
     }
 
+    pub(super) fn and_lower(self) -> impl DoubleEndedIterator<Item = Self> {
+        (1..=self.0).map(Self)
+    }
+
     pub(super) fn of_heartbeat(number: u64) -> Self {
         Self((number >> SHIFT) & Self::MAX.0)
     }
@@ -94,7 +98,7 @@ pub(crate) fn grant(
     let has_older_seat = || electorate.claimant_links().iter().any(|link| cx.without_scans.contains(link));
     if asked > Level::NONE && is_enabled(cx) && electorate.may_vote() && !has_older_seat() {
         let is_decided = |level: &Level| registers.records().learned_once(&level.key(incarnation)).is_some();
-        if let Some(decided) = (1..=Level::MAX.0).map(Level).rfind(is_decided) {
+        if let Some(decided) = Level::MAX.and_lower().rfind(is_decided) {
             // The acknowledgement waits for this write.
             registers.table.write_now(&decided.key(incarnation));
             level = asked.min(decided);

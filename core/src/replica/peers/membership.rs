@@ -86,6 +86,14 @@ impl Membership {
         self.voted_in != self.roster.epoch
     }
 
+    /// Whether this sealed store voted under the previous roster, and that had the same stores, as in a compaction.
+    pub(crate) fn keeps_its_quorums(&self) -> bool {
+        self.previous.as_ref().is_some_and(|previous| {
+            (previous.epoch, previous.cluster_size) == (self.voted_in, self.seats())
+                && Seat::all(self.seats()).all(|seat| previous.holder(seat) == self.roster.holder(seat))
+        })
+    }
+
     /// Unseals this store, so that it votes under the latest roster.
     pub(crate) fn start_voting(&mut self) {
         debug_assert!(self.is_sealed(), "a store starts voting once in each epoch");

@@ -198,10 +198,11 @@ fn a_new_seat_executes_the_call_that_no_other_seat_has_answered() {
         world.pass(3);
         world.arrives = Some(|_, _, message| !matches!(message, Message::Request { .. }));
         world.start(3);
-        let call = world.call(3, put(&key("key"), "first", Vec::new()), None);
+        let calls: Vec<_> =
+            (0..500).map(|n| world.call(3, put(&key(&n.to_string()), "first", Vec::new()), None)).collect();
         world.link_all(&[1, 2, 3]);
         world.pass(20);
-        world.outcome(call).is_some()
+        calls.iter().all(|call| world.outcome(*call).is_some())
     });
 }
 

@@ -83,9 +83,13 @@ fn is_exempt(cx: &Context, incarnation: Incarnation) -> bool {
 }
 
 impl FailureDetector {
-    /// Discards the silence measured so far, and assumes that every recorded extension has just been granted.
-    pub(crate) fn restart_grace(&mut self, cx: &Context, records: &Records) {
+    /// Discards the silence measured so far.
+    pub(crate) fn restart_grace(&mut self, cx: &Context) {
         self.incarnations.restart_grace(cx);
+    }
+
+    /// Assumes that every recorded extension has just been granted.
+    pub(crate) fn inherit_extensions(&mut self, cx: &Context, records: &Records) {
         if cx.rules.extensions_are_inherited() {
             extension::recorded(records).for_each(|(of, time)| self.incarnations.extend(cx, of, time));
         }
@@ -442,7 +446,7 @@ mod tests {
         registers.learner(&mut cx).learn(slot, Generation(0), entry);
         let mut detector = FailureDetector::default();
         detector.set_quorum(&cx, true);
-        detector.restart_grace(&cx, registers.records());
+        detector.restart_grace(&cx);
         cx.now += cx.settings.session_grace;
         (detector, cx, electorate, registers, owner)
     }

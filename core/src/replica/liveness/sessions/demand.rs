@@ -24,22 +24,29 @@ const DECIDED_WITHIN: u32 = 4;
 pub(super) struct Demand {
     /// The heartbeats since the last one that a quorum has acknowledged: number, send time and seats.
     pending: Vec<(u64, Duration, Seats)>,
-    /// When the last slow reply arrived, and how long it took.
-    slow: Option<(Duration, Duration)>,
+    /// One for each level that a reply has ever needed, lowest first.
+    needs: Vec<Need>,
+    /// When a level last became active.
+    raised: Duration,
+}
+
+#[derive(Clone)]
+struct Need {
     level: Level,
-    changed: Duration,
-    /// When `level` expires.
-    until: Duration,
+    /// When the last reply that needed it arrived.
+    seen: Duration,
+    active_until: Duration,
 }
 
 impl Demand {
     pub(super) fn level(&self, now: Duration) -> Level {
-        if now < self.until { self.level } else { Level::NONE }
+        self.needs.iter().rfind(|need| now < need.active_until).map_or(Level::NONE, |need| need.level)
     }
 
     /// Whether the seats have had enough time to grant an extension.
     pub(super) fn is_overdue(&self, now: Duration) -> bool {
-        now < self.until && now.saturating_sub(self.changed) > self.level.timeout() * DECIDED_WITHIN
+        let level = self.level(now);
+        level > Level::NONE && now.saturating_sub(self.raised) > level.timeout() * DECIDED_WITHIN
     }
 
     pub(super) fn record_sent(&mut self, now: Duration, number: u64) {
@@ -56,19 +63,43 @@ impl Demand {
         }
         let (sent, took) = (*sent, now.saturating_sub(*sent));
         self.pending.retain(|(_, later, _)| *later > sent);
+        if took > PROMPT {
+            Level::covering(took.saturating_mul(REPLIES))
+                .and_lower()
+                .for_each(|level| self.record_need(level, sent, now));
+        }
+    }
+
+    fn record_need(&mut self, level: Level, sent: Duration, now: Duration) {
+        let Some(need) = self.needs.iter_mut().find(|need| need.level == level) else {
+            return self.needs.push(Need { level, seen: now, active_until: Duration::ZERO });
+        };
         // Heartbeats that were in flight together met the same stall.
-        if took <= PROMPT || self.slow.is_some_and(|(arrived, _)| sent < arrived) {
-            return;
+        let Some(gap) = sent.checked_sub(need.seen) else { return };
+        need.seen = now;
+        if now >= need.active_until {
+            if gap > REPEATED_WITHIN {
+                return;
+            }
+            self.raised = now;
         }
-        let Some((arrived, before)) = self.slow.replace((now, took)) else { return };
-        let (needed, current) = (Level::covering(took.min(before).saturating_mul(REPLIES)), self.level(now));
-        if sent.saturating_sub(arrived) > REPEATED_WITHIN && current == Level::NONE {
-            return;
+        need.active_until = now.saturating_add(HOLD);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mildly_slow_replies_do_not_hide_the_slowest() {
+        let (mut demand, mut now) = (Demand::default(), Duration::ZERO);
+        for number in 0..3_000 {
+            demand.record_sent(now, number);
+            now += Duration::from_millis(if number % 50 == 0 { 1_500 } else { 300 });
+            demand.record_ack(now, number, Seat::new(1).unwrap(), 1);
         }
-        // A lower level takes over early, so that a cluster that is still slow is never left without one.
-        if needed >= current || self.until.saturating_sub(now) < HOLD / 2 {
-            self.changed = if needed == current { self.changed } else { now };
-            (self.level, self.until) = (needed, now.saturating_add(HOLD));
-        }
+        assert_eq!(demand.level(now).timeout(), Duration::from_secs(8));
+        assert_eq!(demand.level(now + HOLD), Level::NONE);
     }
 }

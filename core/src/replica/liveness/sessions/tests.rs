@@ -125,6 +125,8 @@ fn a_closed_session_leaves_no_timer_behind() {
 #[test]
 fn acknowledgements_that_are_always_late_reach_the_warning() {
     let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
+    // The default times would be extended.
+    cx.settings.session_grace *= 2;
     let mut sessions = Sessions::new(cx.settings.suspend_after);
     sessions.open(&mut cx, &electorate, Registers::new("test".into(), 3).records(), CallId(1), None);
     for number in 1..=WARN_AFTER {
