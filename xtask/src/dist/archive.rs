@@ -10,7 +10,7 @@ use crate::setup;
 use crate::tools::{MUSL_GCC, READELF};
 
 /// The size limit of the Linux binary, in bytes.
-const LARGEST: u64 = 27_000_000;
+const LARGEST: u64 = 26_000_000;
 
 /// Shells, and the file names that they look for.
 const COMPLETIONS: [(&str, &str); 5] = [
