@@ -14,14 +14,11 @@ use super::access::{Need, Rights};
 use super::held::{What, falls_back};
 use super::label::{Label, authorise};
 use super::problem::Problem;
-use super::sessions::{HoldQuery, gone, millis};
+use super::sessions::{HoldQuery, NO_WAIT, gone, millis};
 use super::warning::warn;
 use super::{Deadline, Served, Shared, TIMEOUT, Time, body};
 use crate::json::ordered::object;
 use crate::pass::Action;
-
-/// A request with a shorter `wait` than this tries once and does not queue.
-pub(super) const NO_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy)]
 enum Kind {

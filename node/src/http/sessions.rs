@@ -25,6 +25,9 @@ const USUAL: Duration = Duration::from_secs(10);
 const SHORTEST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(3600);
 
+/// A request with a shorter `wait` than this tries once and does not queue.
+pub(super) const NO_WAIT: Duration = Duration::from_secs(1);
+
 /// The parameters for opening a session, and for acquiring or releasing a lock or leadership.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -57,7 +60,7 @@ impl HoldQuery {
     /// A claim that tries once cannot use `wait` as its time limit, so it takes `timeout`.
     pub(super) fn of_claim(uri: &Uri) -> Result<Self, Problem> {
         let query: Self = body::query(uri)?;
-        let tries_once = query.wait.is_some_and(|Time(wait)| wait < super::locks::NO_WAIT);
+        let tries_once = query.wait.is_some_and(|Time(wait)| wait < NO_WAIT);
         if tries_once && query.token.is_none() { Ok(query) } else { Self::of_post(uri) }
     }
 

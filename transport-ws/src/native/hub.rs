@@ -8,11 +8,11 @@ use paxoskv_links::inbox::Events;
 use paxoskv_links::{LinkSettings, random};
 use rustls::RootCertStore;
 use tokio::sync::OnceCell;
+use tokio::time::Instant;
 
 use super::capacity::{Queue, ThrottledLog};
 use super::config::{SetupError, WsConfig};
 use super::guard::Guard;
-use super::steps::Overtime;
 use super::tls::Tls;
 use super::waiting::Waiting;
 use crate::address::Address;
@@ -37,7 +37,8 @@ pub(super) struct Hub {
     pub(super) guard: Guard,
     /// Incoming handshakes in progress.
     pub(super) handshakes: Queue,
-    pub(super) overtime: Overtime,
+    /// When an incoming handshake last timed out. Its peer may only be slow, and cannot be recognised when it returns.
+    pub(super) handshake_timed_out: Mutex<Option<Instant>>,
     pub(super) overload_log: ThrottledLog,
     pub(super) tls: Tls,
     /// Loaded on first use.
@@ -57,7 +58,7 @@ impl Hub {
         let hub = Self {
             guard: Guard::new(&config.allow_origins, &config.allow_hosts)?,
             handshakes: Queue::default(),
-            overtime: Overtime::default(),
+            handshake_timed_out: Mutex::default(),
             overload_log: ThrottledLog::default(),
             tls,
             system_roots: OnceCell::new(),

@@ -1,6 +1,6 @@
 //! The time limits of a connection attempt, which takes several round trips.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use paxoskv_links::frames::{FrameReader, FrameWriter, Incoming};
@@ -17,14 +17,8 @@ const DIAL_FACTORS: [u32; 3] = [1, 2, 4];
 const OVERTIME_FACTOR: u32 = 4;
 const OVERTIME_PERIOD: Duration = Duration::from_secs(120);
 
-/// When an incoming handshake last timed out. Its peer may only be slow, and cannot be recognised when it returns.
-#[derive(Default)]
-pub(super) struct Overtime(Mutex<Option<Instant>>);
-
-impl Overtime {
-    fn since(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+fn last_timeout(hub: &Hub) -> MutexGuard<'_, Option<Instant>> {
+    hub.handshake_timed_out.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Gives each step a timeout, plus the time that the earlier steps took.
@@ -47,14 +41,14 @@ impl Steps {
     }
 
     pub(super) fn accepted(hub: &Hub) -> Self {
-        let has_overtime = hub.overtime.since().is_some_and(|since| since.elapsed() < OVERTIME_PERIOD);
+        let has_overtime = last_timeout(hub).is_some_and(|since| since.elapsed() < OVERTIME_PERIOD);
         Self::start(hub, if has_overtime { OVERTIME_FACTOR } else { 1 })
     }
 
     /// Call this when an accepted connection has failed its handshake.
     pub(super) fn record_failure(self, hub: &Hub) {
         if self.started.elapsed() >= self.timeout {
-            *hub.overtime.since() = Some(Instant::now());
+            *last_timeout(hub) = Some(Instant::now());
         }
     }
 

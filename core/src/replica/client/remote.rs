@@ -11,7 +11,7 @@ use super::forwarded::Call;
 use super::recall::Recall;
 use super::routing::{
     best_seat, can_execute, can_serve, first_seat, is_hedgeable, is_local, is_renewal, is_stranded,
-    seat_paces, seat_timeout, unsupported, waits_by_design,
+    request_limit, seat_paces, seat_timeout, unsupported, waits_by_design,
 };
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
@@ -27,17 +27,6 @@ const FIRST_INTERNAL: u64 = 1 << 63;
 
 /// The time over which repeated timeouts are spread. A burst that overflowed a queue would otherwise do so each time.
 const SPREAD_MS: u64 = 256;
-
-/// How many requests may be in progress when this one starts. Watches and lock waiters must not crowd out reads and
-/// writes, and nothing may crowd out renewals.
-pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
-    let limit = cx.settings.max_requests;
-    limit.saturating_add(match op {
-        op if waits_by_design(op) => 0,
-        op if is_renewal(op) => limit,
-        _ => limit / 8,
-    })
-}
 
 /// See the [module](self).
 #[derive(Clone)]

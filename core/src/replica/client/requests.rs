@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::listing;
-use super::remote::request_limit;
+use super::routing::request_limit;
 use super::scans::Scans;
 use super::watches::{Seen, Watches};
 use crate::codec::Quoted;

@@ -137,6 +137,17 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, link: LinkId, since: Duration)
     }
 }
 
+/// How many requests may be in progress when this one starts. Watches and lock waiters must not crowd out reads and
+/// writes, and nothing may crowd out renewals.
+pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
+    let limit = cx.settings.max_requests;
+    limit.saturating_add(match op {
+        op if waits_by_design(op) => 0,
+        op if is_renewal(op) => limit,
+        _ => limit / 8,
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
