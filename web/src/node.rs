@@ -71,6 +71,13 @@ impl Node {
         Call::new(async move { cluster.leave().map(Ok).await })
     }
 
+    /// Like `leave`, but does not wait for pending releases.
+    #[wasm_bindgen(js_name = leaveNow)]
+    pub fn leave_now(&self) -> Call {
+        let cluster = self.cluster.clone();
+        Call::new(async move { cluster.leave_now().map(Ok).await })
+    }
+
     /// Resolves to the cluster's status.
     pub fn status(&self, timeout: f64) -> Call {
         Call::new(self.cluster.status().timeout(duration(timeout)))

@@ -439,6 +439,13 @@ impl Cluster {
     /// seconds for such releases.
     pub async fn leave(&self) {
         self.shared.releases.finish(self).await;
+        self.leave_now().await;
+    }
+
+    /// Not part of the API: leaves without waiting for releases, for a page that is about to stop running.
+    #[doc(hidden)]
+    pub async fn leave_now(&self) {
+        self.shared.releases.abandon(self);
         let (done, left) = oneshot::channel();
         // Both fail only if the driver has already stopped.
         self.shared.send(Command::Leave { done }).ok();

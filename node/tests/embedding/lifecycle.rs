@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt};
 use paxoskv::testing::TestCluster;
-use paxoskv::{Error, NativeBuilder, NativeNode, native};
+use paxoskv::{Error, NativeBuilder, NativeNode, Settings, native};
 use tokio::time::{Instant, sleep, timeout};
 
 /// Turns a hang into a failure.
@@ -164,6 +164,35 @@ async fn leave_gives_up_on_releases_without_a_quorum() {
     let start = Instant::now();
     node.leave().await;
     assert_eq!(start.elapsed().as_secs(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn leave_waits_for_releases_at_the_request_limit() {
+    let settings = Settings { max_requests: 16, ..Settings::default() };
+    let cluster = TestCluster::with_settings(3, 0, settings).await;
+    cluster.delay(Duration::from_millis(50));
+    let node = cluster.node(1);
+    let session = node.open_session().ttl(LIMIT).await.unwrap();
+    node.put("member", &1).bound_to(&session).await.unwrap();
+    for key in 0..32 {
+        tokio::spawn(node.watch(&key).count());
+    }
+    sleep(Duration::from_secs(1)).await;
+    drop(session);
+    node.leave().await;
+    assert_eq!(cluster.node(2).get("member").await, Ok(None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_closing_page_does_not_wait_for_releases() {
+    let cluster = TestCluster::new(3).await;
+    let node = cluster.node(1);
+    let guard = node.lock("a").ttl(LIMIT).await.unwrap();
+    cluster.partition(&[1]);
+    drop(guard);
+    let start = Instant::now();
+    tokio::join!(node.leave(), node.leave_now());
+    assert_eq!(start.elapsed().as_secs(), 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -105,6 +105,11 @@ export class Node {
     return this.ended;
   }
 
+  /** Makes a node that is leaving say goodbye without waiting for pending releases. */
+  leaveNow() {
+    settle(() => this.core.leaveNow()).catch(ignore);
+  }
+
   /** Stops it where it is, as if its tab had crashed. */
   stop(reason = closed()) {
     this.#stop.abort(this.#reason ?? reason);

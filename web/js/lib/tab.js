@@ -120,6 +120,7 @@ export class Tab {
     // After an event that a script has dispatched, the page goes on running.
     if (isTrusted) this.#restored ??= restored();
     this.leave(closed("this node has left the cluster on pagehide; call join again if the page is restored"));
+    this.node?.leaveNow();
     // The browser sends what is posted now, even if the page never runs again. Waiting for the disk is of no use.
     for (let turn = 0; turn < TURNS; turn++) await undefined;
     [this.node, ...((this.seats ?? this.spare)?.nodes ?? [])].forEach((node) => node?.stop());

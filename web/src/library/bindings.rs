@@ -113,6 +113,12 @@ impl PaxosKvNode {
         Call::new(async move { cluster.leave().map(Ok).await })
     }
 
+    #[wasm_bindgen(js_name = leaveNow)]
+    pub fn leave_now(&self) -> Call {
+        let cluster = self.cluster.clone();
+        Call::new(async move { cluster.leave_now().map(Ok).await })
+    }
+
     pub fn statuses(&self) -> Items {
         Items::new(self.cluster.statuses().map(Ok))
     }

@@ -12,13 +12,16 @@ use super::Session;
 use crate::api::call::Call;
 use crate::api::{Cluster, release_opener};
 use crate::driver::{Command, Deadline};
-use crate::types::Lease;
+use crate::types::{Error, Lease};
 
 /// How long a release is tracked. If a claim has not closed its session by then, only the claim ends.
 const CLOSING_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long a node that leaves waits for releases, and then again for the ends of their leases alone.
 const LEAVING_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The pause before a node at its request limit tries again to follow a release.
+const OVERLOAD_PAUSE: Duration = Duration::from_millis(100);
 
 impl Session {
     pub(super) fn release_in_background(&self) {
@@ -34,13 +37,21 @@ impl Session {
         }
         let release = async move {
             if !may_be_shared {
-                call.ended(&lease).await.ok();
+                wait_for_end(&call.cluster, &lease, call.cluster.now() + CLOSING_TIMEOUT).await;
             } else if release_opener(&call, id).await.is_err() {
                 call.cluster.shared.send(Command::End(lease)).ok();
             }
             drop(done);
         };
         shared.send(Command::Spawn(Box::pin(release))).ok();
+    }
+}
+
+/// Returns when the lease has ended or the node has stopped, or at `end`.
+async fn wait_for_end(cluster: &Cluster, lease: &Lease, end: Duration) {
+    let call = Call { cluster: cluster.clone(), due: Deadline::after(end, Duration::ZERO) };
+    while matches!(call.ended(lease).await, Err(Error::Overloaded { .. })) && cluster.now() < end {
+        cluster.sleep_until(cluster.now() + OVERLOAD_PAUSE).await.ok();
     }
 }
 
@@ -63,6 +74,16 @@ impl Releases {
         all.push(release);
     }
 
+    /// Proposes to end their leases, without waiting.
+    pub(in crate::api) fn abandon(&self, cluster: &Cluster) {
+        let all = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        for Release { lease, over } in all {
+            if over.now_or_never().is_none() {
+                cluster.shared.send(Command::End(lease)).ok();
+            }
+        }
+    }
+
     /// Waits for them, for a limited time. Closing a claim's session takes several rounds, and ending its lease one.
     pub(in crate::api) async fn finish(&self, cluster: &Cluster) {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -73,9 +94,8 @@ impl Releases {
                 late.push(lease);
             }
         }
-        let call = Call { cluster: cluster.clone(), due: Deadline::after(end, LEAVING_TIMEOUT) };
         for lease in late {
-            call.ended(&lease).await.ok();
+            wait_for_end(cluster, &lease, end + LEAVING_TIMEOUT).await;
         }
     }
 }

@@ -27,8 +27,8 @@ const TOKEN_VARIABLE: &str = "PAXOSKV_FENCING_TOKEN";
 /// The interval for detecting that this process was paused. It is shorter if the command has little time to exit.
 const TICK: Duration = Duration::from_millis(100);
 
-/// The time limit for releasing the lock, and again for leaving the cluster.
-const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The time limit for releasing the lock, and again for leaving the cluster, which waits up to 2 s for releases.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Acquires the lock, runs the command and returns the exit status.
 pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
