@@ -233,7 +233,9 @@ impl NativeNode {
             _ = self.ended() => {}
             refusal = self.cluster.refused() => {
                 self.leaving.get_or_init(|| Err(refusal));
-                self.leave().await;
+                // In a task, so that cancelling this call cannot leave the node half stopped.
+                let node = self.clone();
+                tokio::spawn(async move { node.leave().await });
             }
         }
         self.ended().await?;

@@ -25,6 +25,8 @@ const TICK: Duration = Duration::from_millis(1);
 /// All clocks follow Tokio's, including the one by which keys expire. So under `#[tokio::test(start_paused = true)]`,
 /// which needs Tokio's feature `test-util`, nothing waits in real time. The nodes stop when this value is dropped.
 ///
+/// A call on a node without a quorum waits for ever, so give it a `timeout`.
+///
 /// Nodes are numbered from 1: first the seats (voting members' slots), then the observers.
 ///
 /// # Panics

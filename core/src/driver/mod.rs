@@ -68,8 +68,12 @@ impl Drop for CloseOnDrop {
 
 impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
     /// Runs until the node has left, all handles are dropped, or the storage fails.
-    pub(crate) async fn run(mut self) -> Result<(), Error> {
-        let _closes = CloseOnDrop(self.published.clone());
+    pub(crate) fn run(self) -> impl Future<Output = Result<(), Error>> {
+        let closes = CloseOnDrop(self.published.clone());
+        self.serve(closes)
+    }
+
+    async fn serve(mut self, _closes: CloseOnDrop) -> Result<(), Error> {
         let loaded = match self.setup.seat {
             Some(_) => self.storage.open().await.map_err(|e| Error::Storage { why: e.to_string() })?,
             None => Default::default(),

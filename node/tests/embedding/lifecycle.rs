@@ -202,3 +202,11 @@ async fn a_timed_out_set_warns_against_a_retry() {
     let error = cluster.node(1).set("key", &1).timeout(LIMIT).await.unwrap_err().to_string();
     assert!(error.contains("a repeated set") && error.contains("can apply twice"), "{error}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn streams_end_if_the_driver_never_ran() {
+    let mut cluster = TestCluster::new(1).await;
+    let node = cluster.restart(1);
+    cluster.crash(1);
+    assert_eq!(timeout(LIMIT, node.statuses().count()).await, Ok(0));
+}
