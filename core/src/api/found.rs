@@ -10,12 +10,18 @@ use crate::types::{Entry, Error, Generation, Key, KeyVersion, Lease, SessionId, 
 use crate::wire::Version;
 
 /// A key's value, with its generation and leases.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Eq)]
 pub struct Found {
     /// Named in decoding errors.
     key: Key,
     entry: Entry,
     generation: Generation,
+}
+
+impl PartialEq for Found {
+    fn eq(&self, other: &Self) -> bool {
+        self.entry == other.entry && self.generation == other.generation
+    }
 }
 
 impl Found {
