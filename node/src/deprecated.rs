@@ -12,11 +12,6 @@ pub(crate) mod root {
 
     #[cfg(feature = "_ws")]
     pub use super::native_node::NodeElection;
-
-    /// Without the feature `disk`, `storage` is the core's module.
-    #[cfg(not(feature = "disk"))]
-    #[doc(hidden)]
-    pub use paxoskv_core::storage;
 }
 
 /// Aliases in `storage`.

@@ -61,6 +61,8 @@ mod shutdown;
 mod start_error;
 #[cfg(feature = "disk")]
 pub mod storage;
+#[cfg(not(feature = "disk"))]
+pub use paxoskv_core::storage;
 pub mod testing;
 mod timer;
 
