@@ -106,7 +106,14 @@ fn run(folder: PathBuf, value: &str) -> Result<String, Box<dyn Error>> {
     })
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+fn main() {
+    if let Err(error) = demonstrate() {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+fn demonstrate() -> Result<(), Box<dyn Error>> {
     let folder = std::env::temp_dir().join(format!("paxoskv-own-storage-{}", std::process::id()));
     let first = run(folder.clone(), "blue")?;
     // After a restart, the key still has the first value.

@@ -81,7 +81,14 @@ impl Transport for Pipe {
     }
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+fn main() {
+    if let Err(error) = run() {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+fn run() -> Result<(), Box<dyn Error>> {
     let mut pool = LocalPool::new();
     let mut seat = 0;
     // Two of the cluster's three seats are a quorum.

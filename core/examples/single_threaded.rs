@@ -30,7 +30,14 @@ impl Storage for Counted {
     }
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+fn main() {
+    if let Err(error) = run() {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+fn run() -> Result<(), Box<dyn Error>> {
     let writes = Rc::new(Cell::new(0));
     let (cluster, driver) = Cluster::builder("demo")
         .cluster_size(1)

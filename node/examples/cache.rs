@@ -31,7 +31,14 @@ fn follow(cluster: &Cluster) -> watch::Receiver<Settings> {
 }
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
+async fn main() {
+    if let Err(error) = run().await {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+async fn run() -> Result<(), Box<dyn Error>> {
     let node = native("demo").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").start().await?;
     let cluster = node.cluster();
     let mut settings = follow(cluster);
@@ -40,12 +47,12 @@ async fn main() -> Result<(), Box<dyn Error>> {
     cluster.set("colour", "blue").bucket("settings").timeout(timeout).await?;
     cluster.set("size", "large").bucket("settings").timeout(timeout).await?;
     let both = settings.wait_for(|settings| settings.len() == 2).await?.clone();
-    println!("{both:?}");
+    println!("{} and {}", both["colour"], both["size"]);
 
     // The cache goes straight from the old value to the new one: the key is never vacant.
     cluster.set("colour", "green").bucket("settings").timeout(timeout).await?;
     let green = settings.wait_for(|settings| settings.get("colour").is_some_and(|colour| colour == "green"));
-    println!("{:?}", *green.await?);
+    println!("{}", green.await?["colour"]);
 
     node.leave().await;
     Ok(())

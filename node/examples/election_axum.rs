@@ -54,7 +54,14 @@ async fn job(office: &Leadership, counted: &AtomicU64) {
 }
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
+async fn main() {
+    if let Err(error) = run().await {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+async fn run() -> Result<(), Box<dyn Error>> {
     let app = App::default();
     let routes = Router::new().route("/leader", get(leader)).with_state(app.clone());
     let listener = TcpListener::bind("127.0.0.1:0").await?;

@@ -9,7 +9,14 @@ use tokio::net::TcpListener;
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
+async fn main() {
+    if let Err(error) = run().await {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+async fn run() -> Result<(), Box<dyn Error>> {
     // Bind free ports to avoid conflicts. By default, seat 1 listens on 127.0.0.1:7401, and so on.
     let mut listeners = Vec::new();
     for _ in 0..3 {

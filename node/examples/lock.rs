@@ -46,7 +46,14 @@ async fn print_two_pages(cluster: &Cluster, printer: &mut Printer) -> Result<(),
 }
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
+async fn main() {
+    if let Err(error) = run().await {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+async fn run() -> Result<(), Box<dyn Error>> {
     // A single-seat cluster on any free port. In a larger cluster, any node can take the lock.
     let node = native("demo").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").start().await?;
     let mut printer = Printer::default();

@@ -10,7 +10,7 @@ use libp2p::core::transport::ListenerId;
 use libp2p::multiaddr::Protocol;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
 use libp2p::swarm::{ConnectionId, DialError, SwarmEvent};
-use libp2p::{Multiaddr, PeerId, Swarm};
+use libp2p::{Multiaddr, PeerId, Swarm, TransportError};
 use paxoskv_core::transport::Event;
 use paxoskv_links::Redial;
 use paxoskv_links::runtime::{Instant, interval, sleep_until, spawn};
@@ -291,7 +291,8 @@ impl Driver {
         }
         let reason = match error {
             DialError::Transport(ways) => {
-                let each: Vec<String> = ways.iter().map(|(way, error)| format!("{way}: {error}")).collect();
+                let each: Vec<String> =
+                    ways.iter().map(|(way, error)| format!("{way}: {}", describe(error))).collect();
                 format!("cannot connect: {}", each.join("; "))
             }
             DialError::WrongPeerId { obtained, .. } => {
@@ -430,5 +431,13 @@ impl Driver {
         let me = *self.swarm.local_peer_id();
         let named = all.into_iter().filter_map(|address| address.with_p2p(me).ok());
         self.hub.set_addresses(named.map(|address| address.to_string()).collect());
+    }
+}
+
+/// `TransportError` displays nothing for an I/O error.
+pub(super) fn describe(error: &TransportError<std::io::Error>) -> String {
+    match error {
+        TransportError::Other(error) => error.to_string(),
+        TransportError::MultiaddrNotSupported(_) => error.to_string(),
     }
 }

@@ -16,7 +16,7 @@ use paxoskv_links::runtime::{Runtime, timeout};
 use tokio::sync::mpsc;
 
 use super::config::{Libp2pConfig, SetupError};
-use super::driver::{Dial, Driver};
+use super::driver::{Dial, Driver, describe};
 use super::hub::{About, Hub};
 use super::platform::swarm;
 use crate::address::Address;
@@ -68,11 +68,9 @@ impl Libp2pTransport {
         let mut waiting: HashSet<ListenerId> = HashSet::new();
         for address in listen {
             Libp2pConfig::check_free(&address)?;
-            let failed = |reason: &dyn fmt::Display| SetupError::Listen {
-                address: address.clone(),
-                reason: reason.to_string(),
-            };
-            waiting.insert(swarm.listen_on(address.clone()).map_err(|error| failed(&error))?);
+            let listener = swarm.listen_on(address.clone());
+            waiting
+                .insert(listener.map_err(|error| SetupError::Listen { address, reason: describe(&error) })?);
         }
         let (hub, events, reports) = Hub::new(config, peers);
         let (dial, dialed) = mpsc::channel(DIALS);

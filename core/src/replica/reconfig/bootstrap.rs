@@ -246,10 +246,10 @@ pub(crate) fn apply_decision(
             );
         }
         membership.bootstrap_learned();
-    } else if Bootstrap::read_seat(&register.id, &entry.value)
-        .is_ok_and(|(epoch, ..)| epoch == membership.epoch())
+    } else if let Ok((epoch, seat, ..)) = Bootstrap::read_seat(&register.id, &entry.value)
+        && epoch == membership.epoch()
     {
-        info!(register = ?register.id, "a seat that was empty is filled");
+        info!(%seat, "a seat that was empty is filled");
     }
     true
 }

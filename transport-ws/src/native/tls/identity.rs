@@ -32,8 +32,8 @@ impl Identity {
                 "the key does not match the first certificate in {}",
                 certificate.path.display()
             )),
-            Error::InvalidCertificate(why) => {
-                certificate.error(format!("expected an X.509 v3 certificate with a subjectAltName ({why})"))
+            Error::InvalidCertificate(_) => {
+                certificate.error("expected an X.509 v3 certificate with a subjectAltName")
             }
             _ => key.error("unsupported key: use ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 4096 bits"),
         })?;

@@ -54,11 +54,24 @@ pub(in crate::native) fn explain(error: &io::Error) -> Option<String> {
         Error::InvalidCertificate(why @ CertificateError::NotValidForNameContext { .. }) => {
             format!("{why}: connect by a name in its subjectAltName")
         }
-        error @ Error::InvalidCertificate(why) => {
-            date_problem(why).map_or_else(|| error.to_string(), Into::into)
+        Error::InvalidCertificate(why) => certificate_problem(why).into(),
+        Error::AlertReceived(alert) => format!(
+            "the node ended the TLS handshake with alert {}: check its log, and any proxy in front of it",
+            u8::from(*alert)
+        ),
+        Error::PeerIncompatible(_) => {
+            "the node supports no common TLS version or cipher: enable TLS 1.3".into()
         }
         error => error.to_string(),
     })
+}
+
+/// rustls displays most of these as the names of its variants.
+fn certificate_problem(why: &CertificateError) -> &'static str {
+    tracing::debug!(%why, "rejected a certificate");
+    date_problem(why).unwrap_or(
+        "the certificate is not valid for a server: it must be X.509 v3 and allow server authentication",
+    )
 }
 
 /// The standard verifier, except that a server may present a configured certificate that is marked as an authority.
