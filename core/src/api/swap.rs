@@ -19,7 +19,7 @@ impl Cluster {
     /// the result has the current value and version. The entry keeps its generation and its leases.
     ///
     /// The node retries by itself, also at other seats, and the swap takes effect at most once. Without a timeout the
-    /// result is exact, unless the entry ends meanwhile.
+    /// result is exact, unless the entry ends meanwhile, or a seat fails while the key has yet to reach the version.
     ///
     /// # Errors
     /// * [`Error::WriteOnce`] if the key is not mutable.
