@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use crate::entries::expect;
 
-in_both_browsers!(only_writes_that_do_not_fit_fail);
+in_both_browsers!(only_writes_that_do_not_fit_fail, pruning_never_changes_the_records);
 
 /// Holds less than three copies of a megabyte.
 pub(crate) const QUOTA: u32 = 2_800_000;
@@ -94,10 +94,10 @@ fn erasing_frees_a_full_store(tabs: &[Tab; 2]) {
             true
         );
     }
-    // Firefox shrinks a database only while it is idle, and each refused put reads the logs.
+    // Seats drop erased values in the background.
     tabs[0].run(
         "while ((await outcome(cluster.put('again', noise(40_000)))) === 'Storage')
-             await new Promise((idle) => setTimeout(idle, 5000))",
+             await new Promise((idle) => setTimeout(idle, 1000))",
     );
     assert_eq!(tabs[1].run("return (await cluster.get('again')).value.length"), 40_000);
 }
@@ -113,6 +113,25 @@ fn a_rewrite_that_does_not_fit_keeps_the_log(tab: &Tab) {
          return [batch.includes('storage is full'), (await store.read()).map(String)]",
     );
     assert_eq!(log, json!([true, ["1"]]));
+}
+
+#[test]
+fn a_probe_that_barely_fits_costs_firefox_no_quota() {
+    let (profile, site) = (TempDir::new().unwrap(), Site::new());
+    let browser = limited_browser(Kind::Firefox, &profile);
+    let [tab] = browser.tabs(&site);
+    tab.run(HELPERS);
+    tab.run(
+        "const { Database } = await import('/pkg/lib/database.js');
+         const { probe, release } = await import('/pkg/lib/reserve.js');
+         const own = await new Database().open('own', 1, (made) => made.createObjectStore('files'));
+         await own.transact('readwrite', ({ files }) => files.put(noise(1_900_000), 1));
+         for (let round = 0; round < 3; round++) {
+             await probe('demo', 0);
+             await probe('demo', 320_000);
+             release('demo');
+         }",
+    );
 }
 
 /// Only Chromium's quota can change while it runs. It caches the free space until a write exceeds that.
@@ -153,9 +172,8 @@ fn the_reserve_keeps_locks_working_when_the_application_fills_storage() {
 }
 
 /// An acceptor whose log replayed differently after pruning could break its promises.
-#[test]
-fn pruning_never_changes_the_records() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+fn pruning_never_changes_the_records(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
     let [tab] = browser.tabs(&site);
     let logs = tab.run(
         "const { IndexedDb } = await import('/pkg/lib/indexed_db.js');

@@ -50,7 +50,7 @@ export class Database {
       if (!globalThis.indexedDB) throw new DOMException("this browser has no IndexedDB", "NotSupportedError");
       const request = indexedDB.open(name, version);
       request.onblocked = () => console.warn("paxoskv: a hung tab of an older release blocks the database: reload or close it");
-      request.onupgradeneeded = () => ((upgrade = request.transaction), make(request.result));
+      request.onupgradeneeded = () => ((upgrade = request.transaction), make(request.result, upgrade));
       this.#database = await result(request);
     } catch (error) {
       if (error?.name === "VersionError") this.end ??= NEWER;
@@ -61,6 +61,10 @@ export class Database {
     this.#database.onclose = () => this.#lose(CLOSED);
     if (this.end) this.#database.close();
     return this;
+  }
+
+  get version() {
+    return this.#database.version;
   }
 
   #lose(why) {
@@ -80,15 +84,16 @@ export class Database {
   /**
    * Does some work in a transaction, and resolves to its result once that is complete. `work` gets the object stores by their names, and
    * `commit`, which says that no more requests come. Otherwise the browser waits until the last one is answered here.
+   * The mode "delete" is "readwrite" without puts.
    */
   async transact(mode, work, durability = this.#durability) {
     if (this.end) throw new Error(`the browser's database is closed: ${this.end}`);
     let transaction;
     try {
       const names = [...this.#database.objectStoreNames];
-      transaction = this.#database.transaction(names, mode, { durability });
+      transaction = this.#database.transaction(names, mode === "delete" ? "readwrite" : mode, { durability });
       // After a quota error, Firefox uses the next transaction to reclaim space, and refuses puts in it.
-      if (transaction.mode === "cleanup") {
+      if (transaction.mode === "cleanup" && mode !== "delete") {
         transaction.objectStore(names[0]).get(0);
         transaction = this.#database.transaction(names, mode, { durability });
       }

@@ -8,6 +8,7 @@ import { concat } from "./decode.js";
 import { ignore } from "./errors.js";
 import { VERSION } from "./indexed_db.js";
 import { afterHide, onFreeze } from "./page.js";
+import { requestCleanup } from "./reserve.js";
 
 /** How many bytes one transaction may write to shorten entries. */
 const BUDGET = 32 << 10;
@@ -16,6 +17,9 @@ const CHUNK = 16;
 
 /** @typedef {{ log: IDBObjectStore, turn: IDBObjectStore }} Stores */
 /** @typedef {ReturnType<typeof import("./seal.js").sealsBy>} Seals */
+
+/** @type {(database: IDBDatabase, creation: IDBTransaction) => void} */
+const abortCreation = (_, creation) => creation.abort();
 
 /**
  * Splits an entry, whose format is in `src/entries.rs`.
@@ -89,20 +93,22 @@ async function survey(database, numbers, seals) {
  * @returns {Promise<number | undefined>}
  */
 export async function prune(name, seals, pruned) {
-  const all = await indexedDB.databases();
-  if (!all.some((found) => found.name === name && found.version === VERSION)) return undefined;
+  // Firefox cannot list databases while one of them is half created for lack of space.
+  const all = await indexedDB.databases().catch(() => undefined);
+  if (all && !all.some((found) => found.name === name)) return undefined;
   const [database, over] = [new Database(), new AbortController()];
   [onFreeze, afterHide].forEach((listen) => listen(() => database.close(), over.signal));
   try {
     // Without a version, since only a seat may create or upgrade the object stores.
-    await database.open(name, undefined, ignore);
+    await database.open(name, undefined, abortCreation);
+    if (database.version !== VERSION) return undefined;
     const [opening, numbers] = await read(database, ({ log, turn }) => [turn.get("now"), log.getAllKeys()]);
     const last = numbers.at(-1);
     if (last === pruned) return last;
     const { dead, shortened } = await survey(database, numbers, seals);
-    /** @param {(log: IDBObjectStore) => void} change */
-    const apply = (change) =>
-      database.transact("readwrite", async (/** @type {Stores} */ { log, turn }, /** @type {() => void} */ commit) => {
+    /** @type {(mode: string, change: (log: IDBObjectStore) => void) => Promise<void>} */
+    const apply = (mode, change) =>
+      database.transact(mode, async (/** @type {Stores} */ { log, turn }, /** @type {() => void} */ commit) => {
         // Within one opening numbers only rise, and a rewrite removes the last entry.
         const [now, hasLast] = await Promise.all([turn.get("now"), log.count(last)].map(result));
         if (now !== opening || !hasLast) throw new Error("the log was reopened or rewritten");
@@ -110,8 +116,12 @@ export async function prune(name, seals, pruned) {
         commit();
       });
     // Deletions go first and alone, because a write that does not fit would undo them.
-    if (dead.length > 0) await apply((log) => dead.forEach((number) => log.delete(number)));
-    if (shortened.size > 0) await apply((log) => shortened.forEach((entry, number) => log.put(entry, number)));
+    await requestCleanup(database);
+    await apply("delete", (log) => dead.forEach((number) => log.delete(number)));
+    if (shortened.size === 0) return last;
+    await apply("readwrite", (log) => shortened.forEach((entry, number) => log.put(entry, number)));
+    await requestCleanup(database);
+    await apply("delete", ignore);
     return last;
   } finally {
     over.abort();

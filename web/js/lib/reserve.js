@@ -11,6 +11,10 @@ export const RESERVE = 256 << 10;
 const PIECE = 4 << 20;
 /** The most that `getRandomValues` fills at once, in bytes. */
 const RANDOM = 1 << 16;
+/** Firefox stores a record above this many bytes outside the database. */
+const OWN_FILE = 1 << 20;
+
+const isFirefox = () => /\bGecko\//.test(globalThis.navigator?.userAgent);
 
 /** @param {string} cluster */
 const nameOf = (cluster) => `paxoskv/${cluster}/reserve`;
@@ -27,6 +31,16 @@ function noise(length) {
   for (let at = 0; at < length; at += RANDOM) crypto.getRandomValues(bytes.subarray(at, at + RANDOM));
   return bytes;
 }
+
+/**
+ * Pads a record with zeros, which Firefox compresses to at most 50 kB, so that it gets a file of its own.
+ *
+ * A smaller record is written to a write-ahead log, and later copied to the database. If that copy does not fit, it
+ * takes all remaining space, and some stays counted as used after the database is deleted. A blob would get a file
+ * too, but keep it until garbage collection.
+ * @param {Uint8Array} bytes
+ */
+const padded = (bytes) => (isFirefox() ? [bytes, new Uint8Array(Math.max(OWN_FILE - bytes.length, 0))] : bytes);
 
 /**
  * Commits without waiting for results, so that a tab that hangs blocks no other.
@@ -58,8 +72,8 @@ export async function probe(cluster, length) {
     if (hasReserve && length === 0) return;
     const piece = noise(Math.min(length, PIECE));
     const written = transact(database, (store) => {
-      for (let at = 0; at < length; at += PIECE) store.put(piece.slice(0, length - at), at);
-      if (!hasReserve) store.put(noise(RESERVE), "reserve");
+      for (let at = 0; at < length; at += PIECE) store.put(padded(piece.slice(0, length - at)), at);
+      if (!hasReserve) store.put(padded(noise(RESERVE)), "reserve");
     });
     const deleted = transact(database, (store) => store.delete(IDBKeyRange.upperBound(Infinity)));
     await Promise.allSettled([written, deleted]);
@@ -82,8 +96,23 @@ export function release(cluster) {
  * @param {string} cluster
  */
 export async function compact(cluster) {
+  if (isFirefox()) return;
   const name = `paxoskv/${cluster}/scratch`;
   (await new Database().open(name, 1, ignore)).close();
   const request = indexedDB.deleteDatabase(name);
   await new Promise((done) => (request.onsuccess = request.onerror = request.onblocked = done));
+}
+
+/**
+ * Makes Firefox run the next transaction on a seat's database as a cleanup, which may exceed the quota and shrinks the
+ * files. It does so only after a quota error, so this attempts a large write and never commits it. If that write fits,
+ * Firefox has enough space to shrink the files when it is idle.
+ * @param {Database} database
+ */
+export async function requestCleanup(database) {
+  if (!isFirefox()) return;
+  const attempt = (/** @type {{ meta: IDBObjectStore }} */ { meta }) => {
+    meta.put(noise(PIECE), "trial").onsuccess = () => meta.transaction.abort();
+  };
+  await database.transact("readwrite", attempt).catch(ignore);
 }
