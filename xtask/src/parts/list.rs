@@ -109,8 +109,12 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package]),
     Part::new("browser/devices", Binaries::One(BROWSER), native::devices)
-        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES, Tools(&[COTURN])])
+        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package]),
+    Part::new("browser/slow-devices", Binaries::One(BROWSER), native::slow_devices)
+        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES, Tools(&[COTURN])])
+        .after(&[Build::Package])
+        .long(),
     Part::new("browser/workerd", Binaries::One(BROWSER), |binaries| native::workerd(binaries, &[]))
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, CURL])])
         .after(&[Build::Package]),

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::slow_tabs::SLOW;
+use super::slow_tabs::{SLOW, SLOW_DEVICES};
 use crate::binaries::{self, Binary, Kind};
 use crate::run::{all_errors, both, cargo_command, command, run, run_all, rust_files};
 use crate::{before, tools, web};
@@ -169,11 +169,21 @@ pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
     all_errors([examples, others, waiting])
 }
 
-/// Each test starts up to five browsers, so more at once would take too much memory.
 pub(super) fn devices(binaries: &[Binary]) -> Result<(), String> {
+    run(device_tests(binaries)?.arg(DEVICES).args(SLOW_DEVICES.iter().flat_map(|test| ["--skip", test])))
+}
+
+pub(super) fn slow_devices(binaries: &[Binary]) -> Result<(), String> {
+    run(device_tests(binaries)?.args(SLOW_DEVICES))
+}
+
+/// Each test starts up to five browsers, so more at once would take too much memory.
+fn device_tests(binaries: &[Binary]) -> Result<Command, String> {
     let install = ["--prefix=web/tests/page", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
     run(command(tools::NPM.need()?).args(install))?;
-    run(test(binaries, BROWSER)?.args([DEVICES, "--test-threads=2"]))
+    let mut tests = test(binaries, BROWSER)?;
+    tests.arg("--test-threads=2");
+    Ok(tests)
 }
 
 pub(super) fn workerd(binaries: &[Binary], arguments: &[&str]) -> Result<(), String> {
@@ -305,6 +315,11 @@ mod tests {
         }
         assert!(source("browser/versions.rs").contains(BEFORE_QUEUE));
         assert!(source("browser/versions.rs").contains(BEFORE_SWAPS));
+        for test in SLOW_DEVICES {
+            let (module, name) = test.rsplit_once("::").unwrap();
+            let file = format!("browser/{}.rs", module.replace("::", "/"));
+            assert!(source(&file).contains(&format!("fn {name}(")), "{test}");
+        }
         for test in SLOW {
             let (subject, name) = (test.split(':').next().unwrap(), test.rsplit(':').next().unwrap());
             assert!(source(&format!("browser/{subject}.rs")).contains(&format!("fn {name}(")), "{test}");
