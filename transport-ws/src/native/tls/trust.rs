@@ -62,7 +62,10 @@ pub(in crate::native) fn explain(error: &io::Error) -> Option<String> {
         Error::PeerIncompatible(_) => {
             "the node supports no common TLS version or cipher: enable TLS 1.3".into()
         }
-        error => error.to_string(),
+        error => {
+            tracing::debug!(%error, "a TLS handshake failed");
+            "the TLS handshake failed: check any proxy in front of the node, or enable debug logs for the cause".into()
+        }
     })
 }
 
@@ -126,5 +129,25 @@ impl ServerCertVerifier for Verifier {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.standard.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::{AlertDescription, PeerIncompatible, PeerMisbehaved};
+
+    use super::*;
+
+    #[test]
+    fn explanations_name_no_enum_variants() {
+        for (error, variant) in [
+            (Error::AlertReceived(AlertDescription::HandshakeFailure), "HandshakeFailure"),
+            (CertificateError::BadEncoding.into(), "BadEncoding"),
+            (PeerIncompatible::Tls12NotOffered.into(), "Tls12NotOffered"),
+            (PeerMisbehaved::MissingKeyShare.into(), "MissingKeyShare"),
+        ] {
+            let text = explain(&io::Error::other(error)).unwrap();
+            assert!(!text.contains(variant), "{text}");
+        }
     }
 }
