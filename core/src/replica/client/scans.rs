@@ -125,10 +125,14 @@ impl Scan {
 /// The first keys after `after` whose accepted or learned entry names the session, and is not known to have ended.
 pub(crate) fn attached(table: &Table, session: SessionId, after: Option<&KeyId>) -> Vec<KeyId> {
     let records = table.leases.keys(&session.lease()).into_iter().filter_map(|slot| table.records.get(slot));
-    let sorted: Set<KeyId> = records
-        .filter(|record| Some(record.id()) > after)
-        .filter(|record| !record.held().entry().is_some_and(|entry| table.records.is_expired(entry)))
-        .map(|record| record.id().clone())
-        .collect();
-    sorted.into_iter().take(PAGE).gather()
+    let mut first: Vec<KeyId> = Vec::new();
+    for record in records {
+        let id = record.id();
+        let is_on_page = first.get(PAGE - 1).is_none_or(|last| id < last) && Some(id) > after;
+        if is_on_page && !record.held().entry().is_some_and(|entry| table.records.is_expired(entry)) {
+            first.insert(first.iter().filter(|other| *other < id).count(), id.clone());
+            first.truncate(PAGE);
+        }
+    }
+    first
 }

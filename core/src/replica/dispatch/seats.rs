@@ -328,10 +328,11 @@ impl Replica {
 
     fn handle_page(&mut self, link: LinkId, page: DecisionPage, ended: &[EndedLeases]) {
         let (cx, registers) = (&mut self.cx, &mut self.registers);
-        if cx.rules.catch_up_with_ends() {
-            registers.learner(cx).merge_ended(ended);
-        }
+        let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);
         self.sessions.check_ends(cx, registers.records());
+        if !is_merged {
+            return cx.outbox.send(&[link], &Message::Pull { after: page.after });
+        }
         self.catch_up.handle_page(cx, &mut self.store, registers.records(), link, page);
     }
 

@@ -92,7 +92,7 @@ fn deadline(cx: &Context, records: &Records, session: SessionId) -> Duration {
     let record = records.by_id(&session.state_key());
     let state = record.and_then(|record| record.held().newest_learned());
     let ttl = state.map_or(*TTLS.start(), |state| SessionInfo::of(state).ttl);
-    let is_home = record.is_some_and(|record| Some(record.home()) == cx.me.seat);
+    let is_home = record.is_some_and(|record| Some(records.home(record)) == cx.me.seat);
     cx.after(ttl + (ttl / 100).min(MAX_DRIFT) + if is_home { Duration::ZERO } else { STAGGER })
 }
 

@@ -83,7 +83,7 @@ impl AcceptorHandler<'_> {
         if revision > 0 && !record.held().knows(generation, revision - 1) && rules.learn_before_next_vote() {
             return query.from.reply(self.cx, Message::Fetch { registers: vec![query.register] });
         }
-        let from_home = !Bootstrap::decides(record.id()) && record.home() == ballot.seat;
+        let from_home = !Bootstrap::decides(record.id()) && self.table.records.home(record) == ballot.seat;
         let (leases, length) = (entry.leases.clone(), entry.value.cbor().len());
         let answer = self
             .table

@@ -322,7 +322,7 @@ impl Attempts {
     pub(crate) fn home_lost(&mut self, records: &Records, home: Seat) -> u64 {
         let mut waiting = 0;
         for slot in self.sorted_slots(records) {
-            if records.opened(slot).is_some_and(|record| record.home() == home)
+            if records.opened(slot).is_some_and(|record| records.home(record) == home)
                 && let Some(attempt) = self.running_mut(slot)
                 && matches!(attempt.stage, Stage::Forwarded { .. })
             {

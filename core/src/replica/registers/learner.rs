@@ -3,7 +3,7 @@
 use super::answers::answer_absent;
 use super::attempt::Stage;
 use super::attempts::Attempts;
-use super::table::Table;
+use super::table::{KEYS_PER_BATCH, Table};
 use crate::replica::runtime::{Context, Event, Sender, Slot, own_session};
 use crate::sorted::Gather;
 use crate::types::{
@@ -90,9 +90,10 @@ impl LearnerHandler<'_> {
         self.attempts.wake(slot);
     }
 
-    /// Merges another store's receipts and pages of ended leases into this store's.
-    pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) {
-        let mut open_ends = None;
+    /// Merges another store's receipts and pages of ended leases into this store's. Returns false if it has stopped
+    /// early, because they end too many leases for one turn.
+    pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) -> bool {
+        let (mut open_ends, ended_before) = (None, self.cx.counters.ended);
         for row @ EndedLeases { page, places } in pages {
             if let Some(swap) = row.receipt().filter(|_| self.cx.rules.catch_up_with_receipts()) {
                 self.table.record_receipt(self.cx, swap);
@@ -103,6 +104,9 @@ impl LearnerHandler<'_> {
             let ended = ended.to_value();
             if self.table.records.learned_once(page).is_some_and(|known| known.value == ended) {
                 continue;
+            }
+            if self.cx.counters.ended - ended_before >= KEYS_PER_BATCH as u64 {
+                return false;
             }
             let open_ends = open_ends.get_or_insert_with(|| self.open_ends());
             let open_ends = open_ends.iter().filter(|lease| leases.contains(lease));
@@ -116,6 +120,7 @@ impl LearnerHandler<'_> {
             self.table.write_page(page, ended);
             self.table.journal.write_soon(self.cx.now);
         }
+        true
     }
 
     /// The leases whose end registers have a record.
@@ -132,7 +137,8 @@ impl LearnerHandler<'_> {
         if let Some(n) = own_session(&self.cx.me, lease) {
             self.cx.emit(Event::SessionEnded(n));
         }
-        for slot in self.attempts.take_affected(&mut self.table.records, end, self.table.leases.keys(lease)) {
+        let attached = self.table.leases.keys_including(lease, self.attempts.slots());
+        for slot in self.attempts.take_affected(&mut self.table.records, end, attached) {
             let Some(attempt) = self.attempts.running_mut(slot) else { continue };
             attempt.ends.retain(|other| *other != end);
             attempt.take_queued(|queued| queued.leases.contains(lease));

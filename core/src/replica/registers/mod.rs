@@ -66,6 +66,9 @@ pub(crate) use sweep::{Sweep, Vacant};
 pub(crate) use table::{Journal, Records, Row, Table, Writes, last_change_key};
 use undecided::UndecidedVotes;
 
+/// The most deadlines whose ends a seat proposes at a time.
+const MAX_ENDING: usize = 512;
+
 /// See the [module](self).
 #[derive(Clone)]
 pub(crate) struct Registers {
@@ -75,6 +78,8 @@ pub(crate) struct Registers {
     pub(crate) fences: Fences,
     pub(crate) sweep: Sweep,
     pub(crate) contention: Contention,
+    /// A Unix time in milliseconds that a quorum's clocks have passed, while deadlines before it wait their turn.
+    overdue: Option<u64>,
 }
 
 impl Registers {
@@ -86,6 +91,7 @@ impl Registers {
             fences: Fences::default(),
             sweep: Sweep::default(),
             contention: Contention::default(),
+            overdue: None,
         }
     }
 
@@ -151,6 +157,24 @@ impl Registers {
     pub(crate) fn propose_end(&mut self, cx: &Context, lease: &Lease) {
         if !self.records().has_ended(lease) {
             self.submit(cx, &lease.end(), Origin::Cluster, Goal::End(Entry::of_end()));
+        }
+    }
+
+    /// Starts to end the deadlines up to a time that a quorum's clocks have passed.
+    pub(crate) fn end_deadlines(&mut self, cx: &Context, unix_ms: u64) {
+        let due = self.table.leases.deadlines_until(unix_ms, MAX_ENDING);
+        self.overdue = (due.len() == MAX_ENDING).then_some(unix_ms);
+        due.iter().for_each(|lease| self.propose_end(cx, lease));
+    }
+
+    /// Takes the next step of work that is too large for one batch. Call this when a batch is durable.
+    pub(crate) fn continue_work(&mut self, cx: &Context) {
+        self.table.continue_ends(cx);
+        if self.sweep.is_deleting() {
+            self.table.journal.write_soon(cx.now);
+        }
+        if let Some(unix_ms) = self.overdue {
+            self.end_deadlines(cx, unix_ms.min(cx.unix_ms()));
         }
     }
 

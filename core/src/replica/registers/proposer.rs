@@ -107,12 +107,12 @@ impl ProposerHandler<'_> {
             return Step::Ballot(Some(own));
         }
         let rules = self.cx.rules;
-        if Some(record.home()) == self.electorate.own() || !rules.home_only() {
+        if Some(self.records.home(record)) == self.electorate.own() || !rules.home_only() {
             // Above generation 0, the entry may already have been chosen and have ended. Its votes are flagged then.
             let is_unused = self.attempts.may_skip_phase_1() && record.held().is_untouched(rules, generation);
             return if is_unused { Step::RoundZero(own) } else { Step::Ballot(Some(own)) };
         }
-        self.forward_or_ballot(attempt, own, self.electorate.voter(record.home()))
+        self.forward_or_ballot(attempt, own, self.electorate.voter(self.records.home(record)))
     }
 
     /// The next step once `entry` is learned. It serves the oldest request, so that neither reads nor swaps starve.
@@ -146,7 +146,7 @@ impl ProposerHandler<'_> {
                 Step::Read(Some(entry.clone()))
             };
         };
-        if Some(record.home()) == self.electorate.own() {
+        if Some(self.records.home(record)) == self.electorate.own() {
             let is_unused = record.held().promised().is_none() || !rules.home_once_per_revision();
             return if is_unused && self.attempts.may_skip_phase_1() {
                 Step::RoundZero(own)
@@ -157,7 +157,7 @@ impl ProposerHandler<'_> {
         // A retry, or the expiry of a session, comes to this seat because the home seat has failed.
         let is_first =
             oldest.origin != Origin::Cluster && oldest.swap().is_some_and(|swap| swap.fate == Fate::Untried);
-        let home = self.electorate.voter(record.home()).filter(|_| is_first);
+        let home = self.electorate.voter(self.records.home(record)).filter(|_| is_first);
         self.forward_or_ballot(attempt, own, home)
     }
 

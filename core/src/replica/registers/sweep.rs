@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::table::{KeyRecord, Table, Writes, last_change_key};
+use super::table::{KEYS_PER_BATCH, KeyRecord, Table, Writes, last_change_key};
 use crate::codec::encode;
 use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
@@ -14,7 +14,7 @@ use crate::types::Generation;
 
 /// One step scans a sixteenth of all slots, within these limits. Requests wait while it runs.
 const MIN_STEP: usize = 1_024;
-const MAX_STEP: usize = 32_768;
+const MAX_STEP: usize = 65_536;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -32,7 +32,7 @@ pub(crate) struct Sweep {
     counting: Vacant,
     /// [`Vacant::keys`] of the last complete pass.
     counted: usize,
-    /// Keys to delete in the next batch.
+    /// Keys to delete in the next batches.
     found: Vec<Slot>,
     /// Changes up to this number may have been deleted.
     deleted_upto: u64,
@@ -66,6 +66,10 @@ impl Sweep {
     /// Scans some more keys, for deletion up to `floor`. Returns the count when a pass is complete.
     pub(crate) fn step(&mut self, cx: &Context, table: &mut Table, floor: Generation) -> Option<Vacant> {
         self.floor = if cx.rules.forget_at_floor() { floor } else { Generation(u64::MAX) };
+        // A key whose lease has ended must get its change before it can be deleted.
+        if self.found.len() > KEYS_PER_BATCH || table.leases.has_deferred() {
+            return None;
+        }
         if self.position == 0 && cx.now >= self.marked_at.saturating_add(cx.settings.keep_names_for) {
             self.keep_after = self.mark;
             (self.mark, self.marked_at) = (table.journal.last_change(), cx.now);
@@ -95,12 +99,17 @@ impl Sweep {
         Some(std::mem::take(&mut self.counting))
     }
 
-    /// Deletes the keys that were found and are still idle. Returns the writes for the batch that starts now.
+    /// Deletes some keys that were found and are still idle. Returns the writes for the batch that starts now.
     pub(super) fn delete_found(&mut self, rules: Rules, table: &mut Table) -> Writes {
         let (mut writes, mut deletes_changes) = (Writes::default(), false);
-        for slot in std::mem::take(&mut self.found) {
+        for _ in 0..KEYS_PER_BATCH {
+            let Some(slot) = self.found.pop() else { break };
             let is_deletable = |record: &&KeyRecord| is_idle(record) && floor_needed(record) <= self.floor;
             let Some(record) = table.records.get(slot).filter(is_deletable) else { continue };
+            // The key may have been used since, or its slot reused.
+            if record.last_change() > self.keep_after || !record.id().is_forgettable() {
+                continue;
+            }
             writes.removes.push(encode(record.id()));
             deletes_changes |= record.last_change() > 0;
             table.delete(slot, self.floor <= table.records.floor());
@@ -113,6 +122,10 @@ impl Sweep {
             writes.puts.push(Record { key: last_change_key(), value: encode(&table.journal.last_change()) });
         }
         writes
+    }
+
+    pub(super) fn is_deleting(&self) -> bool {
+        !self.found.is_empty()
     }
 
     /// The number of vacant keys that a higher floor would free, as of the last complete pass.

@@ -115,7 +115,7 @@ impl UndecidedVotes {
         attempts: &Attempts,
         home: Seat,
     ) -> Vec<(KeyId, KeyVersion)> {
-        let of_home = self.iter(records, attempts).filter(|(_, record)| record.home() == home);
+        let of_home = self.iter(records, attempts).filter(|(_, record)| records.home(record) == home);
         let registers: Map<Slot, (KeyId, KeyVersion)> = of_home
             .filter_map(|(slot, record)| Some((slot, (record.id().clone(), record.held().voted_version()?))))
             .collect();

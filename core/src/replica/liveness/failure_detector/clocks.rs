@@ -63,8 +63,6 @@ impl Clocks {
         let times = self.readings.iter().map(|(_, unix_ms)| *unix_ms).chain([cx.unix_ms()]);
         let is_past = |time: &u64| times.clone().filter(|other| other >= time).count() >= needed;
         let Some(agreed) = times.clone().filter(is_past).max() else { return };
-        for lease in registers.table.leases.deadlines_until(agreed) {
-            registers.propose_end(cx, &lease);
-        }
+        registers.end_deadlines(cx, agreed);
     }
 }

@@ -16,6 +16,9 @@ const PER_DECISION: usize = 24;
 /// Upper bound, in bytes, of its revision.
 const PER_REVISION: usize = 9;
 
+/// The most keys that one kind of background work changes in a batch, because votes wait for that batch.
+pub(crate) const KEYS_PER_BATCH: usize = 2_048;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Journal {
@@ -96,6 +99,11 @@ impl Journal {
         self.is_urgent
     }
 
+    /// How many more keys background work may add to the next batch. It always gets a share.
+    pub(super) fn allowance(&self) -> usize {
+        KEYS_PER_BATCH.saturating_sub(self.dirty.len()).max(KEYS_PER_BATCH / 32)
+    }
+
     pub(crate) fn is_clean(&self) -> bool {
         self.dirty.is_empty()
     }
@@ -110,7 +118,7 @@ impl Journal {
         let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
         for record in records.changed_after(after) {
-            let generation = record.held.generation();
+            let generation = records.generation_of(record);
             // If nothing is learned in the newest generation, the news is that the previous one is over.
             let (generation, value) = match (record.held.learned(generation), generation.0.checked_sub(1)) {
                 (Some(entry), _) => (generation, Some(&entry.value)),

@@ -10,6 +10,8 @@ use crate::types::{Incarnation, Lease};
 pub(crate) struct Leases {
     /// For each lease, the keys whose accepted or learned entry names it. No set is empty.
     attached: Map<Lease, Set<Slot>>,
+    /// Moved from `attached`: the keys of ended leases that still need a change in the journal. No set is empty.
+    deferred: Map<Lease, Set<Slot>>,
     /// The sessions in `attached` that are not known to have ended, by owner.
     sessions: Map<Incarnation, Set<Lease>>,
     /// The deadlines in `attached` that are not known to have ended, by Unix time in milliseconds.
@@ -71,6 +73,39 @@ impl Leases {
         self.attached.get(lease).into_iter().flatten().copied().gather()
     }
 
+    /// Defers the keys of a lease that has ended, if there are more than `limit`.
+    pub(super) fn defer_if_above(&mut self, lease: &Lease, limit: usize) {
+        if self.attached.get(lease).is_some_and(|keys| keys.len() > limit) {
+            *self.deferred.entry(lease.clone()).or_default() =
+                self.attached.remove(lease).unwrap_or_default();
+        }
+    }
+
+    pub(super) fn take_deferred(&mut self) -> Option<Slot> {
+        let lease = self.deferred.keys().next()?.clone();
+        let keys = self.deferred.get_mut(&lease)?;
+        let key = *keys.first()?;
+        keys.remove(&key);
+        if keys.is_empty() {
+            self.deferred.remove(&lease);
+        }
+        Some(key)
+    }
+
+    pub(crate) fn has_deferred(&self) -> bool {
+        !self.deferred.is_empty()
+    }
+
+    /// Keys of a lease that has just ended, including all that are in `wanted`. Visits the shorter of the two lists.
+    pub(crate) fn keys_including(&self, lease: &Lease, wanted: &[Slot]) -> Vec<Slot> {
+        match self.deferred.get(lease).or(self.attached.get(lease)) {
+            Some(keys) if keys.len() > wanted.len() => {
+                wanted.iter().copied().filter(|key| keys.contains(key)).gather()
+            }
+            keys => keys.into_iter().flatten().copied().gather(),
+        }
+    }
+
     /// The leases in a range that have attached keys.
     pub(crate) fn among(&self, leases: &RangeInclusive<Lease>) -> impl Iterator<Item = &Lease> {
         self.attached.range(leases.clone()).map(|(lease, _)| lease)
@@ -88,9 +123,9 @@ impl Leases {
         self.sessions.get(incarnation).into_iter().flatten().cloned().gather()
     }
 
-    pub(crate) fn deadlines_until(&self, unix_ms: u64) -> Vec<Lease> {
+    pub(crate) fn deadlines_until(&self, unix_ms: u64, limit: usize) -> Vec<Lease> {
         let until = self.deadlines.iter().take_while(|(at, _)| *at <= unix_ms);
-        until.map(|(_, lease)| lease.clone()).gather()
+        until.take(limit).map(|(_, lease)| lease.clone()).gather()
     }
 
     pub(crate) fn next_deadline(&self) -> Option<u64> {

@@ -8,11 +8,13 @@
 //! Pages are rows that are local to this store, and catch-up merges them. The same goes for the receipts of swaps.
 
 mod changes;
+mod floor;
 mod groups;
 mod held;
 mod index;
 mod journal;
 mod leases;
+mod marks;
 mod order;
 mod records;
 mod slab;
@@ -22,6 +24,7 @@ use crate::paxos::Acceptor;
 use crate::replica::compat::normalise_end;
 use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
+use crate::sorted::Gather;
 use crate::storage::Record;
 use crate::types::{
     Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, SESSIONS, SwapId, Value, is_page,
@@ -29,7 +32,7 @@ use crate::types::{
 };
 
 use held::Held;
-pub(crate) use journal::Journal;
+pub(crate) use journal::{Journal, KEYS_PER_BATCH};
 use leases::Leases;
 use records::Dirty;
 pub(crate) use records::{KeyRecord, Records};
@@ -87,6 +90,7 @@ impl Table {
             ends.extend(record.is_end_learned().then_some(slot));
             undecided.extend(record.held.unfinished().map(|_| slot));
         }
+        undecided.iter().for_each(|slot| self.records.mark_if_active(*slot));
         leased.iter().for_each(|slot| self.reindex_leases(*slot, &[]));
         // Older formats kept a row for each ended lease, and the values of vacant keys.
         for slot in ends {
@@ -140,6 +144,7 @@ impl Table {
             self.journal.record_change(&mut self.records, slot);
         }
         if (after.generation, after.voted) != (before.generation, before.voted) {
+            self.records.active.set(slot, true);
             self.journal.mark(&mut self.records, slot, Dirty::Urgent);
             self.reindex_leases(slot, &leases);
         } else if after.promised != before.promised && rules.persist_promises() {
@@ -226,12 +231,25 @@ impl Table {
         ended.insert(bit);
         self.write_page(&page, ended.to_value());
         // These keys are vacant from now on.
+        self.leases.defer_if_above(lease, self.journal.allowance());
         for attached in self.leases.keys(lease) {
             self.journal.record_change(&mut self.records, attached);
         }
         self.records.changed.push(slot);
         // The next batch deletes the row.
         self.journal.mark(&mut self.records, slot, Dirty::Lazy);
+    }
+
+    /// Gives more keys of ended leases their change, which notifies watchers and frees the values.
+    pub(super) fn continue_ends(&mut self, cx: &Context) {
+        for _ in 0..self.journal.allowance() {
+            let Some(slot) = self.leases.take_deferred() else { return };
+            // A key that never had more than a vote may have lost its record since.
+            if self.records.get(slot).is_some_and(|record| record.last_change() > 0) {
+                self.journal.record_change(&mut self.records, slot);
+            }
+            self.journal.write_soon(cx.now);
+        }
     }
 
     /// Records that a swap has won, unless a later one of its lane has.
@@ -279,7 +297,12 @@ impl Table {
             return;
         }
         self.records.floor = floor;
-        for slot in self.records.slots() {
+        let slots = if rules.keep_entries_in_force() {
+            self.records.active.list()
+        } else {
+            self.records.slots().gather()
+        };
+        for slot in slots {
             let is_below =
                 |record: &&KeyRecord| record.held.generation() < floor && record.id.is_forgettable();
             let Some(record) = self.records.get(slot).filter(is_below) else { continue };
@@ -315,6 +338,7 @@ impl Table {
             if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
                 self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
             }
+            self.records.mark_if_active(slot);
             let Some(record) = self.records.opened_mut(slot) else { continue };
             debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
             record.dirty = Dirty::Clean;

@@ -4,6 +4,7 @@ use super::super::expected;
 use super::changes::Changes;
 use super::held::Held;
 use super::index::Index;
+use super::marks::Marks;
 use super::order::Order;
 use super::slab::Slab;
 use crate::paxos::Acceptor;
@@ -20,8 +21,9 @@ use crate::wire::Version;
 #[derive(Clone)]
 pub(crate) struct KeyRecord {
     pub(super) id: KeyId,
-    /// The seat that may propose in round 0.
-    pub(super) home: Seat,
+    /// The seat that may propose in round 0, while the cluster has `seats` seats.
+    home: Seat,
+    seats: u8,
     pub(super) held: Held,
     /// The number of the key's last change, or 0 if it has none.
     change: u64,
@@ -42,10 +44,6 @@ pub(super) enum Dirty {
 impl KeyRecord {
     pub(crate) fn id(&self) -> &KeyId {
         &self.id
-    }
-
-    pub(crate) fn home(&self) -> Seat {
-        self.home
     }
 
     pub(crate) fn held(&self) -> &Held {
@@ -98,6 +96,8 @@ pub(crate) struct Records {
     index: Index,
     order: Order,
     changes: Changes,
+    /// Includes every record with a vote or a pin.
+    pub(super) active: Marks,
     /// The cluster's size, which determines each key's home seat.
     seats: u8,
     /// While this store votes, no key is vacant in a generation below this.
@@ -110,7 +110,16 @@ impl Records {
     pub(super) fn new(seats: u8) -> Self {
         let (slots, index, order, changes) =
             (Slab::new(), Index::new(), Order::default(), Changes::default());
-        Self { slots, index, order, changes, seats, floor: Generation(0), changed: Vec::new() }
+        Self {
+            slots,
+            index,
+            order,
+            changes,
+            active: Marks::default(),
+            seats,
+            floor: Generation(0),
+            changed: Vec::new(),
+        }
     }
 
     /// Adds a row from disk. Its change is not listed until [`sort_changes`](Self::sort_changes).
@@ -151,12 +160,12 @@ impl Records {
 
     /// Sets the cluster's size, and with it each key's home seat.
     pub(crate) fn resize(&mut self, seats: u8) {
-        if std::mem::replace(&mut self.seats, seats) != seats {
-            for slot in self.slots() {
-                let Some(record) = self.slots.get_mut(slot) else { continue };
-                record.home = home_of(record.id.fnv(), seats);
-            }
-        }
+        self.seats = seats;
+    }
+
+    /// The seat that may propose in round 0.
+    pub(crate) fn home(&self, record: &KeyRecord) -> Seat {
+        if record.seats == self.seats { record.home } else { home_of(record.id.fnv(), self.seats) }
     }
 
     pub(crate) fn find(&self, id: &KeyId) -> Option<Slot> {
@@ -170,7 +179,9 @@ impl Records {
     /// Returns a key's slot, and creates its record if there is none. The caller must [close](Self::close) it.
     pub(crate) fn open(&mut self, id: &KeyId) -> Slot {
         let hash = self.index.hash(id);
-        self.find_hashed(hash, id).unwrap_or_else(|| self.add(id, hash))
+        self.find_hashed(hash, id)
+            .inspect(|slot| self.move_to_floor(*slot))
+            .unwrap_or_else(|| self.add(id, hash))
     }
 
     /// The acceptor's state for a key that has no record.
@@ -189,6 +200,7 @@ impl Records {
         let slot = self.slots.insert(KeyRecord {
             id: id.clone(),
             home,
+            seats: self.seats,
             held,
             change: 0,
             dirty: Dirty::Clean,
@@ -203,7 +215,7 @@ impl Records {
     pub(crate) fn close(&mut self, slot: Slot) {
         let Some(record) = self.get(slot).filter(|record| record.is_unused()) else { return };
         let is_implicit = match record.is_end_learned() {
-            true => !self.changed.contains(&slot), // Watchers are notified first.
+            true => !self.changed.iter().rev().any(|other| *other == slot), // Watchers are notified first.
             false => record.change == 0 && record.held.is_vacant_at(self.floor_of(&record.id)),
         };
         if is_implicit && let Some(record) = self.slots.remove(slot) {
@@ -218,6 +230,7 @@ impl Records {
         if let Some(record) = self.opened_mut(slot) {
             record.pins += 1;
         }
+        self.active.set(slot, true);
     }
 
     /// Undoes [`pin`](Self::pin). The record stays open.
@@ -225,6 +238,7 @@ impl Records {
         if let Some(record) = self.opened_mut(slot) {
             record.pins -= 1;
         }
+        self.mark_if_active(slot);
     }
 
     pub(crate) fn get(&self, slot: Slot) -> Option<&KeyRecord> {
@@ -281,7 +295,7 @@ impl Records {
 
     /// The newest generation of a key that this store knows.
     pub(crate) fn generation(&self, slot: Slot) -> Generation {
-        self.get(slot).map_or(Generation(0), |record| record.held.generation())
+        self.get(slot).map_or(Generation(0), |record| self.generation_of(record))
     }
 
     pub(crate) fn floor(&self) -> Generation {
@@ -314,7 +328,7 @@ impl Records {
     }
 
     pub(crate) fn state_of<'a>(&self, record: &'a KeyRecord) -> (Version, Option<&'a Entry>) {
-        let generation = record.held.generation();
+        let generation = self.generation_of(record);
         match record.held.newest_learned() {
             Some(entry) if self.is_expired(entry) => {
                 (Version { generation: self.next_generation(&record.id, generation), valued: false }, None)
@@ -338,7 +352,10 @@ impl Records {
 
     /// Whether this store has learned at least this revision of a register's entry, or that its generation is over.
     pub(crate) fn knows(&self, register: &Register, revision: u64) -> bool {
-        self.by_id(&register.id).is_some_and(|record| record.held.knows(register.generation, revision))
+        self.by_id(&register.id).is_some_and(|record| {
+            record.held.knows(register.generation, revision)
+                || self.generation_of(record) > register.generation
+        })
     }
 
     /// Whether a key has an accepted or learned entry.

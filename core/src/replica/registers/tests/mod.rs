@@ -17,6 +17,7 @@ use crate::types::{
 };
 use crate::wire::{Message, Outcome, Turn};
 
+mod large;
 mod late;
 mod slow;
 mod turns;

@@ -1,0 +1,29 @@
+//! A set of slots with one bit for each, which can be listed without reading any record.
+
+use crate::replica::runtime::Slot;
+
+const BITS: usize = u64::BITS as usize;
+
+#[derive(Clone, Default)]
+pub(super) struct Marks(Vec<u64>);
+
+impl Marks {
+    pub(super) fn set(&mut self, slot: Slot, is_marked: bool) {
+        let (word, bit) = (slot.place() / BITS, slot.place() % BITS);
+        while self.0.len() <= word {
+            self.0.push(0);
+        }
+        self.0[word] = self.0[word] & !(1 << bit) | u64::from(is_marked) << bit;
+    }
+
+    pub(super) fn list(&self) -> Vec<Slot> {
+        let mut slots = Vec::new();
+        for (word, mut bits) in self.0.iter().copied().enumerate() {
+            while bits != 0 {
+                slots.push(Slot::new(word * BITS + bits.trailing_zeros() as usize));
+                bits &= bits - 1;
+            }
+        }
+        slots
+    }
+}
