@@ -362,6 +362,10 @@ rules! {
     read_when_behind: ReadWhenBehind,
     /// A watcher is notified of each later revision.
     watch_revisions: WatchRevisions,
+    /// A seat catches up with a quorum before it lists keys for a watcher that comes from elsewhere.
+    sync_before_listing: SyncBeforeListing,
+    /// A seat answers Sync only once its votes are decided: the only seat that has learned an entry may be down.
+    sync_waits_for_votes: SyncWaitsForVotes,
     /// Only a tombstone can follow a write-once entry, and only if that is erasable.
     write_once_stays: WriteOnceStays,
     /// A store that has enabled swaps refuses seats whose release does not support them.

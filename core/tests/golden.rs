@@ -264,6 +264,8 @@ fn scan_messages() -> Vec<(&'static str, Message)> {
             Message::Request { number: 1, op: Op::Attached { session, after: None }, patience: None },
         ),
         ("response attached", Message::Response { number: 1, outcome }),
+        ("sync", Message::Sync { query }),
+        ("synced", Message::Synced { query, epoch: Epoch(2), learned: 7 }),
         ("scan", Message::Scan { query, session, after: Some(id.clone()) }),
         ("scanned", Message::Scanned { query, epoch: Epoch(2), keys: vec![id] }),
     ]

@@ -25,6 +25,8 @@ const BY_STEPS: &[&str] = &[
     "heartbeats_from_sending",
     "suspicion_is_fresh",
     "nothing_by_generation",
+    "sync_before_listing",
+    "sync_waits_for_votes",
     "redial_announced",
     "close_restarted",
     "heartbeats_follow_links",

@@ -76,8 +76,8 @@ pub use {
     library::{BrowserTimer, TabNode, TabsBuilder, entropy, tabs},
     paxoskv_core::{
         self, BucketKind, Chosen, Cluster, Effect, Error, Found, Generation, Key, KeyVersion, Listed, Loss,
-        Seat, SeatState, Session, SessionId, SessionState, Settings, State, Status, Timer, Value, Watched,
-        recipes,
+        PrefixEvent, Seat, SeatState, Session, SessionId, SessionState, Settings, State, Status, Timer,
+        Value, Watched, recipes,
     },
 };
 

@@ -32,6 +32,7 @@ mod status;
 mod swap;
 mod ttl;
 mod watch;
+mod watch_prefix;
 mod with_quorum;
 
 use std::fmt;
@@ -72,7 +73,8 @@ pub use session::{Monitor, Session};
 pub use status::{StatusCall, Statuses};
 pub use swap::{Swap, Update};
 pub use ttl::SessionCall;
-pub use watch::{Watch, WatchPrefix};
+pub use watch::Watch;
+pub use watch_prefix::{PrefixEvent, WatchPrefix};
 pub use with_quorum::{Watched, WithQuorum};
 
 /// A handle to a node, through which a program uses the cluster.
@@ -336,8 +338,8 @@ impl Cluster {
     /// Watches the string keys that start with `prefix`, or every key in the bucket if it is empty.
     ///
     /// The stream first yields the current values that one seat has learned, then changes as the seat learns them. Each
-    /// key's states arrive in order, and the latest is never missed. The stream remembers every key that it has
-    /// reported, so its memory use grows with the number of distinct keys.
+    /// key's states arrive in order, and the latest is never missed. So a map built from the stream converges to the
+    /// store and never goes backwards. To keep that map for a later stream, see [`WatchPrefix::resume`].
     pub fn watch_prefix(&self, prefix: &str) -> WatchPrefix {
         WatchPrefix::new(self.caller(), prefix)
     }

@@ -244,6 +244,7 @@ impl Replica {
     /// stay in the outbox.
     pub fn end_turn(&mut self) {
         self.cx.probes.end_turn();
+        self.watches.end_turn();
         loop {
             let works = self.cx.me.seat.is_some() && !matches!(self.stopped, Some(Error::Storage { .. }));
             if works && !self.cx.outbox.is_persisting() {

@@ -30,6 +30,7 @@ impl Message {
                 | Self::Accept { .. }
                 | Self::Read { .. }
                 | Self::Fence { .. }
+                | Self::Sync { .. }
                 | Self::Pause { .. }
                 | Self::Bind { .. }
                 | Self::SuspicionQuery { .. }

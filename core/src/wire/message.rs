@@ -392,6 +392,20 @@ pub enum Message {
     Isolated {},
     /// Acknowledges a [`Part`](Self::Part), to show that a long message is making progress. Since version 8.
     Receiving {},
+    /// Asks for a seat's last change, once the votes that it holds now are decided. Since version 9.
+    Sync {
+        /// The query.
+        query: QueryId,
+    },
+    /// The reply to a [`Sync`](Self::Sync). Since version 9.
+    Synced {
+        /// The query.
+        query: QueryId,
+        /// The epoch in which the sender voted when the query arrived.
+        epoch: Epoch,
+        /// The number of its last change.
+        learned: u64,
+    },
     /// Requests the first keys whose accepted or learned entries name a session. Since version 9.
     Scan {
         /// The query.
@@ -466,6 +480,8 @@ wire_enum!(Message, "a message" {
     70 => Probe {},
     71 => Isolated {},
     72 => Receiving {},
+    130 => Sync { query },
+    131 => Synced { query, epoch, learned },
     80 => Scan { query, session, after },
     81 => Scanned { query, epoch, keys },
 });

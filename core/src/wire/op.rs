@@ -2,8 +2,8 @@
 
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_enum, wire_struct};
 use crate::types::{
-    Bucket, Entry, Error, Generation, Incarnation, Key, KeyId, KeyVersion, Lease, RequestId, SavedKey,
-    SessionId, Status, Value,
+    Bucket, Entry, Error, Generation, Incarnation, Key, KeyId, KeyVersion, Lease, NodeId, RequestId,
+    SavedKey, SessionId, Status, Value,
 };
 
 /// An operation that a client requests from the cluster.
@@ -176,6 +176,19 @@ pub struct Cursor {
 }
 
 wire_struct!(Cursor { incarnation, number });
+
+impl Cursor {
+    /// A cursor that no seat can continue.
+    pub(crate) const UNKNOWN: Self =
+        Self { incarnation: Incarnation { node: NodeId([0; 16]), boot: 0 }, number: u64::MAX };
+
+    /// The bit of `boot` that a seat sets if it synced before it started the listing. Since version 9.
+    pub(crate) const SYNCED: u64 = 1 << 47;
+
+    pub(crate) fn is_synced(self) -> bool {
+        self.incarnation.boot & Self::SYNCED != 0
+    }
+}
 
 wire_enum!(Op, "an operation" {
     0 => Put { id, entry, within, turn },

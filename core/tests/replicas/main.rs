@@ -3,6 +3,8 @@
 //! They are one program, since each program would compile what is generic in the core anew.
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
+#[path = "../support/fleet.rs"]
+mod fleet;
 #[path = "../support/stepped.rs"]
 mod stepped;
 #[path = "../support/virtual_time.rs"]
@@ -12,6 +14,7 @@ mod addresses;
 mod asking;
 mod backup;
 mod bootstraps;
+mod caches;
 mod catch_up;
 mod duplicate_links;
 mod extensions;
@@ -34,3 +37,4 @@ mod status;
 mod suspicion;
 mod swaps;
 mod upgrade;
+mod watches;

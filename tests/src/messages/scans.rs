@@ -1,4 +1,4 @@
-//! The messages that list a session's keys.
+//! The messages that list a session's keys, and those of a sync.
 
 use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Epoch, SessionId};
@@ -12,6 +12,12 @@ use super::{incarnation, key_id, number, query};
 pub(super) fn messages() -> impl Strategy<Value = Message> {
     let session = || (incarnation(), number()).prop_map(|(incarnation, n)| SessionId { incarnation, n });
     prop_oneof![
+        query().prop_map(|query| Message::Sync { query }),
+        (query(), number().prop_map(Epoch), number()).prop_map(|(query, epoch, learned)| Message::Synced {
+            query,
+            epoch,
+            learned
+        }),
         (query(), session(), option::of(key_id())).prop_map(|(query, session, after)| Message::Scan {
             query,
             session,

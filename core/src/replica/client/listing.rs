@@ -1,6 +1,5 @@
 //! Reads that one seat answers from what it has learned, without a quorum.
 
-use super::watches::has_prefix;
 use crate::codec::Reader;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Page, Slot};
@@ -8,7 +7,10 @@ use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Value};
 use crate::wire::{Listed, Outcome};
 
 /// The maximum number of keys on a page of a listing.
-const MAX_PAGE_KEYS: usize = 1_000;
+pub(super) const MAX_PAGE_KEYS: usize = 1_000;
+
+/// The maximum number of keys that a request visits in one turn.
+pub(super) const MAX_VISITS: usize = 8_192;
 
 /// A listing seeks ahead after this many keys without its prefix. A seek costs about as much as visiting them.
 const SEEK_AFTER: usize = 512;
@@ -35,27 +37,40 @@ pub(super) fn peek(records: &Records, id: &KeyId, vacant: usize) -> Outcome {
     }
 }
 
-/// One page of the bucket's keys that start with `prefix` and sort after `after`.
+/// One page of the bucket's keys that start with `prefix` and sort after `after`. If `visits` reaches its limit before
+/// there is any, this advances `after` instead.
 pub(super) fn list(
-    mut page: Page,
+    page: &mut Page,
     records: &Records,
     bucket: &Bucket,
     prefix: &str,
-    after: Option<Key>,
-) -> Outcome {
-    let mut items = Vec::new();
-    let first = after.as_ref().map_or(&[][..], Key::cbor);
+    after: &mut Option<Key>,
+    visits: &mut usize,
+) -> Option<Outcome> {
+    let (mut items, first) = (Vec::new(), after.take());
+    let first = first.as_ref().map_or(&[][..], Key::cbor);
     for (id, slot) in candidates(records, bucket, prefix, first) {
-        if id.key() == first || !has_prefix(id.key(), prefix) {
-            continue;
+        *visits += 1;
+        if id.key() != first
+            && has_prefix(id.key(), prefix)
+            && let Some((entry, generation)) = known_entry(records, slot)
+        {
+            if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {
+                return Some(Outcome::Keys { items, more: true });
+            }
+            items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });
+        } else if *visits >= MAX_VISITS {
+            // Clients take an empty page for the last.
+            *after = Some(id.to_key());
+            return (!items.is_empty()).then_some(Outcome::Keys { items, more: true });
         }
-        let Some((entry, generation)) = known_entry(records, slot) else { continue };
-        if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {
-            return Outcome::Keys { items, more: true };
-        }
-        items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });
     }
-    Outcome::Keys { items, more: false }
+    Some(Outcome::Keys { items, more: false })
+}
+
+/// Whether an encoded key is a string that starts with `prefix`. The empty prefix matches keys of any type.
+pub(super) fn has_prefix(key: &[u8], prefix: &str) -> bool {
+    prefix.is_empty() || Reader::new(key).text().is_ok_and(|text| text.starts_with(prefix))
 }
 
 /// The bucket's keys from `first` onwards. Skips long runs without the prefix, because a scan would pause the seat.

@@ -9,7 +9,8 @@
 //! | `routing` | Which seat gets such a request, and for how long |
 //! | `listing` | Reads that one seat answers without a quorum |
 //! | `scans` | Quorum reads of the keys that are attached to a session |
-//! | `watches` | Requests that wait for a key or a bucket to change |
+//! | `watches` | Requests that wait for a key to change |
+//! | `walks` | Prefix watches and listings, which can take many turns |
 //! | `status` | The cluster's status as this node sees it |
 
 mod forwarded;
@@ -20,10 +21,11 @@ mod requests;
 mod routing;
 pub(crate) mod scans;
 pub(crate) mod status;
+mod walks;
 mod watches;
 mod window;
 
 pub(crate) use remote::{Remote, Response};
 pub(crate) use requests::{Request, Requests, respond, timer_of};
-pub(crate) use routing::is_local;
+pub(crate) use routing::{is_local, seat_of_cursor};
 pub(crate) use watches::Watches;

@@ -67,7 +67,7 @@ pub(crate) struct Response {
 }
 
 impl Remote {
-    /// Forwards a call to a seat.
+    /// Forwards a call to a seat, starting at the index `seat` if that is given.
     ///
     /// Internal calls are exempt from `max_requests`. Otherwise an observer at the limit would reject its own request
     /// to close a session. That rejection is not retried, so the session would stay open.
@@ -78,6 +78,7 @@ impl Remote {
         call: CallId,
         op: Op,
         timeout: Option<Duration>,
+        seat: Option<usize>,
     ) {
         if self.calls.len() >= request_limit(cx, &op) && call.0 < FIRST_INTERNAL {
             let error = Error::Overloaded { limit: cx.settings.max_requests as u64 };
@@ -94,7 +95,7 @@ impl Remote {
             }
             op => op,
         };
-        let next_seat = first_seat(electorate, cx.me.incarnation().node, call, &op);
+        let next_seat = seat.unwrap_or_else(|| first_seat(electorate, cx.me.incarnation().node, call, &op));
         self.calls.insert(
             call,
             Call {
@@ -121,13 +122,13 @@ impl Remote {
         self.next_internal += 1;
         let call = CallId(self.next_internal);
         self.internal.insert(call, op.clone());
-        self.call(cx, electorate, call, op, None);
+        self.call(cx, electorate, call, op, None, None);
     }
 
     /// Retries an internal call that has failed.
     pub(crate) fn call_again(&mut self, cx: &mut Context, electorate: &Electorate, call: CallId) {
         if let Some(op) = self.internal.get(&call).cloned() {
-            self.call(cx, electorate, call, op, None);
+            self.call(cx, electorate, call, op, None, None);
         }
     }
 

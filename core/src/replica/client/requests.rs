@@ -5,19 +5,20 @@ use std::time::Duration;
 use super::listing;
 use super::routing::request_limit;
 use super::scans::Scans;
+use super::walks::Start;
 use super::watches::{Seen, Watches};
 use crate::codec::Quoted;
 use crate::replica::compat;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Fate, Goal, Registers, Swap};
-use crate::replica::runtime::{Context, Event, Origin, Output, Page, Timer};
+use crate::replica::runtime::{Context, Event, Origin, Output, Timer};
 use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{
     Bootstrap, Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, SessionId,
     Value,
 };
-use crate::wire::{Cursor, Message, Op, Outcome, Version};
+use crate::wire::{Message, Op, Outcome, Version};
 
 /// The maximum number of leases on one entry.
 const MAX_LEASES: usize = 16;
@@ -33,7 +34,7 @@ pub(crate) struct Request {
 enum Action {
     Decide(KeyId, Goal),
     Watch(KeyId, Seen),
-    WatchBucket(Bucket, String, Option<Cursor>),
+    Walk(Bucket, String, Start),
     Scan(SessionId, Option<KeyId>),
     Backup,
 }
@@ -57,7 +58,7 @@ pub(crate) struct Requests {
 #[derive(Clone)]
 enum Waiting {
     Key(KeyId),
-    Bucket(Bucket),
+    Walk,
     Scan(u64),
     Backup,
 }
@@ -113,9 +114,9 @@ impl Requests {
                 self.waiting.insert(origin, Waiting::Key(id.clone()));
                 watches.watch(cx, &mut registers.table.records, origin, &id, after);
             }
-            Action::WatchBucket(bucket, prefix, after) => {
-                self.waiting.insert(origin, Waiting::Bucket(bucket.clone()));
-                watches.watch_many(cx, registers, origin, &bucket, prefix, after);
+            Action::Walk(bucket, prefix, start) => {
+                self.waiting.insert(origin, Waiting::Walk);
+                watches.walks.start(cx, registers, origin, bucket, prefix, start);
             }
             Action::Scan(session, after) => {
                 self.waiting
@@ -176,18 +177,12 @@ impl Requests {
             Op::Changes { bucket, prefix, after } => {
                 let key = Key::new(&prefix).map_err(failed)?;
                 check_size(cx, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
-                Ok(Action::WatchBucket(bucket, prefix, after))
+                Ok(Action::Walk(bucket, prefix, Start::Changes(after)))
             }
             Op::Peek { id } => {
                 Err(Box::new(listing::peek(registers.records(), &id, registers.sweep.vacant())))
             }
-            Op::Keys { bucket, prefix, after } => Err(Box::new(listing::list(
-                Page::new(&cx.settings),
-                registers.records(),
-                &bucket,
-                &prefix,
-                after,
-            ))),
+            Op::Keys { bucket, prefix, after } => Ok(Action::Walk(bucket, prefix, Start::Keys(after))),
             Op::Attached { session, after } => Ok(Action::Scan(session, after)),
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
@@ -299,7 +294,7 @@ impl Requests {
         }
         match waiting {
             Waiting::Backup | Waiting::Scan(_) => {}
-            Waiting::Bucket(bucket) => watches.forget_many(&bucket, origin),
+            Waiting::Walk => watches.walks.forget(origin),
             Waiting::Key(id) => {
                 self.gated.retain(|(gated, ..)| *gated != origin);
                 registers.cancel(&id, origin);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::compat;
-use crate::replica::peers::Electorate;
+use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{CallId, Error, NodeId, SESSIONS};
@@ -24,7 +24,9 @@ const SETTLED_AFTER: Duration = Duration::from_secs(1);
 /// How long to wait for a seat before trying another, when `timeouts` seats have already timed out.
 pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
     match op {
-        Op::Watch { .. } | Op::WatchRevision { .. } | Op::Changes { .. } => WATCH_TIMEOUT,
+        Op::Watch { .. } | Op::WatchRevision { .. } => WATCH_TIMEOUT,
+        // Each new seat has to sync first.
+        Op::Changes { .. } => WATCH_TIMEOUT.saturating_mul(timeouts.max(1)),
         // No other seat has this backup.
         Op::Backup { .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
         // At another seat the put goes to the back of the queue, so the timeout has to grow for long queues.
@@ -81,7 +83,7 @@ pub(crate) fn is_local(op: &Op) -> bool {
 /// - A local read goes to the seat that connected first: a user who gives one address wants that seat's view, even if
 ///   the node has since discovered the others.
 /// - A write goes to the key's home seat, to which any other seat would forward it.
-/// - A bucket watcher stays at one seat: any other cannot use its cursor, and would resend everything at once.
+/// - A node's prefix watchers start at one seat, and then follow [their cursors](seat_of_cursor).
 /// - All other calls are spread over the seats.
 pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
     let home = match op {
@@ -94,6 +96,14 @@ pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: 
         _ => None,
     };
     home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
+}
+
+/// The index of the connected seat that has issued a prefix watcher's cursor. Any other would start again.
+pub(crate) fn seat_of_cursor(peers: &Peers, op: &Op) -> Option<usize> {
+    let Op::Changes { after: Some(cursor), .. } = op else { return None };
+    let is_issuer =
+        |link: &LinkId| peers.hello(*link).is_some_and(|hello| hello.node == cursor.incarnation.node);
+    peers.electorate().claimant_links().iter().position(is_issuer)
 }
 
 /// Whether the seat on a link lacks a quorum that the operation needs. Watches change seats by themselves.

@@ -27,7 +27,8 @@ impl Replica {
             early.into_iter().for_each(|op| self.requests.record_early(&self.cx, call, op, timeout));
         } else if let Some(request) = self.handle_mail(request) {
             self.cx.counters.requests += 1;
-            self.remote.call(&mut self.cx, self.peers.electorate(), call, request.op, timeout);
+            let seat = client::seat_of_cursor(&self.peers, &request.op);
+            self.remote.call(&mut self.cx, self.peers.electorate(), call, request.op, timeout, seat);
         }
     }
 
@@ -46,7 +47,7 @@ impl Replica {
                 let (cx, registers) = (&mut self.cx, &mut self.registers);
                 self.requests.cancel(cx, registers, &mut self.watches, Origin::Own(call));
                 let timeout = deadline.map(|at| at.saturating_sub(cx.now));
-                self.remote.call(cx, self.peers.electorate(), call, op, timeout);
+                self.remote.call(cx, self.peers.electorate(), call, op, timeout, None);
             }
         }
         let electorate = self.peers.electorate();

@@ -76,6 +76,8 @@ impl Replica {
             self.handle_pause(from, message);
         } else if matches!(message, Message::Scan { .. } | Message::Scanned { .. }) {
             self.handle_scan(from, message);
+        } else if matches!(message, Message::Sync { .. } | Message::Synced { .. }) {
+            self.handle_sync(from, message);
         } else if let Some(link) = from.link {
             self.handle_other(link, from, replace(message, Message::Goodbye {}));
         }
@@ -200,6 +202,21 @@ impl Replica {
             Message::Rejected { promised, .. } => replies.handle_rejected(reply, *promised),
             Message::ReadReply { state, ended, .. } => {
                 replies.handle_read_reply(reply, state.clone(), take(ended))
+            }
+            _ => {}
+        }
+    }
+
+    fn handle_sync(&mut self, from: Sender, message: &Message) {
+        match *message {
+            Message::Sync { query } if self.peers.electorate().may_vote() => {
+                let epoch = self.peers.electorate().epoch();
+                self.watches.walks.syncs.handle_query(&mut self.cx, &mut self.registers, from, query, epoch);
+            }
+            Message::Synced { query, epoch, learned } => {
+                if let Some(progress) = self.catch_up_with(from, learned) {
+                    self.watches.walks.syncs.handle_reply(from.seat, query, epoch, progress);
+                }
             }
             _ => {}
         }

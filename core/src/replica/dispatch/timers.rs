@@ -53,6 +53,7 @@ impl Replica {
                 self.remote.time_out(&mut self.cx, self.peers.electorate(), call);
             }
             Timer::ObserverRequest(link, number) => self.time_out(Origin::Observer(link, number)),
+            Timer::Watches => {} // They are served after every input.
             Timer::CheckLeases => {
                 self.detector.check_all(cx, electorate, &mut self.registers, &self.watches);
                 // A quorum that has just returned counts only once the outage is discounted.
@@ -86,6 +87,8 @@ impl Replica {
         self.snapshots.expire(cx);
         self.remote.leave_stranded(cx, self.peers.electorate());
         self.requests.scans.tick(cx, self.peers.electorate());
+        self.watches.walks.tick(cx);
+        self.watches.walks.syncs.send(cx, self.peers.electorate());
         self.mailboxes.pacing.tick(cx);
         self.round_zero.request_fences(cx, self.peers.electorate());
         self.peers.check_refusal(cx, &self.membership);

@@ -5,6 +5,7 @@
 //! | `store` | The store's identity, loading it, and building batches |
 //! | `contents` | Reading and creating stores while no node has them open |
 //! | `catch_up` | Learning the decisions that other seats know |
+//! | `syncs` | Learning everything that was chosen before some moment |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
 //! | `upgrade` | Which other stores support swaps |
 
@@ -12,6 +13,7 @@ pub(crate) mod catch_up;
 mod contents;
 mod round_zero;
 mod store;
+mod syncs;
 mod upgrade;
 
 pub(crate) use catch_up::CatchUp;
@@ -20,3 +22,4 @@ pub use contents::{Contents, new_store, new_store_at};
 pub(crate) use round_zero::RoundZero;
 pub(crate) use store::{Expected, Store};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
+pub(crate) use syncs::Syncs;

@@ -48,7 +48,7 @@ use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::rules::Rules;
 use crate::sorted::sort_by;
-use crate::types::{Entry, Generation, KeyId, Lease, Register, Value};
+use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, Register, Value};
 use crate::wire::Message;
 
 use acceptor::AcceptorHandler;
@@ -229,6 +229,13 @@ impl Registers {
     pub(crate) fn has_undecided(&self) -> bool {
         let mut votes = self.undecided.iter(self.records(), &self.attempts);
         votes.any(|(_, record)| !record.is_roster())
+    }
+
+    /// The votes that may be chosen, other than for a roster.
+    pub(crate) fn open_votes(&self) -> impl Iterator<Item = (Slot, KeyVersion)> {
+        let votes =
+            self.undecided.iter(self.records(), &self.attempts).filter(|(_, record)| !record.is_roster());
+        votes.filter_map(|(slot, record)| Some((slot, record.held().voted_version()?)))
     }
 
     /// Whether an attempt or a vote depends on the replies of other seats.

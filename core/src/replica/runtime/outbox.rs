@@ -167,6 +167,7 @@ impl Outbox {
             Message::Promise { .. }
             | Message::Accepted { .. }
             | Message::Fenced { .. }
+            | Message::Synced { .. }
             | Message::Scanned { .. }
             | Message::Paused { .. }
             | Message::LearnedPage { .. }
@@ -211,6 +212,7 @@ impl Outbox {
             | Message::Chosen { .. }
             | Message::Forward { .. }
             | Message::Fence { .. }
+            | Message::Sync { .. }
             | Message::AskState {}
             | Message::AskStatePart { .. }
             | Message::Pause { .. }

@@ -24,6 +24,7 @@ pub(crate) fn leases_per_query(settings: &Settings) -> usize {
 }
 
 /// The remaining capacity of a page.
+#[derive(Clone)]
 pub(crate) struct Page {
     /// In bytes.
     remaining: usize,
@@ -33,6 +34,11 @@ pub(crate) struct Page {
 impl Page {
     pub(crate) fn new(settings: &Settings) -> Self {
         Self { remaining: PAGE_BYTES.min(settings.max_frame / 4), is_empty: true }
+    }
+
+    /// The bytes reserved so far, up to the page's capacity.
+    pub(crate) fn used(&self, settings: &Settings) -> usize {
+        Self::new(settings).remaining - self.remaining
     }
 
     /// Reserves space for a key and its entry, or returns false if they belong on the next page.

@@ -23,6 +23,8 @@ pub(crate) enum Timer {
     ObserverRequest(LinkId, u64),
     /// A seat has not answered a call of this node in time, so another seat is tried.
     TryAnotherSeat(CallId),
+    /// Watchers and listings get the next turn.
+    Watches,
     /// Leases are checked.
     CheckLeases,
     /// The next heartbeat of this node's sessions.

@@ -1,0 +1,239 @@
+//! Watching many keys (`docs/internals/protocol.md#prefix-watches`).
+
+use std::mem::take;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use futures::{Stream, StreamExt, stream};
+
+use super::call::{Call, Caller, bucket_method, library_method, unexpected};
+use super::found::{Found, State};
+use super::watch::Items;
+use crate::sorted::{Gather, Map};
+use crate::types::{Bucket, Error, Key, KeyId};
+use crate::wire::{Change, Cursor, Op, Outcome, Version};
+
+/// A watch forgets its vacant keys once the number of its keys has doubled, and grown by this many.
+const FORGET_AFTER: usize = 256;
+
+/// A stream of the states of keys with a prefix. Created by [`Cluster::watch_prefix`](crate::Cluster::watch_prefix).
+#[must_use = "a stream does nothing until it is polled"]
+pub struct WatchPrefix {
+    caller: Caller,
+    bucket: Result<Bucket, Error>,
+    prefix: String,
+    with_vacant: bool,
+    events: Option<Items<PrefixEvent>>,
+}
+
+/// An item of a [resumed](WatchPrefix::resume) prefix watch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PrefixEvent {
+    /// The whole current state follows, and replaces what earlier watches have reported.
+    Reset,
+    /// A key's state.
+    State(Key, State),
+    /// The whole state has been reported, so all other keys are vacant. Changes follow.
+    Listed {
+        /// False during an upgrade from a release before protocol version 9. A recently created key may then be
+        /// missing, and follow later.
+        exact: bool,
+    },
+}
+
+impl WatchPrefix {
+    pub(super) fn new(caller: Caller, prefix: &str) -> Self {
+        let (bucket, prefix) = (Ok(Bucket::default()), prefix.to_owned());
+        Self { caller, bucket, prefix, with_vacant: false, events: None }
+    }
+
+    bucket_method!(bucket);
+    library_method!(bucket);
+
+    /// Includes keys that have become vacant in the initial listing, unless they were compacted. A returning watcher
+    /// needs [`resume`](Self::resume).
+    pub fn with_vacant(mut self) -> Self {
+        self.with_vacant = true;
+        self
+    }
+
+    /// Takes over from an earlier watch, such as one of another node or process, whose results the caller has kept.
+    ///
+    /// The stream waits for a quorum. It then yields [`Reset`](PrefixEvent::Reset), the whole state,
+    /// [`Listed`](PrefixEvent::Listed), and changes. No state is older than one that any watch or read of this cluster
+    /// had returned when the stream was first polled. Waiting for an item is cancel-safe.
+    ///
+    /// ```no_run
+    /// # use std::collections::HashMap;
+    /// # use futures::TryStreamExt;
+    /// # use paxoskv_core::{Cluster, Error, Found, Key, PrefixEvent};
+    /// # async fn example(cluster: Cluster, mut cache: HashMap<Key, Found>) -> Result<(), Error> {
+    /// let mut events = cluster.watch_prefix("config/").resume();
+    /// while let Some(event) = events.try_next().await? {
+    ///     match event {
+    ///         PrefixEvent::Reset => cache.clear(),
+    ///         PrefixEvent::State(key, state) => match state.found {
+    ///             Some(found) => drop(cache.insert(key, found)),
+    ///             None => drop(cache.remove(&key)),
+    ///         },
+    ///         PrefixEvent::Listed { .. } => println!("the cache is complete"),
+    ///     }
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn resume(self) -> impl Stream<Item = Result<PrefixEvent, Error>> + Send + Unpin + 'static {
+        self.begin(Some(Cursor::UNKNOWN))
+    }
+
+    fn begin(&self, after: Option<Cursor>) -> Items<PrefixEvent> {
+        let bucket = match self.bucket.clone() {
+            Ok(bucket) => bucket,
+            Err(error) => return Box::pin(stream::iter([Err(error)])),
+        };
+        let following = Following {
+            call: self.caller.clone().begin(),
+            bucket,
+            prefix: self.prefix.clone(),
+            with_vacant: self.with_vacant,
+            after,
+            page: Vec::new().into_iter(),
+            more: true,
+            known: Map::new(),
+            forget_at: FORGET_AFTER,
+            list: 0,
+            is_listing: false,
+            is_resetting: after.is_some(),
+            may_lag: false,
+            unsure: Vec::new(),
+        };
+        Box::pin(stream::try_unfold(following, |mut following| async move {
+            let next = following.next().await?;
+            Ok(Some((next, following)))
+        }))
+    }
+}
+
+impl Stream for WatchPrefix {
+    type Item = Result<(Key, State), Error>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let events = self.events.take().unwrap_or_else(|| self.begin(None));
+        Poll::Ready(match ready!(self.events.insert(events).poll_next_unpin(cx)?) {
+            Some(PrefixEvent::State(key, state)) => Some(Ok((key, state))),
+            // Only a resumed watch has other events.
+            _ => None,
+        })
+    }
+}
+
+/// The progress of a prefix watch.
+struct Following {
+    call: Call,
+    bucket: Bucket,
+    prefix: String,
+    with_vacant: bool,
+    after: Option<Cursor>,
+    page: std::vec::IntoIter<Change>,
+    more: bool,
+    /// All keys with values, and some vacant ones. Filters out duplicate and stale states.
+    known: Map<Key, Reported>,
+    /// The size of `known` at which its vacant keys are forgotten.
+    forget_at: usize,
+    /// The number of full listings started. `is_listing` is set while the latest is in progress.
+    list: u32,
+    is_listing: bool,
+    /// Whether [`PrefixEvent::Listed`] is still to come.
+    is_resetting: bool,
+    /// Whether the seat may be behind a state that was reported, but is not in `known`.
+    may_lag: bool,
+    /// The keys to read from a quorum.
+    unsure: Vec<Key>,
+}
+
+/// The latest state of one key.
+#[derive(Default)]
+struct Reported {
+    version: Version,
+    revision: Option<u64>,
+    /// The last listing that included the key.
+    list: u32,
+    /// The last listing from which it was missing. It was read from a quorum then, and can be ahead of that seat.
+    missed: u32,
+}
+
+impl Following {
+    /// Records a key's state, and returns it if it should be reported.
+    fn take_in(&mut self, key: Key, state: State) -> Option<PrefixEvent> {
+        let (version, revision) = state.position();
+        let known = self.known.entry(key.clone()).or_default();
+        let (before, is_new) = (known.version, known.list == 0);
+        known.list = self.list;
+        if (version, revision) <= (before, known.revision) && !is_new {
+            return None;
+        }
+        (known.version, known.revision) = (version, revision);
+        // A listing repeats keys that were already vacant, with a higher generation after a compaction.
+        let is_news = version.valued || before.valued || self.with_vacant || !self.is_listing;
+        is_news.then_some(PrefixEvent::State(key, state))
+    }
+
+    async fn next(&mut self) -> Result<PrefixEvent, Error> {
+        loop {
+            let event = if let Some(key) = self.unsure.pop() {
+                let id = KeyId::new(self.bucket.clone(), key.clone());
+                let state = self.call.state(Op::Get { id }).await?;
+                self.take_in(key, state)
+            } else if let Some(Change { key, generation, entry }) = self.page.next() {
+                let is_reported = entry.is_some() || self.with_vacant || !self.is_listing;
+                if self.may_lag && !self.known.contains_key(&key) {
+                    self.unsure.extend(is_reported.then_some(key));
+                    continue;
+                }
+                let found = entry.map(|entry| Found::new(key.clone(), entry, generation));
+                self.take_in(key, State { generation, found })
+            } else if !self.more && take(&mut self.is_listing) {
+                self.find_missing();
+                None
+            } else if !self.more && take(&mut self.is_resetting) {
+                Some(PrefixEvent::Listed { exact: !self.may_lag })
+            } else {
+                let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), self.after);
+                match self.call.run(Op::Changes { bucket, prefix, after }).await? {
+                    Outcome::Changes { cursor, items, more } => self.turn_page(cursor, items, more),
+                    other => return Err(unexpected(&other)),
+                }
+            };
+            if let Some(event) = event {
+                return Ok(event);
+            }
+        }
+    }
+
+    /// Finds the keys that had values but were not in the listing. They may be vacant and compacted.
+    fn find_missing(&mut self) {
+        let list = self.list;
+        let missing = self.known.iter_mut().filter(|(_, known)| known.version.valued && known.list != list);
+        let keys = missing.map(|(key, known)| {
+            known.missed = list;
+            key.clone()
+        });
+        self.unsure = keys.gather();
+    }
+
+    fn turn_page(&mut self, cursor: Cursor, items: Vec<Change>, more: bool) -> Option<PrefixEvent> {
+        if self.known.len() >= self.forget_at {
+            self.known.retain(|_, known| known.version.valued || known.missed == self.list);
+            self.forget_at = 2 * self.known.len() + FORGET_AFTER;
+        }
+        (self.page, self.more) = (items.into_iter(), more);
+        let after = self.after.replace(cursor);
+        if after.is_some_and(|after| after.incarnation == cursor.incarnation && after.number <= cursor.number)
+        {
+            return None;
+        }
+        (self.is_listing, self.list) = (true, self.list + 1);
+        self.may_lag = after.is_some() && !cursor.is_synced();
+        (self.is_resetting && self.list == 1).then_some(PrefixEvent::Reset)
+    }
+}

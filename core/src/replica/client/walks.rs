@@ -1,0 +1,248 @@
+//! Requests that walk through many keys: prefix watches and listings (`docs/internals/protocol.md#prefix-watches`).
+//!
+//! Any number of keys can lie between two that a request wants, so a walk can take many turns.
+
+use std::mem::take;
+use std::time::Duration;
+
+use super::listing::{self, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
+use crate::replica::durability::{CatchUp, Syncs};
+use crate::replica::peers::Electorate;
+use crate::replica::registers::Registers;
+use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
+use crate::types::{Bucket, Incarnation, Key};
+use crate::wire::{Change, Cursor, Outcome};
+
+/// The work for watchers and listings after which a turn does no more, in bytes sent.
+pub(super) const TURN_BUDGET: usize = 1 << 20;
+
+/// What visiting a key or a watcher counts as.
+pub(super) const VISIT: usize = TURN_BUDGET / MAX_VISITS;
+
+/// How long an observer's watch goes without a reply. After twice as long it would list all keys at another seat.
+const CONFIRM_AFTER: Duration = Duration::from_secs(5);
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Walks {
+    /// In the order in which they are served.
+    all: Vec<Walk>,
+    /// False if no walk is due.
+    pub(super) has_due: bool,
+    pub(crate) syncs: Syncs,
+}
+
+/// Where a request starts.
+pub(super) enum Start {
+    Keys(Option<Key>),
+    Changes(Option<Cursor>),
+}
+
+#[derive(Clone)]
+struct Walk {
+    origin: Origin,
+    bucket: Bucket,
+    prefix: String,
+    stage: Stage,
+    is_due: bool,
+    /// The last change that the watcher has seen, that is in `items`, or that does not concern it.
+    cursor: Cursor,
+    items: Vec<Change>,
+    page: Page,
+}
+
+#[derive(Clone)]
+enum Stage {
+    /// A listing, which continues after this key.
+    Keys(Option<Key>),
+    /// The watcher may have seen later states than this seat has, so it starts again after this sync.
+    Syncing(u64),
+    /// The watcher gets a reply even if nothing has changed.
+    Replying,
+    /// It has waited for a change since this time.
+    Waiting(Duration),
+    /// It gets a reply once this sync has shown that the seat is not cut off.
+    Confirming(u64),
+}
+
+/// The cursor before all changes. The top 16 bits of its `boot` count compaction's deletions, which distinguishes a
+/// cursor from before a deletion.
+fn first_cursor(cx: &Context, registers: &Registers, is_synced: bool) -> Cursor {
+    let own = cx.me.incarnation();
+    let boot = own.boot.wrapping_add(registers.sweep.deletions() << 48);
+    let boot = if is_synced { boot | Cursor::SYNCED } else { boot };
+    Cursor { incarnation: Incarnation { boot, ..own }, number: 0 }
+}
+
+/// Whether this incarnation has issued the cursor, and still has every later change that its watcher needs.
+fn is_usable(cx: &Context, registers: &Registers, cursor: Cursor) -> bool {
+    let (of, now) = (cursor.incarnation, first_cursor(cx, registers, cursor.is_synced()).incarnation);
+    let is_own = (of.node, of.boot << 16) == (now.node, now.boot << 16);
+    (of == now || is_own && cursor.number >= registers.sweep.deleted_upto())
+        && cursor.number <= registers.table.journal.last_change()
+}
+
+impl Walks {
+    pub(super) fn start(
+        &mut self,
+        cx: &Context,
+        registers: &Registers,
+        origin: Origin,
+        bucket: Bucket,
+        prefix: String,
+        start: Start,
+    ) {
+        let first = first_cursor(cx, registers, false);
+        let (stage, cursor) = match start {
+            Start::Keys(after) => (Stage::Keys(after), first),
+            Start::Changes(None) => (Stage::Replying, first),
+            // Compaction may have deleted the rest of a listing since its last page.
+            Start::Changes(Some(cursor)) if cursor.number < registers.sweep.deleted_upto() => {
+                (Stage::Replying, cursor)
+            }
+            Start::Changes(Some(cursor)) => (Stage::Waiting(cx.now), cursor),
+        };
+        let (items, page) = (Vec::new(), Page::new(&cx.settings));
+        self.all.push(Walk { origin, bucket, prefix, stage, is_due: true, cursor, items, page });
+        self.has_due = true;
+    }
+
+    /// Removes a request without answering it.
+    pub(super) fn forget(&mut self, origin: Origin) {
+        if let Some(at) = self.all.iter().position(|walk| walk.origin == origin) {
+            self.all.remove(at);
+        }
+    }
+
+    /// Starts a sync for the observers that have waited for long.
+    pub(crate) fn tick(&mut self, cx: &Context) {
+        for walk in &mut self.all {
+            if let (Stage::Waiting(since), Origin::Observer(..)) = (&walk.stage, walk.origin)
+                && cx.now.saturating_sub(*since) >= CONFIRM_AFTER
+            {
+                walk.stage = Stage::Confirming(self.syncs.request(cx));
+            }
+        }
+    }
+
+    /// Wakes the watchers that these changes may concern, and moves the others past them.
+    pub(super) fn record_changes(&mut self, registers: &Registers, changed: &[Slot]) {
+        for walk in self.all.iter_mut().filter(|walk| !walk.is_due) {
+            walk.is_due = match changed {
+                [slot] => registers.records().id(*slot).is_some_and(|id| id.is_in(walk.bucket.name())),
+                _ => true,
+            };
+            self.has_due |= walk.is_due;
+            if !walk.is_due {
+                walk.cursor.number = registers.table.journal.last_change();
+            }
+        }
+    }
+
+    /// Advances the syncs, and the walks until `spent` reaches the turn's budget.
+    pub(super) fn advance(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        registers: &mut Registers,
+        catch_up: &CatchUp,
+        spent: &mut usize,
+    ) {
+        self.syncs.reply(cx, registers);
+        self.serve_due(cx, registers, spent);
+        if self.syncs.advance(cx, electorate, catch_up) {
+            self.all.iter_mut().for_each(|walk| walk.is_due = true);
+            self.has_due = true;
+            self.serve_due(cx, registers, spent);
+        }
+    }
+
+    fn serve_due(&mut self, cx: &mut Context, registers: &Registers, spent: &mut usize) {
+        if *spent >= TURN_BUDGET || !take(&mut self.has_due) {
+            return;
+        }
+        let mut at = 0;
+        while let Some(walk) = self.all.get_mut(at) {
+            if *spent >= TURN_BUDGET {
+                // The others go first in the next turn.
+                let mut others = self.all.split_off(at);
+                others.append(&mut self.all);
+                (self.all, self.has_due) = (others, true);
+                return;
+            }
+            if take(&mut walk.is_due)
+                && let Some(outcome) = walk.advance(cx, registers, &mut self.syncs, spent)
+            {
+                cx.emit(Event::Answer(self.all.remove(at).origin, outcome));
+            } else {
+                self.has_due |= walk.is_due;
+                at += 1;
+            }
+        }
+    }
+}
+
+impl Walk {
+    fn advance(
+        &mut self,
+        cx: &Context,
+        registers: &Registers,
+        syncs: &mut Syncs,
+        spent: &mut usize,
+    ) -> Option<Outcome> {
+        match &mut self.stage {
+            Stage::Keys(after) => {
+                let mut visits = 0;
+                let (page, records) = (&mut self.page, registers.records());
+                let outcome = listing::list(page, records, &self.bucket, &self.prefix, after, &mut visits);
+                *spent += visits * VISIT + self.page.used(&cx.settings);
+                self.is_due = true;
+                return outcome;
+            }
+            Stage::Syncing(request) => {
+                self.cursor = first_cursor(cx, registers, syncs.result(*request)?);
+                (self.stage, self.items, self.page) = (Stage::Replying, Vec::new(), Page::new(&cx.settings));
+            }
+            _ if !is_usable(cx, registers, self.cursor) => {
+                self.stage = Stage::Syncing(syncs.request(cx));
+                return None;
+            }
+            Stage::Confirming(request) if syncs.result(*request) == Some(true) => {
+                self.stage = Stage::Replying
+            }
+            _ => {}
+        }
+        let more = self.fill_page(registers, spent)?;
+        if self.items.is_empty() && !matches!(self.stage, Stage::Replying) {
+            return None;
+        }
+        *spent += self.page.used(&cx.settings);
+        Some(Outcome::Changes { cursor: self.cursor, items: take(&mut self.items), more })
+    }
+
+    /// Returns whether more changes follow the page, or `None` if that takes another turn.
+    fn fill_page(&mut self, registers: &Registers, spent: &mut usize) -> Option<bool> {
+        for (visits, record) in registers.records().changed_after(self.cursor.number).enumerate() {
+            if visits == MAX_VISITS {
+                self.is_due = true;
+                return None;
+            }
+            *spent += VISIT;
+            let id = record.id();
+            if id.is_in(self.bucket.name()) && has_prefix(id.key(), &self.prefix) {
+                let (version, entry) = registers.records().state_of(record);
+                // A tombstone is skipped. The key changes again when its lease ends.
+                if entry.is_some() || record.held().learned(version.generation).is_none() {
+                    if self.items.len() == MAX_PAGE_KEYS || !self.page.add(id.key(), entry) {
+                        return Some(true);
+                    }
+                    let (key, generation) = (id.to_key(), version.generation);
+                    self.items.push(Change { key, generation, entry: entry.cloned() });
+                }
+            }
+            self.cursor.number = record.last_change();
+        }
+        self.cursor.number = registers.table.journal.last_change();
+        Some(false)
+    }
+}

@@ -1,0 +1,138 @@
+//! Learning everything that was chosen before some moment (`docs/internals/protocol.md#prefix-watches`).
+//!
+//! A quorum has voted for each such entry. So it is enough to catch up with a quorum of seats, each of which has first
+//! learned the outcome of the votes that it held.
+
+use super::catch_up::{CatchUp, Progress};
+use crate::paxos::QueryId;
+use crate::replica::peers::Electorate;
+use crate::replica::registers::Registers;
+use crate::replica::runtime::{Context, Event, Sender, Slot};
+use crate::sorted::{Gather, Map};
+use crate::types::{Epoch, KeyVersion, Seat};
+use crate::wire::Message;
+
+/// This seat's own sync, and its share in those of others. Syncs are ordered by the numbers of their queries.
+#[derive(Clone, Default)]
+pub(crate) struct Syncs {
+    /// The sync in progress, and its epoch.
+    running: Option<(QueryId, Epoch)>,
+    replies: Map<Seat, Progress>,
+    /// The lowest number that a sync must have to serve all requests so far.
+    wanted: u64,
+    /// The last sync that is over.
+    finished: u64,
+    /// The last sync that was not skipped because of a seat of an older release.
+    succeeded: u64,
+    /// At most one for each seat.
+    owed: Vec<Owed>,
+}
+
+/// A query that this seat answers once `votes` are decided.
+#[derive(Clone)]
+struct Owed {
+    to: Sender,
+    query: QueryId,
+    epoch: Epoch,
+    votes: Vec<(Slot, KeyVersion)>,
+}
+
+impl Syncs {
+    /// Asks for a sync that starts after this call. Returns the number to pass to [`result`](Self::result).
+    pub(crate) fn request(&mut self, cx: &Context) -> u64 {
+        self.wanted = cx.query + 1;
+        self.wanted
+    }
+
+    /// Whether a requested sync has succeeded or was skipped. `None` until it is over.
+    pub(crate) fn result(&self, request: u64) -> Option<bool> {
+        (self.finished >= request).then_some(self.succeeded >= request)
+    }
+
+    pub(crate) fn is_busy(&self) -> bool {
+        self.finished < self.wanted || !self.owed.is_empty()
+    }
+
+    /// Returns whether a sync has just ended.
+    pub(crate) fn advance(&mut self, cx: &mut Context, electorate: &Electorate, catch_up: &CatchUp) -> bool {
+        let before = self.finished;
+        while self.finished < self.wanted && electorate.may_vote() && electorate.has_quorum() {
+            let Some((query, _)) = self.running.filter(|(_, epoch)| *epoch == electorate.epoch()) else {
+                (self.running, self.replies) = (Some((cx.next_query(), electorate.epoch())), Map::new());
+                self.send(cx, electorate);
+                continue;
+            };
+            let known = self.replies.values().filter(|progress| catch_up.knows(cx, **progress));
+            if known.count() >= electorate.quorum() || !cx.rules.sync_before_listing() {
+                self.succeeded = query.number;
+            } else if !has_older_voter(cx, electorate) {
+                break;
+            }
+            (self.running, self.finished) = (None, query.number);
+        }
+        self.finished > before
+    }
+
+    /// Sends the query, or repeats it.
+    pub(crate) fn send(&self, cx: &mut Context, electorate: &Electorate) {
+        let Some((query, _)) = self.running.filter(|_| !has_older_voter(cx, electorate)) else { return };
+        for seat in electorate.seats().filter(|seat| !self.replies.contains_key(seat)) {
+            match electorate.own() == Some(seat) {
+                true => cx.emit(Event::ToSelf(Message::Sync { query })),
+                false => cx.outbox.send(electorate.voter(seat).as_slice(), &Message::Sync { query }),
+            }
+        }
+    }
+
+    pub(crate) fn handle_reply(&mut self, from: Seat, query: QueryId, epoch: Epoch, progress: Progress) {
+        if self.running == Some((query, epoch)) {
+            self.replies.insert(from, progress);
+        }
+    }
+
+    pub(crate) fn handle_query(
+        &mut self,
+        cx: &mut Context,
+        registers: &mut Registers,
+        to: Sender,
+        query: QueryId,
+        epoch: Epoch,
+    ) {
+        let earlier = self.owed.iter().position(|owed| owed.to.seat == to.seat);
+        let earlier = earlier.map(|at| self.owed.swap_remove(at));
+        let open = || registers.open_votes().filter(|_| cx.rules.sync_waits_for_votes());
+        let votes =
+            match earlier.filter(|owed| (owed.to.link, owed.query, owed.epoch) == (to.link, query, epoch)) {
+                // Later votes must not count, or a busy seat would never reply.
+                Some(Owed { mut votes, .. }) => {
+                    // A vote that can no longer be chosen stays in its record.
+                    while votes.pop_if(|vote| !open().any(|other| other == *vote)).is_some() {}
+                    votes
+                }
+                None => open().gather(),
+            };
+        self.owed.push(Owed { to, query, epoch, votes });
+        self.reply(cx, registers);
+    }
+
+    /// Answers the queries whose votes are decided.
+    pub(crate) fn reply(&mut self, cx: &mut Context, registers: &mut Registers) {
+        for at in (0..self.owed.len()).rev() {
+            let votes = &mut self.owed[at].votes;
+            let voted = |slot| registers.records().get(slot)?.held().voted_version();
+            while votes.pop_if(|(slot, version)| voted(*slot) != Some(*version)).is_some() {}
+            if votes.is_empty() {
+                let Owed { to, query, epoch, .. } = self.owed.swap_remove(at);
+                to.reply(
+                    cx,
+                    Message::Synced { query, epoch, learned: registers.table.journal.flush_changes() },
+                );
+            }
+        }
+    }
+}
+
+/// Such a seat cannot answer, and the only working quorum may include it.
+fn has_older_voter(cx: &Context, electorate: &Electorate) -> bool {
+    electorate.voter_links().iter().any(|link| cx.without_scans.contains(link))
+}
