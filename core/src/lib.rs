@@ -107,5 +107,5 @@ pub use types::{
     Ballot, Bootstrap, Bucket, CallId, ClusterId, Counters, Effect, Entry, Epoch, Error, Generation, Grant,
     Incarnation, Key, KeyId, KeyVersion, Lease, Loss, NextRoster, NodeId, Opening, Register, RequestId,
     Roster, Round, SavedKey, Seat, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
-    SessionState, Stamp, Status, StoreId, SwapId, Value, quorum,
+    SessionState, Stamp, Status, StoreId, SwapId, Usage, Value, quorum,
 };

@@ -453,6 +453,10 @@ rules! {
     voters_take_calls_back: VotersTakeCallsBack,
     /// A seat that refuses a write that it has taken back reports an unknown outcome.
     taken_calls_may_have_won: TakenCallsMayHaveWon,
+    /// `StoreFull` is reported only if no copy of the write can take effect.
+    full_means_no_effect: FullMeansNoEffect,
+    /// A put that exceeds the quota reads its key first, because an earlier try may have won.
+    read_before_refusing: ReadBeforeRefusing,
     /// A call is hedged at most once for each other seat.
     hedges_are_limited: HedgesAreLimited,
     /// A put that has been waiting in a queue is not hedged.

@@ -104,6 +104,14 @@ pub trait Storage {
     /// An empty batch only checks the opening and need not touch the disk. If no other process can open the store while
     /// this one has it open, an empty batch can succeed immediately.
     fn apply(&mut self, batch: Batch) -> impl Future<Output = Result<(), StorageError>>;
+
+    /// Returns the [quota](crate::Builder::quota) in bytes for a seat that sets none. It is called before the store is
+    /// opened. The default is 2 GiB, or 256 MiB on 32-bit targets.
+    ///
+    /// A seat needs up to four times its quota in memory.
+    fn default_quota(&self) -> u64 {
+        if usize::BITS > 32 { 2 << 30 } else { 256 << 20 }
+    }
 }
 
 /// The storage of an observer, which stores nothing. Applying a batch fails.

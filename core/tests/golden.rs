@@ -13,7 +13,7 @@ use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::{Loaded, Record};
 use paxoskv_core::wire::{
-    Change, Claim, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op, Outcome, Terms,
+    Change, Claim, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op, Outcome, Quota, Terms,
     Undecided, Version, read_frame, write_frame,
 };
 use paxoskv_core::{
@@ -226,6 +226,7 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
     let after = KeyVersion { generation: Generation(3), revision: 1 };
     let request = |op| Message::Request { number: 8, op, patience: Some(9_800) };
     let fail = |error| Message::Response { number: 8, outcome: Outcome::Failed { error } };
+    let claim = Claim { seat: Seat::new(1).unwrap(), store: StoreId([4; 16]), opening: Opening(4) };
     vec![
         ("swaps enabled", Message::SwapsEnabled {}),
         ("prepare revision", Message::PrepareRevision { query, register: register(), ballot, base }),
@@ -248,6 +249,8 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("response unsupported", fail(Error::Unsupported { why: "no".into() })),
         ("contended", Message::Contended { id: register().id, revision: 9 }),
         ("older seats", Message::OlderSeats { stores: vec![StoreId([4; 16])] }),
+        ("quotas", Message::Quotas { quotas: vec![Quota { claim, bytes: 9 }], size: 7 }),
+        ("response store full", fail(Error::StoreFull { size: 7, quota: 9 })),
         ("probe", Message::Probe {}),
         ("isolated", Message::Isolated {}),
         ("receiving", Message::Receiving {}),

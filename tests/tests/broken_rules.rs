@@ -28,6 +28,8 @@ const BY_STEPS: &[&str] = &[
     "sync_before_listing",
     "sync_waits_for_votes",
     "redial_announced",
+    "full_means_no_effect",
+    "read_before_refusing",
     "close_restarted",
     "heartbeats_follow_links",
     "relay_until_direct",

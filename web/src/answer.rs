@@ -8,7 +8,7 @@ use std::time::Duration;
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
     BucketKind, Chosen, Error, Found, Generation, Key, Listed, Loss, SeatState, SeatStatus, SessionId, State,
-    Status, Value,
+    Status, Usage, Value,
 };
 use wasm_bindgen::JsValue;
 
@@ -96,6 +96,7 @@ plain! {
     Value: |value, w| w.raw(value.cbor());
     Generation: |generation, w| w.uint(generation.0);
     SessionId: |id, w| w.text(&id.to_string());
+    Usage: |usage, w| object(w, &[("storeBytes", &usage.store_bytes), ("quotaBytes", &usage.quota_bytes)]);
     BucketKind: |kind, w| w.text(if *kind == BucketKind::Plain { "plain" } else { "droppable" });
     Loss: |loss, w| w.text(if *loss == Loss::Ended { "ended" } else { "suspended" });
 }

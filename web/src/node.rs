@@ -83,6 +83,12 @@ impl Node {
         Call::new(self.cluster.status().timeout(duration(timeout)))
     }
 
+    /// Resolves to the store's size and quota, if the seat reports them.
+    pub fn usage(&self) -> Call {
+        let cluster = self.cluster.clone();
+        Call::new(async move { cluster.usage().await })
+    }
+
     /// Streams the cluster's status as this node sees it.
     pub fn statuses(&self) -> Items {
         Items::new(self.cluster.statuses().map(Ok))

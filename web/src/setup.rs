@@ -36,6 +36,9 @@ impl Setup {
         if let Some(seat) = self.number("seat") {
             builder = builder.seat(seat as u8);
         }
+        if let Some(bytes) = self.number("quota") {
+            builder = builder.quota(bytes as u64);
+        }
         if self.flag("spare") {
             builder = builder.spare();
         }

@@ -35,6 +35,7 @@ struct Plan {
     seat: Option<u8>,
     entropy: Option<[u8; 32]>,
     settings: Settings,
+    quota: Option<u64>,
     dial: Vec<String>,
     survey: Option<survey::Start>,
 }
@@ -73,6 +74,7 @@ impl Cluster {
             seat: None,
             entropy: None,
             settings: Settings::default(),
+            quota: None,
             dial: Vec::new(),
             survey: None,
         };
@@ -157,6 +159,15 @@ impl<S, T, C> Builder<S, T, C> {
         self
     }
 
+    /// Limits the size of the seat's store, in bytes. The default is the [storage's](Storage::default_quota).
+    ///
+    /// Writes that would exceed the smallest quota among the seats fail with [`Error::StoreFull`]. All other calls
+    /// keep working, and a store that is already larger still opens. See `docs/reference/limits.md#quota`.
+    pub fn quota(mut self, bytes: u64) -> Self {
+        self.plan.quota = Some(bytes);
+        self
+    }
+
     /// Adds addresses of other nodes, in the format of any of the transports. One reachable address is enough.
     ///
     /// When it starts, an observer or spare waits up to 500 ms for all of them to answer. If they lead to different
@@ -184,6 +195,10 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let entropy = plan.entropy.ok_or_else(|| Error::invalid("missing entropy: set 32 random bytes"))?;
         let (cluster_size, seat) = plan.place()?;
         plan.settings.check_bounds().map_err(Error::invalid)?;
+        let quota = plan.quota.unwrap_or_else(|| storage.default_quota().max(1));
+        if quota == 0 {
+            return Err(Error::invalid("the quota must be above 0"));
+        }
         // The handle and the replica use separate streams of the same seed.
         let random = Random::new(entropy, 1);
         let published = Arc::new(Published::new(Arc::new(timer.clock()), timer.wall_clock()));
@@ -194,7 +209,8 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let setup = Setup { cluster: plan.cluster, cluster_size, seat, settings, entropy };
         let (dial, is_spare) = (plan.dial, plan.spare);
         let survey = plan.survey.filter(|_| is_spare || seat.is_none()).map(|start| start(&setup, &dial));
-        let driver = Driver { setup, storage, transport, timer, commands, published, dial, is_spare, survey };
+        let driver =
+            Driver { setup, quota, storage, transport, timer, commands, published, dial, is_spare, survey };
         Ok((cluster, driver.run()))
     }
 }

@@ -117,6 +117,7 @@ pub use with_quorum::{Watched, WithQuorum};
 /// * [`Error::InvalidArgument`] or [`Error::TooLarge`] if an argument is invalid. This is reported when the call is
 ///   awaited.
 /// * [`Error::Overloaded`] if too many requests are in flight.
+/// * [`Error::StoreFull`] if a write would exceed the [quota](Builder::quota).
 /// * [`Error::Closed`] if the node has left the cluster.
 /// * [`Error::Storage`] or [`Error::Refused`] if its storage has failed or the seats have refused it.
 ///

@@ -9,8 +9,9 @@ use futures::channel::oneshot;
 
 use super::Cluster;
 use super::call::{BoxFuture, Caller, timeout_method, unexpected};
+use crate::codec::decode;
 use crate::driver::{Command, Waiting};
-use crate::types::{ClusterId, Error, KeyId, Status, StoreId};
+use crate::types::{ClusterId, Error, KeyId, Status, StoreId, Usage};
 use crate::wire::{Op, Outcome};
 
 /// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
@@ -52,6 +53,17 @@ impl Cluster {
             Outcome::Value { entry, .. } => entry.value.decode(),
             // Seats of earlier releases do not report this count.
             _ => Ok(0),
+        }
+    }
+
+    /// Returns the store's size and quota, as one seat sees them, or `None` if that seat's release has no quotas.
+    ///
+    /// # Errors
+    /// Like [`vacant_keys`](Self::vacant_keys).
+    pub async fn usage(&self) -> Result<Option<Usage>, Error> {
+        match self.caller().begin().run(Op::Peek { id: KeyId::of_usage() }).await? {
+            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
+            _ => Ok(None),
         }
     }
 

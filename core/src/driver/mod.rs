@@ -47,6 +47,7 @@ const TURN: usize = 512;
 
 pub(crate) struct Driver<S, T, C> {
     pub(crate) setup: Setup,
+    pub(crate) quota: u64,
     pub(crate) storage: S,
     pub(crate) transport: T,
     pub(crate) timer: C,
@@ -79,7 +80,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             None => Default::default(),
         };
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
-        let replica = Replica::new(self.setup, loaded)?;
+        let mut replica = Replica::new(self.setup, loaded)?;
+        replica.set_quota(self.quota);
         if only_joins {
             log_role(self.is_spare, &replica);
         }

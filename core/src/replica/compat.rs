@@ -96,6 +96,16 @@ pub(crate) fn without_stamps(mut outcome: Outcome) -> Outcome {
     outcome
 }
 
+/// Converts an outcome for a client that cannot decode `StoreFull`.
+pub(crate) fn without_quotas(outcome: Outcome) -> Outcome {
+    match outcome {
+        Outcome::Failed { error: full @ Error::StoreFull { .. } } => {
+            Outcome::Failed { error: Error::Storage { why: full.to_string() } }
+        }
+        outcome => outcome,
+    }
+}
+
 /// The reason for refusing a peer that shares no protocol version with this node.
 pub(crate) fn versions_differ(theirs: u64) -> String {
     format!("protocol versions differ: {theirs} and {PROTOCOL}")

@@ -58,6 +58,7 @@ use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
 use crate::transport::LinkId;
 use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
+use crate::wire::Quota;
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
@@ -99,6 +100,8 @@ pub struct Replica {
     backups: Backups,
     compaction: Compaction,
     status: Published,
+    /// The known quotas, including this store's.
+    quotas: Vec<Quota>,
     /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
 }
@@ -186,6 +189,7 @@ impl Replica {
             backups: Backups::default(),
             compaction: Compaction::default(),
             status: Published::default(),
+            quotas: Vec::new(),
             stopped: None,
             cx,
         };

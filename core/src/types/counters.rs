@@ -54,6 +54,10 @@ pub struct Counters {
     pub keys: u64,
     /// Vacant keys currently awaiting compaction, as of the last count.
     pub vacant: u64,
+    /// The current size of this node's store, in bytes. 0 at an observer.
+    pub store_bytes: u64,
+    /// The smallest [quota](crate::Builder::quota) among the seats, in bytes. 0 at an observer.
+    pub quota_bytes: u64,
     /// Leases that currently have keys attached.
     pub leases: u64,
     /// Leases whose end this node has learned.

@@ -115,6 +115,14 @@ pub enum Error {
         /// The error message.
         why: String,
     },
+    /// The write would exceed a seat's [quota](crate::Builder::quota), and has had no effect.
+    #[error("the store is full ({size} of {quota} bytes are used): erase keys, or raise the quota")]
+    StoreFull {
+        /// The store's size without this write, in bytes.
+        size: u64,
+        /// The smallest quota among the seats, in bytes.
+        quota: u64,
+    },
 }
 
 impl Error {
@@ -165,6 +173,7 @@ impl Error {
             Self::Outdated { .. } => "Outdated",
             Self::InvalidArgument { .. } => "InvalidArgument",
             Self::Overloaded { .. } => "Overloaded",
+            Self::StoreFull { .. } => "StoreFull",
             Self::WriteOnce => "WriteOnce",
             Self::Unsupported { .. } => "Unsupported",
         }

@@ -255,6 +255,11 @@ impl KeyId {
         Self::new(Bucket::system("$vacant"), Key::from_canonical(encode(&0u64)))
     }
 
+    /// Likewise for the store's size and quota.
+    pub(crate) fn of_usage() -> Self {
+        Self::join("$usage", &[0])
+    }
+
     /// Whether the key is in one of the reserved buckets that hold ordinary keys. Callers cannot name these directly.
     pub(crate) fn is_library(&self) -> bool {
         LIBRARY.contains(&self.bucket())

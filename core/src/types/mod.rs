@@ -35,7 +35,7 @@ pub(crate) use roster::home_of;
 pub use roster::{Bootstrap, NextRoster, Roster, Seated};
 pub use saved::SavedKey;
 pub use session::{Grant, Loss, SessionState};
-pub use status::{SeatState, SeatStatus, Status};
+pub use status::{SeatState, SeatStatus, Status, Usage};
 pub use ttl::SessionInfo;
 pub(crate) use ttl::TTLS;
 pub use value::{Entry, Stamp, Value};

@@ -61,6 +61,18 @@ impl fmt::Display for Status {
     }
 }
 
+/// How full a store is. Returned by [`Cluster::usage`](crate::Cluster::usage).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Usage {
+    /// The size of the store.
+    pub store_bytes: u64,
+    /// The smallest [quota](crate::Builder::quota) among the seats.
+    pub quota_bytes: u64,
+}
+
+wire_struct!(Usage { store_bytes, quota_bytes });
+
 /// The status of one seat, or of a spare that is waiting for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeatStatus {

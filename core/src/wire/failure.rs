@@ -18,6 +18,7 @@ enum Failure {
     Overloaded { limit: u64 },
     WriteOnce {},
     Unsupported { why: String },
+    StoreFull { size: u64, quota: u64 },
 }
 
 wire_enum!(Failure, "a kind of error" {
@@ -32,6 +33,7 @@ wire_enum!(Failure, "a kind of error" {
     8 => Overloaded { limit },
     9 => WriteOnce {},
     10 => Unsupported { why },
+    120 => StoreFull { size, quota },
 });
 
 impl From<Error> for Failure {
@@ -51,6 +53,7 @@ impl From<Error> for Failure {
             outdated @ Error::Outdated { .. } => Self::Refused { why: outdated.to_string() },
             Error::InvalidArgument { why } => Self::InvalidArgument { why },
             Error::Overloaded { limit } => Self::Overloaded { limit },
+            Error::StoreFull { size, quota } => Self::StoreFull { size, quota },
             Error::WriteOnce => Self::WriteOnce {},
             Error::Unsupported { why } => Self::Unsupported { why },
         }
@@ -72,6 +75,7 @@ impl From<Failure> for Error {
             Failure::Refused { why } => Self::Refused { why },
             Failure::InvalidArgument { why } => Self::InvalidArgument { why },
             Failure::Overloaded { limit } => Self::Overloaded { limit },
+            Failure::StoreFull { size, quota } => Self::StoreFull { size, quota },
             Failure::WriteOnce {} => Self::WriteOnce,
             Failure::Unsupported { why } => Self::Unsupported { why },
         }

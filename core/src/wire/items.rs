@@ -1,5 +1,6 @@
 //! The structures that messages carry.
 
+use super::hello::Claim;
 use crate::codec::wire_struct;
 use crate::types::{Ballot, Ended, Entry, Epoch, KeyId, Lease, Register, SwapId, Value, page_of};
 
@@ -68,3 +69,14 @@ pub struct Terms {
 }
 
 wire_struct!(Terms { epoch, quorum, suspend_after });
+
+/// The quota of a store, which is constant for one opening.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quota {
+    /// The store and its opening.
+    pub claim: Claim,
+    /// The quota, in bytes.
+    pub bytes: u64,
+}
+
+wire_struct!(Quota { claim, bytes });

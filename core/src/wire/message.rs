@@ -1,6 +1,6 @@
 //! The protocol's messages: link management, Paxos, catch-up, failure detection and client requests.
 
-use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Terms, Undecided};
+use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Quota, Terms, Undecided};
 use crate::codec::wire_enum;
 use crate::paxos::{AcceptorState, QueryId};
 use crate::types::{
@@ -342,6 +342,13 @@ pub enum Message {
         /// The stores that were last seen with a release without swaps.
         stores: Vec<StoreId>,
     },
+    /// Announces quotas, of which the smallest limits all writes. Since version 9.
+    Quotas {
+        /// The quotas that the sender knows, including its own.
+        quotas: Vec<Quota>,
+        /// The size of the sender's store, in bytes.
+        size: u64,
+    },
     /// Phase 1a for the revision after `base`, which the receiver learns first. Since version 8.
     PrepareRevision {
         /// Echoed in the reply.
@@ -484,4 +491,5 @@ wire_enum!(Message, "a message" {
     131 => Synced { query, epoch, learned },
     80 => Scan { query, session, after },
     81 => Scanned { query, epoch, keys },
+    120 => Quotas { quotas, size },
 });

@@ -28,6 +28,7 @@ mod late_events;
 mod learning;
 mod node;
 mod progress;
+mod quota;
 mod replacing;
 mod resizing;
 mod rules;

@@ -30,6 +30,8 @@ pub struct World {
     pub size: Option<u8>,
     /// How nodes are made, if not as all are.
     pub make: Option<fn(Setup, Loaded) -> Replica>,
+    /// The quotas with which nodes start.
+    pub quotas: BTreeMap<u8, u64>,
     nodes: BTreeMap<u8, Replica>,
     /// Nodes that join a cluster which is there, and may wait for their seats.
     spares: BTreeSet<u8>,
@@ -134,7 +136,9 @@ impl World {
             entropy: [self.starts; 32],
         };
         let make = self.make.unwrap_or(|setup, loaded| Replica::new(setup, loaded).unwrap());
-        self.nodes.insert(name, make(setup, loaded));
+        let mut node = make(setup, loaded);
+        self.quotas.get(&name).inspect(|bytes| node.set_quota(**bytes));
+        self.nodes.insert(name, node);
         self.run([(name, Input::Tick)]);
     }
 
@@ -294,6 +298,12 @@ impl World {
     pub fn pause(&mut self, milliseconds: u64, first: u8) {
         self.now += Duration::from_millis(milliseconds);
         self.run([(first, Input::Tick)]);
+    }
+
+    /// The size of a node's store, and the quota that it applies.
+    pub fn usage(&self, name: u8) -> (u64, u64) {
+        let counters = self.nodes[&name].counters();
+        (counters.store_bytes, counters.quota_bytes)
     }
 
     /// The number of requests that all nodes have hedged.

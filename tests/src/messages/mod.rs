@@ -8,8 +8,8 @@ mod swaps;
 
 use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::wire::{
-    Change, Claim, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op, Outcome, PROTOCOL, Terms,
-    Turn, Undecided, Version, write_frame,
+    Change, Claim, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op, Outcome, PROTOCOL, Quota,
+    Terms, Turn, Undecided, Version, write_frame,
 };
 use paxoskv_core::{
     Ballot, Bucket, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId, Lease,
@@ -69,6 +69,8 @@ fn links() -> impl Strategy<Value = Message> {
         any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),
+        (claim(), number(), number())
+            .prop_map(|(claim, bytes, size)| Message::Quotas { quotas: vec![Quota { claim, bytes }], size }),
         (claim(), number(), vec(text(), 0..4)).prop_map(|(claim, revision, addresses)| Message::Addresses {
             claim,
             revision,
@@ -287,6 +289,7 @@ fn error() -> impl Strategy<Value = Error> {
         text().prop_map(|why| Error::Refused { why }),
         text().prop_map(|why| Error::InvalidArgument { why }),
         number().prop_map(|limit| Error::Overloaded { limit }),
+        (number(), number()).prop_map(|(size, quota)| Error::StoreFull { size, quota }),
     ]
 }
 

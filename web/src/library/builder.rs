@@ -27,6 +27,7 @@ pub fn tabs(name: impl Into<String>) -> TabsBuilder {
         session_silence: None,
         max_key: None,
         max_value: None,
+        quota: None,
         timeout: Duration::MAX,
     }
 }
@@ -43,6 +44,7 @@ pub struct TabsBuilder {
     session_silence: Option<Duration>,
     max_key: Option<usize>,
     max_value: Option<usize>,
+    quota: Option<u64>,
     timeout: Duration,
 }
 
@@ -82,6 +84,11 @@ impl TabsBuilder {
     /// Sets [`Settings::max_value`](paxoskv_core::Settings::max_value).
     pub fn max_value(self, bytes: usize) -> Self {
         Self { max_value: Some(bytes), ..self }
+    }
+
+    /// Sets the [quota](paxoskv_core::Builder::quota) of each of this tab's seats.
+    pub fn quota(self, bytes: u64) -> Self {
+        Self { quota: Some(bytes), ..self }
     }
 
     /// Limits how long [`start`](Self::start) takes. By default there is no limit.
@@ -139,6 +146,7 @@ impl TabsBuilder {
             ("sessionSilence", self.session_silence.map(|time| time.as_secs_f64() * 1000.0).into()),
             ("maxKey", self.max_key.into()),
             ("maxValue", self.max_value.into()),
+            ("quota", self.quota.map(|bytes| bytes.min(1 << 52) as f64).into()),
         ] {
             // This cannot fail on a plain object.
             Reflect::set(&options, &name.into(), &value).ok();

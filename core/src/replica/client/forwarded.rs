@@ -26,6 +26,8 @@ pub(super) struct Call {
     pub(super) refused: usize,
     /// The number of requests sent that a seat may have executed.
     pub(super) sent: u32,
+    /// How many of those have ended in a way that rules out any later effect.
+    pub(super) void: u32,
     /// When the latest request was sent.
     pub(super) since: Duration,
     pub(super) created: Duration,
@@ -48,13 +50,16 @@ impl Call {
     }
 
     /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
-    pub(super) fn overall(&self, outcome: Outcome) -> Outcome {
+    pub(super) fn overall(&self, cx: &Context, outcome: Outcome) -> Outcome {
         let is_misleading = match (&self.op, &outcome) {
             (Op::Swap { value: Some(_), .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => true,
             // A session whose ID nobody has received can only expire.
             (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
             (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
                 self.hedges > 0 || compat::needs_swaps(&self.op)
+            }
+            (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
+                self.sent > self.void.saturating_add(1) && cx.rules.full_means_no_effect()
             }
             _ => false,
         };

@@ -107,6 +107,7 @@ impl Remote {
                 timeouts: 0,
                 refused: 0,
                 sent: 0,
+                void: 0,
                 since: cx.now,
                 created: cx.now,
                 hedges: 0,
@@ -187,7 +188,7 @@ impl Remote {
             {
                 let error = unsupported(&call.op);
                 call.sent = call.sent.saturating_add(1);
-                let outcome = call.overall(Outcome::Failed { error });
+                let outcome = call.overall(cx, Outcome::Failed { error });
                 self.remove_call(cx, id);
                 self.finish(cx, id, outcome);
             }
@@ -328,6 +329,7 @@ impl Remote {
             if call.link == Some(link) && matches!(call.op, Op::Put { within: Some(_), .. } | Op::Swap { .. })
             {
                 if let Op::Put { within: Some(within), .. } = &mut call.op {
+                    call.void += u32::from(*generation > *within);
                     *within = (*within).max(*generation);
                 }
                 // Retry at the same seat, which knows this generation.
@@ -342,6 +344,7 @@ impl Remote {
         {
             // That node is waiting for a seat. Another may have one.
             call.refused += 1;
+            call.void += u32::from(matches!(call.op, Op::Put { .. }));
             if call.refused < electorate.claimants().len() {
                 return self.send_to_next_seat(cx, electorate, id);
             }
@@ -362,7 +365,7 @@ impl Remote {
             if self.window.is_active() {
                 self.window.record_answer(id, call.is_prompt(cx));
             }
-            let outcome = call.overall(outcome);
+            let outcome = call.overall(cx, outcome);
             self.remove_call(cx, id);
             self.finish(cx, id, outcome);
         }

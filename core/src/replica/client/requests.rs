@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::listing;
-use super::routing::request_limit;
+use super::routing::{request_limit, upload_size};
 use super::scans::Scans;
 use super::walks::Start;
 use super::watches::{Seen, Watches};
@@ -22,6 +22,9 @@ use crate::wire::{Message, Op, Outcome, Version};
 
 /// The maximum number of leases on one entry.
 const MAX_LEASES: usize = 16;
+
+/// Observers' large values in flight may take half the quota, and at least this many bytes.
+const MIN_UPLOADS: u64 = 32 << 20;
 
 /// A request of this node's own handle, or of an observer.
 pub(crate) struct Request {
@@ -49,16 +52,21 @@ pub(crate) struct Requests {
     gated: Vec<(Origin, KeyId, Goal)>,
     /// The highest request number of a swap or a mutable put on each observer's link.
     last_swap: Map<LinkId, u64>,
+    /// Likewise for a write that got `StoreFull`.
+    last_refused: Map<LinkId, u64>,
     /// The writes that another seat may already have executed.
     repeated: Vec<Origin>,
+    /// The bytes of observers' large values among the waiting requests.
+    uploads: u64,
     pub(crate) scans: Scans,
 }
 
 /// What a request waits for.
 #[derive(Clone)]
 enum Waiting {
-    Key(KeyId),
     Walk,
+    /// With its share of `uploads`.
+    Key(KeyId, u32),
     Scan(u64),
     Backup,
 }
@@ -87,6 +95,17 @@ impl Requests {
             }
             self.last_swap.insert(link, number);
         }
+        if let (Op::Put { .. }, Origin::Observer(link, number)) = (&op, origin)
+            && self.last_refused.get(&link).is_some_and(|last| number <= *last)
+            && cx.rules.full_means_no_effect()
+        {
+            return respond(cx, origin, Outcome::Moved { generation: Generation(0) });
+        }
+        let upload = upload_size(origin, &op);
+        if upload > 0 && self.uploads >= MIN_UPLOADS.max(registers.records().size.quota / 2) {
+            let error = Error::Overloaded { limit: self.waiting.len() as u64 };
+            return respond(cx, origin, Outcome::Failed { error });
+        }
         let is_gated = !cx.has_swaps && compat::needs_swaps(&op);
         cx.counters.requests += 1;
         cx.counters.gets += u64::from(matches!(op, Op::Get { .. }));
@@ -104,14 +123,15 @@ impl Requests {
         }
         match action {
             Action::Decide(id, goal) => {
-                self.waiting.insert(origin, Waiting::Key(id.clone()));
+                self.waiting.insert(origin, Waiting::Key(id.clone(), upload));
+                self.uploads += u64::from(upload);
                 match is_gated {
                     true => self.gated.push((origin, id, goal)),
                     false => registers.submit(cx, &id, origin, goal),
                 }
             }
             Action::Watch(id, after) => {
-                self.waiting.insert(origin, Waiting::Key(id.clone()));
+                self.waiting.insert(origin, Waiting::Key(id.clone(), 0));
                 watches.watch(cx, &mut registers.table.records, origin, &id, after);
             }
             Action::Walk(bucket, prefix, start) => {
@@ -201,9 +221,9 @@ impl Requests {
     /// Replaces an error that says that nothing happened, if that only holds at this seat.
     fn overall(&self, origin: Origin, outcome: Outcome) -> Outcome {
         match outcome {
-            Outcome::Failed { error: Error::Overloaded { .. } | Error::Unsupported { .. } }
-                if self.repeated.contains(&origin) =>
-            {
+            Outcome::Failed {
+                error: Error::Overloaded { .. } | Error::Unsupported { .. } | Error::StoreFull { .. },
+            } if self.repeated.contains(&origin) => {
                 Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
             }
             outcome => outcome,
@@ -225,9 +245,7 @@ impl Requests {
         for (origin, id, goal) in std::mem::take(&mut self.gated) {
             match verdict {
                 Ok(()) => registers.submit(cx, &id, origin, goal),
-                Err(error) => {
-                    self.answer(cx, origin, self.overall(origin, Outcome::Failed { error: error.clone() }))
-                }
+                Err(error) => self.answer(cx, origin, Outcome::Failed { error: error.clone() }),
             }
         }
     }
@@ -248,8 +266,10 @@ impl Requests {
             self.repeated.retain(|other| *other != origin);
         }
         let waiting = self.waiting.remove(&origin);
-        if let Some(Waiting::Scan(number)) = waiting {
-            self.scans.cancel(number);
+        match waiting {
+            Some(Waiting::Scan(number)) => self.scans.cancel(number),
+            Some(Waiting::Key(_, upload)) => self.uploads -= u64::from(upload),
+            _ => {}
         }
         waiting
     }
@@ -272,7 +292,14 @@ impl Requests {
 
     /// Answers a request, unless it has already been answered, cancelled or timed out.
     pub(crate) fn answer(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
+        let outcome = self.overall(origin, outcome);
         if self.remove(origin).is_some() {
+            if let (Outcome::Failed { error: Error::StoreFull { .. } }, Origin::Observer(link, number)) =
+                (&outcome, origin)
+            {
+                self.last_refused
+                    .insert(link, self.last_refused.get(&link).map_or(number, |last| number.max(*last)));
+            }
             if let Some(timer) = timer_of(origin) {
                 cx.timers.cancel(timer);
             }
@@ -295,7 +322,7 @@ impl Requests {
         match waiting {
             Waiting::Backup | Waiting::Scan(_) => {}
             Waiting::Walk => watches.walks.forget(origin),
-            Waiting::Key(id) => {
+            Waiting::Key(id, _) => {
                 self.gated.retain(|(gated, ..)| *gated != origin);
                 registers.cancel(&id, origin);
                 watches.forget(&mut registers.table.records, &id, origin);
@@ -337,6 +364,7 @@ impl Requests {
         link: LinkId,
     ) {
         self.last_swap.remove(&link);
+        self.last_refused.remove(&link);
         let is_dropped = |origin: &Origin| matches!(origin, Origin::Observer(other, _) if *other == link);
         for origin in self.waiting.keys().copied().filter(is_dropped).gather_keys() {
             self.abandon(cx, registers, watches, origin);
@@ -375,6 +403,7 @@ pub(crate) fn respond(cx: &mut Context, origin: Origin, outcome: Outcome) {
         Origin::Own(call) => cx.outbox.answer(Output::Reply { call, outcome }),
         Origin::Observer(link, number) => {
             let outcome = if cx.lacks_swaps(link) { compat::without_stamps(outcome) } else { outcome };
+            let outcome = if cx.lacks_quotas(link) { compat::without_quotas(outcome) } else { outcome };
             cx.outbox.send(&[link], &Message::Response { number, outcome });
         }
         Origin::Cluster => {}

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
-use crate::replica::runtime::{Context, FRAME, slow_link_time};
+use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{CallId, Error, NodeId, SESSIONS};
 use crate::wire::Op;
@@ -170,4 +170,14 @@ mod tests {
         let indices = [1, 2, 3].map(|call| first_seat(&electorate, me, CallId(call), &op));
         assert_eq!(indices, [indices[0]; 3]);
     }
+}
+
+/// The size of an observer's value in bytes, or 0 if it is so small that the limit on requests is enough.
+pub(super) fn upload_size(origin: Origin, op: &Op) -> u32 {
+    let length = match (origin, op) {
+        (Origin::Observer(..), Op::Put { entry, .. }) => entry.value.cbor().len(),
+        (Origin::Observer(..), Op::Swap { value: Some(value), .. }) => value.cbor().len(),
+        _ => 0,
+    };
+    if length > 1 << 10 { length as u32 } else { 0 }
 }

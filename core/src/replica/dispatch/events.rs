@@ -51,6 +51,7 @@ impl Replica {
             Event::Left(_) => {}
             Event::ElectorateChanged => {
                 self.update_probed_seats();
+                self.review_quotas();
                 self.propose_seats();
                 self.remote.ask_seats(&mut self.cx, self.peers.electorate());
             }
@@ -159,6 +160,7 @@ impl Replica {
         }
         self.round_zero.request_fences(cx, electorate);
         self.sessions.seats_changed(cx, electorate);
+        self.send_quotas(link);
     }
 
     fn handle_link_lost(&mut self, link: LinkId, hello: Option<&Hello>, silent_since: Duration) {

@@ -144,6 +144,7 @@ impl Replica {
             Message::Pong { number } => self.handle_pong(link, number),
             Message::Probe {} if self.peers.electorate().may_vote() => cx.probes.request(),
             Message::Receiving {} => cx.probes.record_progress(cx.now, link),
+            Message::Quotas { quotas, size } => self.handle_quotas(link, &quotas, size),
             Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {
                 self.peers.record_addresses(

@@ -32,6 +32,7 @@ impl Replica {
             bootstrapper: _,
             spare: _,
             store: _,
+            quotas: _,
             // Heartbeats, local sessions and their messages: time does not advance for them.
             sessions: _,
             expiry: _,
@@ -93,6 +94,8 @@ impl Replica {
             keys: self.registers.records().len() as u64,
             vacant: self.registers.sweep.vacant() as u64,
             leases: self.registers.table.leases.len() as u64,
+            store_bytes: self.registers.records().size.total,
+            quota_bytes: self.cx.me.seat.map_or(0, |_| self.registers.records().size.quota),
             missed: self.catch_up.missed() as u64,
             ..self.cx.counters
         }

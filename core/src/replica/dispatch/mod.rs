@@ -12,6 +12,7 @@
 //! | `hedging` | Probes, and the requests that wait for slow seats |
 //! | `events` | Events that components emit for one another |
 //! | `progress` | The checks after each input, and what is published |
+//! | `quotas` | The quotas that seats announce |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
@@ -22,6 +23,7 @@ mod frames;
 mod hedging;
 mod inspect;
 mod progress;
+mod quotas;
 mod seats;
 mod stopping;
 mod timers;

@@ -5,6 +5,7 @@
 //!    Its revision must not have been replaced before they arrived.
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing.
 
+use super::admission::Admission;
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
 use super::swap::{Fate, Swap};
 use super::table::{KeyRecord, Records};
@@ -200,6 +201,9 @@ pub(super) fn answer_from_votes(cx: &mut Context, attempt: &mut Attempt, entry: 
 
 /// Answers the requests that arrived before the query, numbered `query`, in which a quorum found nothing.
 pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64) {
+    for pending in attempt.pending.iter_mut().filter(|pending| pending.joined < query) {
+        pending.admission = pending.admission.max(Admission::Vacant);
+    }
     let generation = attempt.generation;
     retain(&mut attempt.pending, &mut |pending| {
         let is_earlier = pending.joined < query;

@@ -6,6 +6,7 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use super::admission::{Admission, Share};
 use super::swap::{Fate, Swap};
 use crate::paxos::{Proposer, QueryId, Reader};
 use crate::replica::runtime::{Context, Origin, Slot};
@@ -65,6 +66,7 @@ pub(crate) struct Pending {
     pub(super) fresh_from: Option<u64>,
     /// Whether it was pending when the attempt last went from phase 1 to phase 2 of a later revision.
     pub(super) precedes_accept: bool,
+    pub(super) admission: Admission,
 }
 
 impl Pending {
@@ -154,6 +156,7 @@ pub(crate) struct Attempt {
     pub(super) in_force: u64,
     /// The end registers that the attempt waits for.
     pub(super) ends: Vec<Slot>,
+    pub(super) share: Share,
 }
 
 /// What an attempt is doing.
@@ -204,6 +207,8 @@ impl Hash for Attempt {
             since: _,
             position: _,
             ends: _,
+            // Models have no quotas.
+            share: _,
         } = self;
         (generation, stage, query, pending, queued, tries, seen).hash(hasher);
         (forwarded, forwarders, unsure, resent, won_in_force, in_force).hash(hasher);
@@ -230,6 +235,7 @@ impl Attempt {
             won_in_force: None,
             in_force: 0,
             ends: Vec::new(),
+            share: Share::default(),
         }
     }
 
@@ -285,6 +291,15 @@ impl Attempt {
         for swap in self.swaps() {
             if swap.missing_receipt().is_some_and(|receipt| flagged.contains(&receipt)) {
                 swap.fate = Fate::Chosen;
+            }
+        }
+    }
+
+    /// Admits the puts with a flagged lease. They may have won in an earlier generation, which a ballot finds out.
+    pub(super) fn admit_flagged(&mut self, flagged: &[Lease]) {
+        for pending in &mut self.pending {
+            if pending.entry().is_some_and(|own| own.leases.iter().any(|lease| flagged.contains(lease))) {
+                pending.admission = Admission::Admitted;
             }
         }
     }

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::admission::{Admission, InFlight};
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
 use super::end_waiters::EndWaiters;
 use super::expected;
@@ -30,6 +31,7 @@ pub(crate) struct Attempts {
     /// One item for each attempt whose `due` is set.
     timers: Set<(Duration, Slot)>,
     end_waiters: EndWaiters,
+    in_flight: InFlight,
     may_skip_phase_1: bool,
     /// Whether new proposals are suspended, for a backup or a compaction.
     is_paused: bool,
@@ -144,7 +146,10 @@ impl Attempts {
             attempt.stage = Stage::Idle;
         }
         self.woken.push_back(slot);
-        let pending = Pending { origin, goal, joined: cx.query, fresh_from: None, precedes_accept: false };
+        let is_checked = origin != Origin::Cluster && records.size.quota < u64::MAX;
+        let admission = if is_checked { Admission::Unchecked } else { Admission::Admitted };
+        let pending =
+            Pending { origin, goal, joined: cx.query, fresh_from: None, precedes_accept: false, admission };
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
         }
@@ -183,6 +188,7 @@ impl Attempts {
             self.end_waiters.remove(records, end, slot);
         }
         self.queries.remove(&attempt.query);
+        self.in_flight.remove(slot, attempt.share);
         if let Some(due) = attempt.due {
             self.timers.remove(&(due, slot));
         }
@@ -213,11 +219,19 @@ impl Attempts {
     }
 
     pub(crate) fn has_woken(&self) -> bool {
-        !self.woken.is_empty()
+        !self.woken.is_empty() || self.in_flight.has_turn()
     }
 
     pub(crate) fn take_woken(&mut self) -> Option<Slot> {
-        self.woken.pop_front()
+        self.woken.pop_front().or_else(|| {
+            let slot = self.in_flight.take_turn()?;
+            self.running_mut(slot)?.share.dequeue();
+            Some(slot)
+        })
+    }
+
+    pub(super) fn with_in_flight(&mut self, slot: Slot) -> Option<(&mut Attempt, &mut InFlight)> {
+        Some((expected(self.by_slot.get_mut(&slot))?, &mut self.in_flight))
     }
 
     /// Moves an attempt to a stage, which times out after `timeout`.

@@ -23,6 +23,7 @@
 //! | [`ReplyHandler`] | Counts the acceptors' replies |
 
 mod acceptor;
+mod admission;
 mod answers;
 mod attempt;
 mod attempts;

@@ -2,18 +2,19 @@
 
 use std::time::Duration;
 
+use super::admission::{Admission, Verdict, judge};
 use super::answers::answer_from_store;
 use super::attempt::{Attempt, Pending, Stage};
 use super::attempts::Attempts;
 use super::expected;
 use super::swap::Fate;
-use super::table::{KeyRecord, Records};
+use super::table::{KeyRecord, Records, row_size};
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query, slow_link_time};
 use crate::transport::LinkId;
-use crate::types::{Ballot, Bootstrap, Entry, Lease, Register, Round};
-use crate::wire::Message;
+use crate::types::{Ballot, Bootstrap, Effect, Entry, Error, Lease, Register, Round};
+use crate::wire::{Message, Outcome};
 
 /// The longest value that is forwarded, in bytes. Sending a longer one twice takes more time than phase 1.
 const MAX_FORWARDED: usize = 32 << 10;
@@ -64,6 +65,7 @@ impl ProposerHandler<'_> {
         {
             let register = Register { id: record.id().clone(), generation: attempt.generation };
             let step = self.next_step(record, attempt);
+            let Some(step) = self.admit(slot, step) else { return };
             if let Step::Ballot(Some(own)) | Step::RoundZero(own) | Step::Forward(_, own) = &step
                 && own.revision() > 0
                 && let Some(attempt) = self.attempts.get_mut(slot)
@@ -82,6 +84,56 @@ impl ProposerHandler<'_> {
             }
         }
         self.attempts.check(self.records, slot);
+    }
+
+    /// Applies the quota to a step. Returns `None` if its write has to wait, or was refused.
+    fn admit(&mut self, slot: Slot, step: Step) -> Option<Step> {
+        let ((attempt, in_flight), record) =
+            self.attempts.with_in_flight(slot).zip(self.records.get(slot))?;
+        in_flight.set(&mut attempt.share, 0);
+        let (Step::Ballot(Some(own)) | Step::RoundZero(own) | Step::Forward(_, own)) = &step else {
+            return Some(step);
+        };
+        let is_copy = |pending: &Pending| {
+            pending.entry().map(Entry::writer).or(pending.swap().map(|swap| swap.request))
+                == Some(own.writer())
+        };
+        let (index, size) = (expected(attempt.pending.iter().position(is_copy))?, self.records.size);
+        let first = &attempt.pending[index];
+        let is_admitted = first.admission == Admission::Admitted;
+        match if is_admitted { Verdict::Exempt } else { judge(&size, record, own) } {
+            Verdict::Exempt => {}
+            Verdict::Fits(limit) => {
+                // Each seat gets an equal part, and there are fewer seats than two quorums.
+                in_flight
+                    .admits(slot, &mut attempt.share, limit / (2 * self.electorate.quorum() as u64))
+                    .then_some(())?;
+            }
+            Verdict::Full
+                if own.revision() == 0
+                    && first.admission == Admission::Unchecked
+                    && self.cx.rules.read_before_refusing() =>
+            {
+                return Some(if attempt.unsure > 1 { Step::Ballot(None) } else { Step::Read(None) });
+            }
+            Verdict::Full => {
+                let refused = attempt.pending.remove(index);
+                let may_win = refused.swap().is_some_and(|swap| swap.fate != Fate::Untried);
+                let error = match may_win && self.cx.rules.full_means_no_effect() {
+                    true => Error::Timeout { effect: Effect::Unknown },
+                    false => Error::StoreFull { size: size.total.max(size.expected), quota: size.quota },
+                };
+                self.cx.emit(Event::Answer(refused.origin, Outcome::Failed { error }));
+                self.attempts.wake(slot);
+                return None;
+            }
+        }
+        attempt.pending[index].admission = Admission::Admitted;
+        // A roster can stay undecided for ever, and must not hold up other writes.
+        if !record.id().is_system() || record.id().is_library() {
+            in_flight.set(&mut attempt.share, row_size(record.id(), Some(own)));
+        }
+        Some(step)
     }
 
     fn may_query(&self, record: &KeyRecord) -> bool {

@@ -57,6 +57,7 @@ impl ReplyHandler<'_> {
         let Some(record) = self.table.records.opened(slot) else { return };
         let (generation, number) = (attempt.generation, attempt.query);
         attempt.record_receipts(&ended);
+        attempt.admit_flagged(&ended);
         let Stage::Proposing { proposer, base, .. } = &mut attempt.stage else { return };
         let (ballot, base) = (proposer.ballot(), base.clone());
         match proposer.promise(rules, reply.from, state, ended) {
@@ -146,6 +147,7 @@ impl ReplyHandler<'_> {
         let acceptors = self.acceptors(slot);
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
         attempt.record_receipts(&ended);
+        attempt.admit_flagged(&ended);
         let Stage::Reading { reader, .. } = &mut attempt.stage else { return };
         match reader.answer(rules, reply.from, state, ended) {
             Verdict::Wait => {}

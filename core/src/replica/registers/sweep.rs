@@ -71,8 +71,11 @@ impl Sweep {
             return None;
         }
         if self.position == 0 && cx.now >= self.marked_at.saturating_add(cx.settings.keep_names_for) {
-            self.keep_after = self.mark;
+            self.keep_after = self.keep_after.max(self.mark);
             (self.mark, self.marked_at) = (table.journal.last_change(), cx.now);
+        }
+        if table.records.size.is_nearly_full() {
+            self.keep_after = table.journal.last_change();
         }
         let slots = table.records.capacity();
         let end = slots.min(self.position + (slots / 16).clamp(MIN_STEP, MAX_STEP));

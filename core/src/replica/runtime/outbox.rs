@@ -202,6 +202,7 @@ impl Outbox {
             | Message::DecidedRevision { .. }
             | Message::SwapsEnabled {}
             | Message::OlderSeats { .. }
+            | Message::Quotas { .. }
             | Message::Contended { .. }
             | Message::Accept { .. }
             | Message::Read { .. }

@@ -53,6 +53,7 @@ fn first_version(message: &Message) -> u32 {
         | Message::Receiving {} => 8,
         Message::OlderSeats { .. } => 9,
         Message::Sync { .. } | Message::Synced { .. } => 9,
+        Message::Quotas { .. } => 9,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
         _ => OLDEST_PROTOCOL,
     }

@@ -8,6 +8,7 @@
 //! Pages are rows that are local to this store, and catch-up merges them. The same goes for the receipts of swaps.
 
 mod changes;
+mod counting;
 mod floor;
 mod groups;
 mod held;
@@ -17,6 +18,7 @@ mod leases;
 mod marks;
 mod order;
 mod records;
+mod size;
 mod slab;
 
 use crate::codec::{Wire, Writer, encode, wire_struct};
@@ -36,6 +38,7 @@ pub(crate) use journal::{Journal, KEYS_PER_BATCH};
 use leases::Leases;
 use records::Dirty;
 pub(crate) use records::{KeyRecord, Records};
+pub(crate) use size::{Size, row_size};
 
 /// The stored form of one key.
 #[derive(Clone, Debug, Default)]
@@ -209,8 +212,9 @@ impl Table {
         }
     }
 
-    /// Updates the index of leases for a key whose entry had the leases `before`.
+    /// Updates the size and the index of leases for a key whose entry had the leases `before`.
     fn reindex_leases(&mut self, slot: Slot, before: &[Lease]) {
+        self.records.recount(slot);
         let now = self.records.get(slot).map_or(&[][..], KeyRecord::leases);
         if before == now {
             return;
@@ -234,6 +238,7 @@ impl Table {
         self.leases.defer_if_above(lease, self.journal.allowance());
         for attached in self.leases.keys(lease) {
             self.journal.record_change(&mut self.records, attached);
+            self.records.count_as_vacant(attached);
         }
         self.records.changed.push(slot);
         // The next batch deletes the row.
@@ -273,6 +278,7 @@ impl Table {
             let entry = Entry { value: ended, ..Entry::of_end() };
             record.held = Held::Learned { generation: Generation(0), entry };
         }
+        self.records.recount(slot);
         self.journal.record_change(&mut self.records, slot);
     }
 

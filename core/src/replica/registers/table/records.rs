@@ -6,6 +6,7 @@ use super::held::Held;
 use super::index::Index;
 use super::marks::Marks;
 use super::order::Order;
+use super::size::Size;
 use super::slab::Slab;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::{Slot, take_list};
@@ -30,6 +31,8 @@ pub(crate) struct KeyRecord {
     pub(super) dirty: Dirty,
     /// The number of components that refer to this record's slot. The slot is not reused while there are any.
     pins: u8,
+    /// Its share of the store's size, in bytes. 0 until it has had an entry or a generation of its own.
+    pub(super) size: u32,
 }
 
 /// Whether a record has changed since it was last in a batch.
@@ -52,6 +55,10 @@ impl KeyRecord {
 
     pub(crate) fn last_change(&self) -> u64 {
         self.change
+    }
+
+    pub(crate) fn size(&self) -> u32 {
+        self.size
     }
 
     pub(crate) fn is_urgent(&self) -> bool {
@@ -92,7 +99,7 @@ impl KeyRecord {
 /// The records of all keys, by slot.
 #[derive(Clone)]
 pub(crate) struct Records {
-    slots: Slab<KeyRecord>,
+    pub(super) slots: Slab<KeyRecord>,
     index: Index,
     order: Order,
     changes: Changes,
@@ -104,6 +111,7 @@ pub(crate) struct Records {
     pub(super) floor: Generation,
     /// Keys whose state may have changed since watchers were last notified.
     pub(super) changed: Vec<Slot>,
+    pub(crate) size: Size,
 }
 
 impl Records {
@@ -119,6 +127,7 @@ impl Records {
             seats,
             floor: Generation(0),
             changed: Vec::new(),
+            size: Size::EMPTY,
         }
     }
 
@@ -128,6 +137,7 @@ impl Records {
         if let Some(record) = self.opened_mut(slot) {
             (record.held, record.change) = (held, change);
         }
+        self.recount(slot);
     }
 
     /// Lists the changes of all loaded rows, and returns the highest number.
@@ -205,6 +215,7 @@ impl Records {
             change: 0,
             dirty: Dirty::Clean,
             pins: 0,
+            size: 0,
         });
         self.index.insert(hash, slot);
         self.order.insert(id, slot, |slot| self.slots.get(slot).map(KeyRecord::id));
@@ -221,6 +232,7 @@ impl Records {
         if is_implicit && let Some(record) = self.slots.remove(slot) {
             self.index.remove(self.index.hash(&record.id), slot);
             self.order.remove(&record.id, slot);
+            self.size.replace(&record.id, record.size, 0);
             self.changes.remove(record.change, slot);
         }
     }

@@ -1,0 +1,114 @@
+//! Admission of clients' writes under a quota (`docs/internals/protocol.md#quotas`).
+//!
+//! A write is checked once, before its entry first leaves this seat. Acceptors and learners never check anything.
+
+use std::collections::VecDeque;
+
+use super::table::{KeyRecord, Size, row_size};
+use crate::replica::runtime::Slot;
+use crate::types::{Entry, SESSIONS};
+
+/// The largest row that may use the recipes' allowance, in bytes.
+const SMALL: u32 = 2_048;
+
+/// How far a request has got with its admission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Admission {
+    Unchecked,
+    /// A quorum has found the key vacant, so a put has neither won earlier nor lost.
+    Vacant,
+    /// Its entry may have been proposed, so it can no longer be refused.
+    Admitted,
+}
+
+pub(super) enum Verdict {
+    /// The write passes without waiting for others.
+    Exempt,
+    /// The write passes once at most this many bytes are in flight at all seats together.
+    Fits(u64),
+    Full,
+}
+
+pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
+    let (id, after, eighth) = (record.id(), row_size(record.id(), Some(entry)), size.quota / 8);
+    // Lease ends, rosters and renewals always pass, and locks work in a store that keys have filled.
+    let is_exempt = id.is_system()
+        && (!id.is_library()
+            || id.is_in(SESSIONS) && entry.revision() > 0
+            || after <= SMALL && size.recipes < eighth);
+    match u64::from(after.saturating_sub(record.size())) {
+        _ if is_exempt || entry.is_tombstone() => Verdict::Exempt,
+        0 => Verdict::Fits(eighth),
+        growth => {
+            size.free().checked_sub(growth).map_or(Verdict::Full, |left| Verdict::Fits(left.min(eighth)))
+        }
+    }
+}
+
+/// Limits the bytes of this seat's proposals, which other seats cannot count until they arrive.
+#[derive(Clone, Default)]
+pub(super) struct InFlight {
+    bytes: u64,
+    /// The attempts that wait for their turn, oldest first.
+    queue: VecDeque<Slot>,
+    /// The attempt that has just left the queue.
+    turn: Option<Slot>,
+    /// Whether the head of the queue needs a proposal to finish first. `bytes` is then above 0.
+    is_blocked: bool,
+}
+
+/// One attempt's part in [`InFlight`].
+#[derive(Clone, Copy, Default)]
+pub(super) struct Share {
+    bytes: u32,
+    is_queued: bool,
+}
+
+impl Share {
+    pub(super) fn dequeue(&mut self) {
+        self.is_queued = false;
+    }
+}
+
+impl InFlight {
+    /// Returns whether an attempt may propose, and otherwise queues it.
+    pub(super) fn admits(&mut self, slot: Slot, share: &mut Share, limit: u64) -> bool {
+        if share.is_queued {
+            return false;
+        }
+        if self.turn.take() != Some(slot) && !self.queue.is_empty() {
+            self.queue.push_back(slot);
+        } else if self.bytes > limit {
+            self.queue.push_front(slot);
+            self.is_blocked = true;
+        } else {
+            return true;
+        }
+        share.is_queued = true;
+        false
+    }
+
+    /// Sets the size of an attempt's proposal, which is 0 if it has none.
+    pub(super) fn set(&mut self, share: &mut Share, bytes: u32) {
+        self.is_blocked &= bytes >= share.bytes;
+        self.bytes = self.bytes + u64::from(bytes) - u64::from(share.bytes);
+        share.bytes = bytes;
+    }
+
+    pub(super) fn remove(&mut self, slot: Slot, mut share: Share) {
+        self.set(&mut share, 0);
+        if share.is_queued {
+            self.queue.retain(|other| *other != slot);
+            self.is_blocked = false;
+        }
+    }
+
+    pub(super) fn has_turn(&self) -> bool {
+        !self.is_blocked && !self.queue.is_empty()
+    }
+
+    pub(super) fn take_turn(&mut self) -> Option<Slot> {
+        self.turn = if self.is_blocked { None } else { self.queue.pop_front() };
+        self.turn
+    }
+}

@@ -1,0 +1,26 @@
+//! Keeps the store's size up to date.
+
+use super::held::Held;
+use super::records::Records;
+use super::size::{held_size, row_size};
+use crate::replica::runtime::Slot;
+use crate::types::KeyId;
+
+impl Records {
+    /// Updates the store's size after a record's entries have changed.
+    pub(super) fn recount(&mut self, slot: Slot) {
+        self.count(slot, held_size);
+    }
+
+    /// Stops counting an entry that has ended, so that its space is free before the next batch drops it.
+    pub(super) fn count_as_vacant(&mut self, slot: Slot) {
+        self.count(slot, |id, _| row_size(id, None));
+    }
+
+    fn count(&mut self, slot: Slot, size: fn(&KeyId, &Held) -> u32) {
+        if let Some(record) = self.slots.get_mut(slot) {
+            let after = size(&record.id, &record.held);
+            self.size.replace(&record.id, std::mem::replace(&mut record.size, after), after);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! The store's size, as quotas count it (`docs/reference/limits.md#quota`).
+
+use super::held::Held;
+use crate::types::{Entry, KeyId};
+
+/// The bytes of memory that a row takes besides its key and value. Each of its leases takes about as much again.
+const OVERHEAD: usize = 160;
+
+/// The size of a row with this entry, in bytes.
+pub(crate) fn row_size(id: &KeyId, entry: Option<&Entry>) -> u32 {
+    let entry = entry.map_or(0, |entry| entry.value.cbor().len() + OVERHEAD * entry.leases.len());
+    u32::try_from(OVERHEAD + id.bytes().len() + entry).unwrap_or(u32::MAX)
+}
+
+/// A row has two entries during a swap. Only one will stay, so the larger one counts.
+pub(super) fn held_size(id: &KeyId, held: &Held) -> u32 {
+    row_size(id, held.newest_learned()).max(row_size(id, held.accepted().map(|(_, entry)| entry)))
+}
+
+/// All figures are in bytes.
+#[derive(Clone, Copy)]
+pub(crate) struct Size {
+    /// The sum of all rows.
+    pub(crate) total: u64,
+    /// The share of locks, sessions and the other recipes.
+    pub(crate) recipes: u64,
+    /// The size of another store, while this one is far behind it. Otherwise 0.
+    pub(crate) expected: u64,
+    /// The smallest quota among the seats.
+    pub(crate) quota: u64,
+}
+
+impl Size {
+    pub(super) const EMPTY: Self = Self { total: 0, recipes: 0, expected: 0, quota: u64::MAX };
+
+    pub(super) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
+        self.total = self.total + u64::from(after) - u64::from(before);
+        if id.is_system() && id.is_library() {
+            self.recipes = self.recipes + u64::from(after) - u64::from(before);
+        }
+    }
+
+    /// Whether vacant keys should be compacted without waiting for their retention time.
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.total > self.quota / 4 * 3
+    }
+
+    /// How much the store may still grow.
+    pub(crate) fn free(&self) -> u64 {
+        self.quota.saturating_sub(self.total.max(self.expected))
+    }
+}
