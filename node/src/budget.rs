@@ -101,6 +101,7 @@ impl Budget {
     pub(crate) fn server(&self, tls: Tls) -> Server {
         let mut server = Server::default();
         (server.tls, server.max_connections, server.max_idle) = (tls, self.connections, MAX_IDLE);
+        server.max_unread = server.max_unread.min((crate::limits::memory_limit() / 8) as usize);
         server
     }
 }

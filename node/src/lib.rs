@@ -47,6 +47,8 @@ mod http;
 #[cfg(feature = "libp2p")]
 mod identity;
 pub mod json;
+#[cfg(any(feature = "_ws", feature = "disk"))]
+mod limits;
 #[cfg(feature = "_ws")]
 mod links;
 #[cfg(feature = "_ws")]
@@ -82,7 +84,7 @@ pub use paxoskv_core::{
     NoTimer, NodeId, OpenSession, Opening, Owner, PrefixEvent, Put, Received, RequestId, Roster, SavedKey,
     Seat, SeatState, SeatStatus, SendMessage, Session, SessionCall, SessionId, SessionInfo, SessionState,
     Settings, Stamp, State, Status, StatusCall, Statuses, Storage, StoreId, Swap, SwapId, Timer, Transport,
-    Update, Value, WallClock, Watch, WatchPrefix, Watched, WithQuorum, codec, memory, recipes,
+    Update, Usage, Value, WallClock, Watch, WatchPrefix, Watched, WithQuorum, codec, memory, recipes,
     replica::Contents, transport,
 };
 #[cfg(feature = "_ws")]

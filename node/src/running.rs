@@ -330,6 +330,16 @@ impl Kept {
 }
 
 impl Storage for Kept {
+    fn default_quota(&self) -> u64 {
+        match self {
+            Self::Nothing => NoStorage.default_quota(),
+            // The store is a second copy of all records.
+            Self::Memory(_) => crate::limits::memory_quota() / 2,
+            #[cfg(feature = "disk")]
+            Self::Folder(storage, _) => storage.default_quota(),
+        }
+    }
+
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         match self {
             Self::Nothing => NoStorage.open().await,

@@ -1,9 +1,8 @@
 //! Request and response bodies: JSON, CBOR or raw bytes.
 
 use std::borrow::Cow;
-use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, Bytes};
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
@@ -18,9 +17,6 @@ use super::warning::warn;
 use crate::json;
 use crate::json::ordered::Json;
 use crate::json::ordered::objects::Entry;
-
-/// The time limit for receiving a request body.
-const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The header that reports whether a put or swap won.
 pub(super) const WON: HeaderName = HeaderName::from_static("paxoskv-won");
@@ -43,20 +39,7 @@ pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
 }
 
 /// Reads the request body as a value, according to its `Content-Type`.
-pub(super) async fn value(headers: &HeaderMap, body: Body, limit: usize) -> Result<Value, Problem> {
-    // JSON can be longer than its CBOR encoding. The exact limit is checked later, on the CBOR.
-    let read = tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, limit.saturating_mul(4))).await;
-    let bytes = match read {
-        Ok(Ok(bytes)) => bytes,
-        Ok(Err(error)) => {
-            let why = format!("the value is unreadable or exceeds the limit of {limit} bytes: {error}");
-            return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "TooLarge", why));
-        }
-        Err(_) => {
-            let why = "timed out reading the request body";
-            return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "Timeout", why));
-        }
-    };
+pub(super) async fn value(headers: &HeaderMap, bytes: Bytes) -> Result<Value, Problem> {
     let text = || {
         str::from_utf8(&bytes).map_err(|error| Problem::invalid(format!("the value is not UTF-8: {error}")))
     };
@@ -175,7 +158,7 @@ mod tests {
         let kind = kind.map(|kind| (header::CONTENT_TYPE, kind.parse().unwrap()));
         let headers = kind.into_iter().collect();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-        let read = runtime.block_on(value(&headers, body.into(), 100));
+        let read = runtime.block_on(value(&headers, body.into()));
         read.map(|value| value.cbor().to_vec()).map_err(|problem| problem.into_response().status())
     }
 
@@ -194,7 +177,6 @@ mod tests {
             (Some("application/cbor"), b"\x61", 400),
             (Some("text/plain"), b"\xff", 400),
             (Some("image/png"), b"7", 415),
-            (Some("text/plain"), &[b'a'; 401], 413),
         ];
         for (kind, body, status) in wrong {
             assert_eq!(read(kind, body).unwrap_err().as_u16(), status, "{kind:?} {body:?}");

@@ -60,7 +60,8 @@ pub(super) async fn put(
     let query: PutQuery = body::query(request.uri())?;
     let (head, body) = request.into_parts();
     let key = rights.key(Action::Write, &query.bucket, &name)?;
-    let value = served.room.upload(body::value(&head.headers, body, served.max_value)).await?;
+    let (bytes, _reserved) = served.room.upload(served.uploads.receive(head.version, body)).await?;
+    let value = body::value(&head.headers, bytes).await?;
     let _room = served.room.for_write()?;
     let (cluster, bucket) = (&served.cluster, &query.bucket);
     let condition = IfMatch::of(&head.headers)?;

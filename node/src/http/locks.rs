@@ -77,7 +77,8 @@ pub(super) async fn campaign(
     let (head, body) = request.into_parts();
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
-    let value = served.room.upload(body::value(&head.headers, body, served.max_value)).await?;
+    let (bytes, _reserved) = served.room.upload(served.uploads.receive(head.version, body)).await?;
+    let value = body::value(&head.headers, bytes).await?;
     Claim { served: &served, kind: Kind::Election, name, value, query, rights, started: Instant::now() }
         .run()
         .await

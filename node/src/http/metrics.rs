@@ -62,6 +62,8 @@ struct Core {
     waiting: Gauge,
     keys: Gauge,
     vacant: Gauge,
+    store: Gauge,
+    quota: Gauge,
     leases: Gauge,
     missed: Gauge,
     ended: Counter,
@@ -81,6 +83,8 @@ impl Core {
         let waiting = gauge(registry, "requests_waiting", "Requests in flight, including watches");
         let keys = gauge(registry, "keys", "Keys known to this node");
         let vacant = gauge(registry, "vacant_keys", "Vacant keys awaiting compaction");
+        let store = gauge(registry, "store_bytes", "Size of this node's store, as the quota counts it");
+        let quota = gauge(registry, "quota_bytes", "Smallest quota among the seats");
         let leases = gauge(registry, "leases", "Leases with attached keys");
         let missed =
             gauge(registry, "missed_decisions", "Decisions that this node has missed and has yet to fetch");
@@ -107,6 +111,8 @@ impl Core {
             waiting,
             keys,
             vacant,
+            store,
+            quota,
             leases,
             missed,
             ended,
@@ -126,6 +132,8 @@ impl Core {
         self.waiting.set(now.waiting as i64);
         self.keys.set(now.keys as i64);
         self.vacant.set(now.vacant as i64);
+        self.store.set(now.store_bytes as i64);
+        self.quota.set(i64::try_from(now.quota_bytes).unwrap_or(i64::MAX));
         self.leases.set(now.leases as i64);
         self.missed.set(now.missed as i64);
         set(&self.ended, now.ended);

@@ -38,6 +38,7 @@ mod room;
 mod sessions;
 mod status;
 mod swap;
+mod upload;
 mod warning;
 mod watch;
 
@@ -63,6 +64,7 @@ use middleware::Routes;
 use problem::Problem;
 use quota::Quota;
 use room::Room;
+use upload::Uploads;
 
 /// The header in which a reconnecting watcher names the last event that it received.
 const LAST_EVENT: HeaderName = HeaderName::from_static("last-event-id");
@@ -84,8 +86,7 @@ struct Shared {
     quota: Quota,
     room: Room,
     metrics: Metrics,
-    /// The maximum value size in bytes.
-    max_value: usize,
+    uploads: Uploads,
 }
 
 /// All routes of the [module](self).
@@ -99,7 +100,8 @@ pub(crate) fn routes(
     let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding));
     let (held, quota) = (Held::default(), Quota::default());
     let cluster = cluster.warn_with(|text| warning::warn("request", text));
-    let served = Arc::new(Shared { cluster, access, held, quota, room, metrics, max_value });
+    let uploads = Uploads::new(max_value, crate::limits::memory_limit());
+    let served = Arc::new(Shared { cluster, access, held, quota, room, metrics, uploads });
     let layer = |routes| from_fn_with_state((Arc::clone(&served), routes), middleware::serve);
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))

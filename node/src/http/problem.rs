@@ -112,6 +112,7 @@ impl From<Error> for Problem {
             Error::TooLarge { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Error::LeaseEnded | Error::WriteOnce => StatusCode::CONFLICT,
             Error::Overloaded { .. } => StatusCode::TOO_MANY_REQUESTS,
+            Error::StoreFull { .. } => StatusCode::INSUFFICIENT_STORAGE,
             // 504 means that the outcome is unknown.
             Error::Timeout { effect: Effect::Unknown } | Error::NoQuorum { effect: Effect::Unknown, .. } => {
                 StatusCode::GATEWAY_TIMEOUT

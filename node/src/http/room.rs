@@ -22,7 +22,7 @@ const KEY_WATCHES: usize = 12_000;
 /// The limit on prefix watches. Each tracks the generation of every matching key.
 const PREFIX_WATCHES: usize = 256;
 
-/// The limit on request bodies being received, which bounds their memory.
+/// The limit on request bodies being received.
 const UPLOADS: usize = 384;
 
 /// A limit, and the log of its refusals.

@@ -1,9 +1,12 @@
 //! Status and health checks.
 
+use std::time::Duration;
+
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::{Error, Status};
+use tokio::time::timeout;
 
 use super::access::{Need, Rights};
 use super::problem::Problem;
@@ -13,7 +16,11 @@ use crate::json::ordered::objects;
 /// Returns this node's view of the cluster.
 pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {
     rights.require(Need::Overview)?;
-    Ok(Json(objects::status(&current(&served).await?)).into_response())
+    let status = current(&served).await?;
+    // A node without a vote has to ask a seat, which may be unreachable.
+    let usage =
+        timeout(Duration::from_secs(1), served.cluster.usage()).await.ok().and_then(Result::ok).flatten();
+    Ok(Json(objects::status_with_usage(&status, usage)).into_response())
 }
 
 pub(super) async fn current(served: &Served) -> Result<Status, Error> {

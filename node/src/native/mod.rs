@@ -38,6 +38,7 @@ pub fn native(cluster: impl Into<String>) -> NativeBuilder {
         seat: None,
         stands_in: None,
         keep: Keep::Default,
+        quota: None,
         listen: Listen::Default,
         join: None,
         secret: None,
@@ -78,6 +79,7 @@ pub struct NativeBuilder {
     seat: Option<u8>,
     stands_in: Option<u8>,
     keep: Keep,
+    quota: Option<u64>,
     listen: Listen,
     join: Option<Vec<String>>,
     secret: Option<Secret>,
@@ -168,6 +170,14 @@ impl NativeBuilder {
     /// A node started later with the same store resumes where this one stopped.
     pub fn memory_in(mut self, storage: MemoryStorage) -> Self {
         self.keep = Keep::Memory(storage);
+        self
+    }
+
+    /// Sets the seat's [quota](crate::Builder::quota) in bytes.
+    ///
+    /// Defaults to about a quarter of its disk space or its memory limit, whichever is less.
+    pub fn quota(mut self, bytes: u64) -> Self {
+        self.quota = Some(bytes);
         self
     }
 

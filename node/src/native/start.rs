@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use paxoskv_core::{Cluster, Error, Seat};
+use paxoskv_core::{Cluster, Error, Seat, Storage};
 use paxoskv_links::LinkSettings;
 use paxoskv_transport_ws::{Tls, WsConfig};
 
@@ -64,6 +64,10 @@ impl NativeBuilder {
         }
         if let Some(seat) = seat {
             builder = builder.seat(self.stands_in.unwrap_or(seat.get()));
+        }
+        if let Some(quota) = self.quota {
+            warn_if_unsafe(quota, &kept);
+            builder = builder.quota(quota);
         }
         if self.spare {
             builder = builder.spare();
@@ -232,6 +236,13 @@ impl NativeBuilder {
             crate::identity::keep_port(folder, &transport.addresses());
         }
         Ok(Some(transport))
+    }
+}
+
+fn warn_if_unsafe(quota: u64, kept: &Kept) {
+    let safe = kept.default_quota();
+    if quota > safe && !matches!(kept, Kept::Nothing) {
+        tracing::warn!("the quota is {quota} bytes, but disk or memory may run out above {safe}");
     }
 }
 

@@ -14,6 +14,7 @@
 //! | `segment` | Appending to one log file |
 //! | `snapshot` | Rewriting the log as a snapshot |
 //! | `live` | Estimating how much of the log is still needed |
+//! | `space` | Free disk space |
 //! | `log` | Openings, batches and segment rotation |
 //! | `task` | Background work |
 //! | `worker` | The storage thread |
@@ -35,6 +36,7 @@ mod names;
 mod read;
 mod segment;
 mod snapshot;
+mod space;
 mod task;
 #[cfg(test)]
 mod tests;
@@ -75,6 +77,7 @@ pub struct LogStorage {
     worker: Worker,
     /// The current opening. `None` before the store is opened and after it fails.
     opening: Option<Opening>,
+    default_quota: u64,
 }
 
 impl LogStorage {
@@ -91,7 +94,9 @@ impl LogStorage {
     /// directory cannot be created or locked (on a file system without locks, for example), or holds a redb store that
     /// cannot be converted.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
-        Ok(Self { worker: Worker::start(dir)?, opening: None })
+        let worker = Worker::start(dir)?;
+        let default_quota = crate::limits::memory_quota().min(space::disk_quota(dir).unwrap_or(u64::MAX));
+        Ok(Self { worker, opening: None, default_quota })
     }
 
     /// Atomically creates a store with these records, in a directory that has no store.
@@ -208,6 +213,10 @@ async fn yield_once() {
 }
 
 impl paxoskv_core::Storage for LogStorage {
+    fn default_quota(&self) -> u64 {
+        self.default_quota
+    }
+
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         let loaded = self.run(Job::Open).await?;
         self.opening = Some(loaded.opening);

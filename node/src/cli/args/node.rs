@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args, ValueEnum};
 use paxoskv::memory::MemoryStorage;
 
-use super::parse::{GivenTicket, sizes, ticket, time};
+use super::parse::{GivenTicket, bytes, sizes, ticket, time};
 
 #[derive(Args, Debug)]
 pub(crate) struct DemoArgs {
@@ -141,6 +141,9 @@ pub(crate) struct CommonArgs {
     /// End a node's sessions once a quorum has lost contact for this long; at least 20ms; use one value on all seats
     #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", default_value = "1s", value_parser = time)]
     pub(crate) session_grace: Duration,
+    /// Refuse writes that grow the store beyond this, such as 2GiB [default: about a quarter of the disk or memory]
+    #[arg(long, env = "PAXOSKV_QUOTA", value_name = "SIZE", value_parser = bytes)]
+    pub(crate) quota: Option<u64>,
     /// Minimum time before compaction removes vacant keys; at least 10ms
     #[arg(long, env = "PAXOSKV_KEEP_NAMES_FOR", value_name = "TIME", default_value = "10m", value_parser = time)]
     pub(crate) keep_names_for: Duration,

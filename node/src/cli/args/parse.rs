@@ -19,6 +19,11 @@ pub(super) fn time(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|e| format!("{e}; expected a time like 500ms, 10s or 1m"))
 }
 
+pub(super) fn bytes(text: &str) -> Result<u64, &'static str> {
+    let bytes = text.parse::<bytesize::ByteSize>().ok().map(|size| size.as_u64());
+    bytes.filter(|bytes| *bytes > 0).ok_or("expected a size above 0, like 500MB or 2GiB")
+}
+
 pub(super) fn ttl(text: &str) -> Result<Duration, String> {
     let allowed = Duration::from_secs(1)..=Duration::from_secs(24 * 3_600);
     Some(time(text)?).filter(|ttl| allowed.contains(ttl)).ok_or_else(|| "expected 1s to 24h".into())

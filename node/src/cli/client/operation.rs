@@ -204,7 +204,9 @@ async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Res
     let status = timed!(cluster.status(), deadline).await?;
     let vacant = async { cluster.vacant_keys().await.unwrap_or_default() };
     let vacant = tokio::time::timeout(VACANT_KEYS_TIMEOUT, vacant).await.unwrap_or_default();
-    output::line(&output::status(&status, vacant, args.call.json))
+    let usage = tokio::time::timeout(VACANT_KEYS_TIMEOUT, cluster.usage()).await;
+    let usage = usage.ok().and_then(Result::ok).flatten();
+    output::line(&output::status(&status, vacant, usage, args.call.json))
 }
 
 async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Result<(), Failure> {
@@ -212,7 +214,7 @@ async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Resul
     status.seats.iter().try_for_each(|seat| output::line(&output::seat(seat, args.call.json)))
 }
 
-/// How long `status` waits for the number of vacant keys.
+/// How long `status` waits for the number of vacant keys, and for the store's size.
 const VACANT_KEYS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Waits for the `incoming` spares to catch up, so that they can vote immediately. Uses at most half of the remaining

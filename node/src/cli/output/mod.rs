@@ -10,9 +10,10 @@ pub(super) mod logs;
 
 use std::io::{self, Write};
 
+use bytesize::ByteSize;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, object, objects};
-use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status};
+use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status, Usage};
 
 use super::args::CallArgs;
 use super::failure::{Exit, Failure};
@@ -118,14 +119,17 @@ pub(crate) fn session(id: SessionId, as_json: bool) -> String {
 }
 
 /// The state of the cluster.
-pub(crate) fn status(status: &Status, vacant: u64, as_json: bool) -> String {
+pub(crate) fn status(status: &Status, vacant: u64, usage: Option<Usage>, as_json: bool) -> String {
     if as_json {
-        let mut object = objects::status(status);
+        let mut object = objects::status_with_usage(status, usage);
         object["vacant_keys"] = vacant.into();
         return object.to_string();
     }
     let Status { cluster, epoch, observers, seats, .. } = status;
     let mut text = format!("{status} of cluster {cluster}, epoch {}, observers: {observers}", epoch.0);
+    if let Some(usage) = usage {
+        text += &format!(", store: {} of {}", ByteSize(usage.store_bytes), ByteSize(usage.quota_bytes));
+    }
     if vacant > 0 {
         text += &format!(", vacant keys: {vacant}");
     }

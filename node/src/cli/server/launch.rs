@@ -54,6 +54,9 @@ pub(super) async fn start_as(
         None if args.memory => builder.memory_in(args.storage.clone()),
         None => builder,
     };
+    if let Some(bytes) = args.common.quota {
+        builder = builder.quota(bytes);
+    }
     if let Some(address) = &args.listen {
         builder = builder.listen(address);
     }

@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 
 #[cfg(feature = "_http")]
 use paxoskv_core::SessionId;
-use paxoskv_core::{Chosen, Found, Key, Listed, State, Status};
+use paxoskv_core::{Chosen, Found, Key, Listed, State, Status, Usage};
 use serde::Serialize;
 
 use super::{Json, object};
@@ -106,4 +106,14 @@ fn holds(kind: &str, held: &Listed) -> Json {
 
 pub fn status(status: &Status) -> Json {
     Json::of(status)
+}
+
+/// The same with the store's size and quota, if they are known.
+pub fn status_with_usage(status: &Status, usage: Option<Usage>) -> Json {
+    let mut object = Json::of(status);
+    if let Some(usage) = usage {
+        object["store_bytes"] = usage.store_bytes.into();
+        object["quota_bytes"] = usage.quota_bytes.into();
+    }
+    object
 }

@@ -54,11 +54,13 @@ pub struct Server {
     pub max_connections: usize,
     /// The maximum number of connections on which the server waits for the client. Default: 512.
     pub max_idle: usize,
+    /// The maximum bytes of responses that clients have yet to read. Default: 512 MiB.
+    pub max_unread: usize,
 }
 
 impl Default for Server {
     fn default() -> Self {
-        Self { tls: Tls::default(), max_connections: 1 << 16, max_idle: 512 }
+        Self { tls: Tls::default(), max_connections: 1 << 16, max_idle: 512, max_unread: 512 << 20 }
     }
 }
 
@@ -70,7 +72,7 @@ impl Server {
     /// HTTP/1.1 connections are kept alive while the server is well within its limits. Handlers can extract axum's
     /// [`ConnectInfo<SocketAddr>`](axum::extract::ConnectInfo).
     pub async fn serve(self, listener: TcpListener, router: Router) {
-        let slots = Slots::new(self.max_connections, self.max_idle);
+        let slots = Slots::new(self.max_connections, self.max_idle, self.max_unread);
         let (mut connections, failures) = (JoinSet::new(), ThrottledLog::default());
         loop {
             // Reap finished connection tasks.

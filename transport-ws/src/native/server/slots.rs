@@ -18,9 +18,6 @@ const GRACE: Duration = Duration::from_millis(100);
 /// How often to retry while all idle connections are within their grace.
 const RETRY: Duration = Duration::from_millis(5);
 
-/// The limit on responses that clients have not read yet, in bytes.
-const MAX_UNREAD: usize = 512 << 20;
-
 /// The bytes charged for a response besides its body, which limits the number of stalled HTTP/2 streams.
 const RESPONSE_OVERHEAD: usize = 16 << 10;
 
@@ -34,6 +31,7 @@ pub(super) struct Slots {
     /// The number of free connections below which none is kept alive.
     headroom: usize,
     max_idle: usize,
+    max_unread: usize,
     idle: Queue,
     unread: Queue,
     idle_log: ThrottledLog,
@@ -42,12 +40,13 @@ pub(super) struct Slots {
 }
 
 impl Slots {
-    pub(super) fn new(max_connections: usize, max_idle: usize) -> Arc<Self> {
+    pub(super) fn new(max_connections: usize, max_idle: usize, max_unread: usize) -> Arc<Self> {
         let max_connections = max_connections.min(Semaphore::MAX_PERMITS);
         Arc::new(Self {
             free: Arc::new(Semaphore::new(max_connections)),
             headroom: max_connections.div_ceil(4),
             max_idle,
+            max_unread,
             idle: Queue::default(),
             unread: Queue::default(),
             idle_log: ThrottledLog::default(),
@@ -146,7 +145,7 @@ impl Slot {
     /// Accounts for a response until it is sent. At the limit, the connections with the oldest ones are closed.
     pub(super) fn unread(&self, bytes: u64) -> Place {
         // A body larger than any of the node's own is probably streamed from a file.
-        self.charge(bytes.min(MAX_UNREAD as u64 / 8) as usize + RESPONSE_OVERHEAD)
+        self.charge(bytes.min(self.slots.max_unread as u64 / 8) as usize + RESPONSE_OVERHEAD)
     }
 
     /// Accounts for a part of a streaming response, or a WebSocket message, under the same limit as whole responses.
@@ -156,7 +155,7 @@ impl Slot {
 
     fn charge(&self, bytes: usize) -> Place {
         let Slots { unread, unread_log, .. } = &*self.slots;
-        while unread.weight() > MAX_UNREAD && unread.evict(Duration::ZERO) {
+        while unread.weight() > self.slots.max_unread && unread.evict(Duration::ZERO) {
             unread_log.warn("overloaded: closed a connection that does not read its responses");
         }
         unread.enter(bytes, &self.eviction)
@@ -189,7 +188,7 @@ mod tests {
 
     #[tokio::test]
     async fn evicts_stalled_connections_but_never_busy_ones() {
-        let slots = Slots::new(1, 1);
+        let slots = Slots::new(1, 1, 512 << 20);
         let slot = slots.admit().await.unwrap();
         let busy = slot.busy();
         assert!(slots.admit().await.is_none());
@@ -203,7 +202,7 @@ mod tests {
 
     #[tokio::test]
     async fn evicts_the_connection_with_the_oldest_unread_response() {
-        let slots = Slots::new(2, 2);
+        let slots = Slots::new(2, 2, 512 << 20);
         let [deaf, other] = [slots.admit().await.unwrap(), slots.admit().await.unwrap()];
         let _unread = [(); 8].map(|()| deaf.unread(u64::MAX));
         assert!(deaf.eviction.wait().now_or_never().is_none());

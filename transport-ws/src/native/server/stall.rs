@@ -92,7 +92,7 @@ mod tests {
     /// Returns both ends of a connection whose 16-byte buffer is full.
     async fn full(is_link: bool) -> (Impatient<tokio::io::DuplexStream>, tokio::io::DuplexStream) {
         let (here, there) = tokio::io::duplex(16);
-        let slot = super::super::Slots::new(1, 1).admit().await.unwrap();
+        let slot = super::super::Slots::new(1, 1, 512 << 20).admit().await.unwrap();
         let mut here = Impatient::new(here, MOST, Arc::new(AtomicBool::new(is_link)), slot);
         here.write_all(&[0; 16]).await.unwrap();
         (here, there)
