@@ -267,6 +267,8 @@ export interface Client extends Disposes {
     epoch: number;
     seats: { seat: number; state: "self" | "connected" | "lost" | "empty" | "waiting" }[];
     observers: number;
+    store_bytes?: number;
+    quota_bytes?: number;
   }>;
   /** Ends calls, watches and renewals. Releases locks and leaderships, except those with a `ttl` or `session`. */
   leave(): Promise<void>;

@@ -14,7 +14,7 @@ export interface Signalling {
   subscribe(receive: (message: Uint8Array | ArrayBuffer) => void, id: string): () => void;
 }
 
-type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue";
+type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota";
 
 /** The ticket carries `sessionGrace`, `suspendAfter`, `maxKey` and `maxValue`, and `join` refuses other values. */
 export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {

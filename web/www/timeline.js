@@ -35,6 +35,7 @@ const ADVICE = {
   Refused:
     "Check the cluster’s name, size and secret, and that the page is served over https or from localhost.",
   InvalidArgument: "Nothing was changed. Correct the arguments and retry.",
+  StoreFull: "Erase some keys to make room.",
   Overloaded: "Too many requests are in progress. Retry later.",
   Package: "Build the package with “cargo xtask web”, and serve “web” (both “pkg” and “www”).",
   ...(HOST === "node" && {

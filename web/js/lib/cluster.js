@@ -258,7 +258,9 @@ export class Cluster extends Handle {
   async status(options) {
     const [{ timeout, signal }, tab] = [read("status", options, TIMED), this.#tab];
     const asked = tab.informed;
-    return tab.show(await tab.request(() => asked.core.status(timeout), signal), asked);
+    const ask = (late) => tab.call(() => asked.core.usage(), signal, late);
+    const usage = clock.within(timeout, () => tab.timedOut(), ask).catch(ignore);
+    return { ...tab.show(await tab.request(() => asked.core.status(timeout), signal), asked), ...(await usage) };
   }
 
   statuses(options) {

@@ -48,7 +48,7 @@ export const invalid = (detail) => new HttpError({ code: "InvalidArgument", deta
  */
 export const isTransient = (error) =>
   error instanceof HttpError &&
-  error.code !== "Unsupported" &&
+  !["Unsupported", "StoreFull"].includes(error.code) &&
   (["Closed", "Timeout", "NoQuorum"].includes(error.code) || error.status === 429 || (error.status ?? 0) >= 500);
 
 /** @param {unknown} error */
@@ -184,9 +184,9 @@ export async function attempt(address, { path, method, headers, body, signal, li
   }
   const { status, statusText } = response;
   if (status === 412 && "generation" in problem) return problem;
-  // Only a node's own 503 means that nothing happened. A proxy may send one after it has forwarded the request.
+  // Only a node's own 503 or 507 means that nothing happened. A proxy may send one after it has forwarded the request.
   const isFromNode = problem.status === status && typeof problem.code === "string";
   const why = (response.headers.get("content-type") ?? "text/plain").startsWith("text/plain") ? excerpt(text) : "";
   if (!isFromNode) problem = { detail: `${address} answered ${status} ${statusText}`.trim() + why, ...problem };
-  throw new HttpError(problem, status, isWrite && status >= 500 && !(isFromNode && status === 503));
+  throw new HttpError(problem, status, isWrite && status >= 500 && !(isFromNode && [503, 507].includes(status)));
 }

@@ -49,6 +49,7 @@ export function warnAboutJoin(name, given, plan) {
   const rules = [
     ["secret", ws.length + libp2p.length === 0, "only links to native nodes use it"],
     ["persist", given.persist && hasNoDatabase, "this member has no seat in IndexedDB"],
+    ["quota", !hasSeat, "this member has no seat"],
     ["autoReplace", !hasSeat, "this member has no seat"],
     ["autoReplace", plan.memory && given.autoReplace === Infinity, "with memory, Infinity selects the default"],
     ["sessionSilence", Number.isFinite(given.sessionGrace), "sessionGrace overrides it"],

@@ -97,6 +97,7 @@ const KINDS = {
   heartbeat: TIME,
   maxKey: COUNT,
   maxValue: COUNT,
+  quota: kind("a positive whole number of bytes", isWithin(1, Number.MAX_SAFE_INTEGER)),
 };
 
 /**

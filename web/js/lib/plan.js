@@ -6,7 +6,7 @@ import { invalid } from "./errors.js";
 
 export const OPTIONS =
   "clusterSize transport ws libp2p seat spare autoReplace secret ticket memory data persist sessionSilence sessionGrace " +
-  "suspendAfter peerTimeout heartbeat maxKey maxValue storage links timeout signal";
+  "suspendAfter peerTimeout heartbeat maxKey maxValue quota storage links timeout signal";
 
 /** The seats of a cluster unless the options say otherwise. */
 export const SIZE = 3;
@@ -133,7 +133,7 @@ export function makePlan(wasm, name, options, hasChosenSeat = false) {
   checkLinksHook(options, { tabs, dialsNodes, usesIndexedDb });
   checkFolder(options, tabs, seats);
   checkSpare(options, tabs, dials);
-  const { memory = false, spare = false, autoReplace, data, heartbeat, maxKey, maxValue } = options;
+  const { memory = false, spare = false, autoReplace, data, heartbeat, maxKey, maxValue, quota } = options;
   // Links between tabs close after seven times this, and a busy tab then loses its seats.
   const { peerTimeout = tabs ? 3000 : undefined } = options;
   const anySeat = tabs && !options.seat;
@@ -175,7 +175,7 @@ export function makePlan(wasm, name, options, hasChosenSeat = false) {
     persist: options.persist ?? true,
     /** For `start` in `src/start.rs`. */
     setup: {
-      ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue },
+      ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue, quota },
       ...times(options, tabs && !dials),
       autoReplace: autoReplace ?? (memory ? REPLACE_IN_MEMORY : undefined),
       firstSeatFounds: fills || isJoiner,

@@ -6,6 +6,7 @@
 import { encode } from "./encode.js";
 import { unlessAborted } from "./waiting.js";
 
+/** The core knows this name, and admits these writes in a full store. */
 const BUCKET = "paxoskv";
 const KEY = "blocks of fencing tokens";
 

@@ -93,6 +93,8 @@ export interface JoinOptions extends CallOptions {
   maxKey?: number | undefined;
   /** The longest value, in bytes of its CBOR. 1 MiB unless set; the same for all members. */
   maxValue?: number | undefined;
+  /** The size of a seat's store in bytes beyond which writes get `StoreFull`. The default follows memory and disk. */
+  quota?: number | undefined;
 }
 
 /** A way to reach others. */

@@ -32,4 +32,8 @@ export interface Status {
   seats: SeatStatus[];
   /** Nodes without a seat that are linked to this one. */
   observers: number;
+  /** The size of the store. Only `status()` reports it, and only if the seat's release has quotas. */
+  storeBytes?: number;
+  /** The smallest quota among the seats, likewise. */
+  quotaBytes?: number;
 }

@@ -6,7 +6,7 @@ import { MAX_RELAY } from "./ticket.js";
 
 const NAMES =
   "relay signalling iceServers replaceAfter storage persist sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue timeout signal";
+  "maxValue quota timeout signal";
 
 /** In milliseconds. They are longer than between servers, because wireless links stall. */
 const DEFAULTS = { replaceAfter: 30_000, peerTimeout: 4_000 };

@@ -10,6 +10,9 @@ import { unlessAborted } from "../lib/waiting.js";
 import { newInstance } from "./instance.js";
 import { ObjectLinks, nameOf } from "./links.js";
 
+/** In bytes. Rewriting the log takes up to twelve times as much of Cloudflare's 128 MB, which objects may share. */
+const QUOTA = 4 << 20;
+
 /** @typedef {{ tab: import("../lib/tab.js").Tab, cluster: Cluster, links: ObjectLinks | undefined }} Member */
 
 /**
@@ -24,7 +27,7 @@ export async function startMember(name, options, voter) {
   const report = (/** @type {string} */ problem) => (advised.advice = `The last failed connection was to ${problem}`);
   /** @type {ObjectLinks | undefined} */
   let links;
-  const all = { ...options };
+  const all = { quota: QUOTA, ...options };
   if (options.objects) {
     // Each seat dials those below it, so a pair has one link, and old seats need not know about new ones.
     const dialled = seatsUpTo(voter ? voter.seat - 1 : (options.clusterSize ?? SIZE));
@@ -43,7 +46,7 @@ export async function startMember(name, options, voter) {
   const plan = makePlan(newInstance(report), name, all);
   // A spare never bootstraps. `Seat` restarts its node itself, so it needs none of `spare.js`, which runs a second one.
   Object.assign(plan, { isSpare: false, setup: { ...plan.setup, spare: plan.isSpare } });
-  warnAboutJoin(name, { autoReplace: options.autoReplace, secret: options.secret }, plan);
+  warnAboutJoin(name, { autoReplace: options.autoReplace, secret: options.secret, quota: options.quota }, plan);
   const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
   const tab = await clock.within(options.timeout, late, (/** @type {AbortSignal} */ timeout) =>
     unlessAborted(start(plan, [options.signal, timeout]), options.signal, timeout),

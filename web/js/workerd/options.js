@@ -4,7 +4,7 @@ import { invalid } from "../lib/errors.js";
 import { read, text } from "../lib/options.js";
 
 const SHARED =
-  "ws objects secret clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey maxValue";
+  "ws objects secret clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey maxValue quota";
 
 /** The largest `maxValue`, in bytes. A frame then stays well below Cloudflare's 32 MiB for a WebSocket message. */
 const MAX_VALUE = 16 << 20;

@@ -52,6 +52,7 @@ ship! {
     "/js/lib/prune.js"
     "/js/lib/queue_claims.js"
     "/js/lib/queue_rows.js"
+    "/js/lib/quota.js"
     "/js/lib/realms.js"
     "/js/lib/reserve.js"
     "/js/lib/room.js"

@@ -13,8 +13,9 @@ use wasm_bindgen_futures::JsFuture;
 
 use crate::entries::{self, Records};
 
-/// An open log is rewritten once its growth exceeds both `GROWTH` times its size after the last load and `LEAST` bytes.
-const GROWTH: usize = 4;
+/// An open log is rewritten once its growth exceeds both `GROWTH` times its live records and `LEAST` bytes.
+/// The default quotas depend on this.
+const GROWTH: usize = 2;
 const LEAST: usize = 8 << 20;
 /// On loading, a log is rewritten if it exceeds twice the size of its live records by more than this many bytes.
 const LEAST_AT_OPENING: usize = 64 << 10;
@@ -52,7 +53,7 @@ pub fn checksum(key: &[u8], value: &[u8]) -> Vec<u8> {
 /// The store of one seat.
 pub(crate) struct Log {
     disk: Disk,
-    /// The log's size after the last load, and its growth since then, in bytes.
+    /// The size of the live records at the last load, and the log's growth since then, in bytes.
     dense: usize,
     grown: usize,
 }
@@ -81,9 +82,8 @@ impl Log {
         let dense = records.iter().map(entries::length).sum();
         if length > 2 * dense + LEAST_AT_OPENING {
             done(self.write(&records, &[], true)).await?;
-            length = dense;
         }
-        self.dense = length;
+        self.dense = dense;
         Ok(records)
     }
 

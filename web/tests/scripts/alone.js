@@ -195,7 +195,8 @@ await name.release();
 equal(await cluster.whereis("anna"), undefined);
 
 // Status.
-const { seats: [{ store, ...own }], ...rest } = await cluster.status();
+const { seats: [{ store, ...own }], storeBytes, quotaBytes, ...rest } = await cluster.status();
+equal(storeBytes > 0 && quotaBytes > storeBytes, true);
 equal(rest, { cluster: "alone", clusterSize: 1, quorum: true, epoch: 0, observers: 0 });
 equal([own, /^[0-9a-f]+$/.test(store)], [{ seat: 1, state: "self", since: 0, copied: undefined }, true]);
 

@@ -43,8 +43,18 @@ test("entries over 2 MB are split into rows, compacted, and read after a kill", 
   assert(row < 2e6 && total > 3e6 && total < 12e6, `${row} of ${total}`);
 });
 
-test("a seat warns before its data outgrows its memory, and again after a restart", async () => {
+test("a seat refuses writes beyond its default quota, restarts, and recovers by erasing", async () => {
   const probe = await alone({ peerTimeout: 60_000 });
+  for (let at = 0; at < 4; at++) await probe.seat(1, "setZeros", at, 1e6);
+  await probe.kill();
+  await probe.start();
+  await assert.rejects(probe.seat(1, "setZeros", "more", 1e6), /store is full/);
+  await probe.do("call", "erase", 0);
+  await probe.seat(1, "setZeros", "more", 1e6);
+});
+
+test("a seat warns before its data outgrows its memory, and again after a restart", async () => {
+  const probe = await alone({ peerTimeout: 60_000, quota: 64 << 20 });
   const write = async (keyOf) => {
     for (let at = 0; at < 20; at++) await probe.seat(1, "setZeros", keyOf(at), 1e6);
   };

@@ -1,0 +1,31 @@
+/** The code of an error. The error's `message` says what happened and what to do. */
+export type ErrorCode =
+  /**
+   * The time ran out while fewer than a quorum of seats were up. A put may still take effect. Where native nodes may
+   * not let in pages of this site, the message says so.
+   */
+  | "NoQuorum"
+  /** The time ran out though a quorum was up. A write may have happened: repeating an `update` can apply it twice. */
+  | "Timeout"
+  /** A lease of the entry has ended, so it is not in force; or a lock, office or name was lost. */
+  | "LeaseEnded"
+  /** A key, value or name is over its limit. */
+  | "TooLarge"
+  /** The node has left the cluster. */
+  | "Closed"
+  /** Storage is full, the site's data was deleted, or the store failed or was taken over. */
+  | "Storage"
+  /** The cluster or the browser refuses this node, as in an insecure context or if the WebAssembly is missing. */
+  | "Refused"
+  /** Another tab has a newer release of the package, which has taken over: reload the page. */
+  | "Outdated"
+  /** The call makes no sense as it stands, or has an option that its method does not have. */
+  | "InvalidArgument"
+  /** `swap`, `set` or `update` found a key that is not mutable. */
+  | "WriteOnce"
+  /** Mutable keys and TTL sessions need every seat to run a release that has them. */
+  | "Unsupported"
+  /** The write would exceed a seat's `quota`, and has had no effect. */
+  | "StoreFull"
+  /** More requests are in flight than the node takes. */
+  | "Overloaded";

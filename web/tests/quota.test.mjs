@@ -1,0 +1,47 @@
+// Quotas in Node: `node --test`, once the package is built.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { tmpdir } from "node:os";
+import { test } from "node:test";
+
+import { join } from "../pkg/paxoskv.js";
+
+/** Returns a function that opens a seat, always in the same directory. */
+function seatFor(t) {
+  const parent = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
+  t.after(() => fs.rmSync(parent, { recursive: true }));
+  return (quota) => join("demo", { clusterSize: 1, transport: [], seat: 1, data: `${parent}/seat`, quota });
+}
+
+test("a store above its quota opens, refuses more, and recovers by erasing", async (t) => {
+  const [open, value] = [seatFor(t), new Uint8Array(30_000)];
+  const before = await open();
+  for (const key of [1, 2, 3]) await before.set(key, value);
+  await before.leave();
+  const cluster = await open(70_000);
+  try {
+    const { storeBytes, quotaBytes } = await cluster.status();
+    assert.deepEqual([storeBytes > 90_000, quotaBytes], [true, 70_000]);
+    await assert.rejects(cluster.put(4, value), { code: "StoreFull" });
+    await cluster.set(1, "shorter");
+    await cluster.erase(2);
+    assert.equal((await cluster.put(4, value)).won, true);
+  } finally {
+    await cluster.leave();
+  }
+});
+
+test("the default follows the disk and the memory limit", async (t) => {
+  for (const [memory, disk, expected] of [[16e6, 20e6, 1e6], [16e6, 5e6, 5e5]]) {
+    t.mock.method(process, "constrainedMemory", () => memory);
+    t.mock.method(fs, "statfsSync", () => ({ bavail: disk, bsize: 1 }));
+    const cluster = await seatFor(t)();
+    assert.equal((await cluster.status().finally(() => cluster.leave())).quotaBytes, expected);
+    t.mock.restoreAll();
+  }
+});
+
+test("a quota must be a positive number of bytes", async (t) => {
+  for (const quota of [0, -1, 1.5, "1MB"]) await assert.rejects(seatFor(t)(quota), /options\.quota/);
+});
