@@ -131,6 +131,7 @@ fn a_seat_that_is_catching_up_counts_what_it_has_missed() {
     world.kill(3);
     assert_eq!(run(&mut world, 1, put(key("large"), entry(1, 90_000))), "done");
     world.start(3);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Fetch { .. }));
     world.link_all(&[1, 2, 3]);
     assert!(world.usage(3).0 < 10_000);
     assert_eq!(run(&mut world, 3, excess()), "StoreFull");

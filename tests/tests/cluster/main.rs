@@ -37,6 +37,7 @@ mod operations;
 mod overload;
 mod prometheus;
 mod quorum;
+mod quota;
 mod refusals;
 mod relays;
 mod released;

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use super::table::{KeyRecord, Size, row_size};
+use super::table::{KeyRecord, Size, is_recipe, row_size};
 use crate::replica::runtime::Slot;
 use crate::types::{Entry, SESSIONS};
 
@@ -32,10 +32,10 @@ pub(super) enum Verdict {
 pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
     let (id, after, eighth) = (record.id(), row_size(record.id(), Some(entry)), size.quota / 8);
     // Lease ends, rosters and renewals always pass, and locks work in a store that keys have filled.
-    let is_exempt = id.is_system()
-        && (!id.is_library()
-            || id.is_in(SESSIONS) && entry.revision() > 0
-            || after <= SMALL && size.recipes < eighth);
+    let is_exempt = match is_recipe(id) {
+        true => id.is_in(SESSIONS) && entry.revision() > 0 || after <= SMALL && size.recipes < eighth,
+        false => id.is_system(),
+    };
     match u64::from(after.saturating_sub(record.size())) {
         _ if is_exempt || entry.is_tombstone() => Verdict::Exempt,
         0 => Verdict::Fits(eighth),

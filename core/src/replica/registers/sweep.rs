@@ -32,6 +32,10 @@ pub(crate) struct Sweep {
     counting: Vacant,
     /// [`Vacant::keys`] of the last complete pass.
     counted: usize,
+    /// The size of all vacant keys in the pass in progress.
+    bytes: u64,
+    /// Whether the last complete pass found that vacant keys take space which the quota cannot spare.
+    pub(crate) is_urgent: bool,
     /// Keys to delete in the next batches.
     found: Vec<Slot>,
     /// Changes up to this number may have been deleted.
@@ -74,7 +78,7 @@ impl Sweep {
             self.keep_after = self.keep_after.max(self.mark);
             (self.mark, self.marked_at) = (table.journal.last_change(), cx.now);
         }
-        if table.records.size.is_nearly_full() {
+        if self.is_urgent {
             self.keep_after = table.journal.last_change();
         }
         let slots = table.records.capacity();
@@ -84,6 +88,7 @@ impl Sweep {
                 continue;
             };
             let needed = floor_needed(record);
+            self.bytes += if is_idle(record) { u64::from(record.size()) } else { 0 };
             if !is_idle(record) {
                 self.counting.others += 1;
             } else if needed > self.floor {
@@ -98,6 +103,7 @@ impl Sweep {
         if end < slots {
             return None;
         }
+        self.is_urgent = table.records.size.needs(std::mem::take(&mut self.bytes));
         (self.position, self.counted) = (0, self.counting.keys);
         Some(std::mem::take(&mut self.counting))
     }

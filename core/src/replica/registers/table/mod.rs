@@ -38,7 +38,7 @@ pub(crate) use journal::{Journal, KEYS_PER_BATCH};
 use leases::Leases;
 use records::Dirty;
 pub(crate) use records::{KeyRecord, Records};
-pub(crate) use size::{Size, row_size};
+pub(crate) use size::{Size, is_recipe, row_size};
 
 /// The stored form of one key.
 #[derive(Clone, Debug, Default)]

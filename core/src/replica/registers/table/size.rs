@@ -17,6 +17,11 @@ pub(super) fn held_size(id: &KeyId, held: &Held) -> u32 {
     row_size(id, held.newest_learned()).max(row_size(id, held.accepted().map(|(_, entry)| entry)))
 }
 
+/// Whether a key belongs to a lock or another recipe. Locks among tabs count their tokens in an ordinary bucket.
+pub(crate) fn is_recipe(id: &KeyId) -> bool {
+    if id.is_system() { id.is_library() } else { id.is_in("paxoskv") }
+}
+
 /// All figures are in bytes.
 #[derive(Clone, Copy)]
 pub(crate) struct Size {
@@ -35,14 +40,14 @@ impl Size {
 
     pub(super) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
         self.total = self.total + u64::from(after) - u64::from(before);
-        if id.is_system() && id.is_library() {
+        if is_recipe(id) {
             self.recipes = self.recipes + u64::from(after) - u64::from(before);
         }
     }
 
-    /// Whether vacant keys should be compacted without waiting for their retention time.
-    pub(crate) fn is_nearly_full(&self) -> bool {
-        self.total > self.quota / 4 * 3
+    /// Whether this many bytes of vacant keys are worth freeing before their retention time is over.
+    pub(crate) fn needs(&self, vacant: u64) -> bool {
+        vacant > (self.free() / 4).max(self.quota / 64)
     }
 
     /// How much the store may still grow.
