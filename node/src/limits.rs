@@ -43,13 +43,14 @@ fn cgroup_limit(root: &Path, groups: &str) -> Option<u64> {
     groups.lines().filter_map(of_group).min()
 }
 
+/// These limits also count address space that is only reserved, so a third is set aside.
 #[cfg(target_os = "linux")]
 #[allow(clippy::useless_conversion)] // `rlim_t` has 32 bits on some targets.
 fn rlimit() -> Option<u64> {
     use nix::sys::resource::{Resource, getrlimit};
     [Resource::RLIMIT_AS, Resource::RLIMIT_DATA]
         .into_iter()
-        .filter_map(|kind| Some(u64::from(getrlimit(kind).ok()?.0)))
+        .filter_map(|kind| Some(u64::from(getrlimit(kind).ok()?.0) / 3 * 2))
         .min()
 }
 

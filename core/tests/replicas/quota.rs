@@ -162,7 +162,7 @@ fn a_repeated_frame_of_a_refused_put_has_no_effect() {
 
 #[test]
 fn a_write_with_a_copy_elsewhere_has_an_unknown_outcome() {
-    needs!(FullMeansNoEffect, |world| run(&mut filled(world), 2, swap(0, Some(200_000), true)) == "Timeout");
+    needs!(FullMeansNoEffect, |world| run(&mut filled(world), 2, swap(0, Some(200_000), true)) == "NoQuorum");
     needs!(FullMeansNoEffect, |world| {
         let mut world = filled(world);
         world.arrives = Some(|from, to, _| (from, to) != (4, 1));

@@ -77,7 +77,7 @@ impl Replica {
     fn housekeeping(&mut self) {
         self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);
         self.propose_seats();
-        self.peers.seat_links().into_iter().for_each(|link| self.send_quotas(link));
+        self.tick_quotas();
         let electorate = self.peers.electorate();
         if electorate.may_vote() && electorate.has_quorum() && self.cx.rules.voters_take_calls_back() {
             self.take_back_calls(false);

@@ -100,9 +100,15 @@ impl ProposerHandler<'_> {
         };
         let (index, size) = (expected(attempt.pending.iter().position(is_copy))?, self.records.size);
         let first = &attempt.pending[index];
-        let is_admitted = first.admission == Admission::Admitted;
-        match if is_admitted { Verdict::Exempt } else { judge(&size, record, own) } {
+        let verdict =
+            if first.origin == Origin::Cluster { Verdict::Exempt } else { judge(&size, record, own) };
+        // Writes that never wait do not count either, or a steady stream of them would starve the queue.
+        let bytes = if matches!(verdict, Verdict::Exempt) { 0 } else { row_size(record.id(), Some(own)) };
+        match verdict {
+            _ if first.admission == Admission::Admitted => {}
             Verdict::Exempt => {}
+            // A fence or a pause may be waiting for this register's decision.
+            Verdict::Fits(_) if record.held().is_unlearned() => {}
             Verdict::Fits(limit) => {
                 // Each seat gets an equal part, and there are fewer seats than two quorums.
                 in_flight
@@ -120,7 +126,10 @@ impl ProposerHandler<'_> {
                 let refused = attempt.pending.remove(index);
                 let may_win = refused.swap().is_some_and(|swap| swap.fate != Fate::Untried);
                 let error = match may_win && self.cx.rules.full_means_no_effect() {
-                    true => Error::Timeout { effect: Effect::Unknown },
+                    // The handle reports this as a timeout. A recall would take a real one to mean "never proposed".
+                    true => {
+                        Error::NoQuorum { connected: 0, quorum: 0, cluster_size: 0, effect: Effect::Unknown }
+                    }
                     false => Error::StoreFull { size: size.total.max(size.expected), quota: size.quota },
                 };
                 self.cx.emit(Event::Answer(refused.origin, Outcome::Failed { error }));
@@ -129,10 +138,7 @@ impl ProposerHandler<'_> {
             }
         }
         attempt.pending[index].admission = Admission::Admitted;
-        // A roster can stay undecided for ever, and must not hold up other writes.
-        if !record.id().is_system() || record.id().is_library() {
-            in_flight.set(&mut attempt.share, row_size(record.id(), Some(own)));
-        }
+        in_flight.set(&mut attempt.share, bytes);
         Some(step)
     }
 
