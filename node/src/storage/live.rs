@@ -15,11 +15,13 @@ pub(super) struct Live {
     grain: u64,
     /// Weights in bytes, by the hash of the key.
     sample: HashMap<u64, u64>,
+    /// The sum of the weights.
+    bytes: u64,
 }
 
 impl Live {
     pub(super) fn new(grain: u64, records: &[Record]) -> Self {
-        let mut live = Self { grain, sample: HashMap::new() };
+        let mut live = Self { grain, sample: HashMap::new(), bytes: 0 };
         records.iter().for_each(|record| live.set(&record.key, put_len(record)));
         live
     }
@@ -31,17 +33,18 @@ impl Live {
 
     /// The estimated length of a snapshot.
     pub(super) fn bytes(&self) -> u64 {
-        self.sample.values().sum()
+        self.bytes
     }
 
     fn set(&mut self, key: &[u8], size: usize) {
         // This hash favours speed over quality, so a second round mixes similar keys further.
         let hasher = self.sample.hasher();
         let hash = hasher.hash_one(hasher.hash_one(key));
+        self.bytes -= self.sample.remove(&hash).unwrap_or(0);
         if hash % self.grain < size as u64 {
-            self.sample.insert(hash, self.grain.max(size as u64));
-        } else {
-            self.sample.remove(&hash);
+            let weight = self.grain.max(size as u64);
+            self.sample.insert(hash, weight);
+            self.bytes += weight;
         }
     }
 }

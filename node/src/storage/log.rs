@@ -29,6 +29,10 @@ pub(super) struct Plan {
     pub(super) grain: u64,
     /// Having this many more closed segments than their contents need triggers a rewrite. Each opening adds some.
     pub(super) most_segments: usize,
+    /// An opening rewrites the log first if more preallocated space is unused than this, and than is used.
+    pub(super) most_unused: u64,
+    /// A store that exceeds its `amplification` by this much is rewritten without waiting for more batches.
+    pub(super) most_excess: u64,
     /// Run background work synchronously, on the caller's thread.
     pub(super) inline: bool,
 }
@@ -43,6 +47,8 @@ impl Default for Plan {
             amplification: 3,
             grain: 16 << 10,
             most_segments: 32,
+            most_unused: 4 << 20,
+            most_excess: 32 << 20,
             inline: false,
         }
     }
@@ -65,6 +71,8 @@ pub(super) struct Log {
     /// The log is not rewritten while its closed segments are shorter than this.
     rewrite_at: u64,
     rewriting: Option<Rewriting>,
+    /// The live bytes when the last rewrite failed, if it did. A smaller snapshot may fit on the disk.
+    failed_with: Option<u64>,
 }
 
 struct Rewriting {
@@ -114,8 +122,14 @@ impl Log {
             live: Live::new(plan.grain, &records),
             rewrite_at: plan.rewrite_at.max(extent.snapshot),
             rewriting: None,
+            failed_with: None,
         };
-        log.rewrite_if_old();
+        if extent.unused > plan.most_unused.max(extent.snapshot + extent.segments) {
+            // A node that keeps restarting may never run long enough to finish this in the background.
+            log.rewrite(true);
+        } else {
+            log.rewrite_if_old();
+        }
         Ok((log, Loaded { opening, records }))
     }
 
@@ -139,7 +153,18 @@ impl Log {
             self.make_spare();
         }
         self.rewritten();
+        // The removals may be in the active segment, and only closed segments are rewritten.
+        if self.rewriting.is_none() && self.has_shrunk() && self.begin_segment(0).is_err() {
+            self.failed_with = Some(self.live.bytes());
+        }
         Ok(())
+    }
+
+    /// Whether most of the data has been removed, which takes too few bytes to fill a segment.
+    fn has_shrunk(&self) -> bool {
+        let size = self.extent.snapshot + self.extent.segments;
+        let excess = size.saturating_sub(self.plan.amplification * self.live.bytes());
+        excess > self.plan.most_excess && self.failed_with.is_none_or(|live| self.live.bytes() < live / 4 * 3)
     }
 
     /// Closes the active segment and switches to the spare. Without a spare, creates a segment of at least `room`
@@ -175,19 +200,23 @@ impl Log {
         // Any two consecutive full segments hold at least one segment's worth of batches.
         let needed = 2 * (segments / self.plan.largest_segment) as usize;
         self.closed.segments.len() > needed + self.plan.most_segments
+            || self.has_shrunk()
             || segments >= self.rewrite_at
                 && snapshot + segments >= self.plan.amplification * self.live.bytes()
     }
 
     fn rewrite_if_old(&mut self) {
-        if !self.is_old() || self.rewriting.is_some() || self.closed.segments.is_empty() {
-            return;
+        if self.is_old() && self.rewriting.is_none() && !self.closed.segments.is_empty() {
+            self.rewrite(self.plan.inline);
         }
+    }
+
+    /// Replaces the closed files with a snapshot, in the background unless `inline`.
+    fn rewrite(&mut self, inline: bool) {
         let (files, stop) = (self.closed.clone(), Arc::new(AtomicBool::new(false)));
         let (disk, its_files, its_stop) = (self.disk.clone(), files.clone(), stop.clone());
         let batches = self.extent.first..self.next;
-        let task =
-            Task::start(self.plan.inline, move || snapshot::rewrite(&*disk, &its_files, batches, &its_stop));
+        let task = Task::start(inline, move || snapshot::rewrite(&*disk, &its_files, batches, &its_stop));
         self.rewriting =
             Some(Rewriting { task, stop, files, segments: self.extent.segments, next: self.next });
         self.rewritten();
@@ -199,6 +228,7 @@ impl Log {
             return;
         };
         let Some(rewriting) = self.rewriting.take() else { return };
+        self.failed_with = result.is_err().then(|| self.live.bytes());
         match result {
             Ok(length) => {
                 let count = rewriting.files.segments.len();

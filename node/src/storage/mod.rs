@@ -59,8 +59,9 @@ use paxoskv_core::Opening;
 ///
 /// The directory holds log segments (`store-*.log`), a snapshot of older segments (`store-*.snapshot`) and a lock file
 /// (`store.lock`). The log is rewritten as a new snapshot once about two thirds of the store are obsolete and its
-/// closed segments exceed both the current snapshot and 4 MiB, or once restarts have left many short segments. Segments
-/// are preallocated: 3 MiB in total at first, growing to 32 MiB. A batch that does not fit waits for a larger segment.
+/// closed segments exceed both the current snapshot and 4 MiB, once most data has been removed, or once restarts have
+/// left segments mostly unused. Segments are preallocated: 3 MiB in total at first, growing to 32 MiB. A batch that
+/// does not fit waits for a larger segment.
 ///
 /// Writes run on a dedicated thread. Dropping the store blocks until that thread exits, and releases the directory
 /// lock.

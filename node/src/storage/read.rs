@@ -34,6 +34,8 @@ pub(super) struct Extent {
     pub(super) snapshot: u64,
     /// The written length of all segments, in bytes.
     pub(super) segments: u64,
+    /// The preallocated bytes that the segments left unused.
+    pub(super) unused: u64,
     /// The segment and offset of the last batch.
     pub(super) last: Option<(Place, u64)>,
 }
@@ -201,6 +203,7 @@ fn read_segment(
         let Some((body, frame_end)) = frame else {
             tail(bytes, start, &header).map_err(damage)?;
             extent.segments += end;
+            extent.unused += header.length.saturating_sub(end);
             return Ok(());
         };
         let (found, changes) = read_body(&body).ok_or_else(|| damage("a batch is not a list of changes"))?;

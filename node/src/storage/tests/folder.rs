@@ -46,3 +46,19 @@ fn what_is_not_whole_is_removed() -> Result<(), StorageError> {
     assert!(!unfinished.exists() && note.exists());
     Ok(())
 }
+
+#[test]
+fn quick_restarts_leave_few_segments() -> Result<(), StorageError> {
+    let dir = tempfile::tempdir().expect("a folder");
+    for n in 0..10_u8 {
+        let plan = Plan { inline: false, most_segments: Plan::default().most_segments, ..realistic() };
+        let mut store = Store::new(Arc::new(Folder::open(dir.path())?), plan);
+        let loaded = store.open()?;
+        assert_eq!(loaded.records.first().map(|record| record.value[0]), n.checked_sub(1));
+        store.apply(&batch(loaded.opening, &[(b"key", &[n])], &[]))?;
+        drop(store);
+        // The lock, a snapshot, and two segments for each of two openings.
+        assert!(std::fs::read_dir(dir.path()).expect("the folder").count() <= 6, "opening {n}");
+    }
+    Ok(())
+}

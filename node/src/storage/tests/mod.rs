@@ -27,13 +27,22 @@ const SMALL: Plan = Plan {
     amplification: 0,
     grain: 1,
     most_segments: 4,
+    most_unused: u64::MAX,
+    most_excess: u64::MAX,
     inline: true,
 };
 
 /// Segments of several blocks, rewritten under the same condition as in production.
 fn realistic() -> Plan {
     let Plan { amplification, .. } = Plan::default();
-    Plan { first_segment: 8192, largest_segment: 16_384, amplification, ..SMALL }
+    Plan {
+        first_segment: 8192,
+        largest_segment: 16_384,
+        most_unused: 32_768,
+        most_excess: 32_768,
+        amplification,
+        ..SMALL
+    }
 }
 
 /// Whether this is the long tier, which tries more cases.

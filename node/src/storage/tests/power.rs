@@ -292,3 +292,15 @@ fn a_log_whose_end_is_lost_is_not_rewritten() {
     store.apply(&batch(opening, &[(&[3], &[3; 1400])], &[])).unwrap();
     assert!(disk.list().iter().all(|name| name.ends_with(".log")), "{:?}", disk.list());
 }
+
+#[test]
+fn removing_records_frees_the_disk_without_further_writes() {
+    let disk = Faulty::default();
+    let mut store = store_with(&disk, realistic());
+    let opening = store.open().unwrap().opening;
+    (0..50).for_each(|n| store.apply(&batch(opening, &[(&[n], &[n; 5000])], &[])).unwrap());
+    (1..50).for_each(|n| store.apply(&batch(opening, &[], &[&[n]])).unwrap());
+    let size: usize = disk.list().iter().map(|name| disk.bytes(name).len()).sum();
+    assert!(size < 90_000, "{size} bytes");
+    assert_eq!(super::content(&disk).unwrap().len(), 1);
+}
