@@ -73,12 +73,13 @@ impl Leases {
         self.attached.get(lease).into_iter().flatten().copied().gather()
     }
 
-    /// Defers the keys of a lease that has ended, if there are more than `limit`.
-    pub(super) fn defer_if_above(&mut self, lease: &Lease, limit: usize) {
+    /// Defers the keys of a lease that has ended, if there are more than `limit`. Returns whether they are deferred.
+    pub(super) fn defer_if_above(&mut self, lease: &Lease, limit: usize) -> bool {
         if self.attached.get(lease).is_some_and(|keys| keys.len() > limit) {
             *self.deferred.entry(lease.clone()).or_default() =
                 self.attached.remove(lease).unwrap_or_default();
         }
+        self.deferred.contains_key(lease)
     }
 
     pub(super) fn take_deferred(&mut self) -> Option<Slot> {

@@ -102,7 +102,9 @@ impl Table {
             }
         }
         for slot in leased {
-            if self.has_expired_value(slot) {
+            let leases = self.records.get(slot).map_or(&[][..], KeyRecord::leases);
+            let Some(ended) = leases.iter().find(|lease| self.records.has_ended(lease)) else { continue };
+            if self.has_expired_value(slot) && !self.leases.defer_if_above(ended, KEYS_PER_BATCH) {
                 self.journal.mark(&mut self.records, slot, Dirty::Lazy);
             }
         }
@@ -235,7 +237,10 @@ impl Table {
         ended.insert(bit);
         self.write_page(&page, ended.to_value());
         // These keys are vacant from now on.
-        self.leases.defer_if_above(lease, self.journal.allowance());
+        if self.leases.defer_if_above(lease, self.journal.allowance()) {
+            // Watchers of single keys do not wait.
+            self.records.changed.append(&mut self.leases.keys_including(lease, &self.records.active.list()));
+        }
         for attached in self.leases.keys(lease) {
             self.journal.record_change(&mut self.records, attached);
             self.records.count_as_vacant(attached);
@@ -329,6 +334,7 @@ impl Table {
 
     /// Frees the record of a vacant key whose row is being deleted.
     pub(super) fn delete(&mut self, slot: Slot, is_below_floor: bool) {
+        self.records.move_to_floor(slot);
         self.records.set_change(slot, 0);
         if !is_below_floor && let Some(record) = self.records.opened_mut(slot) {
             record.held = Held::Nothing;

@@ -46,14 +46,20 @@ fn many_keys_vanish_at_once_but_are_written_and_deleted_in_small_batches() {
     let before = bench.registers.table.journal.last_change();
     bench.registers.submit(&bench.cx, &key(KEYS - 1), Origin::Cluster, put(entry(2)));
     bench.settle();
+    bench.registers.table.records.take_changed();
     bench.learn_first(&LATCH.end(), Entry::of_end());
+    assert!(bench.registers.table.records.take_changed().contains(&bench.slot(KEYS - 1)), "it is pinned");
     assert_eq!(bench.registers.records().state(bench.slot(KEYS - 2)).1, None);
     assert_eq!(bench.registers.attempts.take_woken(), Some(bench.slot(KEYS - 1)));
     bench.write_small_batches();
     let changed = bench.registers.records().changed_after(before);
     assert_eq!(changed.filter(|record| record.held().entry().is_none()).count(), KEYS);
 
-    bench.registers.table.raise_floor(bench.cx.rules, Generation(1));
+    let (promised, rules) = (bench.registers.table.records.open(&key(KEYS)), bench.cx.rules);
+    let ballot = Ballot { epoch: Epoch(0), round: Round(1), seat: seat(2), opening: Opening(1) };
+    bench.registers.table.vote(rules, promised, |acceptor| acceptor.prepare(rules, Generation(0), ballot));
+    bench.registers.take_writes(rules);
+    bench.registers.table.raise_floor(rules, Generation(1));
     for step in 0..40 {
         bench.cx.now += bench.cx.settings.keep_names_for;
         bench.registers.sweep.step(&bench.cx, &mut bench.registers.table, Generation(1));
