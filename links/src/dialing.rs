@@ -1,5 +1,6 @@
-//! Backoff between dial attempts, and eviction of unreachable addresses.
+//! The backoff and time limits of connection attempts, and eviction of unreachable addresses.
 
+use std::ops::Add;
 use std::time::Duration;
 
 use crate::random::random;
@@ -14,6 +15,53 @@ pub const HOPELESS: u32 = 8;
 pub fn backoff(start: Duration, cap: Duration, failures: u32) -> Duration {
     let grown = start.saturating_mul(1_u32.checked_shl(failures).unwrap_or(u32::MAX));
     jittered(grown.min(cap))
+}
+
+/// The most that the time limit of an attempt is multiplied by.
+#[doc(hidden)]
+pub const MAX_TIMEOUT_FACTOR: u32 = 4;
+
+/// The multiple of its time limit that a dial gets after `failures` consecutive failures. The factors repeat, because a
+/// long attempt is slow to notice that the network has returned.
+#[doc(hidden)]
+#[must_use]
+pub fn timeout_factor(failures: u32) -> u32 {
+    [1, 2, MAX_TIMEOUT_FACTOR][failures as usize % 3]
+}
+
+/// Gives all incoming handshakes more time after one has timed out. Its peer may only be slow, and cannot be recognised
+/// when it returns. `T` is a point in time.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Overtime<T> {
+    until: Option<T>,
+}
+
+impl<T> Default for Overtime<T> {
+    fn default() -> Self {
+        Self { until: None }
+    }
+}
+
+impl<T: Copy + Ord + Add<Duration, Output = T>> Overtime<T> {
+    const PERIOD: Duration = Duration::from_secs(120);
+
+    pub fn record_timeout(&mut self, now: T) {
+        self.until = Some(now + Self::PERIOD);
+    }
+
+    /// The multiple of its time limit that a handshake gets if it starts `now`.
+    pub fn factor(&self, now: T) -> u32 {
+        if Some(now) < self.until { MAX_TIMEOUT_FACTOR } else { 1 }
+    }
+}
+
+/// How many of the oldest among `waiting` handshakes or requests never give way to a new one. Otherwise a crowd of slow
+/// peers would evict each other for ever. Stalled peers hold these few places only until their timeouts.
+#[doc(hidden)]
+#[must_use]
+pub fn spared(waiting: usize) -> usize {
+    (waiting / 4).min(16)
 }
 
 /// The failures of an address since the last [`redial`](paxoskv_core::Transport::redial). Only these lengthen its
@@ -52,6 +100,14 @@ pub fn to_evict<K, A: Ord>(known: impl Iterator<Item = (K, u32, A)>) -> Option<K
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn overtime_follows_a_timeout_and_then_ends() {
+        let (mut overtime, at) = (Overtime::default(), Duration::from_secs);
+        assert_eq!(overtime.factor(at(0)), 1);
+        overtime.record_timeout(at(5));
+        assert_eq!([6, 124, 125].map(|second| overtime.factor(at(second))), [4, 4, 1]);
+    }
 
     #[test]
     fn the_pause_doubles_up_to_its_cap() {

@@ -24,6 +24,7 @@ use libp2p::swarm::{
 use libp2p::{PeerId, Stream};
 
 use crate::peers::{PeerState, Peers};
+use crate::streams::NEGOTIATION_CEILING;
 
 /// A connection's gate, which limits unauthenticated peers to the link stream.
 #[derive(Debug)]
@@ -220,13 +221,13 @@ impl<H: ConnectionHandler> ConnectionHandler for GatedHandler<H> {
             return Poll::Pending;
         }
         let answered = self.access.answered.load(Ordering::Acquire);
-        if answered && let Some(protocol) = self.held.pop_front() {
-            return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
-        }
         loop {
+            if answered && let Some(protocol) = self.held.pop_front() {
+                return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
+            }
             match self.handler.poll(cx) {
-                Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol }) if !answered => {
-                    self.held.push_back(protocol);
+                Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol }) => {
+                    self.held.push_back(protocol.with_timeout(NEGOTIATION_CEILING));
                 }
                 polled => return polled,
             }

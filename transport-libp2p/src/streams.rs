@@ -7,6 +7,7 @@ use std::collections::{HashMap, VecDeque};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use libp2p::core::transport::PortUse;
 use libp2p::core::upgrade::ReadyUpgrade;
@@ -26,6 +27,10 @@ use crate::peers::{PeerState, Peers};
 
 /// The protocol ID of link streams.
 const PROTOCOL: StreamProtocol = StreamProtocol::new("/paxoskv/1");
+
+/// Replaces libp2p's limit for negotiating a stream, so that late replies count. The driver closes a connection that
+/// does not authenticate much sooner, after a time that follows its round trip.
+pub(crate) const NEGOTIATION_CEILING: Duration = Duration::from_secs(80);
 
 /// The limit on unauthenticated connections has been reached.
 #[derive(Debug, thiserror::Error)]
@@ -204,7 +209,7 @@ impl ConnectionHandler for Handler {
     type OutboundOpenInfo = ();
 
     fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol> {
-        SubstreamProtocol::new(ReadyUpgrade::new(PROTOCOL), ())
+        SubstreamProtocol::new(ReadyUpgrade::new(PROTOCOL), ()).with_timeout(NEGOTIATION_CEILING)
     }
 
     fn on_behaviour_event(&mut self, event: Infallible) {
@@ -220,7 +225,8 @@ impl ConnectionHandler for Handler {
         }
         if self.task == Task::Open {
             self.task = Task::Nothing;
-            let protocol = SubstreamProtocol::new(ReadyUpgrade::new(PROTOCOL), ());
+            let protocol =
+                SubstreamProtocol::new(ReadyUpgrade::new(PROTOCOL), ()).with_timeout(NEGOTIATION_CEILING);
             return Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol });
         }
         Poll::Pending

@@ -74,6 +74,6 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
     let idle = config.link.handshake_timeout;
     Ok(builder
         .with_swarm_config(|swarm| swarm.with_idle_connection_timeout(idle))
-        .with_connection_timeout(timeouts::to_connect(&config.link))
+        .with_connection_timeout(timeouts::ceiling(&config.link))
         .build())
 }

@@ -1,4 +1,4 @@
-//! Time limits for opening a socket, which grow for an address that keeps timing out.
+//! Time limits for dials, which grow for an address that keeps timing out.
 
 use std::collections::HashMap;
 use std::io;
@@ -12,11 +12,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use libp2p::core::transport::{Boxed, DialOpts, ListenerId, TransportEvent};
 use libp2p::{Multiaddr, Transport, TransportError};
+use paxoskv_links::dialing::timeout_factor;
 use tokio::time::timeout;
-
-/// The limit doubles this many times. Then it starts again, because a long attempt is slow to notice that the network
-/// has returned.
-const DOUBLINGS: u32 = 2;
 
 const MAX_ADDRESSES: usize = 1_024;
 
@@ -24,13 +21,13 @@ const MAX_ADDRESSES: usize = 1_024;
 pub(super) struct Dials<T> {
     inner: Boxed<T>,
     first_limit: Duration,
-    /// How often each address's next limit is doubled.
-    doublings: HashMap<Multiaddr, Arc<AtomicU32>>,
+    /// Each address's consecutive timeouts.
+    timeouts: HashMap<Multiaddr, Arc<AtomicU32>>,
 }
 
 impl<T> Dials<T> {
     pub(super) fn new(inner: Boxed<T>, first_limit: Duration) -> Self {
-        Self { inner, first_limit, doublings: HashMap::new() }
+        Self { inner, first_limit, timeouts: HashMap::new() }
     }
 }
 
@@ -54,15 +51,15 @@ impl<T: 'static> Transport for Dials<T> {
         options: DialOpts,
     ) -> Result<Self::Dial, TransportError<io::Error>> {
         let dial = self.inner.dial(address.clone(), options)?;
-        if self.doublings.len() >= MAX_ADDRESSES {
-            self.doublings.clear();
+        if self.timeouts.len() >= MAX_ADDRESSES {
+            self.timeouts.clear();
         }
-        let next = Arc::clone(self.doublings.entry(address).or_default());
-        let doublings = next.load(Relaxed);
-        let limit = self.first_limit.saturating_mul(1 << doublings);
+        let next = Arc::clone(self.timeouts.entry(address).or_default());
+        let timeouts = next.load(Relaxed);
+        let limit = self.first_limit.saturating_mul(timeout_factor(timeouts));
         Ok(Box::pin(async move {
             let result = timeout(limit, dial).await;
-            next.store(if result.is_err() && doublings < DOUBLINGS { doublings + 1 } else { 0 }, Relaxed);
+            next.store(if result.is_err() { timeouts.wrapping_add(1) } else { 0 }, Relaxed);
             result?
         }))
     }

@@ -11,13 +11,14 @@ use futures::channel::oneshot;
 use futures::future::{self, BoxFuture, Either};
 use libp2p::core::transport::{Boxed, DialOpts, ListenerId, TransportEvent};
 use libp2p::{Multiaddr, Transport, TransportError};
+use paxoskv_links::dialing::spared;
 
 /// How long a handshake is safe from being replaced. Without it, a burst of members would abort each other.
 const PROTECTED: Duration = Duration::from_millis(500);
 
 type Upgrade<T> = BoxFuture<'static, io::Result<T>>;
 
-/// A transport on which a new connection replaces the oldest handshake once the limit is reached.
+/// A transport on which a new connection replaces an old handshake once the limit is reached.
 pub(super) struct Handshakes<T> {
     inner: Boxed<T>,
     limit: usize,
@@ -34,10 +35,11 @@ impl<T: Send + 'static> Handshakes<T> {
         let refused = || Err(io::Error::other("too many handshakes"));
         self.running.retain(|(_, abort)| !abort.is_canceled());
         if self.running.len() >= self.limit {
-            if self.running.front().is_none_or(|(since, _)| since.elapsed() < PROTECTED) {
+            let oldest = spared(self.running.len());
+            if self.running.get(oldest).is_none_or(|(since, _)| since.elapsed() < PROTECTED) {
                 return future::ready(refused()).boxed();
             }
-            self.running.pop_front();
+            self.running.remove(oldest);
         }
         let (abort, aborted) = oneshot::channel();
         self.running.push_back((Instant::now(), abort));

@@ -13,6 +13,7 @@ use libp2p::{
     PeerId, Swarm, SwarmBuilder, Transport, autonat, dcutr, dns, identify, mdns, noise, ping, relay, tcp,
     websocket, yamux,
 };
+use paxoskv_links::LinkSettings;
 
 use super::config::{Libp2pConfig, SetupError};
 use super::dials::Dials;
@@ -85,8 +86,8 @@ impl From<BehaviourEvent> for DriverEvent {
 pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behaviour>, SetupError> {
     let failed = |what: &str, error: &dyn std::fmt::Display| SetupError::System(format!("{what}: {error}"));
     let key = config.identity.key_pair();
-    let transport =
-        transport(key, peers, config.link.handshake_timeout).map_err(|error| failed("Noise", &error))?;
+    let transport = transport(key, peers, &config.link).map_err(|error| failed("Noise", &error))?;
+    let transport = Dials::new(transport, timeouts::to_connect(&config.link)).boxed();
     let transport = Handshakes::new(transport, config.link.max_handshakes);
     let Ok(builder) =
         SwarmBuilder::with_existing_identity(key.clone()).with_tokio().with_other_transport(|_| transport);
@@ -101,7 +102,7 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
         .with_swarm_config(|swarm| {
             swarm.with_idle_connection_timeout(idle).with_max_negotiating_inbound_streams(MAX_NEGOTIATING)
         })
-        .with_connection_timeout(timeouts::to_connect(&config.link))
+        .with_connection_timeout(timeouts::ceiling(&config.link))
         .build())
 }
 
@@ -109,16 +110,17 @@ pub(super) fn swarm(config: &Libp2pConfig, peers: &Peers) -> Result<Swarm<Behavi
 fn transport(
     key: &Keypair,
     peers: &Peers,
-    timeout: Duration,
+    settings: &LinkSettings,
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
-    let tcp = || responsive_tcp(timeout);
+    let tcp = || responsive_tcp(settings.handshake_timeout);
     let guard = peers.guard()(key)?;
     let direct = || {
         let direct = tcp().upgrade(Version::V1Lazy).authenticate(guard.clone()).multiplex(muxer()).boxed();
         #[cfg(feature = "quic")]
         let direct = {
-            let quic = libp2p::quic::tokio::Transport::new(bounded(libp2p::quic::Config::new(key)));
+            let quic = libp2p::quic::tokio::Transport::new(quic_config(key, settings));
             let quic = quic.map(|(peer, connection), _| (peer, StreamMuxerBox::new(connection)));
+            let quic = Dials::new(quic.boxed(), settings.handshake_timeout);
             direct.or_transport(quic).map(|either, _| either.into_inner())
         };
         direct
@@ -158,7 +160,12 @@ fn muxer() -> yamux::Config {
 }
 
 #[cfg(feature = "quic")]
-fn bounded(mut quic: libp2p::quic::Config) -> libp2p::quic::Config {
+fn quic_config(key: &Keypair, settings: &LinkSettings) -> libp2p::quic::Config {
+    let mut quic = libp2p::quic::Config::new(key);
+    quic.handshake_timeout = timeouts::ceiling(settings);
+    // The idle timeout follows the round trip only once QUIC has measured one, so it must cover the longest dial.
+    let longest = settings.handshake_timeout.saturating_mul(paxoskv_links::dialing::MAX_TIMEOUT_FACTOR);
+    quic.max_idle_timeout = quic.max_idle_timeout.max(longest.as_millis().try_into().unwrap_or(u32::MAX));
     quic.max_concurrent_stream_limit = MAX_STREAMS.into();
     // These windows limit the unread data buffered for any peer, authenticated or not. They also limit a link's
     // throughput, to 5 MiB/s at a round-trip time of 100 ms.

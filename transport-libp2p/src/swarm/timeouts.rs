@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_links::LinkSettings;
+use paxoskv_links::dialing::MAX_TIMEOUT_FACTOR;
 
 /// The most round trips of one stage. A relayed round trip counts as two.
 const MAX_ROUND_TRIPS: u32 = 10;
@@ -10,13 +11,18 @@ const MAX_ROUND_TRIPS: u32 = 10;
 /// The round trips from an established connection to an authenticated peer.
 const PROOF_ROUND_TRIPS: u32 = 4;
 
-/// The time allowed for establishing a connection. libp2p does not report the steps of that.
+/// The time allowed for a first attempt to establish a connection. libp2p does not report the steps of that.
 pub(super) fn to_connect(settings: &LinkSettings) -> Duration {
     settings.handshake_timeout.saturating_mul(MAX_ROUND_TRIPS)
+}
+
+/// The most that [`to_connect`] grows to. The timers inside libp2p cannot adapt, so they are set to this.
+pub(super) fn ceiling(settings: &LinkSettings) -> Duration {
+    to_connect(settings).saturating_mul(MAX_TIMEOUT_FACTOR)
 }
 
 /// The time allowed for authenticating on a connection. Establishing it took at least one round trip.
 pub(super) fn to_authenticate(settings: &LinkSettings, established_in: Duration) -> Duration {
     let measured = established_in.saturating_mul(PROOF_ROUND_TRIPS);
-    settings.handshake_timeout.saturating_add(measured).min(to_connect(settings))
+    settings.handshake_timeout.saturating_add(measured).min(ceiling(settings))
 }

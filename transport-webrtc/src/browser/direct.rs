@@ -3,14 +3,14 @@
 use std::task::Context;
 use std::time::Duration;
 
-use paxoskv_links::dialing::backoff;
+use paxoskv_links::dialing::{backoff, timeout_factor};
 
 use super::channel::{Channel, ChannelEvent};
 use super::shared::Shared;
 use crate::protocol::stream::{SILENCE, Stream};
 use crate::protocol::wire::Record;
 
-/// The time that a channel has to open.
+/// The time that a channel has to open on the first attempt.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long only the signalling may work before the channel is replaced, which finds this device's new addresses.
 const BYPASS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -57,7 +57,8 @@ impl Direct {
             self.fail(stream, shared.now);
         } else if is_due && shared.now < stream.heard_at() + SILENCE {
             self.channel = Channel::new(&shared.config.ice_servers, None);
-            (self.number, self.due) = (self.number + 1, shared.now + OPEN_TIMEOUT);
+            (self.number, self.due) =
+                (self.number + 1, shared.now + OPEN_TIMEOUT * timeout_factor(self.failures));
         }
     }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use paxoskv_core::Timer;
 use paxoskv_core::transport::{CloseReason, Event, LinkId};
+use paxoskv_links::dialing::timeout_factor;
 use paxoskv_links::handshake::{Established, Next as AfterStep};
 use paxoskv_links::socket::{Forbidden, Socket, SocketEvent};
 use paxoskv_links::{CloseCode, Failure, Goodbye, LinkEnd, Redial};
@@ -13,14 +14,13 @@ use super::connection::{Connection, Next, State, Target, Up};
 use crate::handshake::{Keys, handshake};
 use crate::relay::may_vary;
 
-/// The multiples of the handshake timeout that consecutive attempts have to open a socket. A browser does not report
-/// the steps of that. They repeat, because a long attempt is slow to notice that the network has returned.
-const OPEN_FACTORS: [u32; 3] = [1, 2, 4];
-
 impl<C: Timer> WebSockets<C> {
     pub(super) fn overdue(&mut self, target: &Target, now: Duration) {
         let Some(connection) = self.connections.get_mut(target) else { return };
         if matches!(connection.state, State::Handshake { .. } | State::Waiting { .. }) {
+            if matches!(target, Target::Came(_)) {
+                self.overtime.record_timeout(now);
+            }
             return self.unreachable(target, Failure::Broken("no answer in time".into()));
         }
         let url = match target {
@@ -38,8 +38,8 @@ impl<C: Timer> WebSockets<C> {
             // A permanent error: for example, an HTTPS page may not connect without TLS.
             Err(Forbidden(reason)) => return self.unreachable(target, Failure::Refused(reason)),
         };
-        let factor = OPEN_FACTORS[connection.failures as usize % OPEN_FACTORS.len()];
-        let until = now + self.settings.handshake_timeout * factor;
+        // A browser does not report the steps of opening a socket.
+        let until = now + self.settings.handshake_timeout * timeout_factor(connection.failures);
         if matches!(target, Target::WaitsAt(_)) {
             connection.state = State::Waiting { socket, until: Some(until) };
             return;
@@ -108,7 +108,7 @@ impl<C: Timer> WebSockets<C> {
                 let Ok(handshake) = handshake(false, self.secret.as_ref()) else { return };
                 socket.send(handshake.first());
                 let target = Target::Came(socket.number());
-                let until = now + self.settings.handshake_timeout;
+                let until = now + self.settings.handshake_timeout * self.overtime.factor(now);
                 let state = State::Handshake { socket, handshake: Some(handshake), started: now, until };
                 self.connections.insert(target, Connection { state, ..Connection::new(now) });
             }
@@ -119,14 +119,15 @@ impl<C: Timer> WebSockets<C> {
     }
 
     fn handle_handshake(&mut self, target: &Target, event: SocketEvent) {
-        let Some(State::Handshake { socket, handshake, started, until }) =
-            self.connections.get_mut(target).map(|connection| &mut connection.state)
-        else {
-            return;
-        };
+        let Some(connection) = self.connections.get_mut(target) else { return };
+        let State::Handshake { socket, handshake, started, until } = &mut connection.state else { return };
         // Each step gets the handshake timeout, plus the time that the earlier steps took.
         let now = self.timer.now();
-        *until = now + self.settings.handshake_timeout + now.saturating_sub(*started);
+        let factor = match target {
+            Target::Came(_) => self.overtime.factor(now),
+            _ => timeout_factor(connection.failures),
+        };
+        *until = now + self.settings.handshake_timeout * factor + now.saturating_sub(*started);
         let step = match event {
             SocketEvent::Opened => {
                 if let Some(handshake) = handshake {

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use paxoskv_core::Timer;
 use paxoskv_core::transport::{CloseReason, Event, LinkId, Transport};
-use paxoskv_links::dialing::to_evict;
+use paxoskv_links::dialing::{Overtime, to_evict};
 use paxoskv_links::socket::{Inbox, Socket, SocketEvent};
 use paxoskv_links::{LinkEnd, LinkSettings, Secret, random};
 use paxoskv_sorted::Map;
@@ -60,6 +60,7 @@ pub struct WebSockets<C> {
     connections: Map<Target, Connection>,
     /// Closing sockets and their deadlines.
     closing: Map<u64, (Socket, Duration)>,
+    overtime: Overtime<Duration>,
     last_socket: u64,
     last_link: u64,
     events: VecDeque<Event>,
@@ -91,6 +92,7 @@ impl<C: Timer + Clone + 'static> WebSockets<C> {
             inbox,
             connections: Map::new(),
             closing: Map::new(),
+            overtime: Overtime::default(),
             last_socket: 0,
             last_link: 0,
             events: VecDeque::new(),

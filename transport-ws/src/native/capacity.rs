@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use paxoskv_links::dialing::spared;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -94,10 +95,21 @@ impl Queue {
 
     /// Evicts the oldest entry if it has waited for at least `grace`, and returns whether it did.
     pub fn evict(&self, grace: Duration) -> bool {
+        lock(&self.0).evict(0, grace)
+    }
+
+    /// Like [`evict`](Self::evict), but spares a few of the oldest entries, so that some slow clients always finish.
+    pub(super) fn make_way(&self, grace: Duration) -> bool {
         let entries = &mut *lock(&self.0);
-        let oldest = entries.by_age.first_entry().filter(|oldest| oldest.get().since.elapsed() >= grace);
-        let Some(entry) = oldest.map(|oldest| oldest.remove()) else { return false };
-        entries.weight -= entry.weight;
+        entries.evict(spared(entries.by_age.len()), grace)
+    }
+}
+
+impl Entries {
+    fn evict(&mut self, position: usize, grace: Duration) -> bool {
+        let due = self.by_age.iter().nth(position).filter(|(_, entry)| entry.since.elapsed() >= grace);
+        let Some(entry) = due.map(|(id, _)| *id).and_then(|id| self.by_age.remove(&id)) else { return false };
+        self.weight -= entry.weight;
         entry.eviction.trigger();
         true
     }
@@ -124,6 +136,17 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
+
+    #[test]
+    fn some_entries_outlast_any_number_of_newcomers() {
+        let (queue, signals) = (Queue::default(), [(); 40].map(|()| Eviction::default()));
+        let _places = signals.each_ref().map(|signal| {
+            assert!(queue.weight() < 8 || queue.make_way(Duration::ZERO));
+            queue.enter(1, signal)
+        });
+        let left: Vec<_> = (0..40).filter(|n| signals[*n].wait().now_or_never().is_none()).collect();
+        assert_eq!(left, [0, 1, 34, 35, 36, 37, 38, 39]);
+    }
 
     #[test]
     fn evicts_the_oldest_entry_after_its_grace() {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 
+use paxoskv_links::dialing::Overtime;
 use paxoskv_links::inbox::Events;
 use paxoskv_links::{LinkSettings, random};
 use rustls::RootCertStore;
@@ -37,8 +38,7 @@ pub(super) struct Hub {
     pub(super) guard: Guard,
     /// Incoming handshakes in progress.
     pub(super) handshakes: Queue,
-    /// When an incoming handshake last timed out. Its peer may only be slow, and cannot be recognised when it returns.
-    pub(super) handshake_timed_out: Mutex<Option<Instant>>,
+    pub(super) overtime: Mutex<Overtime<Instant>>,
     pub(super) overload_log: ThrottledLog,
     pub(super) tls: Tls,
     /// Loaded on first use.
@@ -58,7 +58,7 @@ impl Hub {
         let hub = Self {
             guard: Guard::new(&config.allow_origins, &config.allow_hosts)?,
             handshakes: Queue::default(),
-            handshake_timed_out: Mutex::default(),
+            overtime: Mutex::default(),
             overload_log: ThrottledLog::default(),
             tls,
             system_roots: OnceCell::new(),

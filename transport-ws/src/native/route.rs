@@ -34,7 +34,7 @@ async fn upgrade(State(hub): State<Arc<Hub>>, mut request: Request) -> Result<Re
         return Err(overloaded(&hub, "this node has reached its link limit"));
     }
     if hub.handshakes.weight() >= hub.settings().max_handshakes {
-        if !hub.handshakes.evict(GRACE) {
+        if !hub.handshakes.make_way(GRACE) {
             return Err(overloaded(&hub, "too many incoming connections; try again"));
         }
         hub.overload_log.warn("overloaded: closed a stalled handshake to admit a new one");

@@ -1,25 +1,14 @@
 //! The time limits of a connection attempt, which takes several round trips.
 
-use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
+use paxoskv_links::dialing::timeout_factor;
 use paxoskv_links::frames::{FrameReader, FrameWriter, Incoming};
 use paxoskv_links::{Failure, Goodbye};
 use tokio::time::{Instant, timeout};
 
+use super::capacity::lock;
 use super::hub::Hub;
-
-/// The multiples of the handshake timeout for consecutive dials. They repeat, because a long attempt is slow to notice
-/// that the network has returned.
-const DIAL_FACTORS: [u32; 3] = [1, 2, 4];
-
-/// After an incoming handshake has timed out, new ones get this multiple for [`OVERTIME_PERIOD`].
-const OVERTIME_FACTOR: u32 = 4;
-const OVERTIME_PERIOD: Duration = Duration::from_secs(120);
-
-fn last_timeout(hub: &Hub) -> MutexGuard<'_, Option<Instant>> {
-    hub.handshake_timed_out.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Gives each step a timeout, plus the time that the earlier steps took.
 ///
@@ -37,18 +26,17 @@ impl Steps {
     }
 
     pub(super) fn dialled(hub: &Hub, failures: u32) -> Self {
-        Self::start(hub, DIAL_FACTORS[failures as usize % DIAL_FACTORS.len()])
+        Self::start(hub, timeout_factor(failures))
     }
 
     pub(super) fn accepted(hub: &Hub) -> Self {
-        let has_overtime = last_timeout(hub).is_some_and(|since| since.elapsed() < OVERTIME_PERIOD);
-        Self::start(hub, if has_overtime { OVERTIME_FACTOR } else { 1 })
+        Self::start(hub, lock(&hub.overtime).factor(Instant::now()))
     }
 
     /// Call this when an accepted connection has failed its handshake.
     pub(super) fn record_failure(self, hub: &Hub) {
         if self.started.elapsed() >= self.timeout {
-            *last_timeout(hub) = Some(Instant::now());
+            lock(&hub.overtime).record_timeout(Instant::now());
         }
     }
 

@@ -15,7 +15,7 @@ use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::bodies::{Download, Upload};
@@ -84,14 +84,16 @@ impl Client {
     }
 
     async fn tls(mut self, tcp: TcpStream, tls: TlsAcceptor) -> Result<(), BoxError> {
-        let (deadline, mut first) = (Instant::now() + HEAD_TIMEOUT, [0]);
-        timeout_at(deadline, tcp.peek(&mut first)).await??;
+        let mut first = [0];
+        timeout(HEAD_TIMEOUT, tcp.peek(&mut first)).await??;
         if first != [TLS_HANDSHAKE] {
             self.router =
                 TowerToHyperService::new(Router::new().fallback((StatusCode::BAD_REQUEST, TLS_ONLY)));
             return self.plain(tcp).await;
         }
-        let stream = timeout_at(deadline, tls.accept(self.socket(tcp))).await??;
+        let allowed = HEAD_TIMEOUT * self.slot.overtime().factor(Instant::now());
+        let accepted = timeout(allowed, tls.accept(self.socket(tcp))).await;
+        let stream = accepted.inspect_err(|_| self.slot.overtime().record_timeout(Instant::now()))??;
         match stream.get_ref().1.alpn_protocol() {
             Some(b"h2") => self.http2(stream).await,
             _ => self.http1(stream).await,

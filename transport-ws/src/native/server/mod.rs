@@ -43,7 +43,7 @@ pub async fn serve(listener: TcpListener, router: Router) {
 
 /// The configuration of an HTTP server.
 ///
-/// At either connection limit, a new connection replaces the one that has kept the server waiting for longest. Running
+/// At either connection limit, a new connection replaces one of those that have kept the server waiting. Running
 /// handlers, streaming responses and WebSockets never give way to it, so the routes should limit those.
 #[derive(Clone, Debug)]
 #[non_exhaustive]

@@ -4,11 +4,12 @@
 //! The handlers limit those. At all other times it is *idle*: the node is waiting for the client to send or to read.
 //! Idle connections give way to new ones, because a health check looks like any other client until its request arrives.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use paxoskv_links::dialing::Overtime;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::native::capacity::{Eviction, Place, Queue, ThrottledLog, lock};
 
@@ -34,6 +35,7 @@ pub(super) struct Slots {
     max_unread: usize,
     idle: Queue,
     unread: Queue,
+    overtime: Mutex<Overtime<Instant>>,
     idle_log: ThrottledLog,
     unread_log: ThrottledLog,
     full_log: ThrottledLog,
@@ -49,6 +51,7 @@ impl Slots {
             max_unread,
             idle: Queue::default(),
             unread: Queue::default(),
+            overtime: Mutex::default(),
             idle_log: ThrottledLog::default(),
             unread_log: ThrottledLog::default(),
             full_log: ThrottledLog::default(),
@@ -79,9 +82,9 @@ impl Slots {
         Some(Arc::new(Slot { slots: Arc::clone(self), _permit: permit, eviction, state }))
     }
 
-    /// Closes the connection that has been idle for longest, and returns whether there was one.
+    /// Closes one of the connections that have been idle for longest, and returns whether there was one.
     pub(super) fn evict_idle(&self) -> bool {
-        let evicted = self.idle.evict(GRACE);
+        let evicted = self.idle.make_way(GRACE);
         if evicted {
             self.idle_log.warn("overloaded: closed an idle or slow connection to admit a new one");
         }
@@ -115,6 +118,11 @@ impl Slot {
         } else if state.idle.is_none() {
             state.idle = Some(self.slots.idle.enter(1, &self.eviction));
         }
+    }
+
+    /// The listener's extra time for TLS handshakes.
+    pub(super) fn overtime(&self) -> MutexGuard<'_, Overtime<Instant>> {
+        lock(&self.slots.overtime)
     }
 
     /// Whether there is room to wait for another request.
