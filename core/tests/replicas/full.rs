@@ -78,3 +78,17 @@ fn a_link_without_a_hello_is_closed() {
     world.link(1, 3);
     assert!(world.are_linked(1, 3));
 }
+
+#[test]
+fn a_crowded_node_waits_longer_for_the_oldest_hello_only() {
+    let mut world = with_links(4);
+    world.unlink(1, 3);
+    world.arrives = Some(|from, to, _| from < 3 || to != 1);
+    world.link(3, 1);
+    for peer in 4..12 {
+        world.start(peer);
+        world.link(peer, 1);
+    }
+    world.pass_milliseconds(1_500);
+    assert!(world.are_linked(1, 3) && !world.are_linked(1, 4));
+}

@@ -40,10 +40,16 @@ impl Peers {
         self.links.get(&link).map(|link| link.up_since)
     }
 
-    fn timeout(&self, cx: &Context, link: &Link) -> Duration {
+    /// Whether a link without a `Hello` must make way. The oldest need not, so that a distant seat gets in too.
+    fn is_crowded(&self, cx: &Context, name: LinkId) -> bool {
+        self.links.len() > cx.settings.max_links
+            && self.links.iter().any(|(other, link)| *other < name && link.hello.is_none())
+    }
+
+    fn timeout(&self, cx: &Context, name: LinkId, link: &Link) -> Duration {
         let (settings, peer_timeout) = (&cx.settings, cx.settings.peer_timeout);
         let timeout = match link.hello {
-            None if self.links.len() > settings.max_links => peer_timeout.min(CROWDED_TIMEOUT),
+            None if self.is_crowded(cx, name) => peer_timeout.min(CROWDED_TIMEOUT),
             None => shortest_timeout(settings) * link.growth.before_hello,
             // TCP takes two round trips or more to retransmit, so a slow link gets a longer timeout. So do all links
             // of a slow cluster, because a new link repeats every query.
@@ -65,12 +71,12 @@ impl Peers {
 
     pub(super) fn close_if_silent(&mut self, cx: &mut Context, membership: &Membership, name: LinkId) {
         let Some(link) = self.links.get(&name) else { return };
-        let timeout = self.timeout(cx, link);
+        let timeout = self.timeout(cx, name, link);
         if cx.now < link.heard.saturating_add(timeout) {
             return;
         }
         let grown = match link.hello {
-            None if self.links.len() <= cx.settings.max_links => {
+            None if !self.is_crowded(cx, name) => {
                 Some((&mut self.growth.before_hello, 2 * link.growth.before_hello))
             }
             // One silent peer in a responsive cluster has failed, and the next failure must be detected as quickly.
