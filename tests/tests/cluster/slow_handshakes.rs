@@ -1,5 +1,7 @@
 //! Links come up although each direction takes 2 s, and silent connections are still closed.
 
+use std::future::poll_fn;
+use std::sync::Arc;
 use std::time::Duration;
 
 use paxoskv::ws::{WsConfig, WsTransport, serve};
@@ -7,11 +9,11 @@ use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
 use paxoskv_links::LinkSettings;
 use paxoskv_links::testing::{Observed, PATIENCE, quick_retries, secret};
-use paxoskv_tests::processes::free_port;
+use paxoskv_tests::processes::{Cluster, free_port, run};
 use paxoskv_transport_libp2p::{Libp2pConfig, Libp2pTransport};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::{Instant, sleep_until, timeout};
 
 /// The delay and the default handshake timeout are both divided by this.
@@ -119,4 +121,51 @@ async fn libp2p_closes_a_silent_socket_after_one_handshake_timeout() {
     let _node = libp2p(vec![format!("/ip4/127.0.0.1/tcp/{port}")], LinkSettings::default()).await;
     let mut silent = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
     timeout(PATIENCE, silent.read_to_end(&mut Vec::new())).await.expect("the node closes it").ok();
+}
+
+/// Returns the port of a proxy that delays the datagrams between one client and `port`.
+async fn delayed_udp(port: u16, delay: Duration) -> u16 {
+    let socket = Arc::new(UdpSocket::bind("127.0.0.1:0").await.unwrap());
+    let proxy = socket.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        let (mut buffer, mut client) = ([0; 2048], 0);
+        while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
+            let to = if from.port() == port { client } else { port };
+            if to == port {
+                client = from.port();
+            }
+            let socket = Arc::clone(&socket);
+            tokio::spawn(async move {
+                tokio::time::sleep(delay).await;
+                socket.send_to(&buffer[..length], ("127.0.0.1", to)).await.ok();
+            });
+        }
+    });
+    proxy
+}
+
+/// libp2p's own limit for a QUIC handshake is 5 s.
+#[tokio::test]
+async fn quic_links_although_a_round_trip_exceeds_five_seconds() {
+    let (port, address) = (free_port(), |port| format!("/ip4/127.0.0.1/udp/{port}/quic-v1"));
+    let mut listener = libp2p(vec![address(port)], quick_retries()).await;
+    let patient = LinkSettings { handshake_timeout: PATIENCE, ..quick_retries() };
+    let mut dialer = libp2p(vec![], patient).await;
+    dialer.transport.dial(&[address(delayed_udp(port, Duration::from_millis(2_600)).await)]);
+    let up =
+        async { while !matches!(poll_fn(|cx| listener.transport.poll_event(cx)).await, Event::Up { .. }) {} };
+    timeout(3 * PATIENCE, up).await.expect("the link comes up");
+}
+
+#[test]
+fn a_single_try_for_a_lock_waits_for_a_distant_quorum_but_not_for_a_missing_one() {
+    let (runtime, mut cluster) = (tokio::runtime::Runtime::new().unwrap(), Cluster::up(&[]));
+    let near = cluster.address(1);
+    let far = runtime.block_on(delayed(near.rsplit(':').next().unwrap().parse().unwrap()));
+    let try_lock = |at: &str| run(&["lock", "door", "--timeout", "0", "--at", at, "--", "true"]);
+    try_lock(&format!("127.0.0.1:{far}")).done();
+    (2..=3).for_each(|seat| cluster.kill(seat));
+    assert!(try_lock(&near).failed(4).contains("quorum"));
+    cluster.kill(1);
+    assert!(try_lock(&near).failed(4).contains("connection refused"));
 }

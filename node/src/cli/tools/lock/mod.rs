@@ -1,5 +1,6 @@
 //! `lock`: runs a command while holding a lock.
 
+mod attempt;
 mod command;
 mod signals;
 mod ttl;
@@ -34,7 +35,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
     let mut signals = signals::listen()
         .map_err(|e| Failure::error(format!("cannot install signal handlers for the command: {e}")))?;
-    let deadline = Deadline::after(args.timeout);
+    let deadline = Deadline::after(if tries_once(&args) { Some(attempt::CEILING) } else { args.timeout });
     let addresses = oneshot::addresses(&args.connection);
     let connection = ConnectionArgs { session_grace: args.session_grace, ..args.connection.clone() };
     let node = deadline.limit(oneshot::observer(&connection, &addresses)).await?;
@@ -68,9 +69,13 @@ async fn hold(
             "--timeout 0 takes only a free lock, so it cannot be combined with --steal",
         ));
     }
+    let addresses = oneshot::addresses(&args.connection);
     let guard = tokio::select! {
         guard = acquire(node.cluster(), args, deadline, session) => {
             guard.map_err(|error| explain(error, args))?.ok_or_else(|| not_free(args))?
+        }
+        error = attempt::unavailable(node.cluster(), &addresses), if tries_once(args) => {
+            return Err(error.into());
         }
         refused = node.cluster().refused() => return Err(refused.into()),
         signal = signals.next() => return Ok(signal.status()),
