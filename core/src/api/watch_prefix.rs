@@ -182,7 +182,9 @@ impl Following {
         loop {
             let event = if let Some(key) = self.unsure.pop() {
                 let id = KeyId::new(self.bucket.clone(), key.clone());
-                let state = self.call.state(Op::Get { id }).await?;
+                let mut state = self.call.state(Op::Get { id }).await?;
+                // A synced seat reports a later entry itself. It would not report the end of one that it never learns.
+                state.found.take_if(|_| !self.may_lag);
                 self.take_in(key, state)
             } else if let Some(Change { key, generation, entry }) = self.page.next() {
                 let is_reported = entry.is_some() || self.with_vacant || !self.is_listing;

@@ -26,7 +26,7 @@ pub(super) fn seat_timeout(op: &Op, timeouts: u32) -> Duration {
     match op {
         Op::Watch { .. } | Op::WatchRevision { .. } => WATCH_TIMEOUT,
         // Each new seat has to sync first.
-        Op::Changes { .. } => WATCH_TIMEOUT.saturating_mul(timeouts.max(1)),
+        Op::Changes { .. } => WATCH_TIMEOUT.saturating_mul(timeouts.clamp(1, 6)),
         // No other seat has this backup.
         Op::Backup { .. } => WAIT_TIMEOUT.saturating_mul(2u32.pow(timeouts.min(5))),
         // At another seat the put goes to the back of the queue, so the timeout has to grow for long queues.
