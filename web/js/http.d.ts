@@ -1,4 +1,5 @@
 import type { Disposes } from "./types/cluster.js";
+import type { Resets } from "./types/reset.js";
 
 /** A key: most are strings. */
 export type Key = unknown;
@@ -233,7 +234,7 @@ export interface Client extends Disposes {
   /** The states of all keys that begin with `prefix`. */
   watchPrefix<T = unknown>(
     prefix?: string,
-    options?: WatchOptions,
+    options?: WatchOptions & Resets,
   ): AsyncGenerator<State<T> & { key: Key }, never>;
   /** Calls `task` while this page holds the lock of that name. Rejected with `LeaseEnded` where the lock was lost before it was done. */
   lock<R>(name: string, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use paxoskv_core::codec::{Head, Writer};
 use paxoskv_core::{
-    BucketKind, Chosen, Error, Found, Generation, Key, Listed, Loss, SeatState, SeatStatus, SessionId, State,
-    Status, Usage, Value,
+    BucketKind, Chosen, Error, Found, Generation, Key, Listed, Loss, PrefixEvent, SeatState, SeatStatus,
+    SessionId, State, Status, Usage, Value,
 };
 use wasm_bindgen::JsValue;
 
@@ -155,6 +155,16 @@ impl Plain for State {
 impl Plain for (Key, State) {
     fn write(&self, w: &mut Writer) {
         state(w, Some(&self.0), &self.1);
+    }
+}
+
+/// The start of a reset is `true`, and its end `false`.
+impl Plain for PrefixEvent {
+    fn write(&self, w: &mut Writer) {
+        match self {
+            Self::State(key, reported) => state(w, Some(key), reported),
+            other => matches!(other, Self::Reset).write(w),
+        }
     }
 }
 

@@ -280,8 +280,9 @@ impl Node {
 
     /// Streams the states of all keys that start with `prefix`.
     #[wasm_bindgen(js_name = watchPrefix)]
-    pub fn watch_prefix(&self, bucket: &str, prefix: &str) -> Items {
-        Items::new(self.cluster.watch_prefix(prefix).bucket(bucket))
+    pub fn watch_prefix(&self, bucket: &str, prefix: &str, resumes: bool) -> Items {
+        let watch = self.cluster.watch_prefix(prefix).bucket(bucket);
+        if resumes { Items::new(watch.resume()) } else { Items::new(watch) }
     }
 
     /// Creates a bucket. Resolves to its kind, which an earlier call may already have set.

@@ -127,3 +127,13 @@ test("a polyfill of WebSocketPair does not stop the WebAssembly from loading", a
   t.after(() => cluster.leave());
   assert.equal((await cluster.put("key", 1)).won, true);
 });
+
+test("a prefix watch calls onReset before the whole state", async (t) => {
+  const [cluster, seen] = [await open(t), []];
+  await cluster.put("a", 1);
+  for await (const { key } of cluster.watchPrefix("", { onReset: () => seen.push("reset") })) {
+    if (seen.push(key) === 3) break;
+    await cluster.put("b", 2);
+  }
+  assert.deepEqual(seen, ["reset", "a", "b"]);
+});

@@ -10,13 +10,14 @@ use mediatype::{MediaType, ReadParams, names};
 use paxoskv_core::{Found, Value};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use super::accept;
 use super::condition::tagged;
 use super::problem::Problem;
+use super::texts::{Format, Texts, exact};
 use super::warning::warn;
+use super::{accept, offload};
 use crate::json;
 use crate::json::ordered::Json;
-use crate::json::ordered::objects::Entry;
+use crate::json::ordered::objects::{self, Entry};
 
 /// The header that reports whether a put or swap won.
 pub(super) const WON: HeaderName = HeaderName::from_static("paxoskv-won");
@@ -40,13 +41,18 @@ pub(super) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
 
 /// Reads the request body as a value, according to its `Content-Type`.
 pub(super) async fn value(headers: &HeaderMap, bytes: Bytes) -> Result<Value, Problem> {
+    let kind = content_type(headers);
+    offload::run(bytes.len(), move || parse(&kind, &bytes)).await
+}
+
+fn parse(kind: &str, bytes: &[u8]) -> Result<Value, Problem> {
     let text = || {
-        str::from_utf8(&bytes).map_err(|error| Problem::invalid(format!("the value is not UTF-8: {error}")))
+        str::from_utf8(bytes).map_err(|error| Problem::invalid(format!("the value is not UTF-8: {error}")))
     };
-    let cbor = match &*content_type(headers) {
+    let cbor = match kind {
         JSON => json::from_text(text()?)?,
         CBOR => bytes.to_vec(),
-        BYTES => json::byte_string(&bytes),
+        BYTES => json::byte_string(bytes),
         TEXT => Json::from(text()?).to_cbor()?,
         // `curl -d` sends the form type by default. Other clients send no type.
         "" | FORM if !bytes.is_empty() => untyped(text()?)?,
@@ -112,29 +118,85 @@ pub(super) fn json_or_text(name: &str, text: &str) -> Result<Vec<u8>, Problem> {
 }
 
 /// The response to a get.
-pub(super) fn found(found: &Found, request: &HeaderMap) -> Result<Response, Problem> {
-    let response = bare(found, request)?.unwrap_or_else(|| entry(found, None));
+pub(super) async fn found(texts: &Texts, found: &Found, request: &HeaderMap) -> Result<Response, Problem> {
+    let response = match bare(found, request)? {
+        Some(bare) => bare,
+        None => entry(texts, found, None).await,
+    };
     Ok(tagged(response, found))
 }
 
 /// The response to a put or swap: the key's value, and whether this request wrote it.
-pub(super) fn written(found: &Found, won: bool, request: &HeaderMap) -> Response {
+pub(super) async fn written(texts: &Texts, found: &Found, won: bool, request: &HeaderMap) -> Response {
     // The write is decided, so fall back to JSON if the value cannot be sent in the requested format.
     let bare = bare(found, request).inspect_err(|_| warn("accept", NOT_BYTES)).unwrap_or_default();
-    let mut response = bare.unwrap_or_else(|| entry(found, Some(won)));
+    let mut response = match bare {
+        Some(bare) => bare,
+        None => entry(texts, found, Some(won)).await,
+    };
     response.headers_mut().insert(WON, HeaderValue::from_static(if won { "true" } else { "false" }));
     tagged(response, found)
 }
 
-/// An entry as JSON. axum's `Json` writes through a slower buffer.
-fn entry(found: &Found, won: Option<bool>) -> Response {
-    let json = serde_json::to_vec(&Entry::new(found, won)).unwrap_or_default();
+/// The 412 response to a put or swap. `never` says why its precondition can never hold.
+pub(super) async fn lost(
+    texts: &Texts,
+    found: &Found,
+    never: Option<&'static str>,
+    request: &HeaderMap,
+) -> Response {
+    let mut response = written(texts, found, false, request).await;
+    if never.is_some() && response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == JSON) {
+        *response.body_mut() = unchanged(found, "won", never).await.into_body();
+    }
+    (StatusCode::PRECONDITION_FAILED, response).into_response()
+}
+
+/// A 412 response with the current entry, in which the member `result` is false.
+pub(super) async fn unchanged(found: &Found, result: &'static str, never: Option<&'static str>) -> Response {
+    let current = found.clone();
+    let response = large_json(found.cbor().len(), move || {
+        let mut current = objects::found(&current);
+        current[result] = false.into();
+        if let Some(why) = never {
+            current["detail"] = why.into();
+        }
+        current.to_string()
+    });
+    tagged((StatusCode::PRECONDITION_FAILED, response.await).into_response(), found)
+}
+
+/// An entry as JSON.
+pub(super) async fn entry(texts: &Texts, found: &Found, won: Option<bool>) -> Response {
+    let write = move |found: &Found| serde_json::to_string(&Entry::new(found, won)).unwrap_or_default();
+    json_response(texts.get(found, Format::Entry { won }, write).await)
+}
+
+/// A response with JSON that `write` makes from this many bytes of keys and values.
+pub(super) async fn large_json(bytes: usize, write: impl FnOnce() -> String + Send + 'static) -> Response {
+    json_response(offload::run(bytes, || exact(write())).await)
+}
+
+/// The text of a JSON array. Only one item is a tree at a time.
+pub(super) fn array(items: impl Iterator<Item = Json>) -> String {
+    format!("[{}]", items.map(|item| item.to_string()).collect::<Vec<_>>().join(","))
+}
+
+fn json_response(json: Bytes) -> Response {
     ([(header::CONTENT_TYPE, const { HeaderValue::from_static(JSON) })], Body::from(json)).into_response()
+}
+
+struct Cbor(Found);
+
+impl AsRef<[u8]> for Cbor {
+    fn as_ref(&self) -> &[u8] {
+        self.0.cbor()
+    }
 }
 
 /// A response whose body is the bare value, with the fencing token in a header, if the client prefers that to JSON.
 fn bare(found: &Found, request: &HeaderMap) -> Result<Option<Response>, Problem> {
-    let respond = |kind: &str, body: Vec<u8>| {
+    let respond = |kind: &str, body: Bytes| {
         let headers =
             [(header::CONTENT_TYPE, kind.to_owned()), (GENERATION, found.generation().0.to_string())];
         (headers, body).into_response()
@@ -142,12 +204,12 @@ fn bare(found: &Found, request: &HeaderMap) -> Result<Option<Response>, Problem>
     let mut kind = accept::choose(request, &[JSON, CBOR, BYTES]).unwrap_or(JSON);
     if kind == BYTES {
         if let Some(content) = json::content(found.cbor()) {
-            return Ok(Some(respond(BYTES, content)));
+            return Ok(Some(respond(BYTES, content.into())));
         }
         let refused = || Problem::new(StatusCode::NOT_ACCEPTABLE, "InvalidArgument", NOT_BYTES);
         kind = accept::choose(request, &[JSON, CBOR]).ok_or_else(refused)?;
     }
-    Ok((kind == CBOR).then(|| respond(CBOR, found.cbor().to_vec())))
+    Ok((kind == CBOR).then(|| respond(CBOR, Bytes::from_owner(Cbor(found.clone())))))
 }
 
 #[cfg(test)]

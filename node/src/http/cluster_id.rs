@@ -9,7 +9,7 @@ use super::problem::Problem;
 /// The header that names the cluster that responds, or that a request is meant for.
 pub(super) const CLUSTER_ID: HeaderName = HeaderName::from_static("paxoskv-cluster-id");
 
-fn own(cluster: &Cluster) -> Option<String> {
+pub(super) fn own(cluster: &Cluster) -> Option<String> {
     cluster.id().map(|id| HEXLOWER.encode(&id.0))
 }
 

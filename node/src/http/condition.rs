@@ -1,35 +1,40 @@
-//! Entity tags, the `If-Match` header (RFC 9110, sections 8.8.3 and 13.1.1) and swap IDs.
+//! Entity tags, `If-Match` and `If-None-Match` (RFC 9110, sections 8.8.3 and 13), and swap IDs.
 
-use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::response::Response;
 use headers::{ETag, HeaderMapExt};
 use paxoskv_core::{Found, KeyVersion, SwapId};
 
 use super::problem::Problem;
+use super::warning::warn;
 
-/// The versions that a conditional request accepts.
+/// The versions that a header names.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum IfMatch {
+enum Tags {
     Any,
-    /// Weak tags and tags that no node issues are valid but never match, so this can be empty.
+    /// Tags that no node issues are valid but never match, so this can be empty.
     OneOf(Vec<KeyVersion>),
 }
 
-impl IfMatch {
+impl Tags {
     /// Parses the header, if present. Repeated header lines form one list.
-    pub(super) fn of(headers: &HeaderMap) -> Result<Option<Self>, Problem> {
-        let Some(list) = joined(headers, &header::IF_MATCH) else { return Ok(None) };
-        refuse_if_none_match(headers)?;
-        if headers.typed_get::<headers::IfMatch>().is_some_and(|condition| condition.is_any()) {
-            return Ok(Some(Self::Any));
+    fn of(method: &Method, headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, Problem> {
+        const EXPECTED: &str = r#"expected * or versions in double quotes, such as "0.3""#;
+        let Some(list) = joined(headers, name) else { return Ok(None) };
+        let is_weak = name == header::IF_NONE_MATCH;
+        let tags = if list.trim_ascii() == "*" { Some(Self::Any) } else { Self::parse(&list, is_weak) };
+        if tags.is_none() {
+            if !method.is_safe() {
+                let name = if is_weak { "If-None-Match" } else { "If-Match" };
+                return Err(Problem::invalid(format!("malformed {name}: {EXPECTED}")));
+            }
+            warn(name.as_str(), format_args!("ignored: {EXPECTED}"));
         }
-        Self::parse(&list).map(Some).ok_or_else(|| {
-            Problem::invalid(r#"malformed If-Match: expected * or versions in double quotes, such as "0.3""#)
-        })
+        Ok(tags)
     }
 
     /// Parses tag by tag, because `headers::IfMatch` skips malformed tags and does not reveal the others.
-    fn parse(list: &str) -> Option<Self> {
+    fn parse(list: &str, is_weak: bool) -> Option<Self> {
         let mut is_quoted = false;
         let items = list.split(|c| {
             is_quoted ^= c == '"';
@@ -42,25 +47,99 @@ impl IfMatch {
             if item.contains([' ', '\t']) {
                 return None;
             }
-            let given: ETag = item.parse().ok()?;
+            item.parse::<ETag>().ok()?;
+            let item = item.strip_prefix("W/").filter(|_| is_weak).unwrap_or(item);
             // Tags are compared as text, so "00.1" is not version 0.1.
-            let version = item.trim_matches('"').parse().ok();
-            versions.extend(version.filter(|version| tag(*version).as_ref() == Some(&given)));
+            let version = item.trim_matches('"').parse::<KeyVersion>().ok();
+            versions.extend(version.filter(|version| item == format!("\"{version}\"")));
         }
         Some(Self::OneOf(versions))
     }
 
-    pub(super) fn accepts(&self, version: KeyVersion) -> bool {
+    fn has(&self, version: KeyVersion) -> bool {
         match self {
             Self::Any => true,
             Self::OneOf(versions) => versions.contains(&version),
         }
     }
+}
 
-    /// The accepted version, if there is exactly one.
+/// Whether a request has `If-None-Match: *`.
+pub(super) fn needs_absence(method: &Method, headers: &HeaderMap) -> Result<bool, Problem> {
+    Ok(Tags::of(method, headers, &header::IF_NONE_MATCH)? == Some(Tags::Any))
+}
+
+/// The preconditions of a request for a key.
+pub(super) struct Condition {
+    if_match: Option<Tags>,
+    if_none_match: Option<Tags>,
+    /// The parameter of an erase.
+    generation: Option<u64>,
+    /// Why no state of the key lets the request succeed, if that is so.
+    pub(super) never: Option<&'static str>,
+}
+
+impl Condition {
+    pub(super) fn of(method: &Method, headers: &HeaderMap, generation: Option<u64>) -> Result<Self, Problem> {
+        let if_match = Tags::of(method, headers, &header::IF_MATCH)?;
+        let if_none_match = Tags::of(method, headers, &header::IF_NONE_MATCH)?;
+        let condition = Self { if_match, if_none_match, generation, never: None };
+        let never = condition.contradiction(method);
+        if let Some(why) = never {
+            warn(if condition.needs_value() { "if-match" } else { "if-none-match" }, why);
+        }
+        Ok(Self { never, ..condition })
+    }
+
+    fn contradiction(&self, method: &Method) -> Option<&'static str> {
+        Some(match &self.if_match {
+            Some(Tags::OneOf(versions)) if versions.is_empty() => {
+                r#"If-Match can never hold: it needs a version such as "0.3", and weak tags (W/) never match"#
+            }
+            _ if method.is_safe() => return None,
+            Some(_) if self.needs_absence() => "If-Match and If-None-Match: * can never both hold",
+            Some(Tags::OneOf(versions)) if !versions.iter().any(|version| self.accepts(*version)) => {
+                "If-Match can never hold: If-None-Match or generation excludes all its versions"
+            }
+            None if method == Method::DELETE && self.needs_absence() => {
+                "If-None-Match: * can never hold for a key that has a value to erase"
+            }
+            _ => return None,
+        })
+    }
+
+    pub(super) fn is_given(&self) -> bool {
+        self.if_match.is_some() || self.if_none_match.is_some()
+    }
+
+    pub(super) fn needs_value(&self) -> bool {
+        self.if_match.is_some()
+    }
+
+    pub(super) fn needs_absence(&self) -> bool {
+        self.if_none_match == Some(Tags::Any)
+    }
+
+    pub(super) fn ignores_revisions(&self) -> bool {
+        self.if_match == Some(Tags::Any) && self.if_none_match.is_none()
+    }
+
+    /// Whether `If-Match` holds.
+    pub(super) fn matches(&self, version: KeyVersion) -> bool {
+        self.if_match.as_ref().is_none_or(|tags| tags.has(version))
+    }
+
+    /// Whether all preconditions hold.
+    pub(super) fn accepts(&self, version: KeyVersion) -> bool {
+        self.matches(version)
+            && !self.if_none_match.as_ref().is_some_and(|tags| tags.has(version))
+            && self.generation.is_none_or(|only| only == version.generation.0)
+    }
+
+    /// The version in `If-Match`, if there is exactly one.
     pub(super) fn only(&self) -> Option<KeyVersion> {
-        match self {
-            Self::OneOf(versions) if versions.len() == 1 => versions.first().copied(),
+        match &self.if_match {
+            Some(Tags::OneOf(versions)) if versions.len() == 1 => versions.first().copied(),
             _ => None,
         }
     }
@@ -78,7 +157,7 @@ pub(super) enum Attempt {
 }
 
 impl Attempt {
-    pub(super) fn of(headers: &HeaderMap, condition: Option<&IfMatch>) -> Result<Self, Problem> {
+    pub(super) fn of(headers: &HeaderMap, condition: &Condition) -> Result<Self, Problem> {
         let Some(text) = joined(headers, &SWAP_ID) else { return Ok(Self::Unidentified) };
         let attempt = match text.split_once(';') {
             None => text.parse().ok().map(Self::First),
@@ -91,7 +170,7 @@ impl Attempt {
                  digits and N is a number below 2^48",
             )
         })?;
-        match condition.and_then(IfMatch::only) {
+        match condition.only() {
             Some(_) => Ok(attempt),
             None => Err(Problem::invalid("Paxoskv-Swap-Id needs If-Match with exactly one version")),
         }
@@ -102,16 +181,6 @@ impl Attempt {
 fn joined(headers: &HeaderMap, name: &HeaderName) -> Option<String> {
     let lines: Vec<_> = headers.get_all(name).iter().map(HeaderValue::as_bytes).collect();
     (!lines.is_empty()).then(|| String::from_utf8_lossy(&lines.join(&b',')).into_owned())
-}
-
-/// Ignoring this header would overwrite a value that the client meant to keep.
-pub(super) fn refuse_if_none_match(headers: &HeaderMap) -> Result<(), Problem> {
-    match headers.contains_key(header::IF_NONE_MATCH) {
-        true => Err(Problem::invalid(
-            "If-None-Match is not supported: ?mutable creates a key only if it is vacant",
-        )),
-        false => Ok(()),
-    }
 }
 
 fn tag(version: KeyVersion) -> Option<ETag> {

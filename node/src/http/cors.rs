@@ -4,8 +4,8 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 
 const METHODS: &str = "GET,PUT,POST,DELETE";
-const REQUEST_HEADERS: &str =
-    "authorization,content-type,accept,if-match,paxoskv-swap-id,last-event-id,paxoskv-cluster-id";
+const REQUEST_HEADERS: &str = "authorization,content-type,accept,if-match,if-none-match,paxoskv-swap-id,\
+     last-event-id,paxoskv-cluster-id";
 const RESPONSE_HEADERS: &str = "paxoskv-generation,paxoskv-won,etag,retry-after,www-authenticate,paxoskv-quorum,\
                                 paxoskv-warning,paxoskv-cluster-id";
 

@@ -2,7 +2,7 @@
 
 use axum::extract::{Path, State};
 use axum::http::Uri;
-use axum::response::{IntoResponse, Json, Response};
+use axum::response::Response;
 use futures::StreamExt;
 use paxoskv_core::codec::Reader;
 use paxoskv_core::{Keys, Listed};
@@ -52,12 +52,14 @@ pub(super) async fn elections(
     list(served.cluster.elections(), "elections", &rights, &uri).await
 }
 
-async fn list(claims: Keys, what: &str, rights: &Rights, uri: &Uri) -> Result<Response, Problem> {
+async fn list(claims: Keys, what: &'static str, rights: &Rights, uri: &Uri) -> Result<Response, Problem> {
     let ClaimsQuery { prefix, .. } = body::query(uri)?;
     rights.require(Need::Claim(Action::Read, &prefix))?;
     let mut scan = Scan { prefix: &prefix, bytes: 0 };
-    let all: Vec<_> = scan.read(claims).await?.iter().map(objects::held).collect();
-    Ok(Json(object!({ what: all, "more": scan.is_truncated() })).into_response())
+    let (held, more) = (scan.read(claims).await?, scan.is_truncated());
+    let write =
+        move || format!(r#"{{"{what}":{},"more":{more}}}"#, body::array(held.iter().map(objects::held)));
+    Ok(body::large_json(scan.bytes, write).await)
 }
 
 /// Lists the sessions that hold keys of a bucket and, if the pass may read those, locks and leaderships.
@@ -79,7 +81,9 @@ pub(super) async fn sessions(
     for (kind, keys) in sources {
         held.extend(scan.read(keys).await?.into_iter().map(|listed| (kind, listed)));
     }
-    Ok(Json(object!({ "sessions": objects::sessions(held), "more": scan.is_truncated() })).into_response())
+    let more = scan.is_truncated();
+    let write = move || object!({ "sessions": objects::sessions(held), "more": more }).to_string();
+    Ok(body::large_json(scan.bytes, write).await)
 }
 
 /// Collects the held entries whose names have a prefix, until it has read `MOST_BYTES` of such names and their values.
@@ -128,5 +132,5 @@ pub(super) async fn leader(
     let timeout = within(query.ok().and_then(|query| query.timeout));
     let found = served.cluster.election(&name).leader().timeout(timeout).await?;
     let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;
-    Ok(Json(objects::found(&found)).into_response())
+    Ok(body::entry(&served.texts, &found, None).await)
 }

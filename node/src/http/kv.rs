@@ -1,16 +1,16 @@
 //! `/v1/kv/{key}` and `/v1/keys`.
 
 use axum::extract::{Path, Request, State};
-use axum::http::Uri;
+use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
 use futures::StreamExt;
 use paxoskv_core::codec::{Hex, Reader};
-use paxoskv_core::{Error, Generation, Key, SessionId};
+use paxoskv_core::{Error, Generation, Key, Listed, SessionId};
 use serde::Deserialize;
 
 use super::access::{Need, Rights};
 use super::body;
-use super::condition::{Attempt, IfMatch, refuse_if_none_match};
+use super::condition::{Attempt, Condition, tagged};
 use super::problem::Problem;
 use super::swap::Conditional;
 use super::warning::{clamp, warn};
@@ -37,6 +37,17 @@ pub(super) struct PutQuery {
 }
 
 impl PutQuery {
+    /// Refuses the parameters that a conditional overwrite cannot honour.
+    fn check_swap(&self, has_if_match: bool) -> Result<(), Problem> {
+        let has_leases = self.until.is_some() || self.session.is_some() || self.bound_to.is_some();
+        let what = match has_if_match {
+            true if has_leases || self.set.0 => "If-Match cannot be combined with set,",
+            false if has_leases => "set with versions in If-None-Match cannot be combined with",
+            _ => return Ok(()),
+        };
+        Err(Problem::invalid(format!("a swap changes only the value: {what} until, session or bound_to")))
+    }
+
     fn warn_of_unused(&self, is_swap: bool) {
         let is_mutable = is_swap || self.set.0 || self.mutable == Some(Flag(true));
         for (name, flag) in [("mutable", self.mutable), ("erasable", self.erasable)] {
@@ -64,27 +75,22 @@ pub(super) async fn put(
     let value = body::value(&head.headers, bytes).await?;
     let _room = served.room.for_write()?;
     let (cluster, bucket) = (&served.cluster, &query.bucket);
-    let condition = IfMatch::of(&head.headers)?;
-    let attempt = Attempt::of(&head.headers, condition.as_ref())?;
-    query.warn_of_unused(condition.is_some());
-    if let Some(condition) = condition {
-        if query.set.0 || query.until.is_some() || query.session.is_some() || query.bound_to.is_some() {
-            let why = "a swap changes only the value: If-Match cannot be combined with set, until, session or bound_to";
-            return Err(Problem::invalid(why));
-        }
+    let condition = Condition::of(&head.method, &head.headers, None)?;
+    let attempt = Attempt::of(&head.headers, &condition)?;
+    let (is_swap, overwrites) = (condition.needs_value(), query.set.0 && !condition.needs_absence());
+    query.warn_of_unused(is_swap);
+    if is_swap || overwrites && condition.is_given() {
+        query.check_swap(is_swap)?;
         let deadline = Deadline::after(query.timeout);
-        return Conditional { cluster, bucket, key, name: &name, condition, attempt, deadline }
-            .swap(value, &head.headers)
-            .await;
+        let write = Conditional { served: &served, bucket, key, name: &name, condition, attempt, deadline };
+        return match is_swap {
+            true => Box::pin(write.swap(value, &head.headers)).await,
+            false => Box::pin(write.set(value, &head.headers)).await,
+        };
     }
-    let put = if query.set.0 {
-        refuse_if_none_match(&head.headers)?;
-        cluster.set(key, value)
-    } else {
-        cluster.put(key, value)
-    };
+    let put = if overwrites { cluster.set(key, value) } else { cluster.put(key, value) };
     let mut put = put.bucket(bucket).timeout(within(query.timeout));
-    if query.mutable == Some(Flag(true)) {
+    if query.mutable == Some(Flag(true)) || query.set.0 && !overwrites {
         put = put.mutable();
     }
     if query.erasable == Some(Flag(true)) {
@@ -101,7 +107,11 @@ pub(super) async fn put(
         put = put.bound_to_key_in(bucket, rights.key(Action::Read, bucket, &parent)?);
     }
     let chosen = put.await.map_err(if query.set.0 { Problem::of_entry } else { Problem::of_change })?;
-    Ok(body::written(chosen.found(), chosen.won(), &head.headers))
+    let mut response = body::written(&served.texts, chosen.found(), chosen.won(), &head.headers).await;
+    if !chosen.won() && !condition.accepts(chosen.version()) {
+        *response.status_mut() = StatusCode::PRECONDITION_FAILED;
+    }
+    Ok(response)
 }
 
 #[derive(Default, Deserialize)]
@@ -120,7 +130,9 @@ pub(super) async fn get(
     Path(name): Path<String>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let query: GetQuery = body::query(request.uri())?;
+    let (head, _) = request.into_parts();
+    let query: GetQuery = body::query(&head.uri)?;
+    let condition = Condition::of(&head.method, &head.headers, None)?;
     let key = rights.key(Action::Read, &query.bucket, &name)?;
     let reading = served.room.for_request()?;
     let get = |within| served.cluster.get(key.clone()).bucket(&query.bucket).timeout(within);
@@ -136,7 +148,18 @@ pub(super) async fn get(
         };
     }
     let found = found.ok_or_else(|| Problem::absent(format!("{name} has no value")))?;
-    body::found(&found, request.headers())
+    let version = found.version();
+    if !condition.matches(version) {
+        let why = condition.never.map_or_else(|| format!("{name} has version {version}"), str::to_owned);
+        return Ok(tagged(
+            Problem::new(StatusCode::PRECONDITION_FAILED, "InvalidArgument", why).into_response(),
+            &found,
+        ));
+    }
+    if !condition.accepts(version) {
+        return Ok(tagged(StatusCode::NOT_MODIFIED.into_response(), &found));
+    }
+    body::found(&served.texts, &found, &head.headers).await
 }
 
 #[derive(Default, Deserialize)]
@@ -158,12 +181,13 @@ pub(super) async fn delete(
     let query: DeleteQuery = body::query(request.uri())?;
     let key = rights.key(Action::Write, &query.bucket, &name)?;
     let _room = served.room.for_write()?;
-    let condition = IfMatch::of(request.headers())?;
-    let attempt = Attempt::of(request.headers(), condition.as_ref())?;
-    if let Some(condition) = condition {
-        let (cluster, bucket, deadline) = (&served.cluster, &query.bucket, Deadline::after(query.timeout));
-        let conditional = Conditional { cluster, bucket, key, name: &name, condition, attempt, deadline };
-        return conditional.erase(query.generation).await;
+    let condition = Condition::of(request.method(), request.headers(), query.generation)?;
+    let attempt = Attempt::of(request.headers(), &condition)?;
+    if condition.is_given() {
+        let (bucket, deadline) = (&query.bucket, Deadline::after(query.timeout));
+        return Conditional { served: &served, bucket, key, name: &name, condition, attempt, deadline }
+            .erase()
+            .await;
     }
     let mut erase = served.cluster.erase(key).bucket(&query.bucket).timeout(within(query.timeout));
     if let Some(generation) = query.generation {
@@ -199,17 +223,22 @@ pub(super) async fn keys(
     if let Some(after) = &query.after {
         keys = keys.after(Key::from_cbor(&body::json_or_text("after", after)?)?);
     }
-    let (mut page, mut last, mut bytes) = (Vec::new(), None, 0);
+    let (mut page, mut next, mut bytes) = (Vec::<Listed>::new(), None, 0);
     while let Some(listed) = keys.next().await {
         let listed = listed?;
         bytes += listed.found.cbor().len();
         if page.len() == limit || bytes > MOST_BYTES && !page.is_empty() {
-            return Ok(Json(object!({ "keys": page, "next": last })).into_response());
+            next = page.last().map(|last| exactly(&last.key));
+            break;
         }
-        last = Some(exactly(&listed.key));
-        page.push(objects::listed(&listed));
+        page.push(listed);
     }
-    Ok(Json(object!({ "keys": page, "next": None::<String> })).into_response())
+    bytes += page.iter().map(|listed| listed.key.cbor().len()).sum::<usize>();
+    let write = move || {
+        let (keys, next) = (body::array(page.iter().map(objects::listed)), serde_json::json!(next));
+        format!(r#"{{"keys":{keys},"next":{next}}}"#)
+    };
+    Ok(body::large_json(bytes, write).await)
 }
 
 /// Encodes a key so that it parses back exactly. Plain JSON would turn the float 1.0 into the integer 1.

@@ -11,6 +11,7 @@ use paxoskv_core::{Error, Generation, SessionId, Value};
 use tokio::time::Instant;
 
 use super::access::{Need, Rights};
+use super::condition::needs_absence;
 use super::held::{What, falls_back};
 use super::label::{Label, authorise};
 use super::problem::Problem;
@@ -60,9 +61,10 @@ pub(super) async fn lock(
     let query = HoldQuery::of_claim(request.uri())?;
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
+    let if_free = needs_absence(request.method(), request.headers())?;
     let value = Value::new(&query.by.as_deref().unwrap_or("an HTTP client"))?;
     Claim { served: &served, kind: Kind::Lock, name, value, query, rights, started: Instant::now() }
-        .run()
+        .run_if(if_free)
         .await
 }
 
@@ -80,7 +82,7 @@ pub(super) async fn campaign(
     let (bytes, _reserved) = served.room.upload(served.uploads.receive(head.version, body)).await?;
     let value = body::value(&head.headers, bytes).await?;
     Claim { served: &served, kind: Kind::Election, name, value, query, rights, started: Instant::now() }
-        .run()
+        .run_if(needs_absence(&head.method, &head.headers)?)
         .await
 }
 
@@ -97,6 +99,22 @@ struct Claim<'a> {
 }
 
 impl Claim<'_> {
+    /// With `If-None-Match: *`, the request neither waits nor steals, and fails with 412 if there is a holder.
+    async fn run_if(mut self, only_if_free: bool) -> Result<Response, Problem> {
+        if only_if_free {
+            if self.query.shared.0 || self.query.steal.0 {
+                return Err(Problem::invalid("If-None-Match: * cannot be combined with shared or steal"));
+            }
+            if self.query.wait.replace(Time(Duration::ZERO)).is_some_and(|wait| !wait.0.is_zero()) {
+                warn("wait", "this parameter has no effect with If-None-Match: *");
+            }
+        }
+        match self.run().await {
+            Err(problem) if only_if_free && problem.code() == "Taken" => Err(problem.of_precondition()),
+            result => result,
+        }
+    }
+
     async fn run(mut self) -> Result<Response, Problem> {
         if !self.queues() && !self.wait().is_zero() {
             warn("wait", format_args!("below {NO_WAIT:?}, so the request tries once and does not queue"));

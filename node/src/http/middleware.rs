@@ -5,6 +5,7 @@
 use std::pin::pin;
 use std::time::Instant;
 
+use axum::body::HttpBody;
 use axum::extract::{MatchedPath, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::middleware::Next;
@@ -12,7 +13,7 @@ use axum::response::{IntoResponse, Response};
 use tracing::{Instrument, debug, debug_span};
 
 use super::problem::Problem;
-use super::{Served, cluster_id, cors, metrics, openapi, problem, warning};
+use super::{Served, cluster_id, condition, cors, metrics, openapi, pacer, problem, warning};
 
 /// The kind of routes that a layer wraps.
 #[derive(Clone, Copy)]
@@ -36,21 +37,25 @@ pub(super) async fn serve(
     let (label, route) = (metrics::label(&method), route.as_ref().map_or("", MatchedPath::as_str));
     let span = debug_span!("http", method = label, route);
     let response = match routes {
-        Routes::Page => next.run(request).await,
+        Routes::Page if route.is_empty() || !method.is_safe() => next.run(request).await,
+        Routes::Page => handle(route, request, next).await.into_response(),
         Routes::Api => {
-            let handle = pin!(async {
+            let checked = pin!(async {
                 cluster_id::check(&served.cluster, request.headers())?;
                 let Some(operation) = openapi::Operation::find(&method, route) else {
                     return Ok(StatusCode::METHOD_NOT_ALLOWED.into_response());
                 };
                 operation.enforce(&served.access, &mut request).await?;
-                Ok::<_, Problem>(next.run(request).await)
+                handle(route, request, next).await
             });
-            let mut response = warning::collect(handle).instrument(span.clone()).await;
+            let mut response = warning::collect(checked).instrument(span.clone()).await;
             cluster_id::add(&served.cluster, response.headers_mut());
             response
         }
     };
+    if let size @ pacer::WRITE.. = response.size_hint().lower() as usize {
+        served.texts.pacer.admit(size).await;
+    }
     let mut response = explain(&method, &uri, response);
     // A cache would otherwise be free to serve an outdated value, or an outdated 404.
     response
@@ -61,6 +66,23 @@ pub(super) async fn serve(
     debug!(parent: &span, status = response.status().as_u16(), "answered");
     served.metrics.count(label, route, response.status(), began.elapsed());
     response
+}
+
+/// Runs the handler, and applies `If-None-Match` unless that does. Only keys have tags, so only `*` can match here.
+async fn handle(route: &str, request: Request, next: Next) -> Result<Response, Problem> {
+    let is_claim = request.method() == Method::POST && route != "/v1/sessions";
+    if is_claim
+        || route.starts_with("/v1/kv/")
+        || !condition::needs_absence(request.method(), request.headers())?
+    {
+        return Ok(next.run(request).await);
+    }
+    if !request.method().is_safe() {
+        let why = "If-None-Match: * can never hold, because this request needs its target to exist: omit the header";
+        return Err(Problem::new(StatusCode::PRECONDITION_FAILED, "InvalidArgument", why));
+    }
+    let response = next.run(request).await;
+    Ok(if response.status().is_success() { StatusCode::NOT_MODIFIED.into_response() } else { response })
 }
 
 /// Adds a problem body to the router's own 404 and 405 responses, which have none.

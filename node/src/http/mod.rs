@@ -30,7 +30,9 @@ mod label;
 mod locks;
 mod metrics;
 mod middleware;
+mod offload;
 mod openapi;
+mod pacer;
 mod page;
 mod problem;
 mod quota;
@@ -38,6 +40,7 @@ mod room;
 mod sessions;
 mod status;
 mod swap;
+mod texts;
 mod upload;
 mod warning;
 mod watch;
@@ -64,6 +67,7 @@ use middleware::Routes;
 use problem::Problem;
 use quota::Quota;
 use room::Room;
+use texts::Texts;
 use upload::Uploads;
 
 /// The header in which a reconnecting watcher names the last event that it received.
@@ -83,6 +87,7 @@ struct Shared {
     cluster: Cluster,
     access: Access,
     held: Held,
+    texts: Texts,
     quota: Quota,
     room: Room,
     metrics: Metrics,
@@ -101,7 +106,8 @@ pub(crate) fn routes(
     let (held, quota) = (Held::default(), Quota::default());
     let cluster = cluster.warn_with(|text| warning::warn("request", text));
     let uploads = Uploads::new(max_value, crate::limits::memory_limit());
-    let served = Arc::new(Shared { cluster, access, held, quota, room, metrics, uploads });
+    let served =
+        Arc::new(Shared { cluster, access, held, texts: Texts::default(), quota, room, metrics, uploads });
     let layer = |routes| from_fn_with_state((Arc::clone(&served), routes), middleware::serve);
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))

@@ -123,7 +123,8 @@ impl Operation {
     }
 
     fn check_headers(&self, headers: &HeaderMap) {
-        for name in headers.keys().filter(|name| **name != CLUSTER_ID).map(HeaderName::as_str) {
+        let is_universal = |name: &HeaderName| name == CLUSTER_ID || name == header::IF_NONE_MATCH;
+        for name in headers.keys().filter(|name| !is_universal(name)).map(HeaderName::as_str) {
             if SIGNIFICANT.iter().any(|start| name.starts_with(start))
                 && !self.headers.iter().any(|known| known.eq_ignore_ascii_case(name))
             {

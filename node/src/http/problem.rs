@@ -88,6 +88,11 @@ impl Problem {
         Self::new(StatusCode::NOT_FOUND, "Absent", detail)
     }
 
+    /// The same problem, as the reason why a precondition has failed.
+    pub(super) fn of_precondition(self) -> Self {
+        Self { status: StatusCode::PRECONDITION_FAILED, ..self }
+    }
+
     pub(super) fn code(&self) -> &'static str {
         self.code
     }

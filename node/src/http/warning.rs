@@ -25,7 +25,17 @@ pub(super) fn warn(name: &str, what: impl Display) {
         _ => '?',
     };
     let text: String = format!("{name:.40}: {what}").chars().take(LONGEST).map(printable).collect();
-    let Ok(line) = HeaderValue::try_from(format!("\"{text}\"")) else { return };
+    if let Ok(line) = HeaderValue::try_from(format!("\"{text}\"")) {
+        add(line);
+    }
+}
+
+/// Runs part of a request outside its task, and returns the warnings to [`add`].
+pub(super) fn capture<T>(work: impl FnOnce() -> T) -> (T, Vec<HeaderValue>) {
+    WARNINGS.sync_scope(RefCell::default(), || (work(), WARNINGS.with(RefCell::take)))
+}
+
+pub(super) fn add(line: HeaderValue) {
     let add = |lines: &RefCell<Vec<HeaderValue>>| {
         let mut lines = lines.borrow_mut();
         match lines.len() {

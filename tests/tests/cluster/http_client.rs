@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use paxoskv_tests::processes::{Cluster, Shell, Signal, instead, program, write_secret};
+use paxoskv_tests::processes::{Cluster, Shell, Signal, instead, program, run, write_secret};
 use paxoskv_tests::tls::Authority;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
@@ -25,12 +25,18 @@ pub(crate) fn play(scenario: &str, cluster: &Cluster) {
 /// Plays a scenario that prints commands such as `stop 2`, and answers each with a line.
 fn direct(scenario: &str, mut cluster: Cluster, given: Json) {
     let mut script = start(scenario, &cluster, given);
+    let [backup, data] = ["backup", "restored"].map(|name| cluster.folder().join(name).display().to_string());
     for at in 0.. {
         match script.prints(at).split_once(' ').map(|(verb, seat)| (verb, seat.parse().unwrap())) {
             Some(("stop", seat)) => drop(cluster.stop(seat, Signal::SIGTERM)),
             Some(("kill", seat)) => cluster.kill(seat),
             Some(("start", seat)) => {
                 cluster.start(seat);
+            }
+            Some(("backup", seat)) => drop(cluster.run(seat, &["backup", &backup]).done()),
+            Some(("restore", seat)) => {
+                run(&["restore", &backup, "--data", &data]).done();
+                cluster.start_by(&cluster.arguments(seat).with("--data", &data));
             }
             _ => break,
         }
@@ -100,6 +106,11 @@ fn works_behind_a_plain_proxy_pass() {
 fn refuses_addresses_of_different_clusters() {
     let other = Cluster::up(&[]);
     direct("twoClusters", Cluster::up(&[]), json!({ "foreign": format!("http://{}", other.address(1)) }));
+}
+
+#[test]
+fn caches_converge_and_never_go_backwards() {
+    direct("caches", Cluster::up(&[]), json!({ "program": program() }));
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn swaps_and_erases_report_the_current_version() {
     for option in ["set", "until=1h", "bound_to=k", "session=x"] {
         if_match(one, &format!("{put}&{option}"), "*", "e").is(400);
     }
-    ask(one, &format!("{put}&set"), &[("if-none-match", "*")], b"e").is(400);
+    ask(one, &format!("{put}&set"), &[("if-none-match", "*")], b"e").is(412);
     assert_eq!(plain(one, &format!("{put}&set&until=1h"), "e").is(409).json()["code"], "InvalidArgument");
 
     assert_eq!(plain(one, "PUT /v1/kv/once", "a").is(200).header("etag"), None);

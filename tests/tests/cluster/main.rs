@@ -18,6 +18,7 @@ mod hostile;
 mod http;
 mod http_access;
 mod http_client;
+mod http_conditions;
 mod http_input;
 mod http_keep_alive;
 mod http_model;

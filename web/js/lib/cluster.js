@@ -16,6 +16,7 @@ import { holders, lock, query } from "./locks.js";
 import { swap, update } from "./mutable.js";
 import { count, read, seatNumber, sessionId, text, version } from "./options.js";
 import { withQuorum } from "./quorum.js";
+import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
 import { adoptSession, messages, openSession } from "./session.js";
 import { unlessAborted } from "./waiting.js";
@@ -137,8 +138,9 @@ export class Cluster extends Handle {
   }
 
   watchPrefix(prefix, options) {
-    const { bucket, ...rest } = read("watchPrefix", options, `bucket ${WATCH}`);
-    return watch(this.#tab, (core) => core.watchPrefix(bucket, text(prefix ?? "", "prefix")), rest);
+    const { bucket, onReset, ...rest } = read("watchPrefix", options, `bucket onReset ${WATCH}`);
+    const items = watch(this.#tab, (core) => core.watchPrefix(bucket, text(prefix ?? "", "prefix"), !!onReset), rest);
+    return onReset ? withReset(items, onReset) : items;
   }
 
   async createBucket(name, options) {

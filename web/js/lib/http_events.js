@@ -11,6 +11,8 @@ import { SILENCE } from "./http_socket.js";
 /** Over HTTP/1.1, a browser opens this many connections to a host. */
 const CONNECTIONS = 6;
 
+const EVENTS = ["state", "quorum", "reset", "listed"];
+
 let openStreams = 0;
 
 /**
@@ -44,7 +46,7 @@ export async function stream(nodes, { key, prefix, bucket, last }, receive, done
       for (const block of blocks) {
         const fields = block.split("\n").map((line) => /^(\w*): ?(.*)/s.exec(line)?.slice(1) ?? []);
         const { event = "state", id, data } = Object.fromEntries(fields);
-        if (data && ["state", "quorum"].includes(event)) receive({ event, id, data: nodes.codec.parse(data) });
+        if (data && EVENTS.includes(event)) receive({ event, id, data: nodes.codec.parse(data) });
       }
     }
   } finally {

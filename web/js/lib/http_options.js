@@ -13,7 +13,7 @@ import { isA } from "./realms.js";
  *   Record<"erasable" | "mutable" | "local" | "ifAvailable" | "steal" | "typed", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
- *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void }
+ *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void, onReset: () => void }
  * >} Options
  * @typedef {[expected: string, read: (value: any) => unknown]} Kind `read` returns `undefined` for a wrong value.
  */
@@ -34,7 +34,7 @@ const OPTIONS = {
   erase: `ifVersion ${KEY}`,
   keys: KEY,
   watch: "bucket from onQuorum signal",
-  watchPrefix: "bucket onQuorum signal",
+  watchPrefix: "bucket onQuorum onReset signal",
   lock: `mode ifAvailable by ${HOLD}`,
   campaign: HOLD,
   leader: TIMED,
@@ -101,6 +101,7 @@ const KINDS = {
   session: ["a session", (value) => (value === false ? null : value)],
   mode: ['"exclusive" or "shared"', (value) => ["exclusive", "shared"].find((mode) => mode === value)],
   signal: ["an AbortSignal", (value) => (typeof value.throwIfAborted === "function" ? value : undefined)],
+  onReset: ["a function", (value) => (typeof value === "function" ? value : undefined)],
   onQuorum: ["a function", (value) => (typeof value === "function" ? value : undefined)],
 };
 

@@ -1,9 +1,11 @@
 // Watches of "paxoskv/http": reconnecting, the order of states, and reports about the quorum.
 
 import { DISPOSE } from "./dispose.js";
+import { call } from "./http_call.js";
 import { stream } from "./http_events.js";
 import { RETRY } from "./http_nodes.js";
-import { HttpError, isTransient, sleep } from "./http_request.js";
+import { Reported } from "./http_reported.js";
+import { HttpError, ignoreAbsent, isTransient, sleep, warn } from "./http_request.js";
 import { REDIAL } from "./http_socket.js";
 
 /**
@@ -15,9 +17,6 @@ import { REDIAL } from "./http_socket.js";
 
 /** The number of unread states from which only the latest of each key is kept. A WebSocket has no backpressure. */
 const BACKLOG = 256;
-
-/** The number of keys whose versions are remembered. Others can be reported again after a reconnection. */
-const REMEMBERED = 100_000;
 
 /** The number of consecutive failures to connect after which the quorum counts as lost. */
 const FAILURES = 3;
@@ -49,8 +48,12 @@ export class Watch {
   #unread = [];
   #backlog = BACKLOG;
   #wake = () => {};
-  /** @type {Map<string, { generation: number, revision: number, connection: number, cluster?: string }>} */
-  #latest = new Map();
+  #reported = new Reported();
+  /** @type {{ cluster: string | undefined } | undefined} Set once a reset is queued for `onReset`. */
+  #lastReset;
+  #owesReset = false;
+  /** Whether the node has yet to confirm that it sends the whole state. */
+  #awaitsReset = false;
   #connection = 0;
   #failures = 0;
   #wasOpen = false;
@@ -65,7 +68,8 @@ export class Watch {
   constructor(nodes, socket, subject, options) {
     this.#nodes = nodes;
     this.#socket = socket;
-    this.#command = { ...subject, bucket: options.bucket };
+    // Any ID makes a prefix watch start with a reset.
+    this.#command = { ...subject, bucket: options.bucket, last: options.onReset ? "0" : undefined };
     this.#options = options;
     this.states = iteration(this.#read(), () => this.#end());
   }
@@ -80,6 +84,11 @@ export class Watch {
     this.#run().catch((error) => this.#end({ error }));
     try {
       while (!ended.aborted) {
+        if (this.#owesReset) {
+          this.#owesReset = false;
+          this.#options.onReset?.();
+          continue;
+        }
         const next = this.#unread.shift();
         if (next) yield this.#nodes.codec.entry(next[1]);
         else await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
@@ -119,6 +128,7 @@ export class Watch {
   /** @param {AbortController} done */
   async #connect(done) {
     await this.#nodes.survey();
+    this.#awaitsReset = this.#command.prefix !== undefined && this.#command.last !== undefined;
     const fits = JSON.stringify(this.#command).length < LONGEST_COMMAND;
     const socket = fits && (await this.#socket.get());
     if (socket) return socket.carry(this.#command, (event) => this.#receive(event), done.signal);
@@ -137,11 +147,23 @@ export class Watch {
   #receive({ event, id, data }) {
     [this.#failures, this.#wasOpen] = [0, true];
     if (event === "quorum") this.#report(data.quorum);
+    if (event === "listed") this.#vacateMissing(data.exact).catch((error) => this.#end({ error }));
+    if (event === "reset") this.#nodes.identity.check("the node of a watch", data.cluster);
+    if (event === "reset" || (event === "state" && this.#awaitsReset)) this.#reset(event === "reset");
     if (event !== "state") return;
     const key = JSON.stringify(data.key);
-    if (!this.#advance(key, data) || data.generation < (this.#options.from ?? 0)) return;
+    const isNews = this.#reported.advance(key, data, this.#connection, this.#nodes.identity.id);
+    if (!isNews || data.generation < (this.#options.from ?? 0)) return;
     this.#command.last = id;
-    if (this.#unread.push([key, data]) > this.#backlog) {
+    this.#queue(key, data);
+  }
+
+  /**
+   * @param {string} key
+   * @param {unknown} state
+   */
+  #queue(key, state) {
+    if (this.#unread.push([key, state]) > this.#backlog) {
       this.#unread = [...new Map(this.#unread)];
       this.#backlog = BACKLOG + 2 * this.#unread.length;
     }
@@ -149,18 +171,42 @@ export class Watch {
   }
 
   /**
-   * Records a state, unless a new connection repeats it or comes from a node that lags.
+   * Within one cluster, the reader gets only the differences from what it has.
    *
-   * @param {string} key
-   * @param {import("../http.js").State} state
+   * @param {boolean} isAnnounced
    */
-  #advance(key, { generation, vacant, revision = vacant ? -1 : 0 }) {
-    const [known, connection, cluster] = [this.#latest.get(key), this.#connection, this.#nodes.identity.id];
-    const isComparable = known && known.connection !== connection && cluster && known.cluster === cluster;
-    if (isComparable && (generation - known.generation || revision - known.revision) <= 0) return false;
-    if (this.#latest.size >= REMEMBERED) this.#latest.clear();
-    this.#latest.set(key, { generation, revision, connection, cluster });
-    return true;
+  #reset(isAnnounced) {
+    if (!isAnnounced) warn("a prefix watch has resumed at a node of an older release, so it may miss erased keys");
+    const cluster = this.#nodes.identity.id;
+    if (this.#options.onReset && (!this.#lastReset || this.#lastReset.cluster !== cluster)) {
+      [this.#reported, this.#unread, this.#lastReset, this.#owesReset] = [new Reported(), [], { cluster }, true];
+      this.#wake();
+    }
+    this.#awaitsReset = false;
+    this.#reported.startListing();
+  }
+
+  /** @param {boolean} isExact Whether a key that was not listed is certainly vacant. */
+  async #vacateMissing(isExact) {
+    const [missing, connection] = [this.#reported.missing, this.#connection];
+    for (const key of missing) {
+      if (!isExact && (await this.#hasValue(key))) continue;
+      if (connection !== this.#connection) return;
+      if (missing.has(key)) this.#queue(key, this.#reported.vacate(key));
+    }
+  }
+
+  /** @param {string} key */
+  async #hasValue(key) {
+    const [path, signal] = [`/v1/kv/${encodeURIComponent(key.replaceAll("/", "\\u002f"))}`, this.#ended.signal];
+    const request = { method: "GET", path, parameters: { bucket: this.#options.bucket }, signal };
+    for (; ; await sleep(RETRY, signal)) {
+      try {
+        return Boolean(await call(this.#nodes, request, { signal }).catch(ignoreAbsent));
+      } catch (error) {
+        if (!isTransient(error)) throw error;
+      }
+    }
   }
 
   /** @param {boolean} hasQuorum */

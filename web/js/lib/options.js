@@ -58,6 +58,7 @@ const KINDS = {
   local: FLAG,
   wait: FLAG,
   from: COUNT,
+  onReset: kind("a function", (value) => typeof value === "function"),
   onQuorum: kind("a function", (value) => typeof value === "function"),
   droppable: FLAG,
   // Locks.

@@ -1,4 +1,5 @@
 import type { ErrorCode } from "./errors.js";
+import type { Resets } from "./reset.js";
 import type { Status } from "./status.js";
 
 export type { ErrorCode };
@@ -375,7 +376,7 @@ export interface Cluster extends Disposes {
    */
   watch<T = unknown>(key: Key, options?: WatchOptions): Iteration<State<T>>;
   /** The states of all text keys that begin with `prefix`, or of all keys: what is there, then changes. */
-  watchPrefix<T = unknown>(prefix?: string, options?: PrefixOptions & QuorumOptions): Iteration<KeyState<T>>;
+  watchPrefix<T = unknown>(prefix?: string, options?: PrefixOptions & QuorumOptions & Resets): Iteration<KeyState<T>>;
 
   /** Decides what a bucket is, before the first put into it does. Resolves to what it is, also where it was decided before. */
   createBucket(name: string, options?: TimedOptions & { droppable?: boolean }): Promise<"plain" | "droppable">;

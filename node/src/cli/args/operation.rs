@@ -116,6 +116,9 @@ pub(crate) struct WatchArgs {
     /// Watch all string keys with this prefix
     #[arg(long, env = "PAXOSKV_PREFIX")]
     pub(crate) prefix: Option<String>,
+    /// Take over from an earlier prefix watch: print reset, an up-to-date state and listed
+    #[arg(long, env = "PAXOSKV_RESUME", action = ArgAction::SetTrue, conflicts_with = "key")]
+    pub(crate) resume: bool,
     /// Bucket to watch
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,

@@ -1,8 +1,8 @@
 //! `watch`.
 
 use futures::{StreamExt, TryStreamExt};
-use paxoskv::json::ordered::{object, objects};
-use paxoskv::{Cluster, Generation, Watched};
+use paxoskv::json::ordered::{Json, object, objects};
+use paxoskv::{Cluster, Generation, PrefixEvent, Watched};
 
 use super::value::key;
 use crate::cli::args::WatchArgs;
@@ -19,7 +19,10 @@ pub(super) async fn run(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failu
         None => {
             let states =
                 cluster.watch_prefix(args.prefix.as_deref().unwrap_or_default()).bucket(&args.bucket);
-            states.map_ok(|(key, state)| objects::state(Some(&key), &state)).boxed()
+            match args.resume {
+                true => states.resume().map_ok(describe).boxed(),
+                false => states.map_ok(|(key, state)| objects::state(Some(&key), &state)).boxed(),
+            }
         }
     };
     let mut items = cluster.with_quorum(states);
@@ -43,6 +46,14 @@ pub(super) async fn run(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failu
         biased;
         done = print => done,
         never = warn => never,
+    }
+}
+
+fn describe(event: PrefixEvent) -> Json {
+    match event {
+        PrefixEvent::Reset => object!({ "event": "reset" }),
+        PrefixEvent::State(key, state) => objects::state(Some(&key), &state),
+        PrefixEvent::Listed { exact } => object!({ "event": "listed", "exact": exact }),
     }
 }
 

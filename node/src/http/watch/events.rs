@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, Uri};
 use axum::response::{IntoResponse, Response};
@@ -12,10 +12,11 @@ use paxoskv_transport_ws::Slot;
 use serde::Deserialize;
 use tokio::task::JoinSet;
 
-use super::feed::{Event, Feed, Subject, is_id};
+use super::feed::{Event, Feed, Subject, is_id, state_text};
 use super::{HEARTBEAT, LINGER};
 use crate::http::access::Rights;
 use crate::http::problem::Problem;
+use crate::http::texts::{Format, Texts};
 use crate::http::warning::warn;
 use crate::http::{LAST_EVENT, Served, body};
 
@@ -73,14 +74,15 @@ fn respond(
     }
     let Feed { has_quorum, events } = Feed::open(served, rights, bucket, subject, last)?;
     let held = (served.room.for_socket()?, close_after_expiry(slot, rights));
-    let texts = stream::unfold((events, held), |(mut events, held)| async move {
-        let mut text = match tokio::time::timeout(HEARTBEAT, events.next()).await {
-            Ok(event) => text(event?),
-            Err(_) => ":\n\n".to_owned(),
+    let texts = stream::unfold((events, Arc::clone(served), held), |(mut events, served, held)| async move {
+        let text = match tokio::time::timeout(HEARTBEAT, events.next()).await {
+            Ok(event) => text(&served.texts, event?).await,
+            Err(_) => {
+                served.texts.pacer.admit(0).await;
+                ":\n\n".into()
+            }
         };
-        // Only the length counts towards the limit on unread responses.
-        text.shrink_to_fit();
-        Some((Ok::<_, Infallible>(text), (events, held)))
+        Some((Ok::<_, Infallible>(text), (events, served, held)))
     });
     let headers = [
         ("content-type", "text/event-stream"),
@@ -105,13 +107,65 @@ fn close_after_expiry(slot: &Slot, rights: &Rights) -> JoinSet<()> {
     task
 }
 
-fn text(event: Event) -> String {
-    match event {
-        Event::State { id, data } => format!("id: {id}\ndata: {data}\n\n"),
-        // Older clients take every line that starts with "data: " for a state, so this omits the optional space.
+async fn text(texts: &Texts, event: Event) -> Bytes {
+    let text = match event {
+        Event::State(key, state) => {
+            return state_text(texts, key, state, Format::Event, |id, data| {
+                format!("id: {id}\ndata: {data}\n\n")
+            })
+            .await;
+        }
+        // Older clients take every line that starts with "data: " for a state, so these omit the optional space.
+        Event::Notice(name, data) => format!("event: {name}\ndata:{data}\n\n"),
         Event::Quorum(has_quorum) => format!("event: quorum\ndata:{{\"quorum\":{has_quorum}}}\n\n"),
         Event::Failed(error) => {
             format!("event: error\ndata: {}\n\n", error.to_string().replace(['\r', '\n'], " "))
         }
+    };
+    texts.pacer.admit(0).await;
+    text.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use paxoskv_core::Settings;
+    use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+    use tokio::net::TcpStream;
+
+    #[tokio::test]
+    async fn a_watch_that_resumes_after_a_compaction_gets_the_whole_state() {
+        let tick = Duration::from_millis(20);
+        let settings =
+            Settings { keep_names: 1, keep_names_for: tick, heartbeat: tick, ..Settings::default() };
+        let builder = crate::native("test").cluster_size(1).seat(1).memory().settings(settings).http();
+        let node = builder.listen("127.0.0.1:0").start().await.unwrap();
+        let cluster = node.cluster();
+        cluster.put("kept", &1).await.unwrap();
+        let session = cluster.open_session().ttl(Duration::from_secs(600)).await.unwrap();
+        for key in 0..20 {
+            cluster.put(&key, &1).bound_to(&session).await.unwrap();
+        }
+        session.close().await.unwrap();
+        while cluster.counters().keys >= 20 {
+            tokio::time::sleep(tick).await;
+        }
+        let mut stream = TcpStream::connect(node.address().unwrap()).await.unwrap();
+        stream
+            .write_all(b"GET /v1/watch HTTP/1.1\r\nhost: localhost\r\nlast-event-id: 0\r\n\r\n")
+            .await
+            .unwrap();
+        let (mut lines, mut events) = (BufReader::new(stream).lines(), Vec::new());
+        while events.len() < 3 {
+            let line = lines.next_line().await.unwrap().unwrap();
+            if line.starts_with("data: ") || line.starts_with("event: ") && !line.contains("quorum") {
+                events.push(line);
+            }
+        }
+        assert_eq!(
+            events,
+            ["event: reset", r#"data: {"key":"kept","generation":0,"value":1}"#, "event: listed"]
+        );
     }
 }

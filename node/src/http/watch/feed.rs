@@ -2,14 +2,17 @@
 
 use std::future::ready;
 
+use axum::body::Bytes;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt, TryStreamExt};
-use paxoskv_core::{Bucket, Error, Generation, State, Watched};
+use paxoskv_core::{Bucket, Cluster, Error, Generation, Key, PrefixEvent, State, Watched};
 
-use crate::http::Served;
 use crate::http::access::{Need, Rights};
+use crate::http::offload::IN_PLACE;
 use crate::http::problem::Problem;
-use crate::json::ordered::{Json, objects};
+use crate::http::texts::{Format, Texts, exact};
+use crate::http::{Served, cluster_id};
+use crate::json::ordered::{Json, object, objects};
 use crate::pass::Action;
 
 /// What to watch, as the client wrote it.
@@ -21,13 +24,46 @@ pub(super) enum Subject<'a> {
 }
 
 pub(super) enum Event {
-    State {
-        id: String,
-        data: Json,
-    },
+    /// Only a prefix watch names the key.
+    State(Option<Key>, State),
+    /// The name and the data of an event of a reset.
+    Notice(&'static str, Json),
     Quorum(bool),
     /// Ends the watch.
     Failed(Error),
+}
+
+impl Event {
+    fn of_prefix(cluster: &Cluster, event: PrefixEvent) -> Self {
+        match event {
+            // The node may not have known its cluster yet when the client connected.
+            PrefixEvent::Reset => Self::Notice("reset", object!({ "cluster": cluster_id::own(cluster) })),
+            PrefixEvent::State(key, state) => Self::State(Some(key), state),
+            PrefixEvent::Listed { exact } => Self::Notice("listed", object!({ "exact": exact })),
+        }
+    }
+}
+
+/// Returns the text that `write` makes of a state's ID and data, once it is this client's turn to send it.
+pub(super) async fn state_text(
+    texts: &Texts,
+    key: Option<Key>,
+    state: State,
+    format: fn(Option<Key>) -> Format,
+    write: fn(&str, &Json) -> String,
+) -> Bytes {
+    let (format, found) = (format(key.clone()), state.found.clone());
+    let write = move || write(&id(&state), &objects::state(key.as_ref(), &state));
+    texts.pacer.admit(0).await;
+    let text = match found {
+        Some(found) => texts.get(&found, format, move |_| write()).await,
+        None => exact(write()),
+    };
+    // All clients that have waited for one conversion continue at once.
+    if text.len() > IN_PLACE {
+        texts.pacer.admit(text.len()).await;
+    }
+    text
 }
 
 /// An open watch.
@@ -40,8 +76,8 @@ pub(super) struct Feed {
 impl Feed {
     /// Opens a watch, which resumes after the event with the ID `last` if that is given.
     ///
-    /// A resumed prefix watch sends every key again, including vacant ones, so the client misses nothing unless keys
-    /// were compacted while it was away.
+    /// An ID says nothing about other keys, so a resumed prefix watch starts with a reset. It includes vacant keys, for
+    /// clients that ignore resets.
     pub(super) fn open(
         served: &Served,
         rights: &Rights,
@@ -54,23 +90,32 @@ impl Feed {
                 let states = served.cluster.watch(rights.key(Action::Read, bucket, typed)?).bucket(bucket);
                 let mut seen = last.map(str::to_owned);
                 let is_new = move |state: &State| ready(seen.take().is_none_or(|seen| seen != id(state)));
-                states.from(Generation(from)).try_filter(is_new).map_ok(|state| (None, state)).boxed()
+                states
+                    .from(Generation(from))
+                    .try_filter(is_new)
+                    .map_ok(|state| Event::State(None, state))
+                    .boxed()
             }
             Subject::Prefix(prefix) => {
                 rights.require(Need::Prefix { bucket, prefix })?;
                 Bucket::new(bucket)?;
                 let states = served.cluster.watch_prefix(prefix).bucket(bucket);
-                let states = if last.is_some() { states.with_vacant() } else { states };
-                states.map_ok(|(key, state)| (Some(key), state)).boxed()
+                let cluster = served.cluster.clone();
+                match last {
+                    Some(_) => states
+                        .with_vacant()
+                        .resume()
+                        .map_ok(move |event| Event::of_prefix(&cluster, event))
+                        .boxed(),
+                    None => states.map_ok(|(key, state)| Event::State(Some(key), state)).boxed(),
+                }
             }
         };
         let permit = served.room.for_watch(matches!(subject, Subject::Prefix(_)))?;
         let events = served.cluster.with_quorum(states).map(move |watched| {
             let _held_by_the_stream = &permit;
             match watched {
-                Ok(Watched::Change((key, state))) => {
-                    Event::State { id: id(&state), data: objects::state(key.as_ref(), &state) }
-                }
+                Ok(Watched::Change(event)) => event,
                 Ok(Watched::NoQuorum) => Event::Quorum(false),
                 Ok(Watched::Quorum) => Event::Quorum(true),
                 Err(error) => Event::Failed(error),

@@ -16,12 +16,13 @@ use tokio::time::{Instant, MissedTickBehavior, interval_at};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
 
-use super::feed::{Event, Feed, Subject, is_id};
+use super::feed::{Event, Feed, Subject, is_id, state_text};
 use super::wire::Wire;
 use super::{HEARTBEAT, SILENCE};
 use crate::http::Served;
 use crate::http::access::Rights;
 use crate::http::problem::Problem;
+use crate::http::texts::Format;
 use crate::json::ordered::{Json, object};
 
 const PROTOCOL: &str = "paxoskv.watch";
@@ -100,7 +101,10 @@ impl Watches {
         loop {
             let reply = tokio::select! {
                 _ = &mut stopped => return None,
-                Some((watch, event)) = self.events.next() => Some(self.describe(watch, event)),
+                Some((watch, event)) = self.events.next() => {
+                    self.forward(socket, watch, event).await?;
+                    None
+                }
                 message = socket.receive() => {
                     heard = Instant::now();
                     match message? {
@@ -160,11 +164,15 @@ impl Watches {
         }
     }
 
-    fn describe(&mut self, watch: u64, event: Event) -> Json {
-        match event {
-            Event::State { id, data } => {
-                object!({ "watch": watch, "event": "state", "id": id, "data": data })
+    /// States are converted only here, one at a time, so a client that does not read holds at most one text.
+    async fn forward(&mut self, socket: &mut Wire, watch: u64, event: Event) -> Option<()> {
+        let message = match event {
+            Event::State(key, state) => {
+                let write = |id: &str, data: &Json| format!(r#""event":"state","id":"{id}","data":{data}}}"#);
+                let shared = state_text(&self.served.texts, key, state, Format::Message, write).await;
+                return socket.send_text(&format!(r#"{{"watch":{watch},"#), shared).await;
             }
+            Event::Notice(name, data) => object!({ "watch": watch, "event": name, "data": data }),
             Event::Quorum(has) => {
                 object!({ "watch": watch, "event": "quorum", "data": object!({ "quorum": has }) })
             }
@@ -172,7 +180,9 @@ impl Watches {
                 self.cancel(watch);
                 failure(Some(watch), &error.into())
             }
-        }
+        };
+        self.served.texts.pacer.admit(0).await;
+        socket.send(message).await
     }
 }
 

@@ -51,15 +51,17 @@ impl Wire {
     }
 
     pub(super) async fn send(&mut self, message: Json) -> Option<()> {
-        let mut rest = Bytes::from(serde_json::to_vec(&message).ok()?.into_boxed_slice());
-        // The tree can be many times larger than its text.
-        drop(message);
+        self.send_text("", message.to_string().into()).await
+    }
+
+    /// Sends a short `start` and `rest`, which other sockets may share, as one message.
+    pub(super) async fn send_text(&mut self, start: &str, mut rest: Bytes) -> Option<()> {
         let _unread = self.slot.unread_part(rest.len());
-        let mut kind = Data::Text;
+        let first = [start.as_bytes(), &rest.split_to(rest.len().min(FRAGMENT - start.len()))].concat();
+        self.write(Message::Frame(Frame::message(first, OpCode::Data(Data::Text), rest.is_empty()))).await?;
         while !rest.is_empty() {
-            let fragment = rest.split_to(rest.len().min(FRAGMENT));
-            self.write(Message::Frame(Frame::message(fragment, OpCode::Data(kind), rest.is_empty()))).await?;
-            kind = Data::Continue;
+            let (fragment, kind) = (rest.split_to(rest.len().min(FRAGMENT)), OpCode::Data(Data::Continue));
+            self.write(Message::Frame(Frame::message(fragment, kind, rest.is_empty()))).await?;
         }
         Some(())
     }

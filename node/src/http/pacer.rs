@@ -1,0 +1,65 @@
+//! Spreads the work for many clients over turns of the runtime.
+//!
+//! One change can wake thousands of tasks. Tokio would run them all before the task that votes.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::oneshot;
+
+/// The bytes to send in one turn, which takes about a millisecond.
+const BUDGET: usize = 1 << 20;
+
+/// What a system call counts as, in bytes.
+pub(super) const WRITE: usize = 16 << 10;
+
+/// A queue without permits, which a client that is no longer polled could keep from others.
+#[derive(Default)]
+pub(super) struct Pacer(Mutex<Turn>);
+
+#[derive(Default)]
+struct Turn {
+    /// At least `BUDGET` while any client waits.
+    spent: usize,
+    waiting: VecDeque<(usize, oneshot::Sender<()>)>,
+}
+
+impl Pacer {
+    /// Waits for a turn in which to send this many bytes.
+    pub(super) async fn admit(self: &Arc<Self>, bytes: usize) {
+        let admitted = {
+            let mut turn = self.turn();
+            if turn.spent < BUDGET {
+                turn.spent += WRITE + bytes;
+                return;
+            }
+            let (admit, admitted) = oneshot::channel();
+            turn.waiting.push_back((WRITE + bytes, admit));
+            if turn.waiting.len() == 1 {
+                tokio::spawn(Arc::clone(self).drain());
+            }
+            admitted
+        };
+        admitted.await.ok();
+    }
+
+    async fn drain(self: Arc<Self>) {
+        loop {
+            tokio::task::yield_now().await;
+            let mut turn = self.turn();
+            turn.spent = 0;
+            while turn.spent < BUDGET
+                && let Some((cost, admit)) = turn.waiting.pop_front()
+            {
+                turn.spent += admit.send(()).map_or(0, |()| cost);
+            }
+            if turn.waiting.is_empty() {
+                return;
+            }
+        }
+    }
+
+    fn turn(&self) -> MutexGuard<'_, Turn> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
