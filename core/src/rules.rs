@@ -133,7 +133,17 @@ rules! {
     rivals_void_addresses: RivalsVoidAddresses,
     /// A backup is copied while a quorum is paused.
     pause_for_backup: PauseForBackup,
-    /// A seat that is frozen for compaction accepts nothing in its epoch but the next roster.
+    /// A backup has no change from after its pause, however late it is read.
+    backups_omit_later_changes: BackupsOmitLaterChanges,
+    /// TTL sessions are renewed during a pause.
+    renewals_pass_pauses: RenewalsPassPauses,
+    /// Seats keep acknowledging heartbeats while the epoch changes, if the stores stay the same.
+    heartbeats_bridge_epochs: HeartbeatsBridgeEpochs,
+    /// A floor needs a frozen quorum, or other seats could choose an entry that it voids.
+    compaction_needs_quorum: CompactionNeedsQuorum,
+    /// A frozen seat does not adopt a roster that too few stores are left for.
+    frozen_seats_skip_lost_rosters: FrozenSeatsSkipLostRosters,
+    /// A seat that is frozen for compaction accepts nothing in its epoch but renewals and the next roster.
     bound_seats_are_silent: BoundSeatsAreSilent,
     /// A frozen seat stays frozen across a restart.
     persist_bound: PersistBound,

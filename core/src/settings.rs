@@ -99,10 +99,10 @@ pub struct Settings {
     /// The number of vacant keys at which compaction starts, provided that at least half of all keys are vacant. With
     /// 0, compaction runs as often as [`keep_names_for`](Self::keep_names_for) allows.
     ///
-    /// Default: 100,000, which take about 30 MB. Range: 0 to `usize::MAX >> 4`.
+    /// Default: 10,000, which take about 3 MB. Range: 0 to `usize::MAX >> 4`.
     pub keep_names: usize,
-    /// The minimum time for which vacant keys are retained, and the minimum interval between compactions. A prefix
-    /// watcher that was disconnected for longer gets a full listing again.
+    /// The minimum time for which a running seat retains vacant keys, and the minimum interval between compactions. A
+    /// prefix watcher that was disconnected for longer gets a full listing again.
     ///
     /// Default: 10 minutes. Range: 10 ms to 1 day.
     pub keep_names_for: Duration,
@@ -154,7 +154,7 @@ impl Default for Settings {
             finish_after: Duration::from_secs(1),
             lazy_write: Duration::from_millis(50),
             auto_replace: None,
-            keep_names: 100_000,
+            keep_names: 10_000,
             keep_names_for: 10 * MINUTE,
             first_seat_founds: false,
             yields_to_newer: false,

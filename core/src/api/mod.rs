@@ -355,8 +355,8 @@ impl Cluster {
 
     /// Streams a consistent snapshot of all keys in all buckets, with their values and fencing tokens.
     ///
-    /// Puts pause for some milliseconds while the snapshot is taken. A seat keeps up to four snapshots, and discards
-    /// each a minute after its last read.
+    /// Writes pause for a few round trips, whatever the size of the store. A seat serves up to eight snapshots, and may
+    /// discard one that is not read for a minute while its keys change.
     ///
     /// Entries attached to sessions are omitted: their keys are saved as vacant, with a higher next token.
     ///

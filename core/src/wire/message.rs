@@ -230,7 +230,7 @@ pub enum Message {
         /// Identifies the pause.
         query: QueryId,
         /// 1 to stop proposing, 2 to stop accepting, 3 to resume. 4 is like 1, but only seats that support
-        /// [`Bind`](Self::Bind) acknowledge it.
+        /// [`Bind`](Self::Bind) acknowledge it. 6 extends the pause, since version 9.
         step: u32,
     },
     /// Acknowledges a step of a pause. Except for step 3, the sender has no undecided entries.
@@ -243,8 +243,8 @@ pub enum Message {
         /// It is 0 for step 3.
         learned: u64,
     },
-    /// Freezes a paused seat for compaction: for the rest of the epoch it accepts only the next roster. The receiver
-    /// replies once it has caught up with the sender.
+    /// Freezes a paused seat for compaction: for the rest of the epoch it accepts only renewals and the next roster.
+    /// The receiver replies once it has caught up with the sender.
     Bind {
         /// The query of the Pause.
         query: QueryId,

@@ -1,4 +1,4 @@
-//! Compaction needs every seat, so it has to work in wasm too.
+//! Any seat can coordinate a compaction, so it has to work in wasm too.
 
 use std::time::Duration;
 

@@ -1,11 +1,14 @@
 //! Backups: one state that was true at one moment.
 
+use crate::rules::needs;
 use crate::stepped::{Loaded, Setup, World, key, key_at, put};
 use futures::TryStreamExt;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{BucketKind, CallId, Generation, KeyId, NextRoster, Opening, Rule, Rules, SavedKey};
+use paxoskv_core::{
+    BucketKind, CallId, Generation, KeyId, Lease, NextRoster, Opening, Rule, Rules, SavedKey,
+};
 
 const BACKUP: Op = Op::Backup { number: None, after: None };
 
@@ -149,4 +152,78 @@ fn a_backup_has_every_bucket_and_no_sessions_and_tokens_go_on() {
     assert!(saved.iter().any(|key| key.id.bucket() == "$bucket"));
     assert!(!saved.iter().any(|key| ["$end", "$founding", "$seat"].contains(&key.id.bucket())));
     drop(seats);
+}
+
+/// Reads the rest of a backup at seat 1, and calls `between` before each further page.
+fn read_on(world: &mut World, mut call: CallId, mut between: impl FnMut(&mut World)) -> Vec<SavedKey> {
+    let mut all = Vec::new();
+    loop {
+        world.pass(1);
+        let Some(Outcome::Backup { number, keys, more }) = world.outcome(call).cloned() else {
+            panic!("no page")
+        };
+        assert!(!more || !keys.is_empty(), "clients take an empty page for the end");
+        all.extend(keys);
+        if !more {
+            return all;
+        }
+        between(world);
+        let after = all.last().map(|key| key.id.clone());
+        call = world.call(1, Op::Backup { number: Some(number), after }, None);
+    }
+}
+
+#[test]
+fn a_slow_reader_sees_no_later_put_erase_or_compaction() {
+    needs!(BackupsOmitLaterChanges, |mut world| {
+        (world.settings.keep_names, world.settings.keep_names_for) = (1, std::time::Duration::from_secs(1));
+        let mut world = world.begin();
+        let (long, lease) = ("x".repeat(100_000), Lease::Latch { nonce: [1; 16] });
+        for name in ["a", "b", "c", "d", "e"] {
+            world.call(1, put(&key(name), &long, vec![lease.clone()]), None);
+        }
+        world.pass(2);
+        let [quick, slow] = [(); 2].map(|()| world.call(1, BACKUP, None));
+        let expected = read_on(&mut world, quick, |_| {});
+        assert_eq!(expected.len(), 5);
+        let found = read_on(&mut world, slow, |world| {
+            world.call(2, Op::End { lease: lease.clone() }, None);
+            world.pass(70);
+            assert!(world.status(1).epoch.0 > 0);
+            assert!(world.put_number(2, "d", 1).is_some() && world.put_number(2, "f", 1).is_some());
+        });
+        found == expected
+    });
+}
+
+#[test]
+fn a_long_run_of_newer_keys_is_skipped_over_several_turns() {
+    let mut world = World::new();
+    let names = ["a0000", "z0000"].map(key);
+    for name in &names {
+        world.call(1, put(name, &"x".repeat(200_000), vec![]), None);
+    }
+    world.pass(2);
+    let first = world.call(1, BACKUP, None);
+    let found = read_on(&mut world, first, |world| {
+        for n in 0..4_200 {
+            world.call(1, put(&key(&format!("m{n:04}")), "", vec![]), None);
+        }
+    });
+    assert!(found.iter().map(|key| &key.id).eq(&names));
+}
+
+#[test]
+fn a_pause_lasts_while_it_is_extended_and_ends_with_the_coordinators_link() {
+    let mut world = World::new();
+    let pause = |step| Message::Pause { query: QueryId { opening: Opening(1), number: 1_000 }, step };
+    world.frame(2, 1, write_frame(&[pause(1), pause(2)]));
+    let call = world.call(1, put(&key_at(1), "value", vec![]), None);
+    for _ in 0..6 {
+        world.pass_milliseconds(500);
+        world.frame(2, 1, write_frame(&[pause(6)]));
+    }
+    assert!(!world.has_value(call));
+    world.kill(2);
+    assert!(world.has_value(call));
 }

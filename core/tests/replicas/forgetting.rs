@@ -5,10 +5,11 @@ use std::time::Duration;
 use futures::StreamExt;
 use paxoskv_core::paxos::QueryId;
 use paxoskv_core::replica::Replica;
-use paxoskv_core::wire::{Message, write_frame};
-use paxoskv_core::{Cluster, Epoch, Generation, Opening, Rule, Rules, Settings};
+use paxoskv_core::wire::{Message, Op, write_frame};
+use paxoskv_core::{Cluster, Epoch, Generation, Lease, NextRoster, Opening, Rule, Rules, Settings};
 
-use crate::stepped::{self, Loaded, Setup, key_at, put};
+use crate::rules::needs;
+use crate::stepped::{self, Loaded, Setup, key, key_at, put};
 use crate::virtual_time::World;
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -182,4 +183,87 @@ fn a_seat_that_is_bound_accepts_nothing_until_the_epoch_is_over() {
         Replica::with_rules(setup, loaded, Rules::without(Rule::BoundSeatsAreSilent)).unwrap()
     });
     assert!(is_put_at_once(&mut without));
+}
+
+const LATCH: Lease = Lease::Latch { nonce: [1; 16] };
+
+/// A cluster that compacts once [`LATCH`] ends.
+fn with_one_key(mut world: stepped::World) -> stepped::World {
+    world.settings.keep_names = 1;
+    let mut world = world.begin();
+    world.call(2, put(&key("old"), "value", vec![LATCH]), None);
+    world.pass(2);
+    world
+}
+
+#[test]
+fn a_quorum_compacts_and_the_absent_seat_brings_nothing_back() {
+    for (absent, other) in [(1, 3), (3, 1)] {
+        let mut world = stepped::World::default();
+        world.settings.keep_names_for = Duration::from_secs(1);
+        let mut world = with_one_key(world);
+        world.arrives = Some(|_, _, _| false);
+        world.call(absent, put(&key_at(absent), "lone vote", vec![]), None);
+        world.kill(absent);
+        world.arrives = None;
+        world.call(2, Op::End { lease: LATCH }, None);
+        world.pass(10);
+        assert_eq!([2, other].map(|seat| world.stored(seat, "")), [None, None]);
+        world.kill(2);
+        world.start(absent);
+        world.link(absent, other);
+        world.pass(10);
+        assert_eq!(world.stored(absent, ""), None);
+        assert_eq!(world.put_number(absent, "old", 1), Some((1, true)));
+    }
+}
+
+#[test]
+fn another_seat_compacts_if_the_lowest_has_a_hung_disk() {
+    let mut world = stepped::World::default();
+    world.settings.keep_names_for = Duration::from_secs(1);
+    let mut world = with_one_key(world);
+    world.slow_disk = Some(1);
+    world.call(2, Op::End { lease: LATCH }, None);
+    world.pass(30);
+    assert_eq!(world.stored(2, ""), None);
+}
+
+#[test]
+fn a_seat_that_never_runs_for_a_retention_period_deletes_vacant_keys() {
+    let mut world = with_one_key(stepped::World::default());
+    world.call(2, Op::End { lease: LATCH }, None);
+    world.pass(5);
+    assert!(world.stored(2, "").is_some());
+    world.start(2);
+    world.pass(5);
+    assert_eq!(world.stored(2, ""), None);
+}
+
+#[test]
+fn a_roster_that_only_an_absent_seat_accepted_leaves_nobody_frozen() {
+    use stepped::World;
+    needs!(FrozenSeatsSkipLostRosters, |world| {
+        let mut world = world.begin();
+        // Seat 2 alone accepts a roster that needs a spare, which is then lost.
+        world.start_spare(4);
+        world.link_all(&[1, 2, 3, 4]);
+        world.pass(3);
+        let next = NextRoster::resized(&world.status(2), 7);
+        world.arrives = Some(|from, _, message| from != 2 || !matches!(message, Message::Accept { .. }));
+        world.propose_roster(2, &next);
+        assert!(world.stored(2, "$roster").is_some_and(|state| state.vote().is_some()));
+        world.kill(4);
+        let query = QueryId { opening: Opening(1), number: 1_000 };
+        let pause = |step| Message::Pause { query, step };
+        for message in [pause(4), pause(2), Message::Bind { query, learned: 0 }] {
+            let frame = write_frame(&[message]);
+            [(1, 3), (3, 1)].into_iter().for_each(|(from, to)| world.frame(from, to, frame.clone()));
+        }
+        // Seat 1 has to end the epoch, and the promises of seat 2 reach it first.
+        world.arrives = Some(|from, _, message| from != 3 || !matches!(message, Message::Prepare { .. }));
+        world.distant = Some((3, 20));
+        world.pass(15);
+        world.status(1).epoch == Epoch(1)
+    });
 }

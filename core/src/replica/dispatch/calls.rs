@@ -85,9 +85,14 @@ impl Replica {
                 self.peers.send_catching_up(cx, &self.membership, link);
             }
         }
-        if let Op::Backup { number: Some(number), after } = &request.op {
-            let page = self.backups.page(cx, *number, after.as_ref());
-            return client::respond(cx, origin, page);
+        if let Op::Backup { number: Some(number), after } = request.op {
+            return self.backups.readers.request(
+                cx,
+                &mut self.registers.table.records,
+                origin,
+                number,
+                after,
+            );
         }
         self.requests.start(cx, self.peers.electorate(), &mut self.registers, &mut self.watches, request);
     }

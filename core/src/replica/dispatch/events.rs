@@ -29,7 +29,7 @@ impl Replica {
                 }
             }
             Event::Answer(origin, outcome) => self.requests.answer(cx, origin, outcome),
-            Event::BackupWanted(origin) => self.backups.handler(cx, electorate).request(origin),
+            Event::BackupWanted(origin) => self.backups.request(origin),
             Event::Learned(slot, generation) => self.handle_learned(slot, generation),
             Event::Accepted(leases) => {
                 self.detector.check_owners(cx, electorate, &mut self.registers, &self.watches, &leases);
@@ -72,9 +72,10 @@ impl Replica {
     /// A seat never suspects itself, but its successors would, so its own extensions have to be decided too.
     fn acknowledge_own(&mut self, number: u64) {
         let (me, cx, electorate) = (self.cx.me.incarnation(), &mut self.cx, self.peers.electorate());
-        let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) else { return };
-        let terms = extension::grant(cx, electorate, &mut self.registers, me, number).terms(cx, electorate);
-        cx.send_to_self(Message::HeartbeatAck { number, seat, terms });
+        let Some(seat) = electorate.own() else { return };
+        for terms in extension::grant(cx, electorate, &mut self.registers, me, number).terms(cx, electorate) {
+            cx.send_to_self(Message::HeartbeatAck { number, seat, terms });
+        }
     }
 
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
@@ -116,7 +117,7 @@ impl Replica {
             self.detector.start_epoch();
             self.round_zero.start_epoch(cx);
         }
-        self.backups.start_epoch();
+        self.backups.abandon(&mut self.registers.table.records);
         self.compaction.start_epoch();
         // The deferred proposals are of the previous epoch.
         drop(self.pause.end(&mut self.registers));
@@ -164,6 +165,8 @@ impl Replica {
     }
 
     fn handle_link_lost(&mut self, link: LinkId, hello: Option<&Hello>, silent_since: Duration) {
+        let deferred = self.pause.link_lost(&mut self.registers, link);
+        self.replay(deferred);
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         if let Some(hello) = hello {
             self.detector.unlinked(cx, hello.incarnation(), silent_since);

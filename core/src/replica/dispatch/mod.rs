@@ -11,6 +11,7 @@
 //! | `timers` | Expired timers |
 //! | `hedging` | Probes, and the requests that wait for slow seats |
 //! | `events` | Events that components emit for one another |
+//! | `maintenance` | Pauses, backups and compactions |
 //! | `progress` | The checks after each input, and what is published |
 //! | `quotas` | The quotas that seats announce |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
@@ -22,6 +23,7 @@ mod events;
 mod frames;
 mod hedging;
 mod inspect;
+mod maintenance;
 mod progress;
 mod quotas;
 mod seats;

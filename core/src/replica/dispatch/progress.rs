@@ -37,10 +37,8 @@ impl Replica {
     pub(in crate::replica) fn advance(&mut self) {
         self.advance_transfer();
         self.advance_upgrade();
+        self.advance_maintenance();
         let (cx, electorate, catch_up) = (&mut self.cx, self.peers.electorate(), &self.catch_up);
-        self.pause.advance(cx, &mut self.registers, &mut self.store, self.membership.epoch(), catch_up);
-        self.backups.handler(cx, electorate).advance(self.registers.records(), catch_up);
-        self.compaction.handler(cx, &mut self.registers, &self.membership, electorate).advance(catch_up);
         if self.round_zero.check(cx, electorate, catch_up) {
             self.registers.attempts.allow_round_zero();
         }

@@ -69,6 +69,8 @@ impl Replica {
             }
             if let Some(slot) = self.registers.attempts.queried(query.number)
                 && query.opening == self.cx.me.opening
+                && !(self.pause.is_frozen()
+                    && self.would_stay_frozen(self.registers.records().id(slot), message))
             {
                 self.handle_reply(Reply { from: from.seat, query, slot }, message);
             }
@@ -239,7 +241,7 @@ impl Replica {
     fn handle_pause(&mut self, from: Sender, message: &Message) {
         if from.link.is_none() {
             // The next step is taken after the next input. A cluster of one seat might wait long for one.
-            self.cx.timers.set(self.cx.now, Timer::CheckLeases);
+            self.cx.timers.set(self.cx.now, Timer::Pause);
         }
         match *message {
             Message::Pause { query, step } if self.peers.electorate().may_vote() => {
@@ -255,8 +257,8 @@ impl Replica {
             Message::Paused { query, step, learned } => {
                 if let Some((progress, step)) = self.catch_up_with(from, learned).zip(Step::from_wire(step)) {
                     let ack = Ack { query, step, seat: from.seat, progress };
-                    self.backups.record(ack);
-                    self.compaction.record(ack);
+                    self.backups.coordinator.record(ack);
+                    self.compaction.coordinator.record(ack);
                 }
             }
             _ => {}

@@ -67,6 +67,8 @@ impl Replica {
                 self.mailboxes.try_again(cx, &self.peers, call);
             }
             Timer::Again(call) => self.remote.call_again(cx, electorate, call),
+            Timer::Pause => {} // Pauses advance after every input.
+            Timer::ReadBackups => self.backups.readers.serve(cx, self.registers.records()),
             Timer::Heartbeat => self.sessions.heartbeat_due(cx, electorate),
             Timer::Suspend => self.sessions.check_suspension(cx),
             Timer::OpenSession(n) => self.sessions.time_out(cx, electorate, n),
@@ -93,10 +95,12 @@ impl Replica {
         self.mailboxes.pacing.tick(cx);
         self.round_zero.request_fences(cx, self.peers.electorate());
         self.peers.check_refusal(cx, &self.membership);
-        self.backups.handler(cx, self.peers.electorate()).tick(&self.requests);
+        self.backups.tick(cx, &mut self.registers.table.records);
         if cx.me.seat.is_some() {
-            let electorate = self.peers.electorate();
-            self.compaction.handler(cx, &mut self.registers, &self.membership, electorate).tick(&self.pause);
+            let (electorate, needed) = (self.peers.electorate(), self.seats_to_compact());
+            self.compaction
+                .handler(&mut self.cx, &mut self.registers, &self.membership, electorate)
+                .tick(&self.pause, needed);
         } else {
             self.send_echo(self.cx.settings.heartbeat);
         }

@@ -136,6 +136,11 @@ impl CatchUp {
         store == cx.me.store || self.has_caught_up(store, learned)
     }
 
+    /// Whether this seat has caught up with a store on this link, and has not fallen more than a page behind since.
+    pub(crate) fn is_near(&self, link: LinkId, store: StoreId) -> bool {
+        self.has_caught_up(store, 1) && self.pulls.get(&link).is_none_or(|pull| !pull.more)
+    }
+
     /// Whether a pull is in progress.
     pub(crate) fn is_busy(&self) -> bool {
         !self.pulls.is_empty()

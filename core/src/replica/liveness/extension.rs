@@ -79,9 +79,11 @@ pub(crate) struct Granted {
 }
 
 impl Granted {
-    pub(crate) fn terms(self, cx: &Context, electorate: &Electorate) -> Terms {
+    /// The terms of each acknowledgement to send.
+    pub(crate) fn terms(self, cx: &Context, electorate: &Electorate) -> impl Iterator<Item = Terms> + use<> {
         let suspend_after = millis(cx.settings.suspend_after.saturating_add(self.extension));
-        Terms { suspend_after, ..electorate.terms(cx) }
+        let quorum = electorate.quorum() as u64;
+        electorate.session_epochs().map(move |epoch| Terms { epoch, quorum, suspend_after })
     }
 }
 
@@ -96,7 +98,7 @@ pub(crate) fn grant(
     let (asked, mut level) = (Level::of_heartbeat(number), Level::NONE);
     // Extensions came with scans. An older seat would ignore the keys after a reconfiguration.
     let has_older_seat = || electorate.claimant_links().iter().any(|link| cx.without_scans.contains(link));
-    if asked > Level::NONE && is_enabled(cx) && electorate.may_vote() && !has_older_seat() {
+    if asked > Level::NONE && is_enabled(cx) && electorate.hears_sessions() && !has_older_seat() {
         let is_decided = |level: &Level| registers.records().learned_once(&level.key(incarnation)).is_some();
         if let Some(decided) = Level::MAX.and_lower().rfind(is_decided) {
             // The acknowledgement waits for this write.

@@ -1,24 +1,23 @@
 //! Compaction: the cluster agrees on a floor below which no key is vacant, so that vacant keys can be deleted
 //! (`docs/internals/protocol.md#compaction`).
 //!
-//! Seat 1 starts one when all seats are up and many keys are vacant. All seats [pause](super::pause), as for a backup.
-//! Each then learns what the others have learned, and is *frozen*: for the rest of the epoch it accepts only the next
-//! roster. That roster has the same seats, and the floor.
+//! The lowest linked seat starts one when many keys are vacant. A quorum [pauses](super::pause), as for a backup. Each
+//! of its seats then learns what the others have learned, and is *frozen*: for the rest of the epoch it accepts only
+//! renewals and the next roster. That roster has the same seats, and the floor.
 
 use std::time::Duration;
 
 use tracing::info;
 
-use super::coordinator::{Ack, Coordinator};
+use super::coordinator::{Coordinator, Verdict, View};
 use super::pause::{Pause, Step, max_pause};
-use crate::replica::durability::CatchUp;
 use crate::replica::peers::{Electorate, Membership};
 use crate::replica::registers::{Registers, Vacant};
 use crate::replica::runtime::Context;
 use crate::types::{Generation, NextRoster, SessionId};
 
 /// The delay between failed compactions doubles at most this many times.
-const MAX_DOUBLINGS: u32 = 8;
+const MAX_DOUBLINGS: u32 = 3;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -27,8 +26,10 @@ pub(crate) struct Compaction {
     not_before: Duration,
     /// Consecutive failed attempts. Each doubles the time until the next.
     failures: u32,
-    pause: Option<Coordinator>,
-    /// The floor to propose at the end of `pause`.
+    /// Since when a compaction has been worthwhile in this epoch.
+    due_since: Option<Duration>,
+    pub(crate) coordinator: Coordinator,
+    /// The floor to propose at the end of the pause.
     floor: Generation,
 }
 
@@ -43,14 +44,9 @@ impl Compaction {
         CompactionHandler { cx, compaction: self, registers, membership, electorate }
     }
 
-    pub(crate) fn record(&mut self, ack: Ack) {
-        if let Some(pause) = &mut self.pause {
-            pause.record(ack);
-        }
-    }
-
     pub(crate) fn start_epoch(&mut self) {
-        self.pause = None;
+        self.coordinator.stop();
+        self.due_since = None;
     }
 }
 
@@ -65,12 +61,12 @@ pub(crate) struct CompactionHandler<'a> {
 
 impl CompactionHandler<'_> {
     /// Continues the sweep for vacant keys. A seat that a failed coordinator has left frozen ends the epoch.
-    pub(crate) fn tick(&mut self, pause: &Pause) {
+    pub(crate) fn tick(&mut self, pause: &Pause, needed: usize) {
         let may_vote = self.electorate.may_vote();
         // A store without a vote will have at least the latest floor by the time it gets one.
         let floor = if may_vote { self.registers.records().floor() } else { self.membership.roster().floor };
         if let Some(vacant) = self.registers.sweep.step(self.cx, &mut self.registers.table, floor) {
-            self.start_if_worthwhile(vacant);
+            self.start_if_worthwhile(vacant, needed);
         }
         if may_vote
             && pause.is_abandoned(self.cx)
@@ -80,56 +76,52 @@ impl CompactionHandler<'_> {
         }
     }
 
-    fn start_if_worthwhile(&mut self, vacant: Vacant) {
+    /// Whether a compaction could suspend sessions: older nodes miss heartbeats while the epoch changes.
+    fn endangers_sessions(&self) -> bool {
+        !self.cx.without_scans.is_empty()
+            && self.cx.recent_pace() > self.cx.settings.suspend_after / 8
+            && self.registers.table.leases.owners().any(|owner| owner.boot != SessionId::TTL_BOOT)
+    }
+
+    fn start_if_worthwhile(&mut self, vacant: Vacant, needed: usize) {
+        let is_possible = self.electorate.may_vote()
+            && self.electorate.voters().len() + 1 >= needed
+            && !self.registers.records().has_entry(&NextRoster::register(self.membership.epoch()))
+            && !self.endangers_sessions();
         let (cx, compaction, electorate) = (&mut *self.cx, &mut *self.compaction, self.electorate);
-        let threshold = cx.settings.keep_names;
-        let is_worthwhile = vacant.keys >= threshold.max(vacant.others) || threshold == 0;
-        let may_start =
-            cx.now >= compaction.not_before && electorate.may_vote() && electorate.is_seat_1_with_all_up();
-        if !is_worthwhile || !may_start {
+        let (threshold, interval) = (cx.settings.keep_names, cx.settings.keep_names_for);
+        // The count may have begun before the last compaction.
+        let raises_floor = vacant.floor > self.membership.roster().floor;
+        let is_worthwhile = raises_floor && vacant.keys >= threshold.max(vacant.others) || threshold == 0;
+        compaction.due_since = is_worthwhile.then(|| compaction.due_since.unwrap_or(cx.now));
+        // Higher seats step in later, in case a lower one has a hung disk, too few links or an older release.
+        let rank = electorate.voters().iter().filter(|(seat, _)| Some(*seat) < electorate.own()).count();
+        let wait = interval.saturating_add(max_pause(cx).saturating_mul(4)).saturating_mul(rank as u32);
+        let is_due = |since: Duration| cx.now >= since.saturating_add(wait).max(compaction.not_before);
+        if !is_possible || !compaction.due_since.is_some_and(is_due) || compaction.coordinator.is_started() {
             return;
         }
         info!(names = vacant.keys, "starting a compaction");
-        let delay = cx.settings.keep_names_for.saturating_mul(1 << compaction.failures.min(MAX_DOUBLINGS));
+        let delay = interval.saturating_mul(1 << compaction.failures.min(MAX_DOUBLINGS));
         compaction.not_before = cx.after(delay);
         compaction.failures += 1; // Reset on success.
         compaction.floor = vacant.floor;
-        compaction.pause = Some(Coordinator::start(cx, electorate, Step::DrainToFreeze));
+        compaction.coordinator.start(cx, Step::DrainToFreeze);
     }
 
-    /// Takes the next step if all seats have acknowledged this one.
-    pub(crate) fn advance(&mut self, catch_up: &CatchUp) {
-        let Some(pause) = &mut self.compaction.pause else { return };
-        let (cx, electorate) = (&mut *self.cx, self.electorate);
-        // No put completes meanwhile. And if a step is slow, the reconfiguration would suspend sessions, so the
-        // limits follow the pace only if no key depends on heartbeats.
-        let has_holders = self.registers.table.leases.owners().any(|owner| owner.boot != SessionId::TTL_BOOT);
-        let paces = if has_holders { 0 } else { 5 };
-        let timeout = match pause.step {
-            Step::DrainToFreeze => cx.paced(cx.settings.suspend_after, paces),
-            Step::Hold => cx.paced(cx.settings.suspend_after / 4, paces),
-            _ => Duration::MAX,
-        };
-        if cx.now.saturating_sub(pause.since) >= timeout.min(max_pause(cx)) {
-            info!("compaction postponed: not all seats paused in time");
-            pause.request(cx, electorate, Step::Resume);
-            self.compaction.pause = None;
-            return;
-        }
-        let is_behind =
-            pause.step == Step::Hold && !pause.acks.values().all(|seat| catch_up.knows(cx, *seat));
-        if pause.acks.len() < self.membership.seats().into() || is_behind {
-            return;
-        }
-        pause.since = cx.now;
-        match pause.step {
-            Step::DrainToFreeze => pause.request(cx, electorate, Step::Hold),
-            Step::Hold => pause.request_freeze(cx, electorate, self.registers.table.journal.flush_changes()),
-            Step::Freeze => {
-                self.propose(self.compaction.floor);
-                (self.compaction.pause, self.compaction.failures) = (None, 0);
+    /// Takes the next step once `needed` seats have acknowledged this one.
+    pub(crate) fn advance(&mut self, view: View<'_>, needed: usize) {
+        let (coordinator, table) = (&mut self.compaction.coordinator, &mut self.registers.table);
+        match coordinator.advance(self.cx, view, &table.records, needed) {
+            Verdict::Pending => {}
+            Verdict::Failed => info!("compaction postponed: too few seats paused"),
+            Verdict::Held => {
+                coordinator.request_freeze(self.cx, self.electorate, table.journal.flush_changes())
             }
-            Step::Drain | Step::Resume => debug_assert!(false, "these are steps of a backup"),
+            Verdict::Finished => {
+                self.propose(self.compaction.floor);
+                self.compaction.failures = 0;
+            }
         }
     }
 

@@ -2,14 +2,26 @@
 
 use std::time::Duration;
 
-use super::pause::Step;
+use super::pause::{Step, max_pause};
 use crate::paxos::QueryId;
+use crate::replica::durability::CatchUp;
 use crate::replica::durability::catch_up::Progress;
-use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, Event};
+use crate::replica::peers::{Electorate, Peers};
+use crate::replica::registers::Records;
+use crate::replica::runtime::{Context, Event, Timer};
 use crate::sorted::Map;
-use crate::types::Seat;
+use crate::transport::LinkId;
+use crate::types::{Seat, Seats};
 use crate::wire::Message;
+
+/// How long a drain waits for all linked seats in a fast cluster, before a quorum is enough.
+const STRAGGLERS: Duration = Duration::from_millis(20);
+
+/// How often [`Step::Extend`] is sent.
+const EXTEND_EVERY: Duration = Duration::from_millis(250);
+
+/// How long a pause waits for seats to catch up, for each key. Under load, distant seats may need the pause for that.
+const CATCH_UP_PER_KEY: Duration = Duration::from_micros(100);
 
 /// A seat's acknowledgement of a step.
 #[derive(Clone, Copy)]
@@ -21,43 +33,154 @@ pub(crate) struct Ack {
     pub(crate) progress: Progress,
 }
 
-/// A pause that this seat has requested.
-#[derive(Clone)]
-pub(super) struct Coordinator {
-    query: QueryId,
-    pub(super) step: Step,
-    /// The start of the period that times out.
-    pub(super) since: Duration,
+/// What a coordinator knows of the other seats.
+#[derive(Clone, Copy)]
+pub(crate) struct View<'a> {
+    pub(crate) peers: &'a Peers,
+    pub(crate) catch_up: &'a CatchUp,
+}
+
+impl View<'_> {
+    /// Whether this seat and a peer are within a page of each other's changes.
+    fn is_level(self, link: LinkId) -> bool {
+        self.peers.hello(link).and_then(|hello| hello.claim).is_some_and(|claim| {
+            self.catch_up.is_near(link, claim.store) && self.peers.catch_up_percent(claim.store) == Some(100)
+        })
+    }
+}
+
+pub(super) enum Verdict {
+    Pending,
+    /// Enough seats hold, and this one knows their decisions. The caller requests the last step.
+    Held,
+    /// Enough of those seats have acknowledged the last step.
+    Finished,
+    Failed,
+}
+
+/// Requests the steps of one pause at a time.
+#[derive(Clone, Default)]
+pub(crate) struct Coordinator {
+    step: Option<Step>,
+    /// `None` until the first step is requested.
+    query: Option<QueryId>,
+    /// The start of the step, or of the wait before the first.
+    since: Duration,
+    /// When the seats were last sent anything.
+    sent: Duration,
     /// The seats that have acknowledged `step`.
-    pub(super) acks: Map<Seat, Progress>,
+    acks: Map<Seat, Progress>,
+    /// The seats that counted for [`Verdict::Held`].
+    holders: Seats,
+    /// Consecutive pauses that timed out while seats were holding. Each gives the next more time.
+    timeouts: u32,
 }
 
 impl Coordinator {
-    pub(super) fn start(cx: &mut Context, electorate: &Electorate, step: Step) -> Self {
-        let mut coordinator = Self { query: cx.next_query(), step, since: cx.now, acks: Map::new() };
-        coordinator.request(cx, electorate, step);
-        coordinator
+    /// Starts a pause as soon as enough seats have caught up, unless one has been started.
+    pub(super) fn start(&mut self, cx: &Context, step: Step) {
+        if self.step.is_none() {
+            (self.step, self.since) = (Some(step), cx.now);
+        }
+    }
+
+    pub(super) fn stop(&mut self) {
+        (self.step, self.query) = (None, None);
+    }
+
+    pub(crate) fn is_started(&self) -> bool {
+        self.step.is_some()
+    }
+
+    pub(super) fn is_pausing(&self) -> bool {
+        self.query.is_some()
     }
 
     /// Requests a step from all voting seats, including this one.
     pub(super) fn request(&mut self, cx: &mut Context, electorate: &Electorate, step: Step) {
-        self.send(cx, electorate, step, Message::Pause { query: self.query, step: step as u32 });
+        let query = self.enter(cx, step);
+        self.send(cx, electorate, Message::Pause { query, step: step as u32 });
     }
 
     /// Requests [`Step::Freeze`]. Each seat first catches up with this one, up to change number `learned`.
     pub(super) fn request_freeze(&mut self, cx: &mut Context, electorate: &Electorate, learned: u64) {
-        self.send(cx, electorate, Step::Freeze, Message::Bind { query: self.query, learned });
+        let query = self.enter(cx, Step::Freeze);
+        self.send(cx, electorate, Message::Bind { query, learned });
     }
 
-    fn send(&mut self, cx: &mut Context, electorate: &Electorate, step: Step, message: Message) {
-        (self.step, self.acks) = (step, Map::new());
+    fn enter(&mut self, cx: &mut Context, step: Step) -> QueryId {
+        (self.step, self.since, self.acks) = (Some(step), cx.now, Map::new());
+        *self.query.get_or_insert_with(|| cx.next_query())
+    }
+
+    fn send(&mut self, cx: &mut Context, electorate: &Electorate, message: Message) {
+        self.sent = cx.now;
         cx.outbox.send(electorate.voter_links(), &message);
         cx.emit(Event::ToSelf(message));
     }
 
-    pub(super) fn record(&mut self, ack: Ack) {
-        if (ack.query, ack.step) == (self.query, self.step) {
+    pub(crate) fn record(&mut self, ack: Ack) {
+        if (Some(ack.query), Some(ack.step)) == (self.query, self.step) {
             self.acks.insert(ack.seat, ack.progress);
         }
+    }
+
+    /// How far this seat has to catch up with another.
+    pub(crate) fn target(&self, seat: Seat) -> Option<Progress> {
+        self.acks.get(&seat).copied().filter(|_| self.step == Some(Step::Hold))
+    }
+
+    /// Takes the next step once `needed` seats have acknowledged this one.
+    pub(super) fn advance(
+        &mut self,
+        cx: &mut Context,
+        view: View<'_>,
+        records: &Records,
+        needed: usize,
+    ) -> Verdict {
+        let Some(step) = self.step else { return Verdict::Pending };
+        let (electorate, elapsed) = (view.peers.electorate(), cx.now.saturating_sub(self.since));
+        let (links, is_able) = (electorate.voter_links(), electorate.may_vote() && electorate.has_quorum());
+        let Some(query) = self.query else {
+            // Catching up takes time in proportion to the store, so most of it must precede the pause.
+            let is_level = 1 + links.iter().filter(|link| view.is_level(**link)).count() >= needed;
+            let limit = CATCH_UP_PER_KEY * u32::try_from(records.len()).unwrap_or(u32::MAX);
+            if !is_able {
+                self.since = cx.now;
+            } else if is_level || elapsed >= limit.saturating_add(max_pause(cx)) {
+                self.request(cx, electorate, step);
+            }
+            return Verdict::Pending;
+        };
+        let is_draining = matches!(step, Step::Drain | Step::DrainToFreeze);
+        let counts = |(seat, progress): &(&Seat, &Progress)| match step {
+            Step::Hold => view.catch_up.knows(cx, **progress),
+            _ => is_draining || self.holders.contains(**seat),
+        };
+        let seats: Seats = self.acks.iter().filter(counts).map(|(seat, _)| *seat).collect();
+        let scale = self.timeouts.saturating_add(1);
+        if seats.count() < needed {
+            let catches_up = matches!(step, Step::Hold | Step::Freeze);
+            if !is_able || elapsed >= max_pause(cx).saturating_mul(if catches_up { scale } else { 1 }) {
+                self.timeouts += u32::from(catches_up && is_able);
+                self.request(cx, electorate, Step::Resume);
+                self.stop();
+                return Verdict::Failed;
+            }
+        } else if step == Step::Hold {
+            self.holders = seats;
+            return Verdict::Held;
+        } else if !is_draining {
+            *self = Self::default();
+            return Verdict::Finished;
+        } else if seats.count() > links.len() || elapsed >= cx.paced(STRAGGLERS, 2).saturating_mul(scale) {
+            // Until now, a linked seat that was still draining may have needed the votes of the others.
+            self.request(cx, electorate, Step::Hold);
+        }
+        if cx.now >= self.sent.saturating_add(EXTEND_EVERY) {
+            self.send(cx, electorate, Message::Pause { query, step: Step::Extend as u32 });
+        }
+        cx.timers.set(cx.after((elapsed / 2).clamp(STRAGGLERS / 2, EXTEND_EVERY)), Timer::Pause);
+        Verdict::Pending
     }
 }

@@ -1,7 +1,7 @@
-//! A seat's part in a pause, during which nothing is decided (`docs/internals/protocol.md#backups`).
+//! A seat's part in a pause, during which no key changes (`docs/internals/protocol.md#backups`).
 //!
 //! The coordinator of a backup or a compaction sends each [`Step`], and continues once enough seats have acknowledged
-//! it.
+//! it. Reads and the renewals of TTL sessions go on.
 
 use std::time::Duration;
 
@@ -10,11 +10,11 @@ use crate::replica::durability::catch_up::Progress;
 use crate::replica::durability::{CatchUp, Store};
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, LONG_MESSAGE, Sender};
-use crate::types::{Bootstrap, Epoch, NextRoster};
+use crate::transport::LinkId;
+use crate::types::{Bootstrap, Epoch, NextRoster, SESSIONS, Seat};
 use crate::wire::Message;
 
-/// The longest pause, however many coordinators overlap. After one that long, no other starts for the same time. A
-/// coordinator normally ends its pause much sooner.
+/// How long a seat waits for a silent coordinator. After that, no other pause starts for the same time.
 pub(super) fn max_pause(cx: &Context) -> Duration {
     cx.paced(Duration::from_secs(1), 10)
 }
@@ -34,14 +34,16 @@ pub(crate) enum Step {
     Resume = 3,
     /// Like `Drain`. Only seats that support `Freeze` acknowledge it.
     DrainToFreeze = 4,
-    /// For the rest of the epoch, also after a restart, propose and accept only the next roster. It is requested with
-    /// [`Message::Bind`].
+    /// For the rest of the epoch, also after a restart, propose and accept only renewals and the next roster. It is
+    /// requested with [`Message::Bind`].
     Freeze = 5,
+    /// The coordinator is still at work. This is not acknowledged, and seats before version 9 ignore it.
+    Extend = 6,
 }
 
 impl Step {
     pub(crate) fn from_wire(number: u32) -> Option<Self> {
-        let all = [Self::Drain, Self::Hold, Self::Resume, Self::DrainToFreeze, Self::Freeze];
+        let all = [Self::Drain, Self::Hold, Self::Resume, Self::DrainToFreeze, Self::Freeze, Self::Extend];
         all.into_iter().find(|step| *step as u32 == number)
     }
 }
@@ -51,11 +53,10 @@ impl Step {
 pub(crate) struct Pause {
     /// One for each coordinator that has a pause in progress.
     requests: Vec<Request>,
-    /// When the first of these arrived.
-    since: Duration,
     /// No new pause starts before this time.
     not_before: Duration,
     deferred: Vec<Deferred>,
+    /// When this seat was frozen, or has last heard from that coordinator.
     frozen_since: Option<Duration>,
 }
 
@@ -71,6 +72,8 @@ struct Request {
     from: Sender,
     query: QueryId,
     step: Step,
+    /// When the coordinator last sent a step.
+    heard: Duration,
     is_acknowledged: bool,
     is_for_compaction: bool,
     /// In [`Step::Freeze`]: how far this seat must first catch up with the coordinator.
@@ -97,14 +100,25 @@ impl Pause {
         query: QueryId,
         step: Step,
     ) -> Vec<Deferred> {
-        match (self.position(from, query), step) {
+        let position = self.position(from, query);
+        if let Some(request) = position.map(|at| &mut self.requests[at]) {
+            request.heard = cx.now;
+            if (request.step, step) == (Step::Freeze, Step::Extend) {
+                self.frozen_since = self.frozen_since.and(Some(cx.now));
+            }
+        }
+        match (position, step) {
             (None, Step::Drain | Step::DrainToFreeze) if cx.now >= self.not_before => {
-                if self.requests.is_empty() {
-                    self.since = cx.now;
-                }
                 let is_for_compaction = step == Step::DrainToFreeze;
-                let request =
-                    Request { from, query, step, is_acknowledged: false, is_for_compaction, target: None };
+                let request = Request {
+                    from,
+                    query,
+                    step,
+                    heard: cx.now,
+                    is_acknowledged: false,
+                    is_for_compaction,
+                    target: None,
+                };
                 self.requests.push(request);
                 registers.set_paused(true);
             }
@@ -115,9 +129,7 @@ impl Pause {
                 if self.requests.swap_remove(at).is_holding() {
                     from.reply(cx, Message::Paused { query, step: step as u32, learned: 0 });
                 }
-                if self.requests.is_empty() && !self.is_frozen() {
-                    return self.end(registers);
-                }
+                return self.end_if_unwanted(registers);
             }
             _ => {}
         }
@@ -132,6 +144,11 @@ impl Pause {
             (request.step, request.is_acknowledged, request.target) =
                 (Step::Freeze, false, Some(coordinator));
         }
+    }
+
+    /// How far this seat has to catch up with a coordinator.
+    pub(crate) fn target(&self, seat: Seat) -> Option<Progress> {
+        self.requests.iter().filter(|request| request.from.seat == seat).find_map(|request| request.target)
     }
 
     /// This seat was frozen before it restarted.
@@ -162,11 +179,11 @@ impl Pause {
         epoch: Epoch,
         catch_up: &CatchUp,
     ) {
-        if self.requests.iter().all(|request| request.is_acknowledged) || registers.has_undecided() {
+        if self.requests.iter().all(|request| request.is_acknowledged) || registers.has_undecided(cx.rules) {
             return;
         }
         // This seat's proposals can still be chosen while other seats accept.
-        let is_proposing = registers.attempts.is_proposing(registers.records());
+        let is_proposing = registers.attempts.is_proposing(cx.rules, registers.records());
         // A frozen seat depends on the next roster. If one was accepted earlier and one of its stores is lost, it can
         // neither be finished nor replaced.
         let next = NextRoster::register(epoch);
@@ -180,7 +197,10 @@ impl Pause {
                 continue;
             }
             if request.step == Step::Freeze {
-                debug_assert!(!registers.has_undecided(), "a seat is frozen only once it has drained");
+                debug_assert!(
+                    !registers.has_undecided(cx.rules),
+                    "a seat is frozen only once it has drained"
+                );
                 self.frozen_since.get_or_insert(cx.now);
                 store.freeze(epoch);
             }
@@ -199,7 +219,9 @@ impl Pause {
         let Message::Accept { query, ref register, ballot, ref entry } = *message else { return true };
         let holds = |request: &Request| request.is_holding() || request.step == Step::Freeze;
         let is_held = (self.requests.iter().any(holds) || self.is_frozen()) && cx.rules.pause_for_backup();
-        if !is_held || Bootstrap::ends_epoch(&register.id).is_some() {
+        let is_renewal =
+            || entry.revision() > 0 && register.id.is_in(SESSIONS) && cx.rules.renewals_pass_pauses();
+        if !is_held || is_renewal() || Bootstrap::ends_epoch(&register.id).is_some() {
             return true;
         }
         // This seat never resends a message to itself, so that is always kept.
@@ -211,13 +233,24 @@ impl Pause {
         false
     }
 
-    /// Ends a pause that has lasted too long, and returns the deferred proposals.
+    /// Ends the pauses of silent coordinators, and returns the deferred proposals.
     pub(crate) fn tick(&mut self, cx: &Context, registers: &mut Registers) -> Vec<Deferred> {
-        if self.requests.is_empty() || self.is_frozen() || cx.now < self.since.saturating_add(max_pause(cx)) {
-            return Vec::new();
+        let before = self.requests.len();
+        self.requests.retain(|request| cx.now < request.heard.saturating_add(max_pause(cx)));
+        if self.requests.len() < before {
+            self.not_before = cx.after(max_pause(cx));
         }
-        self.not_before = cx.after(max_pause(cx));
-        self.end(registers)
+        self.end_if_unwanted(registers)
+    }
+
+    /// Ends the pauses that were requested on a link, and returns the deferred proposals.
+    pub(crate) fn link_lost(&mut self, registers: &mut Registers, link: LinkId) -> Vec<Deferred> {
+        self.requests.retain(|request| request.from.link != Some(link));
+        self.end_if_unwanted(registers)
+    }
+
+    fn end_if_unwanted(&mut self, registers: &mut Registers) -> Vec<Deferred> {
+        if self.is_active() { Vec::new() } else { self.end(registers) }
     }
 
     /// Ends all pauses, and returns the deferred proposals.

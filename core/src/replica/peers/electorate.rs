@@ -21,6 +21,8 @@ pub(crate) struct Electorate {
     may_bootstrap: bool,
     is_cluster_id_durable: bool,
     epoch: Epoch,
+    /// The previous epoch, while this seat acknowledges heartbeats for that too.
+    bridged: Option<Epoch>,
     seats: u8,
     quorum: usize,
     up: usize,
@@ -48,6 +50,8 @@ impl Electorate {
             Some(_) => voters.len() + usize::from(may_vote || membership.is_member(me)),
         };
         let quorum = if rules.quorum_of_size() { membership.roster().quorum() } else { up / 2 + 1 };
+        let bridges =
+            membership.bridges_epochs() && membership.is_member(me) && rules.heartbeats_bridge_epochs();
         Self {
             own: me.seat,
             may_vote,
@@ -55,6 +59,7 @@ impl Electorate {
             may_bootstrap: membership.may_bootstrap(),
             is_cluster_id_durable: membership.durable_cluster_id().is_some(),
             epoch: membership.epoch(),
+            bridged: bridges.then(|| membership.epoch().before()),
             seats: membership.seats(),
             quorum,
             up,
@@ -100,6 +105,16 @@ impl Electorate {
         Terms { epoch: self.epoch, quorum: self.quorum as u64, suspend_after }
     }
 
+    /// Whether this seat acknowledges heartbeats. It does even while it is sealed, if the stores stay the same.
+    pub(crate) fn hears_sessions(&self) -> bool {
+        self.may_vote || self.bridged.is_some()
+    }
+
+    /// The epochs for which it acknowledges them, in order.
+    pub(crate) fn session_epochs(&self) -> impl Iterator<Item = Epoch> + use<> {
+        self.bridged.into_iter().chain(self.hears_sessions().then_some(self.epoch))
+    }
+
     /// All seats of the cluster.
     pub(crate) fn seats(&self) -> impl Iterator<Item = Seat> + use<> {
         Seat::all(self.seats)
@@ -113,10 +128,6 @@ impl Electorate {
     /// Whether a majority of the seats is up. For a node with a seat, only the known holders count.
     pub(crate) fn has_quorum(&self) -> bool {
         self.up >= self.quorum
-    }
-
-    pub(crate) fn is_seat_1_with_all_up(&self) -> bool {
-        self.up == usize::from(self.seats) && self.own == Seat::new(1)
     }
 
     /// The error for a call that has timed out.
@@ -193,6 +204,7 @@ impl Electorate {
             may_bootstrap: false,
             is_cluster_id_durable: true,
             epoch: Epoch(0),
+            bridged: None,
             seats: 3,
             quorum: 2,
             up: 3,

@@ -88,9 +88,22 @@ impl Membership {
 
     /// Whether this sealed store voted under the previous roster, and that had the same stores, as in a compaction.
     pub(crate) fn keeps_its_quorums(&self) -> bool {
-        self.previous.as_ref().is_some_and(|previous| {
-            (previous.epoch, previous.cluster_size) == (self.voted_in, self.seats())
+        self.previous_with_same_stores().is_some_and(|previous| previous.epoch == self.voted_in)
+    }
+
+    fn previous_with_same_stores(&self) -> Option<&Roster> {
+        self.previous.as_ref().filter(|previous| {
+            previous.cluster_size == self.seats()
                 && Seat::all(self.seats()).all(|seat| previous.holder(seat) == self.roster.holder(seat))
+        })
+    }
+
+    /// Whether this store votes or has voted in one of the last two epochs, and they certainly have the same stores.
+    /// An empty seat may have been filled unnoticed, unless the roster ends a compaction.
+    pub(crate) fn bridges_epochs(&self) -> bool {
+        self.previous_with_same_stores().is_some_and(|previous| {
+            let is_full = Seat::all(self.seats()).all(|seat| previous.holder(seat).is_some());
+            previous.epoch <= self.voted_in && (is_full || self.roster.floor > previous.floor)
         })
     }
 

@@ -13,6 +13,7 @@ use super::expected;
 use super::table::Records;
 use crate::paxos::QueryId;
 use crate::replica::runtime::{Context, Origin, Sender, Slot};
+use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
 use crate::transport::LinkId;
 use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
@@ -79,11 +80,12 @@ impl Attempts {
         self.slots.iter().copied().filter(move |slot| self.get(*slot).is_some_and(finishes))
     }
 
-    /// Whether a ballot of this seat is in progress, other than for a roster.
-    pub(crate) fn is_proposing(&self, records: &Records) -> bool {
+    /// Whether a ballot of this seat is in progress or about to be retried, and a pause has to wait for it.
+    pub(crate) fn is_proposing(&self, rules: Rules, records: &Records) -> bool {
         self.slots.iter().any(|slot| {
-            self.get(*slot).is_some_and(|attempt| matches!(attempt.stage, Stage::Proposing { .. }))
-                && !records.get(*slot).is_some_and(|record| record.is_roster())
+            self.get(*slot)
+                .is_some_and(|attempt| matches!(attempt.stage, Stage::Proposing { .. } | Stage::BackingOff))
+                && !records.get(*slot).is_some_and(|record| record.ignores_pause(rules))
         })
     }
 

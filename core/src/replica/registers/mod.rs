@@ -64,7 +64,7 @@ pub(crate) use replies::Reply;
 use replies::ReplyHandler;
 pub(crate) use swap::{Fate, Swap};
 pub(crate) use sweep::{Sweep, Vacant};
-pub(crate) use table::{Journal, Records, Row, Table, Writes, last_change_key};
+pub(crate) use table::{Cut, Journal, Records, Row, Table, Writes, last_change_key};
 use undecided::UndecidedVotes;
 
 /// The most deadlines whose ends a seat proposes at a time.
@@ -101,6 +101,7 @@ impl Registers {
         for slot in self.table.finish_loading() {
             self.undecided.add(slot, Duration::ZERO);
         }
+        self.sweep.start_after(self.table.journal.last_change());
     }
 
     pub(crate) fn records(&self) -> &Records {
@@ -226,10 +227,22 @@ impl Registers {
         self.attempts.set_paused(&self.table.records, is_paused);
     }
 
-    /// Whether this store holds a vote that may be chosen, other than for a roster.
-    pub(crate) fn has_undecided(&self) -> bool {
+    /// Whether this store holds a vote that may be chosen, and for which a pause has to wait.
+    pub(crate) fn has_undecided(&self, rules: Rules) -> bool {
         let mut votes = self.undecided.iter(self.records(), &self.attempts);
-        votes.any(|(_, record)| !record.is_roster())
+        votes.any(|(_, record)| !record.ignores_pause(rules))
+    }
+
+    /// Fixes a view of all keys for a backup, and returns its number.
+    pub(crate) fn cut(&mut self, cx: &mut Context) -> u64 {
+        let (number, records) = (cx.random.number(), &mut self.table.records);
+        let unfinished = self.undecided.slots(&self.attempts).filter(|_| cx.rules.backups_apply_tombstones());
+        let erased = unfinished.filter_map(|slot| records.get(slot)?.held().newest_learned()?.erased_lease());
+        let change =
+            if cx.rules.backups_omit_later_changes() { self.table.journal.last_change() } else { u64::MAX };
+        let cut = Cut::new(number, change, records.floor(), erased.collect());
+        records.cuts.push(cut);
+        number
     }
 
     /// The votes that may be chosen, other than for a roster.

@@ -65,6 +65,9 @@ impl ProposerHandler<'_> {
         {
             let register = Register { id: record.id().clone(), generation: attempt.generation };
             let step = self.next_step(record, attempt);
+            if self.attempts.is_paused() && !self.passes_pause(record, &step) {
+                return;
+            }
             let Some(step) = self.admit(slot, step) else { return };
             if let Step::Ballot(Some(own)) | Step::RoundZero(own) | Step::Forward(_, own) = &step
                 && own.revision() > 0
@@ -147,8 +150,14 @@ impl ProposerHandler<'_> {
         if Bootstrap::decides(record.id()) {
             return !electorate.is_bootstrapped();
         }
-        let is_paused = self.attempts.is_paused() && !record.is_roster();
-        electorate.has_quorum() && electorate.may_vote() && electorate.is_cluster_id_durable() && !is_paused
+        electorate.has_quorum() && electorate.may_vote() && electorate.is_cluster_id_durable()
+    }
+
+    /// A key with a promise may have votes, which a drain has to finish.
+    fn passes_pause(&self, record: &KeyRecord, step: &Step) -> bool {
+        record.ignores_pause(self.cx.rules)
+            || matches!(step, Step::Read(_))
+            || matches!(step, Step::Ballot(_)) && record.held().promised().is_some()
     }
 
     fn next_step(&self, record: &KeyRecord, attempt: &Attempt) -> Step {
@@ -321,9 +330,7 @@ impl ProposerHandler<'_> {
     /// written. That vote counts, like any other, only once it is durable.
     fn propose_in_round_zero(&mut self, slot: Slot, register: Register, entry: Entry) {
         let Some(seat) = expected(self.electorate.own()) else { return };
-        debug_assert!(
-            self.attempts.may_skip_phase_1() && self.electorate.may_vote() && !self.attempts.is_paused()
-        );
+        debug_assert!(self.attempts.may_skip_phase_1() && self.electorate.may_vote());
         self.cx.counters.proposed_at_home += 1;
         let ballot =
             Ballot { epoch: self.electorate.epoch(), round: Round(0), seat, opening: self.cx.me.opening };

@@ -67,6 +67,12 @@ fn floor_needed(record: &KeyRecord) -> Generation {
 }
 
 impl Sweep {
+    /// Ends the retention of the loaded rows, since no watcher's cursor survives a restart. A tab or a Durable Object
+    /// may never run for a whole retention period.
+    pub(super) fn start_after(&mut self, last_change: u64) {
+        (self.mark, self.keep_after) = (last_change, last_change);
+    }
+
     /// Scans some more keys, for deletion up to `floor`. Returns the count when a pass is complete.
     pub(crate) fn step(&mut self, cx: &Context, table: &mut Table, floor: Generation) -> Option<Vacant> {
         self.floor = if cx.rules.forget_at_floor() { floor } else { Generation(u64::MAX) };

@@ -85,14 +85,18 @@ impl UndecidedVotes {
         self.queue.front().map(|queued| queued.deadline)
     }
 
+    /// Keys among which are all with an undecided vote, or with a tombstone whose lease has not ended.
+    pub(super) fn slots(&self, attempts: &Attempts) -> impl Iterator<Item = Slot> {
+        self.queue.iter().map(|queued| queued.slot).chain(attempts.slots().iter().copied())
+    }
+
     /// The keys with a vote that may be chosen. A key can appear more than once.
     pub(super) fn iter<'a>(
         &'a self,
         records: &'a Records,
         attempts: &'a Attempts,
     ) -> impl Iterator<Item = (Slot, &'a KeyRecord)> {
-        let slots = self.queue.iter().map(|queued| queued.slot).chain(attempts.slots().iter().copied());
-        slots
+        self.slots(attempts)
             .filter_map(|slot| Some((slot, records.get(slot).filter(|record| record.held().is_unlearned())?)))
     }
 

@@ -35,6 +35,10 @@ pub(crate) enum Timer {
     OpenSession(u64),
     /// An internal call that failed is retried.
     Again(CallId),
+    /// The coordinator of a pause checks its time limits.
+    Pause,
+    /// The search for the next page of a backup continues.
+    ReadBackups,
 }
 
 /// The pending timers.

@@ -288,6 +288,29 @@ fn a_compaction_finishes() {
 }
 
 #[test]
+fn distant_seats_compact_without_suspending_a_session() {
+    let succeeds = |rules, (one_way, holder, absent): (u64, u8, Option<u8>)| {
+        let mut world = World::new(rules, one_way);
+        (world.settings.keep_names, world.delays.one_way) = (1, one_way * MS);
+        world.begin(3);
+        world.pass(20 * world.delays.phase());
+        absent.into_iter().for_each(|seat| world.kill(seat));
+        world.input(holder, Input::OpenSession { call: CallId(u64::MAX), timeout: None });
+        world.pass(30 * world.delays.phase());
+        assert!(world.run(holder, put(&key("lock"), "held", vec![world.session.unwrap().lease()]), 20));
+        assert!(world.run(2, create(&key("key"), 0, None), 20));
+        let before = world.state;
+        assert!(world.run(2, Op::End { lease: Lease::own_latch(RequestId([0; 16])) }, 20));
+        world.pass(2 * SECOND + 25 * world.delays.phase());
+        has_reconfigured(&mut world, 2) && world.state == before
+    };
+    let cases =
+        [120, 170, 1_000].map(|delay| [(delay, 4, None), (delay, 3, Some(1)), (delay, 4, Some(3))]).concat();
+    cases.iter().for_each(|case| assert!(succeeds(Rules::default(), *case), "{case:?}"));
+    assert!(!cases.iter().all(|case| succeeds(Rules::without(Rule::HeartbeatsBridgeEpochs), *case)));
+}
+
+#[test]
 fn a_lost_store_is_replaced() {
     needs(Rule::TimeoutsFollowPace, |mut world, delays| {
         world.settings.auto_replace = Some(Duration::from_secs(1));

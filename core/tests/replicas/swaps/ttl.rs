@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use paxoskv_core::wire::{Message, Op};
-use paxoskv_core::{Entry, Incarnation, NodeId, RequestId, SessionId};
+use paxoskv_core::paxos::QueryId;
+use paxoskv_core::wire::{Message, Op, write_frame};
+use paxoskv_core::{Entry, Incarnation, NodeId, Opening, RequestId, SessionId};
 
 use super::version;
 use crate::rules::needs;
@@ -98,4 +99,23 @@ fn an_observer_renews_within_a_second_whichever_seat_is_paused() {
         world.pass(1);
         assert!(world.has_won(call));
     }
+}
+
+#[test]
+fn a_session_is_renewed_in_every_step_of_a_pause() {
+    needs!(RenewalsPassPauses, |world| {
+        let mut world = with_session(world);
+        let query = QueryId { opening: Opening(1), number: 1_000 };
+        let pause = |step| Message::Pause { query, step };
+        (0..).zip([pause(4), pause(2), Message::Bind { query, learned: 0 }]).all(|(revision, step)| {
+            let frame = write_frame(&[step]);
+            [(1, 2), (2, 3), (3, 1)].into_iter().for_each(|(from, to)| world.frame(from, to, frame.clone()));
+            let (id, value, request) =
+                (SESSION.state_key(), Some(state().value), RequestId([revision + 1; 16]));
+            let read = world.call(1, get(&id), None);
+            let expected = version(revision.into());
+            let renewal = world.call(1, Op::Swap { id, expected, value, request, is_retry: false }, None);
+            world.has_value(read) && world.has_won(renewal)
+        })
+    });
 }

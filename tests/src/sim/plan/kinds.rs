@@ -171,11 +171,9 @@ impl Plan {
                 backup: u64::from(seed % 7 == 1),
                 upgrades: seed % 7 == 3,
                 seats: [3, 3, 1, 2, 5][(seed / 11 % 5) as usize],
-                // All seats have to be up at some time.
                 fault_every: [60_000, 300_000, 1_000_000][(seed / 5 % 3) as usize],
                 faulty: 9_000_000,
-                // And they have to pause for a short time.
-                delay: [500, 3_000, 8_000][(seed / 2 % 3) as usize],
+                delay: [500, 3_000, 8_000, 60_000][(seed / 2 % 4) as usize],
                 write: [300, 3_000][usize::from(seed / 7 % 3 == 1)],
                 late: [0, 30, 200][(seed / 13 % 3) as usize],
                 slow_write: [0, 0, 50][(seed / 17 % 3) as usize],

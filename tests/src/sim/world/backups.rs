@@ -67,7 +67,9 @@ impl World {
         if more {
             let (call, start) = (self.clients.next_call(), self.hosts[host].start);
             self.backups.0.insert(call, Reading { number: Some(number), ..reading });
-            self.after(100, Event::ReadBackup { host, start, call });
+            // Keys change between the pages of a slow reader.
+            let delay = self.dice.one_of([100, 20_000, 300_000]);
+            self.after(delay, Event::ReadBackup { host, start, call });
             return Ok(());
         }
         let cluster_id = self.cluster_id(host).ok_or("a node of no cluster has made a backup")?;

@@ -372,13 +372,14 @@ impl FailureDetector {
         granted @ Granted { incarnation, number, extension }: Granted,
         relay: &[Seat],
     ) {
-        let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) else { return };
+        let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions()) else { return };
         if self.incarnations.has_left(cx, &incarnation) {
             return;
         }
         self.incarnations.extend(cx, incarnation, extension);
-        cx.outbox
-            .send(&[link], &Message::HeartbeatAck { number, seat, terms: granted.terms(cx, electorate) });
+        for terms in granted.terms(cx, electorate) {
+            cx.outbox.send(&[link], &Message::HeartbeatAck { number, seat, terms });
+        }
         let relay: Seats = relay.iter().copied().collect();
         let seats = electorate.seats().filter(|seat| relay.contains(*seat));
         let links: Vec<LinkId> = seats.filter_map(|seat| electorate.voter(seat)).gather();
@@ -394,13 +395,14 @@ impl FailureDetector {
         granted @ Granted { incarnation, number, extension }: Granted,
     ) {
         let own = incarnation == cx.me.incarnation();
-        if !electorate.may_vote() || self.incarnations.has_left(cx, &incarnation) || own {
+        if !electorate.hears_sessions() || self.incarnations.has_left(cx, &incarnation) || own {
             return;
         }
         self.incarnations.heard(cx, incarnation);
         self.incarnations.extend(cx, incarnation, extension);
-        let terms = granted.terms(cx, electorate);
-        cx.outbox.send(&[link], &Message::RelayedHeartbeatAck { incarnation, number, terms });
+        for terms in granted.terms(cx, electorate) {
+            cx.outbox.send(&[link], &Message::RelayedHeartbeatAck { incarnation, number, terms });
+        }
     }
 
     /// Hashes this component's part of `Replica::digest`.

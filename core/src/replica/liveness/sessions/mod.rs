@@ -71,21 +71,27 @@ struct Open {
 #[derive(Clone)]
 struct Heartbeat {
     sent: Moment,
-    /// The seats that acknowledged it in `epoch`, the latest epoch that any of them reported. Seats of different
-    /// rosters do not form a quorum.
-    seats: Seats,
-    epoch: Epoch,
     /// The seats that acknowledged it on their own links.
     direct: Seats,
-    /// The extension that each of `seats` has granted.
-    grants: Vec<Duration>,
+    /// At most two for each seat. Those of different epochs do not form a quorum.
+    grants: Vec<Grant>,
+}
+
+#[derive(Clone)]
+struct Grant {
+    seat: Seat,
+    epoch: Epoch,
+    extension: Duration,
 }
 
 impl Heartbeat {
-    /// The longest extension that a quorum has granted, if a quorum has replied.
-    fn extension(&self, quorum: u64) -> Option<Duration> {
-        let granting = |time: &Duration| self.grants.iter().filter(|other| *other >= time).count() as u64;
-        self.grants.iter().copied().filter(|time| granting(time) >= quorum).max()
+    /// Adds an acknowledgement. Returns the longest extension that a quorum of its epoch has granted, if one has.
+    fn record(&mut self, new: Grant, quorum: u64) -> Option<Duration> {
+        let epoch = new.epoch;
+        self.grants.retain(|old| old.seat != new.seat || old.epoch.0 % 2 != epoch.0 % 2);
+        self.grants.push(new);
+        let times = || self.grants.iter().filter(|grant| grant.epoch == epoch).map(|grant| grant.extension);
+        times().filter(|time| times().filter(|other| other >= time).count() as u64 >= quorum).max()
     }
 }
 
@@ -252,9 +258,8 @@ impl Sessions {
             heartbeat.sent.steady >= kept.saturating_sub(Level::of_heartbeat(*of).extension())
         });
         let before = self.heartbeats.last().map(|(_, heartbeat)| heartbeat.direct);
-        let (seats, direct, grants) = Default::default();
-        self.heartbeats
-            .push((number, Heartbeat { sent: moment(cx), seats, epoch: Epoch(0), direct, grants }));
+        let (direct, grants) = Default::default();
+        self.heartbeats.push((number, Heartbeat { sent: moment(cx), direct, grants }));
         // Request relaying to seats that have no link, or that missed the previous heartbeat: their link may be dead
         // without having closed.
         let silent = |seat: &Seat| {
@@ -263,10 +268,13 @@ impl Sessions {
         let relay =
             electorate.seats().filter(|seat| electorate.own() != Some(*seat) && silent(seat)).gather();
         cx.outbox.send(electorate.claimant_links(), &Message::Heartbeat { number, relay });
-        if let Some(seat) = electorate.own().filter(|_| electorate.may_vote()) {
+        if let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions()) {
             match Level::of_heartbeat(number) {
                 Level::NONE => {
-                    cx.send_to_self(Message::HeartbeatAck { number, seat, terms: electorate.terms(cx) })
+                    for epoch in electorate.session_epochs() {
+                        let terms = Terms { epoch, ..electorate.terms(cx) };
+                        cx.send_to_self(Message::HeartbeatAck { number, seat, terms });
+                    }
                 }
                 _ => cx.emit(Event::ToSelf(Message::Heartbeat { number, relay: Vec::new() })),
             }
@@ -322,17 +330,10 @@ impl Sessions {
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else {
             return self.record_late_ack(cx);
         };
-        if epoch != heartbeat.epoch && cx.rules.heartbeats_of_one_roster() {
-            if epoch < heartbeat.epoch {
-                return;
-            }
-            (heartbeat.epoch, heartbeat.seats, heartbeat.grants) = (epoch, Seats::default(), Vec::new());
-        }
-        if heartbeat.seats.insert(seat) {
-            let granted = theirs.saturating_sub(cx.settings.suspend_after);
-            heartbeat.grants.push(granted.min(Level::of_heartbeat(number).extension()));
-        }
-        let Some(extension) = heartbeat.extension(quorum) else { return };
+        let epoch = if cx.rules.heartbeats_of_one_roster() { epoch } else { Epoch(0) };
+        let extension =
+            theirs.saturating_sub(cx.settings.suspend_after).min(Level::of_heartbeat(number).extension());
+        let Some(extension) = heartbeat.record(Grant { seat, epoch, extension }, quorum) else { return };
         let since =
             if cx.rules.heartbeats_from_sending() { heartbeat.sent.after(extension) } else { moment(cx) };
         if self.acknowledged.is_none_or(|last| (last.steady, last.unix) < (since.steady, since.unix)) {

@@ -9,6 +9,7 @@
 
 mod changes;
 mod counting;
+mod cut;
 mod floor;
 mod groups;
 mod held;
@@ -33,6 +34,7 @@ use crate::types::{
     page_of,
 };
 
+pub(crate) use cut::Cut;
 use held::Held;
 pub(crate) use journal::{Journal, KEYS_PER_BATCH};
 use leases::Leases;
@@ -231,6 +233,9 @@ impl Table {
 
     /// Sets the bit of a lease whose end was learned in `slot`.
     fn record_end(&mut self, slot: Slot, lease: &Lease) {
+        if !self.records.cuts.is_empty() && !self.records.has_ended(lease) {
+            self.records.cuts.iter_mut().for_each(|cut| cut.record_end(lease));
+        }
         self.leases.stop_monitoring(lease);
         let (page, bit) = page_of(lease);
         let mut ended = self.ended_on(&page);

@@ -2,6 +2,7 @@
 
 use super::super::expected;
 use super::changes::Changes;
+use super::cut::Cut;
 use super::held::Held;
 use super::index::Index;
 use super::marks::Marks;
@@ -11,10 +12,10 @@ use super::slab::Slab;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
-use crate::sorted::{Gather, Set, sort_by};
+use crate::sorted::{Gather, sort_by};
 use crate::types::{
-    Bootstrap, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, SavedKey, Seat, SwapId,
-    home_of, page_of,
+    Bootstrap, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, SESSIONS, SavedKey, Seat,
+    SwapId, home_of, page_of,
 };
 use crate::wire::Version;
 
@@ -76,6 +77,12 @@ impl KeyRecord {
         Bootstrap::ends_epoch(&self.id).is_some()
     }
 
+    /// Whether this key's ballots go on during a pause: those for a roster, and for the revisions of a TTL session.
+    pub(crate) fn ignores_pause(&self, rules: Rules) -> bool {
+        self.is_roster()
+            || self.id.is_in(SESSIONS) && self.held.newest_learned().is_some() && rules.renewals_pass_pauses()
+    }
+
     /// Whether no component refers to the record, and it has no unwritten change.
     pub(crate) fn is_unused(&self) -> bool {
         self.pins == 0 && self.dirty == Dirty::Clean
@@ -112,6 +119,8 @@ pub(crate) struct Records {
     /// Keys whose state may have changed since watchers were last notified.
     pub(super) changed: Vec<Slot>,
     pub(crate) size: Size,
+    /// The views of the backups in progress.
+    pub(crate) cuts: Vec<Cut>,
 }
 
 impl Records {
@@ -128,6 +137,7 @@ impl Records {
             floor: Generation(0),
             changed: Vec::new(),
             size: Size::EMPTY,
+            cuts: Vec::new(),
         }
     }
 
@@ -262,9 +272,12 @@ impl Records {
         expected(self.get(slot))
     }
 
+    /// Every change of a key's state must go through this, so that backups keep the old one.
     #[track_caller]
     pub(super) fn opened_mut(&mut self, slot: Slot) -> Option<&mut KeyRecord> {
-        expected(self.slots.get_mut(slot))
+        let record = expected(self.slots.get_mut(slot))?;
+        self.cuts.iter_mut().for_each(|cut| cut.keep(&record.id, &record.held, record.change));
+        Some(record)
     }
 
     pub(crate) fn by_id(&self, id: &KeyId) -> Option<&KeyRecord> {
@@ -419,25 +432,22 @@ impl Records {
         Lease::of_end(self.id(slot)?)
     }
 
-    /// All keys for a backup, in listing order.
-    pub(crate) fn saved_keys(&self, rules: Rules) -> impl Iterator<Item = SavedKey> {
-        let learned = self.slots().filter_map(|slot| self.get(slot)?.held.newest_learned());
-        let erased: Set<Lease> = learned.filter_map(Entry::erased_lease).collect();
-        self.iter().filter_map(move |(_, record)| {
-            if record.id == SavedKey::floor_id() {
-                return SavedKey::floor(self.floor);
-            }
-            let is_erased = |entry: &Entry| entry.leases.iter().any(|lease| erased.contains(lease));
-            if record.held.newest_learned().is_some_and(is_erased) && rules.backups_apply_tombstones() {
-                return SavedKey::new(
-                    &record.id,
-                    self.next_generation(&record.id, record.held.generation()),
-                    None,
-                );
-            }
-            let (version, entry) = self.state_of(record);
-            SavedKey::new(&record.id, version.generation, entry)
+    /// The keys above `after` in listing order, each with its record in a backup, if it has one.
+    pub(crate) fn saved_keys<'a>(
+        &'a self,
+        cut: &'a Cut,
+        after: &'a KeyId,
+    ) -> impl Iterator<Item = (&'a KeyId, Option<SavedKey>)> {
+        let records = self
+            .keys_from(after.clone())
+            .filter_map(move |(id, slot)| self.get(slot).filter(|_| id != after));
+        cut.merge(after, records.map(|record| (&record.id, &record.held, record.change)), |lease| {
+            self.has_ended(lease)
         })
+    }
+
+    pub(crate) fn drop_cut(&mut self, number: u64) {
+        self.cuts.retain(|cut| cut.number != number);
     }
 }
 

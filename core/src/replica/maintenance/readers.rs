@@ -1,0 +1,131 @@
+//! The backups that clients are reading, page by page.
+
+use std::time::Duration;
+
+use crate::replica::client;
+use crate::replica::registers::{Cut, Records};
+use crate::replica::runtime::{Context, Event, Origin, Page, Timer};
+use crate::types::{Error, KeyId};
+use crate::wire::Outcome;
+
+/// A further backup replaces the one that was read least recently.
+const MAX_READERS: usize = 8;
+
+/// A backup that is not read for this long is dropped if it is complete, or has grown by [`MAX_IDLE_GROWTH`] bytes.
+const IDLE_AFTER: Duration = Duration::from_secs(60);
+const MAX_IDLE_GROWTH: usize = 4 << 20;
+
+/// The most records that are visited in one turn. Long runs of them may be internal, or newer than the backup.
+const MAX_VISITED: usize = 4_096;
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Readers(Vec<Reader>);
+
+#[derive(Clone)]
+struct Reader {
+    /// The number of its [`Cut`].
+    number: u64,
+    last_read: Duration,
+    /// Whether the first page has been sent, and whether the last.
+    has_begun: bool,
+    is_complete: bool,
+    /// A request for a page, and the key after which the search continues.
+    pending: Option<(Origin, KeyId)>,
+}
+
+fn gone() -> Outcome {
+    Outcome::Failed {
+        error: Error::Refused { why: "this seat no longer has that backup: start a new one".into() },
+    }
+}
+
+impl Reader {
+    fn answer(&mut self, cx: &mut Context, outcome: Outcome) {
+        let Some((origin, _)) = self.pending.take() else { return };
+        // Only the request for the first page is registered with the client component.
+        match std::mem::replace(&mut self.has_begun, true) {
+            true => client::respond(cx, origin, outcome),
+            false => cx.emit(Event::Answer(origin, outcome)),
+        }
+    }
+
+    /// Answers the pending request, or continues in a later turn: clients take an empty page for the end.
+    fn serve(&mut self, cx: &mut Context, records: &Records) {
+        let cut = records.cuts.iter().find(|cut| cut.number == self.number);
+        let Some((cut, (origin, after))) = cut.zip(self.pending.clone()) else { return };
+        self.last_read = cx.now;
+        let (mut keys, mut page, mut more) = (Vec::new(), Page::new(&cx.settings), false);
+        for (visited, (id, key)) in records.saved_keys(cut, &after).enumerate() {
+            let is_full = key.as_ref().is_some_and(|key| !page.add(id.bytes(), key.entry.as_ref()));
+            keys.extend(key.filter(|_| !is_full));
+            more = is_full || visited == MAX_VISITED;
+            if more && keys.is_empty() {
+                self.pending = Some((origin, id.clone()));
+                return cx.timers.set(cx.after(Duration::from_millis(1)), Timer::ReadBackups);
+            } else if more {
+                break;
+            }
+        }
+        self.is_complete = !more;
+        self.answer(cx, Outcome::Backup { number: self.number, keys, more });
+    }
+}
+
+impl Readers {
+    /// Starts to serve a confirmed cut.
+    pub(super) fn add(&mut self, cx: &mut Context, records: &mut Records, number: u64, origin: Origin) {
+        let worth = |at: &usize| (!self.0[*at].is_complete, self.0[*at].last_read);
+        if self.0.len() == MAX_READERS
+            && let Some(least) = (0..MAX_READERS).min_by_key(worth)
+        {
+            self.remove(cx, records, least);
+        }
+        let pending = Some((origin, Cut::start()));
+        let mut reader = Reader { number, last_read: cx.now, has_begun: false, is_complete: false, pending };
+        reader.serve(cx, records);
+        self.0.push(reader);
+    }
+
+    fn remove(&mut self, cx: &mut Context, records: &mut Records, at: usize) {
+        let mut reader = self.0.swap_remove(at);
+        reader.answer(cx, gone());
+        records.drop_cut(reader.number);
+    }
+
+    /// A client requests the page after a key.
+    pub(crate) fn request(
+        &mut self,
+        cx: &mut Context,
+        records: &mut Records,
+        origin: Origin,
+        number: u64,
+        after: Option<KeyId>,
+    ) {
+        let after = after.unwrap_or_else(Cut::start);
+        if let Some(reader) = self.0.iter_mut().find(|reader| reader.number == number && reader.has_begun)
+            && records.cuts.iter_mut().any(|cut| cut.number == number && cut.advance(&after))
+        {
+            reader.pending = Some((origin, after));
+            return reader.serve(cx, records);
+        }
+        client::respond(cx, origin, gone());
+    }
+
+    /// Continues the pending requests.
+    pub(crate) fn serve(&mut self, cx: &mut Context, records: &Records) {
+        self.0.iter_mut().for_each(|reader| reader.serve(cx, records));
+    }
+
+    /// Drops an idle backup.
+    pub(super) fn expire(&mut self, cx: &mut Context, records: &mut Records) {
+        let is_expired = |reader: &Reader| {
+            let has_grown = |cut: &Cut| cut.number == reader.number && cut.growth > MAX_IDLE_GROWTH;
+            cx.now.saturating_sub(reader.last_read) >= cx.paced(IDLE_AFTER, 60)
+                && (reader.is_complete || records.cuts.iter().any(has_grown))
+        };
+        if let Some(at) = self.0.iter().position(is_expired) {
+            self.remove(cx, records, at);
+        }
+    }
+}

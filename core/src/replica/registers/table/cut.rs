@@ -1,0 +1,120 @@
+//! A copy-on-write view of all keys at one moment, for a backup (`docs/internals/protocol.md#backups`).
+//!
+//! Records that have not changed since the cut are read from the table. The old state of the others is kept until the
+//! reader has passed them. New keys cost nothing.
+
+use super::held::Held;
+use crate::sorted::{Map, Set};
+use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, SavedKey};
+
+/// An estimate of the memory of a kept key or lease, in bytes, without its name and value.
+const PER_ITEM: usize = 128;
+
+/// A key's generation and learned entry.
+type State = (Generation, Option<Entry>);
+
+/// See the [module](self).
+#[derive(Clone)]
+pub(crate) struct Cut {
+    pub(crate) number: u64,
+    /// The bytes that were kept since the reader last advanced.
+    pub(crate) growth: usize,
+    /// The number of the last change that it includes.
+    change: u64,
+    floor: Generation,
+    /// The leases that tombstones were about to end.
+    erased: Set<Lease>,
+    /// The leases that have ended since.
+    ended_later: Set<Lease>,
+    /// The reader has all keys up to this one.
+    position: KeyId,
+    kept: Map<KeyId, State>,
+}
+
+fn state_of(held: &Held) -> State {
+    (held.generation(), held.newest_learned().cloned())
+}
+
+impl Cut {
+    pub(crate) fn new(number: u64, change: u64, floor: Generation, erased: Set<Lease>) -> Self {
+        let (ended_later, position, kept) = (Set::new(), Self::start(), Map::new());
+        Self { number, growth: 0, change, floor, erased, ended_later, position, kept }
+    }
+
+    /// A position before all keys.
+    pub(crate) fn start() -> KeyId {
+        KeyId::new(Bucket::default(), Key::from_canonical(Vec::new()))
+    }
+
+    /// Keeps the state of a record that is about to be modified. `change` is the number of its last change.
+    #[cold]
+    pub(super) fn keep(&mut self, id: &KeyId, held: &Held, change: u64) {
+        if (1..=self.change).contains(&change) && *id > self.position && !self.kept.contains_key(id) {
+            self.growth +=
+                PER_ITEM + id.bytes().len() + held.entry().map_or(0, |entry| entry.value.cbor().len());
+            self.kept.insert(id.clone(), state_of(held));
+        }
+    }
+
+    pub(super) fn record_end(&mut self, lease: &Lease) {
+        self.growth += PER_ITEM;
+        self.ended_later.insert(lease.clone());
+    }
+
+    /// Frees the keys up to `after`. Returns false if later ones are already freed.
+    pub(crate) fn advance(&mut self, after: &KeyId) -> bool {
+        if *after < self.position {
+            return false;
+        }
+        (self.position, self.growth) = (after.clone(), 0);
+        while let Some(id) = self.kept.first_key_value().map(|(id, _)| id.clone()).filter(|id| id <= after) {
+            self.kept.remove(&id);
+        }
+        true
+    }
+
+    /// The keys above `after` in listing order, each with its record in the backup, if it has one. `current` yields the
+    /// table's keys above `after`, with the numbers of their last changes.
+    pub(super) fn merge<'a>(
+        &'a self,
+        after: &'a KeyId,
+        current: impl Iterator<Item = (&'a KeyId, &'a Held, u64)>,
+        has_ended: impl Fn(&Lease) -> bool,
+    ) -> impl Iterator<Item = (&'a KeyId, Option<SavedKey>)> {
+        let mut kept = self.kept.range(after.clone()..).filter(move |(id, _)| *id != after).peekable();
+        let mut current = current.peekable();
+        std::iter::from_fn(move || {
+            let (id, state) = match kept.next_if(|(id, _)| current.peek().is_none_or(|next| *id <= next.0)) {
+                Some((id, state)) => {
+                    current.next_if(|next| next.0 == id);
+                    (id, Some(state.clone()))
+                }
+                None => {
+                    let (id, held, change) = current.next()?;
+                    (id, (change <= self.change).then(|| state_of(held)))
+                }
+            };
+            Some((id, state.and_then(|state| self.saved(id, state, &has_ended))))
+        })
+    }
+
+    fn saved(
+        &self,
+        id: &KeyId,
+        (generation, entry): State,
+        has_ended: impl Fn(&Lease) -> bool,
+    ) -> Option<SavedKey> {
+        if id.is_system() && *id == SavedKey::floor_id() {
+            return SavedKey::floor(self.floor);
+        }
+        let was_over = |lease: &Lease| {
+            self.erased.contains(lease) || has_ended(lease) && !self.ended_later.contains(lease)
+        };
+        let vacant = match &entry {
+            Some(entry) if entry.leases.iter().any(was_over) => generation.next(),
+            Some(entry) if !entry.is_tombstone() => return SavedKey::new(id, generation, Some(entry)),
+            _ => generation,
+        };
+        SavedKey::new(id, if id.is_forgettable() { vacant.max(self.floor) } else { vacant }, None)
+    }
+}
