@@ -9,6 +9,7 @@
 
 use std::io::{self, BufRead, Read, Write};
 use std::path::Path;
+use std::sync::OnceLock;
 use std::time::UNIX_EPOCH;
 
 use crc32fast::Hasher;
@@ -196,7 +197,8 @@ fn damaged(why: &str) -> io::Error {
 /// Creates a store in `folder` that holds `keys`, as the only seat of a new cluster named `cluster`.
 ///
 /// Start a node in seat 1 on this directory, then add seats with `paxoskv resize`. The directory may already exist (a
-/// mounted volume, for example) and may contain other files. An interrupted restore can be retried.
+/// mounted volume, for example) and may contain other files. An interrupted restore can be retried, and no node
+/// starts on the directory until then.
 ///
 /// Fencing tokens continue from the system clock, above those of every earlier restore: see [`new_store_at`].
 ///
@@ -208,12 +210,29 @@ pub async fn restore(
     cluster: &str,
     keys: impl IntoIterator<Item = SavedKey>,
 ) -> Result<(), StorageError> {
+    try_restore(folder, cluster, keys.into_iter().map(Ok)).await
+}
+
+/// Like [`restore`], for keys that are read on the way, as from a [`BackupReader`].
+///
+/// # Errors
+/// Those of [`restore`], and [`StorageError::Failed`] with the text of the first error among `keys`.
+pub async fn try_restore(
+    folder: &Path,
+    cluster: &str,
+    keys: impl IntoIterator<Item = io::Result<SavedKey>>,
+) -> Result<(), StorageError> {
     let mut entropy = [0; 32];
     getrandom::fill(&mut entropy).map_err(|error| {
         StorageError::Failed(format!("cannot get random numbers from the system: {error}"))
     })?;
     let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-    LogStorage::create(folder, new_store_at(cluster, entropy, now, keys)).await
+    let failure = OnceLock::new();
+    let keys = keys.into_iter().map_while(|key| key.map_err(|error| failure.set(error.to_string())).ok());
+    // Further records follow the last key, so an error is always noticed.
+    let records = new_store_at(cluster, entropy, now, keys)
+        .map(|record| failure.get().map_or(Ok(record), |why| Err(StorageError::Failed(why.clone()))));
+    LogStorage::create(folder, records).await
 }
 
 #[cfg(test)]

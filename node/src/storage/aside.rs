@@ -100,10 +100,10 @@ mod tests {
         // Each record fills a batch.
         let records = || (0..3).map(|n| Record { key: vec![n], value: vec![n; 1 << 20] });
         let interrupted = records().inspect(|record| assert!(record.key != [2], "the process crashes"));
-        std::panic::catch_unwind(|| block_on(LogStorage::create(dir, interrupted))).unwrap_err();
-        assert!(!LogStorage::exists(dir));
-        block_on(LogStorage::create(dir, records())).unwrap();
-        assert_eq!(LogStorage::read(&Aside::Unused.folder(dir)).unwrap().len(), 1);
+        std::panic::catch_unwind(|| block_on(LogStorage::create(dir, interrupted.map(Ok)))).unwrap_err();
+        assert!(!LogStorage::exists(dir) && LogStorage::open(dir).is_err());
+        block_on(LogStorage::create(dir, records().map(Ok))).unwrap();
+        assert!(!Aside::Unused.folder(dir).exists());
         assert_eq!(block_on(LogStorage::open(dir).unwrap().open()).unwrap().records.len(), 3);
     }
 

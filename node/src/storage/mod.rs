@@ -21,6 +21,7 @@
 //! | `disk` | The file system interface and the directory lock |
 //! | `direct` | Bypassing the page cache |
 //! | `aside` | Moving a store aside |
+//! | `restore` | Marking an unfinished restore |
 //! | `convert` | Converting the redb stores of earlier releases |
 
 mod aside;
@@ -34,6 +35,7 @@ mod live;
 mod log;
 mod names;
 mod read;
+mod restore;
 mod segment;
 mod snapshot;
 mod space;
@@ -93,8 +95,16 @@ impl LogStorage {
     ///
     /// Returns [`StorageError::InUse`] if another process has the store open. Returns [`StorageError::Failed`] if the
     /// directory cannot be created or locked (on a file system without locks, for example), or holds a redb store that
-    /// cannot be converted.
+    /// cannot be converted, or if a restore into it did not finish.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
+        let storage = Self::lock(dir)?;
+        if !Self::exists(dir) {
+            restore::check(dir)?;
+        }
+        Ok(storage)
+    }
+
+    fn lock(dir: &Path) -> Result<Self, StorageError> {
         let worker = Worker::start(dir)?;
         let default_quota = crate::limits::memory_quota().min(space::disk_quota(dir).unwrap_or(u64::MAX));
         Ok(Self { worker, opening: None, default_quota })
@@ -103,7 +113,7 @@ impl LogStorage {
     /// Atomically creates a store with these records, in a directory that has no store.
     pub(crate) async fn create(
         dir: &Path,
-        records: impl Iterator<Item = Record>,
+        records: impl Iterator<Item = Result<Record, StorageError>>,
     ) -> Result<(), StorageError> {
         let has_none = || {
             let why = format!("{} already contains a store: choose another data directory", dir.display());
@@ -112,21 +122,20 @@ impl LogStorage {
         // Check before opening, which would convert a redb store, and again under the lock, because a node may have
         // created a store in between.
         has_none()?;
-        let mut storage = Self::open(dir)?;
+        let mut storage = Self::lock(dir)?;
         has_none()?;
-        // If this is interrupted, the next process to open the directory sets the partial store aside.
-        Aside::Unused.begin(dir)?;
+        restore::begin(dir)?;
         let opening = storage.open().await?.opening;
         let mut records = records.peekable();
         while records.peek().is_some() {
             let (mut puts, mut bytes) = (Vec::new(), 0);
-            while let Some(record) = records.next_if(|_| bytes <= 1 << 20) {
+            while let Some(record) = records.next_if(|_| bytes <= 1 << 20).transpose()? {
                 bytes += record.key.len() + record.value.len();
                 puts.push(record);
             }
             storage.apply(Batch { opening, puts, removes: Vec::new() }).await?;
         }
-        Aside::Unused.call_off(dir)
+        restore::finish(dir)
     }
 
     /// Returns whether `dir` contains a store.

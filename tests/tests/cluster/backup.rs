@@ -193,3 +193,22 @@ fn what_is_no_backup_is_said_to_be_none() {
     assert!(run(&["inspect", &data]).failed(1).contains("No such file"));
     run(&["restore"]).failed(2);
 }
+
+#[test]
+fn no_node_starts_on_a_failed_restore_and_the_restore_can_be_repeated() {
+    let mut cluster = Cluster::up(&[]);
+    let [file, data] = ["backup", "new"].map(|name| cluster.folder().join(name).display().to_string());
+    cluster.run(1, &["put", "kept", "1"]).done();
+    cluster.run(1, &["backup", &file]).done();
+    (1..=3).for_each(|seat| cluster.kill(seat));
+    let backup = std::fs::read(&file).unwrap();
+    let restore = Process::start(&["restore", "-", "--data", &data], &backup[..backup.len() - 1]);
+    assert!(restore.end().failed(1).contains("truncated"));
+    let node = cluster.arguments(1).with("--data", &data);
+    for _ in 0..2 {
+        assert!(node.start().end().failed(1).contains("did not finish"));
+    }
+    run(&["restore", &file, "--data", &data]).done();
+    cluster.start_by(&node);
+    assert_eq!(cluster.run(1, &["get", "kept"]).done().line(), "1");
+}

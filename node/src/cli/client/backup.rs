@@ -3,19 +3,23 @@
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use futures::StreamExt;
+use futures::{FutureExt, StreamExt};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use paxoskv::backup::{BackupReader, BackupWriter, restore};
+use paxoskv::backup::{BackupReader, BackupWriter, try_restore};
 use paxoskv::json::ordered::{Json, object};
 use paxoskv::storage::LogStorage;
 use paxoskv::{Cluster, Contents, Error, SavedKey, Seat, data_folder};
 
-use super::deadline::{Deadline, TIMEOUT};
+use super::deadline::{Deadline, TIMEOUT, timed};
 use crate::cli::args::{BackupArgs, InspectArgs, RestoreArgs};
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, logs};
 use crate::cli::system::atomic_file::AtomicFile;
+
+/// How often the progress is drawn.
+const TICK: Duration = Duration::from_millis(100);
 
 /// Writes a backup of the cluster.
 pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadline) -> Result<(), Failure> {
@@ -45,31 +49,53 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send
 
 /// Writes all keys, and returns the number of user keys that have a value.
 async fn write(cluster: &Cluster, to: impl Write, name: &Path, deadline: Deadline) -> Result<u64, Failure> {
-    // The backup may have no time limit, but a missing quorum must be reported promptly.
-    let timeout = deadline.left().unwrap_or(TIMEOUT);
-    let status = cluster.status().timeout(timeout).await?;
-    let mut keys = cluster.backup();
-    if let Some(left) = deadline.left() {
-        keys = keys.timeout(left);
+    let progress = key_counter();
+    let copy = async {
+        let status = timed!(cluster.status(), deadline).await?;
+        let mut keys = timed!(cluster.backup(), deadline);
+        let mut next = keys.next().await.transpose()?;
+        let mut out = BackupWriter::new(BufWriter::new(to), status).map_err(|e| failed(name, &e))?;
+        let mut count = 0;
+        while let Some(key) = next {
+            count += u64::from(has_user_value(&key));
+            progress.inc(1);
+            out.add(key).map_err(|e| failed(name, &e))?;
+            next = keys.next().await.transpose()?;
+        }
+        out.finish().map(|_| count).map_err(|e| failed(name, &e))
+    };
+    tokio::select! {
+        done = copy => done,
+        error = outage(cluster, &progress), if deadline.left().is_none() => Err(error.into()),
     }
-    let first = tokio::time::timeout(timeout, keys.next()).await;
-    let mut next = first.map_err(|_| Failure::from(status.timed_out()))?.transpose()?;
-    let mut out = BackupWriter::new(BufWriter::new(to), status).map_err(|e| failed(name, &e))?;
-    let (mut count, progress) = (0, key_counter());
-    while let Some(key) = next {
-        count += u64::from(has_user_value(&key));
-        progress.inc(1);
-        out.add(key).map_err(|e| failed(name, &e))?;
-        next = keys.next().await.transpose()?;
+}
+
+/// Returns once the backup has been impossible for about [`TIMEOUT`]. A cluster that is only slow gets any time.
+async fn outage(cluster: &Cluster, progress: &ProgressBar) -> Error {
+    let mut was_down = false;
+    loop {
+        let before = progress.position();
+        tokio::time::sleep(TIMEOUT / 2).await;
+        let is_linked = cluster.statuses().next().now_or_never().flatten().is_some_and(|own| own.up() > 0);
+        let error = match cluster.status().timeout(if is_linked { TIMEOUT } else { TICK }).await {
+            // Only the first page needs a quorum.
+            Ok(status) => (!status.quorum && before == 0).then(|| status.timed_out()),
+            Err(error) => (!is_linked).then_some(error),
+        };
+        match error.filter(|_| progress.position() == before) {
+            Some(error) if was_down => return error,
+            error => was_down = error.is_some(),
+        }
     }
-    out.finish().map(|_| count).map_err(|e| failed(name, &e))
 }
 
 /// A key counter, shown if standard error is a terminal and cleared on drop.
 fn key_counter() -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {human_pos} keys, {elapsed}");
     let bar = ProgressBar::no_length().with_finish(ProgressFinish::AndClear);
-    if let Ok(style) = style { bar.with_style(style) } else { bar }
+    let bar = if let Ok(style) = style { bar.with_style(style) } else { bar };
+    bar.enable_steady_tick(TICK);
+    bar
 }
 
 fn format_key_count(count: u64) -> String {
@@ -110,26 +136,32 @@ fn read_stores(dirs: &[PathBuf]) -> Result<Contents, Failure> {
 
 /// Creates a new cluster from a backup or from surviving stores.
 pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
-    let (name, keys): (String, Vec<SavedKey>) = match &args.file {
+    let progress = key_counter();
+    let contents;
+    let (name, keys): (String, Box<dyn Iterator<Item = io::Result<SavedKey>>>) = match &args.file {
         Some(file) => {
             let backup = open(file)?;
             let name = backup.status().cluster.clone();
-            // Read and verify the whole backup before writing anything.
-            let keys = key_counter().wrap_iter(backup).collect::<io::Result<_>>();
-            (name, keys.map_err(|e| failed(file, &e))?)
+            let named = move |error| io::Error::other(format!("backup {}: {error}", file.display()));
+            (name, Box::new(backup.map(move |key| key.map_err(named))))
         }
         None => {
-            let contents = read_stores(&args.from_stores)?;
-            warn_about_data_loss(&contents);
-            (contents.cluster.clone(), contents.keys().collect())
+            contents = read_stores(&args.from_stores)?;
+            progress.suspend(|| warn_about_data_loss(&contents));
+            (contents.cluster.clone(), Box::new(contents.keys().map(Ok)))
         }
     };
     let cluster = args.cluster.clone().unwrap_or(name);
     let dir = args.data.clone().or_else(|| data_folder(&cluster, Seat::new(1)?));
     let dir =
         dir.ok_or_else(|| Failure::error("cannot determine a default data directory; use --data DIR"))?;
-    let count = keys.iter().filter(|key| has_user_value(key)).count();
-    restore(&dir, &cluster, keys).await.map_err(|e| Failure::error(e.to_string()))?;
+    let mut count = 0;
+    let keys = keys.inspect(|key| {
+        count += usize::from(key.as_ref().is_ok_and(has_user_value));
+        progress.inc(1);
+    });
+    try_restore(&dir, &cluster, keys).await.map_err(|e| Failure::error(e.to_string()))?;
+    progress.finish_and_clear();
     output::line(&match args.json {
         true => object!({ "cluster": cluster, "keys": count, "data": dir.display().to_string() }).to_string(),
         false => {
