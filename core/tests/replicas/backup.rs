@@ -227,3 +227,23 @@ fn a_pause_lasts_while_it_is_extended_and_ends_with_the_coordinators_link() {
     world.kill(2);
     assert!(world.has_value(call));
 }
+
+#[test]
+fn a_key_stays_in_a_backup_whose_seat_learns_of_its_successor_before_its_end() {
+    let mut world = World::new();
+    let lease = Lease::Latch { nonce: [1; 16] };
+    for (name, leases) in [("a", vec![]), ("b", vec![lease.clone()])] {
+        world.call(1, put(&key(name), &"x".repeat(200_000), leases), None);
+    }
+    world.pass(2);
+    let first = world.call(1, BACKUP, None);
+    let found = read_on(&mut world, first, |world| {
+        world.unlink(1, 2);
+        world.unlink(1, 3);
+        world.call(2, Op::End { lease: lease.clone() }, None);
+        world.link_all(&[1, 2]);
+        assert_eq!(world.put_number(2, "b", 1), Some((1, true)));
+        world.pass(3);
+    });
+    assert!(found[1].entry.is_some() && found[1].generation == Generation(0));
+}

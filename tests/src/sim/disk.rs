@@ -18,6 +18,9 @@ const META: &[u8] = b"\x64meta";
 /// The first record format with swaps.
 const FORMAT_WITH_SWAPS: u64 = 6;
 
+/// The key of the record that names the last epoch in which a store was frozen.
+const FROZEN: &[u8] = b"\x65bound";
+
 /// A disk that several starts of a node share.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
@@ -34,6 +37,8 @@ pub struct Disk {
     records: BTreeMap<Vec<u8>, Vec<u8>>,
     /// Epochs in which its store votes no more.
     sealed: BTreeSet<Epoch>,
+    /// Epochs in which its store was frozen for a compaction.
+    pub(super) frozen: BTreeSet<Epoch>,
     rows: BTreeMap<KeyId, Acceptor>,
     /// The floors that rosters name, by the epochs before.
     floors: BTreeMap<Epoch, Generation>,
@@ -105,6 +110,9 @@ impl Disk {
             match stored_acceptor(&record) {
                 Some(row) => changed.push(row),
                 None => self.voted_in = stored_epoch(&record).unwrap_or(self.voted_in),
+            }
+            if record.key == FROZEN {
+                self.frozen.extend(Reader::new(&record.value).uint().map(Epoch));
             }
             self.records.insert(record.key, record.value);
         }

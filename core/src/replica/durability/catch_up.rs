@@ -136,9 +136,9 @@ impl CatchUp {
         store == cx.me.store || self.has_caught_up(store, learned)
     }
 
-    /// Whether this seat has caught up with a store on this link, and has not fallen more than a page behind since.
-    pub(crate) fn is_near(&self, link: LinkId, store: StoreId) -> bool {
-        self.has_caught_up(store, 1) && self.pulls.get(&link).is_none_or(|pull| !pull.more)
+    /// Whether this seat is more than a page behind the peer on a link.
+    pub(crate) fn has_more_pages(&self, link: LinkId) -> bool {
+        self.pulls.get(&link).is_some_and(|pull| pull.more)
     }
 
     /// Whether a pull is in progress.

@@ -57,7 +57,7 @@ impl Backups {
         if !self.coordinator.is_pausing() {
             self.requests.retain(|origin| pending.has(*origin));
             if !self.is_wanted() {
-                self.coordinator.stop();
+                self.coordinator = Coordinator::default();
             } else if cx.now >= self.not_before {
                 self.coordinator.start(cx, Step::Drain);
             }

@@ -41,11 +41,13 @@ pub(crate) struct View<'a> {
 }
 
 impl View<'_> {
-    /// Whether this seat and a peer are within a page of each other's changes.
-    fn is_level(self, link: LinkId) -> bool {
-        self.peers.hello(link).and_then(|hello| hello.claim).is_some_and(|claim| {
-            self.catch_up.is_near(link, claim.store) && self.peers.catch_up_percent(claim.store) == Some(100)
-        })
+    /// Whether this seat and a peer are within a page of each other's changes. After a long wait it is enough that
+    /// both have copied the bulk of them.
+    fn is_level(self, link: LinkId, is_late: bool) -> bool {
+        let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return false };
+        self.catch_up.has_caught_up(claim.store, 1)
+            && (is_late || !self.catch_up.has_more_pages(link))
+            && self.peers.catch_up_percent(claim.store) >= Some(if is_late { 90 } else { 100 })
     }
 }
 
@@ -143,11 +145,12 @@ impl Coordinator {
         let (links, is_able) = (electorate.voter_links(), electorate.may_vote() && electorate.has_quorum());
         let Some(query) = self.query else {
             // Catching up takes time in proportion to the store, so most of it must precede the pause.
-            let is_level = 1 + links.iter().filter(|link| view.is_level(**link)).count() >= needed;
             let limit = CATCH_UP_PER_KEY * u32::try_from(records.len()).unwrap_or(u32::MAX);
+            let is_late = elapsed >= limit.saturating_add(max_pause(cx));
+            let level = 1 + links.iter().filter(|link| view.is_level(**link, is_late)).count();
             if !is_able {
                 self.since = cx.now;
-            } else if is_level || elapsed >= limit.saturating_add(max_pause(cx)) {
+            } else if level >= needed {
                 self.request(cx, electorate, step);
             }
             return Verdict::Pending;

@@ -11,9 +11,9 @@ use crate::wire::Outcome;
 /// A further backup replaces the one that was read least recently.
 const MAX_READERS: usize = 8;
 
-/// A backup that is not read for this long is dropped if it is complete, or has grown by [`MAX_IDLE_GROWTH`] bytes.
+/// A backup that is not read for this long is dropped if it is complete, or takes over [`MAX_IDLE_BYTES`].
 const IDLE_AFTER: Duration = Duration::from_secs(60);
-const MAX_IDLE_GROWTH: usize = 4 << 20;
+const MAX_IDLE_BYTES: usize = 4 << 20;
 
 /// The most records that are visited in one turn. Long runs of them may be internal, or newer than the backup.
 const MAX_VISITED: usize = 4_096;
@@ -120,7 +120,7 @@ impl Readers {
     /// Drops an idle backup.
     pub(super) fn expire(&mut self, cx: &mut Context, records: &mut Records) {
         let is_expired = |reader: &Reader| {
-            let has_grown = |cut: &Cut| cut.number == reader.number && cut.growth > MAX_IDLE_GROWTH;
+            let has_grown = |cut: &Cut| cut.number == reader.number && cut.bytes > MAX_IDLE_BYTES;
             cx.now.saturating_sub(reader.last_read) >= cx.paced(IDLE_AFTER, 60)
                 && (reader.is_complete || records.cuts.iter().any(has_grown))
         };

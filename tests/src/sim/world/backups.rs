@@ -58,11 +58,16 @@ impl World {
         call: CallId,
         outcome: Outcome,
     ) -> Result<(), String> {
-        let (Some(mut reading), Outcome::Backup { number, keys, more }) =
+        let (Some(mut reading), Outcome::Backup { number, mut keys, mut more }) =
             (self.backups.0.remove(&call), outcome)
         else {
             return Ok(());
         };
+        // These stores fit on one page, so a reader asks for a part of it again.
+        if keys.len() > 1 && self.dice.chance(600) {
+            keys.truncate(keys.len() / 2);
+            more = true;
+        }
         reading.keys.extend(keys);
         if more {
             let (call, start) = (self.clients.next_call(), self.hosts[host].start);

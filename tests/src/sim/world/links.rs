@@ -3,6 +3,7 @@
 use paxoskv_core::replica::Input;
 use paxoskv_core::transport::LinkId;
 use paxoskv_core::wire::{Message, read_frame, write_frame};
+use paxoskv_core::{Bootstrap, NextRoster};
 
 use super::history::LOCK;
 use super::{Event, Micros, World};
@@ -76,6 +77,7 @@ impl World {
             let (opening, to) = (self.hosts[from].opening, to.and_then(|to| self.hosts[to].disk));
             for message in &messages {
                 self.record_path(disk, message);
+                self.check_floor(disk, message)?;
                 self.oracle.record_sent(&self.disks, Route { from: disk, opening, to }, message)?;
                 self.is_aimed_at |=
                     self.plan.swarm.aimed_crash.is_some_and(|aim| aim.0 == Class::of(message));
@@ -195,6 +197,21 @@ impl World {
             let side = usize::from(link.ends[1].0 == host);
             self.take_down(id, side);
         }
+    }
+
+    /// A floor may be proposed only once a quorum is durably frozen.
+    fn check_floor(&self, disk: usize, message: &Message) -> Result<(), String> {
+        let Message::Accept { register, entry, .. } = message else { return Ok(()) };
+        let Some(epoch) = Bootstrap::ends_epoch(&register.id) else { return Ok(()) };
+        let Some(next) = NextRoster::from_value(&entry.value).filter(|next| next.floor.0 > 0) else {
+            return Ok(());
+        };
+        let stores = self.disks.iter().filter(|other| other.cluster_id == self.disks[disk].cluster_id);
+        let frozen = stores.filter(|other| other.frozen.contains(&epoch)).count();
+        if 2 * frozen <= next.cluster_size as usize {
+            return Err(format!("{next:?} is proposed with {frozen} frozen stores"));
+        }
+        Ok(())
     }
 
     /// Notes the rare path that a message shows, which the node with this disk sends.

@@ -7,8 +7,8 @@ use super::held::Held;
 use crate::sorted::{Map, Set};
 use crate::types::{Bucket, Entry, Generation, Key, KeyId, Lease, SavedKey};
 
-/// An estimate of the memory of a kept key or lease, in bytes, without its name and value.
-const PER_ITEM: usize = 128;
+/// An estimate of the memory of a kept key, in bytes, without its name and value.
+const PER_ITEM: usize = 160;
 
 /// A key's generation and learned entry.
 type State = (Generation, Option<Entry>);
@@ -17,14 +17,14 @@ type State = (Generation, Option<Entry>);
 #[derive(Clone)]
 pub(crate) struct Cut {
     pub(crate) number: u64,
-    /// The bytes that were kept since the reader last advanced.
-    pub(crate) growth: usize,
+    /// The memory that it takes.
+    pub(crate) bytes: usize,
     /// The number of the last change that it includes.
     change: u64,
     floor: Generation,
     /// The leases that tombstones were about to end.
     erased: Set<Lease>,
-    /// The leases that have ended since.
+    /// The leases that were in force, and may have ended since.
     ended_later: Set<Lease>,
     /// The reader has all keys up to this one.
     position: KeyId,
@@ -35,10 +35,14 @@ fn state_of(held: &Held) -> State {
     (held.generation(), held.newest_learned().cloned())
 }
 
+fn size(id: &KeyId, (_, entry): &State) -> usize {
+    PER_ITEM + id.bytes().len() + entry.as_ref().map_or(0, |entry| entry.value.cbor().len())
+}
+
 impl Cut {
     pub(crate) fn new(number: u64, change: u64, floor: Generation, erased: Set<Lease>) -> Self {
         let (ended_later, position, kept) = (Set::new(), Self::start(), Map::new());
-        Self { number, growth: 0, change, floor, erased, ended_later, position, kept }
+        Self { number, bytes: 0, change, floor, erased, ended_later, position, kept }
     }
 
     /// A position before all keys.
@@ -50,15 +54,16 @@ impl Cut {
     #[cold]
     pub(super) fn keep(&mut self, id: &KeyId, held: &Held, change: u64) {
         if (1..=self.change).contains(&change) && *id > self.position && !self.kept.contains_key(id) {
-            self.growth +=
-                PER_ITEM + id.bytes().len() + held.entry().map_or(0, |entry| entry.value.cbor().len());
-            self.kept.insert(id.clone(), state_of(held));
+            let state = state_of(held);
+            self.bytes += size(id, &state);
+            self.kept.insert(id.clone(), state);
         }
     }
 
-    pub(super) fn record_end(&mut self, lease: &Lease) {
-        self.growth += PER_ITEM;
-        self.ended_later.insert(lease.clone());
+    pub(super) fn keep_in_force(&mut self, lease: &Lease) {
+        if self.ended_later.insert(lease.clone()) {
+            self.bytes += size_of::<Lease>() * 2;
+        }
     }
 
     /// Frees the keys up to `after`. Returns false if later ones are already freed.
@@ -66,9 +71,9 @@ impl Cut {
         if *after < self.position {
             return false;
         }
-        (self.position, self.growth) = (after.clone(), 0);
+        self.position = after.clone();
         while let Some(id) = self.kept.first_key_value().map(|(id, _)| id.clone()).filter(|id| id <= after) {
-            self.kept.remove(&id);
+            self.bytes -= self.kept.remove(&id).map_or(0, |state| size(&id, &state));
         }
         true
     }

@@ -229,13 +229,13 @@ impl Table {
         for lease in now {
             self.leases.attach(lease, slot, self.records.has_ended(lease));
         }
+        // Once a lease has no keys, its end can arrive as a mere bit.
+        before.iter().for_each(|lease| self.records.keep_in_force(lease));
     }
 
     /// Sets the bit of a lease whose end was learned in `slot`.
     fn record_end(&mut self, slot: Slot, lease: &Lease) {
-        if !self.records.cuts.is_empty() && !self.records.has_ended(lease) {
-            self.records.cuts.iter_mut().for_each(|cut| cut.record_end(lease));
-        }
+        self.records.keep_in_force(lease);
         self.leases.stop_monitoring(lease);
         let (page, bit) = page_of(lease);
         let mut ended = self.ended_on(&page);

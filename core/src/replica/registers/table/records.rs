@@ -249,7 +249,7 @@ impl Records {
 
     /// Keeps an open record in its slot until [`unpin`](Self::unpin). Each component pins a record at most once.
     pub(crate) fn pin(&mut self, slot: Slot) {
-        if let Some(record) = self.opened_mut(slot) {
+        if let Some(record) = expected(self.slots.get_mut(slot)) {
             record.pins += 1;
         }
         self.active.set(slot, true);
@@ -257,7 +257,7 @@ impl Records {
 
     /// Undoes [`pin`](Self::pin). The record stays open.
     pub(crate) fn unpin(&mut self, slot: Slot) {
-        if let Some(record) = self.opened_mut(slot) {
+        if let Some(record) = expected(self.slots.get_mut(slot)) {
             record.pins -= 1;
         }
         self.mark_if_active(slot);
@@ -444,6 +444,13 @@ impl Records {
         cut.merge(after, records.map(|record| (&record.id, &record.held, record.change)), |lease| {
             self.has_ended(lease)
         })
+    }
+
+    /// Makes the backups in progress ignore the end of a lease, unless that is already learned.
+    pub(super) fn keep_in_force(&mut self, lease: &Lease) {
+        if !self.cuts.is_empty() && !self.has_ended(lease) {
+            self.cuts.iter_mut().for_each(|cut| cut.keep_in_force(lease));
+        }
     }
 
     pub(crate) fn drop_cut(&mut self, number: u64) {
