@@ -356,7 +356,7 @@ impl Cluster {
     /// Streams a consistent snapshot of all keys in all buckets, with their values and fencing tokens.
     ///
     /// Writes pause for a few round trips, whatever the size of the store. A seat serves up to eight snapshots, and may
-    /// discard one that is not read for a minute while its keys change.
+    /// discard one whose keys change much faster than they are read.
     ///
     /// Entries attached to sessions are omitted: their keys are saved as vacant, with a higher next token.
     ///

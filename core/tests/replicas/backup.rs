@@ -214,6 +214,26 @@ fn a_long_run_of_newer_keys_is_skipped_over_several_turns() {
 }
 
 #[test]
+fn stalled_backups_are_dropped_before_they_double_the_memory() {
+    let mut world = World::new();
+    let lease = Lease::Latch { nonce: [1; 16] };
+    for name in ["a", "b", "c"] {
+        world.call(1, put(&key(name), &"x".repeat(1_000_000), vec![lease.clone()]), None);
+    }
+    world.pass(2);
+    let calls = [(); 8].map(|()| world.call(1, BACKUP, None));
+    world.pass(1);
+    world.call(1, Op::End { lease }, None);
+    world.pass(3);
+    let kept = calls.into_iter().filter(|call| {
+        let Some(&Outcome::Backup { number, .. }) = world.outcome(*call) else { panic!("no page") };
+        let next = world.call(1, Op::Backup { number: Some(number), after: Some(key("a")) }, None);
+        matches!(world.outcome(next), Some(Outcome::Backup { .. }))
+    });
+    assert_eq!(kept.count(), 6);
+}
+
+#[test]
 fn a_pause_lasts_while_it_is_extended_and_ends_with_the_coordinators_link() {
     let mut world = World::new();
     let pause = |step| Message::Pause { query: QueryId { opening: Opening(1), number: 1_000 }, step };

@@ -23,6 +23,9 @@ const EXTEND_EVERY: Duration = Duration::from_millis(250);
 /// How long a pause waits for seats to catch up, for each key. Under load, distant seats may need the pause for that.
 const CATCH_UP_PER_KEY: Duration = Duration::from_micros(100);
 
+/// The percentage of this seat's changes that a peer must have pulled even after that wait, if it pulls at all.
+const BULK: u32 = 90;
+
 /// A seat's acknowledgement of a step.
 #[derive(Clone, Copy)]
 pub(crate) struct Ack {
@@ -47,7 +50,7 @@ impl View<'_> {
         let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim) else { return false };
         self.catch_up.has_caught_up(claim.store, 1)
             && (is_late || !self.catch_up.has_more_pages(link))
-            && self.peers.catch_up_percent(claim.store) >= Some(if is_late { 90 } else { 100 })
+            && self.peers.catch_up_percent(claim.store).unwrap_or(BULK) >= if is_late { BULK } else { 100 }
     }
 }
 

@@ -15,6 +15,9 @@ const MAX_READERS: usize = 8;
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 const MAX_IDLE_BYTES: usize = 4 << 20;
 
+/// Together, backups may add half of the store's size to it, or this many bytes if that is more.
+const MIN_BUDGET: u64 = 16 << 20;
+
 /// The most records that are visited in one turn. Long runs of them may be internal, or newer than the backup.
 const MAX_VISITED: usize = 4_096;
 
@@ -27,6 +30,8 @@ struct Reader {
     /// The number of its [`Cut`].
     number: u64,
     last_read: Duration,
+    /// The size of the store when it began, in bytes.
+    store: u64,
     /// Whether the first page has been sent, and whether the last.
     has_begun: bool,
     is_complete: bool,
@@ -36,7 +41,9 @@ struct Reader {
 
 fn gone() -> Outcome {
     Outcome::Failed {
-        error: Error::Refused { why: "this seat no longer has that backup: start a new one".into() },
+        error: Error::Refused {
+            why: "this seat no longer has that backup: start a new one, and read it faster".into(),
+        },
     }
 }
 
@@ -75,16 +82,26 @@ impl Reader {
 impl Readers {
     /// Starts to serve a confirmed cut.
     pub(super) fn add(&mut self, cx: &mut Context, records: &mut Records, number: u64, origin: Origin) {
-        let worth = |at: &usize| (!self.0[*at].is_complete, self.0[*at].last_read);
         if self.0.len() == MAX_READERS
-            && let Some(least) = (0..MAX_READERS).min_by_key(worth)
+            && let Some(least) = self.least_useful()
         {
             self.remove(cx, records, least);
         }
         let pending = Some((origin, Cut::start()));
-        let mut reader = Reader { number, last_read: cx.now, has_begun: false, is_complete: false, pending };
+        let mut reader = Reader {
+            number,
+            last_read: cx.now,
+            store: records.size.total,
+            has_begun: false,
+            is_complete: false,
+            pending,
+        };
         reader.serve(cx, records);
         self.0.push(reader);
+    }
+
+    fn least_useful(&self) -> Option<usize> {
+        (0..self.0.len()).min_by_key(|at| (!self.0[*at].is_complete, self.0[*at].last_read))
     }
 
     fn remove(&mut self, cx: &mut Context, records: &mut Records, at: usize) {
@@ -117,14 +134,17 @@ impl Readers {
         self.0.iter_mut().for_each(|reader| reader.serve(cx, records));
     }
 
-    /// Drops an idle backup.
+    /// Drops an idle backup, or the one that was read least recently if all take too much memory.
     pub(super) fn expire(&mut self, cx: &mut Context, records: &mut Records) {
         let is_expired = |reader: &Reader| {
             let has_grown = |cut: &Cut| cut.number == reader.number && cut.bytes > MAX_IDLE_BYTES;
             cx.now.saturating_sub(reader.last_read) >= cx.paced(IDLE_AFTER, 60)
                 && (reader.is_complete || records.cuts.iter().any(has_grown))
         };
-        if let Some(at) = self.0.iter().position(is_expired) {
+        let store = self.0.iter().fold(records.size.total, |most, reader| most.max(reader.store));
+        let used = records.cuts.iter().fold(records.size.total, |sum, cut| sum + cut.bytes as u64);
+        let excess = self.least_useful().filter(|_| used > store + MIN_BUDGET.max(store / 2));
+        if let Some(at) = self.0.iter().position(is_expired).or(excess) {
             self.remove(cx, records, at);
         }
     }
