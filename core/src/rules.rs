@@ -353,6 +353,16 @@ rules! {
     receipts_only_rise: ReceiptsOnlyRise,
     /// Catching up transfers receipts, because it skips replaced revisions.
     catch_up_with_receipts: CatchUpWithReceipts,
+    /// Dropping a receipt raises its key's horizon, so that a retry is not told that it lost.
+    receipts_leave_a_horizon: ReceiptsLeaveAHorizon,
+    /// Catching up transfers horizons.
+    catch_up_with_horizons: CatchUpWithHorizons,
+    /// Dropping the horizon of a compacted key raises the one for all such keys.
+    compacted_keys_share_a_horizon: CompactedKeysShareAHorizon,
+    /// A store that drops receipts has a newer format, and refuses seats that would ignore its horizons.
+    horizons_need_version: HorizonsNeedVersion,
+    /// A store keeps the vacant row of a session's state or an intent until it has learned of the lease's end.
+    rows_outlast_their_lease: RowsOutlastTheirLease,
     /// A missing receipt means a loss only once the revision after the swap's own is chosen.
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.

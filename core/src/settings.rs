@@ -104,6 +104,9 @@ pub struct Settings {
     /// The minimum time for which a running seat retains vacant keys, and the minimum interval between compactions. A
     /// prefix watcher that was disconnected for longer gets a full listing again.
     ///
+    /// The receipts of swaps and the rows of ended TTL sessions are kept for one to two times this long. A swap that is
+    /// retried later can fail with an unknown outcome.
+    ///
     /// Default: 10 minutes. Range: 10 ms to 1 day.
     pub keep_names_for: Duration,
     /// Whether only seat 1 bootstraps the cluster, using its own cluster size, while other nodes join the cluster that

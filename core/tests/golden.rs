@@ -274,12 +274,21 @@ fn scan_messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn retention_messages() -> Vec<(&'static str, Message)> {
+    vec![
+        ("request names", Message::Request { number: 1, op: Op::Names { count: 2 }, patience: None }),
+        ("response names", Message::Response { number: 1, outcome: Outcome::Names { first: [3; 16] } }),
+        ("response forgotten", Message::Response { number: 1, outcome: Outcome::Forgotten {} }),
+    ]
+}
+
 #[test]
 fn each_message_has_its_bytes() {
     let golden = include_str!("golden-messages.txt");
     let written: String = messages()
         .iter()
         .chain(&swap_messages())
+        .chain(&retention_messages())
         .chain(&scan_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))
         .collect();
@@ -339,7 +348,7 @@ fn swaps_write_their_bytes() {
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN_SWAPS") {
         std::fs::write(path, &written).unwrap();
     }
-    assert_eq!(written, include_str!("golden-store-lanes.txt"), "the records of swaps have changed");
+    assert_eq!(written, include_str!("golden-store-receipts.txt"), "the records of swaps have changed");
 }
 
 /// A cluster of one puts one erasable key; what is then in its store, in the order of keys.
@@ -384,6 +393,13 @@ fn peek<'a>(lines: impl Iterator<Item = &'a str>) -> Option<Outcome> {
 #[test]
 fn a_store_with_receipts_in_bitmaps_opens() {
     let swapped = include_str!("golden-store-swaps.txt").lines().take(5);
+    let answer = peek(include_str!("golden-store.txt").lines().chain(swapped));
+    assert!(matches!(answer, Some(Outcome::Value { entry, .. }) if entry.revision() == 1));
+}
+
+#[test]
+fn a_store_with_receipts_that_name_no_key_opens() {
+    let swapped = include_str!("golden-store-lanes.txt").lines().take(5);
     let answer = peek(include_str!("golden-store.txt").lines().chain(swapped));
     assert!(matches!(answer, Some(Outcome::Value { entry, .. }) if entry.revision() == 1));
 }

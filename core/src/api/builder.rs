@@ -205,7 +205,8 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         published.set_clocks(Moment { steady: timer.now(), unix: timer.unix() });
         let name = plan.cluster.clone().unwrap_or_default();
         let settings = plan.settings;
-        let (cluster, commands) = Cluster::new(name, settings.clone(), random, published.clone());
+        let (cluster, commands) =
+            Cluster::new(name, settings.clone(), random, seat.is_some(), published.clone());
         let setup = Setup { cluster: plan.cluster, cluster_size, seat, settings, entropy };
         let (dial, is_spare) = (plan.dial, plan.spare);
         let survey = plan.survey.filter(|_| is_spare || seat.is_none()).map(|start| start(&setup, &dial));

@@ -270,9 +270,11 @@ pub(super) fn check_size(what: &str, size: usize, limit: usize) -> Result<(), Er
     Err(Error::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 })
 }
 
+/// The error for an outcome that is not a result of the call.
 pub(super) fn unexpected(outcome: &Outcome) -> Error {
     // Formatting the whole outcome would add the `Debug` code of every message to the browser build.
     let what = match outcome {
+        Outcome::Forgotten {} => return Error::Timeout { effect: Effect::Unknown },
         Outcome::Failed { error } => error.code(),
         _ => "wrong response type",
     };
@@ -288,10 +290,6 @@ impl Cluster {
     /// Waits for a time on that clock. Fails if the node stops.
     pub(crate) fn sleep_until(&self, at: Duration) -> impl Future<Output = Result<(), Error>> {
         self.shared.sleep_until(at)
-    }
-
-    pub(crate) fn new_latch(&self) -> Lease {
-        Lease::Latch { nonce: self.name_of_lease() }
     }
 }
 

@@ -16,7 +16,8 @@ impl Swap {
     /// its tries has.
     ///
     /// The key, the version and the value must be the same, and the lane must not have been used since. A cluster that was
-    /// restored meanwhile has no record of the first try.
+    /// restored meanwhile has no record of the first try. After [`keep_names_for`](crate::Settings::keep_names_for),
+    /// the retry can fail with [`Error::Timeout`] because the outcome is no longer known.
     pub fn retry_of(self, id: SwapId) -> Self {
         Self { identified: Some(Try { id, is_retry: true, run: swap }), ..self }
     }
@@ -48,9 +49,11 @@ fn swap(swap: Swap, attempt: Try<Swap, Option<Chosen>>) -> BoxFuture<Option<Chos
         };
         match swapped(id.to_key(), send(attempt.is_retry).await?)? {
             // A proxy may have repeated the request without marking it. Only the receipt can tell.
-            Some(chosen) if !attempt.is_retry && is_overtaken(&chosen) => {
-                swapped(id.to_key(), send(true).await?)
-            }
+            Some(chosen) if !attempt.is_retry && is_overtaken(&chosen) => match send(true).await? {
+                // The version was replaced long before this first try.
+                Outcome::Forgotten {} => Ok(Some(chosen)),
+                outcome => swapped(id.to_key(), outcome),
+            },
             chosen => Ok(chosen),
         }
     })
@@ -74,16 +77,27 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
             _ if attempt.is_retry => return Err(Error::Timeout { effect: Effect::Unknown }),
             _ => return Ok(false),
         };
-        // Receipts make an erase's result exact even after its generation, so it costs nothing to assume a duplicate.
-        let op = Op::Swap { id, expected, value: None, request: attempt.id.into(), is_retry: true };
-        match (call.run(op).await, latch) {
+        let request = attempt.id.into();
+        let send = |is_retry| call.run(Op::Swap { id: id.clone(), expected, value: None, request, is_retry });
+        let is_over = state.generation > generation;
+        let outcome = match send(attempt.is_retry || is_over).await {
+            Ok(Outcome::Forgotten {}) if attempt.is_retry || !is_over => {
+                Err(Error::Timeout { effect: Effect::Unknown })
+            }
+            // A proxy may have repeated the request without marking it. Only the receipt can tell.
+            Ok(Outcome::Value { .. } | Outcome::Absent { .. }) if !attempt.is_retry && !is_over => {
+                send(true).await
+            }
+            outcome => outcome,
+        };
+        match (outcome, latch) {
             // Without swaps, only write-once entries exist, and erases have no receipts.
             (Err(Error::Unsupported { .. }), Some(latch)) => {
                 call.cluster.warn(SEVERAL_CAN_WIN);
                 call.end(latch).await.map(|()| true)
             }
             (Err(Error::Unsupported { .. }), None) if attempt.is_retry => Err(Error::LeaseEnded),
-            (Err(Error::Unsupported { .. }), None) if state.generation > generation => Ok(false),
+            (Err(Error::Unsupported { .. }), None) if is_over => Ok(false),
             (outcome, _) => Ok(matches!(outcome?, Outcome::Ended {})),
         }
     })

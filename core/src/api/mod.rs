@@ -23,6 +23,7 @@ mod keys;
 mod known;
 mod lanes;
 mod message;
+mod names;
 mod open_session;
 mod put;
 mod renewal;
@@ -160,8 +161,7 @@ pub(crate) struct Shared {
     commands: mpsc::UnboundedSender<Command>,
     next_call: AtomicU64,
     random: Mutex<Random>,
-    /// The next lease name; see `name_of_lease`.
-    next_lease: Mutex<u128>,
+    names: names::Names,
     lanes: Lanes,
     settings: Settings,
     published: Arc<Published>,
@@ -186,17 +186,17 @@ impl Cluster {
         name: String,
         settings: Settings,
         mut random: Random,
+        has_seat: bool,
         published: Arc<Published>,
     ) -> (Self, mpsc::UnboundedReceiver<Command>) {
         let (commands, inbox) = mpsc::unbounded();
-        // The low 32 bits are a counter. The random prefix keeps this node's names distinct from other nodes'.
-        let first_lease = u128::from_be_bytes(random.name()) & !u128::from(u32::MAX);
+        let names = names::Names::new(random.name(), has_seat);
         let shared = Shared {
             name,
             commands,
             next_call: AtomicU64::new(0),
             random: Mutex::new(random),
-            next_lease: Mutex::new(first_lease),
+            names,
             lanes: Lanes::default(),
             settings,
             published,
@@ -461,15 +461,6 @@ impl Cluster {
 
     fn waiting(&self, topic: Topic) -> Waiting {
         Waiting::new(self.shared.published.clone(), topic)
-    }
-
-    /// Returns an ID for a request that leases are named after. The IDs are consecutive, so that stores can record
-    /// compactly which leases have ended.
-    fn name_of_lease(&self) -> [u8; 16] {
-        let mut next = self.shared.next_lease.lock().unwrap_or_else(PoisonError::into_inner);
-        let name = *next;
-        *next = name.wrapping_add(1);
-        name.to_be_bytes()
     }
 
     /// Returns a timestamped ID for a request that no lease is named after.

@@ -1,6 +1,7 @@
 //! Puts and their leases.
 
 use std::future::IntoFuture;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::argument::IntoKey;
@@ -33,8 +34,11 @@ pub struct Put {
     caller: Caller,
     target: Target,
     value: Result<Value, Error>,
-    /// Set only if a lease is named after the request.
-    request: Option<RequestId>,
+    /// Set only if a lease is named after the request. Clones share the ID, which the first to run obtains.
+    request: Option<Arc<OnceLock<RequestId>>>,
+    is_erasable: bool,
+    /// Unix times in milliseconds.
+    deadlines: Vec<u64>,
     leases: Vec<Lease>,
     /// The TTL sessions among the leases that were given by ID, and so may not exist.
     unchecked: Vec<SessionId>,
@@ -60,6 +64,8 @@ impl Put {
             target,
             value,
             request: None,
+            is_erasable: false,
+            deadlines: Vec::new(),
             leases: Vec::new(),
             unchecked: Vec::new(),
             parents: Vec::new(),
@@ -77,8 +83,8 @@ impl Put {
 
     /// Allows any client to [`erase`](crate::Cluster::erase) the entry.
     pub fn erasable(mut self) -> Self {
-        let request = self.name_request();
-        self.leases.push(Lease::own_latch(request));
+        self.name_request();
+        self.is_erasable = true;
         self
     }
 
@@ -96,8 +102,8 @@ impl Put {
         self.erasable()
     }
 
-    fn name_request(&mut self) -> RequestId {
-        *self.request.get_or_insert_with(|| RequestId(self.caller.cluster.name_of_lease()))
+    fn name_request(&mut self) {
+        self.request.get_or_insert_default();
     }
 
     /// Attaches the entry to a session, so that the key becomes vacant when the [`Session`] ends.
@@ -141,9 +147,8 @@ impl Put {
     /// [`expires_in`](Self::expires_in).
     pub fn until(mut self, moment: SystemTime) -> Self {
         let since = moment.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let unix_ms = millis(since);
-        let nonce = self.name_request().0;
-        self.leases.push(Lease::Deadline { nonce, unix_ms });
+        self.name_request();
+        self.deadlines.push(millis(since));
         self
     }
 
@@ -164,12 +169,21 @@ impl Put {
     }
 
     async fn run(mut self) -> Result<Chosen, Error> {
-        let request = self.request.unwrap_or_else(|| self.caller.cluster.new_request());
         let call = self.caller.begin();
         let bucket = self.target.bucket.clone()?;
         let id = call.key_id(self.target)?;
         let value = self.value?;
         check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
+        let request = match &self.request {
+            Some(shared) => {
+                let name = call.name_of_lease().await?;
+                *shared.get_or_init(|| RequestId(name))
+            }
+            None => call.cluster.new_request(),
+        };
+        if self.is_erasable {
+            self.leases.push(Lease::own_latch(request));
+        }
         for session in self.unchecked {
             Box::pin(call.cluster.shared.opened.check(&call, session)).await?;
         }
@@ -182,7 +196,9 @@ impl Put {
             }
         }
         if let Some(time) = self.lasts {
-            let unix_ms = call.clock().await?.saturating_add(millis(time));
+            self.deadlines.push(call.clock().await?.saturating_add(millis(time)));
+        }
+        for unix_ms in self.deadlines {
             self.leases.push(Lease::Deadline { nonce: request.0, unix_ms });
         }
         self.leases.extend(call.leases_of_bucket(&bucket).await?);

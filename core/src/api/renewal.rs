@@ -52,7 +52,8 @@ impl Renewal {
         }
         check_size("label", label.as_ref().map_or(0, |label| label.cbor().len()), MAX_LABEL)?;
         loop {
-            let (id, sent) = (new_id(&call.cluster, purpose), call.cluster.shared.published.moment());
+            let id = new_id(call.name_of_lease().await?, purpose);
+            let sent = call.cluster.shared.published.moment();
             let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
             match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
                 Ok(Outcome::Value { entry, generation, won: true }) => {
@@ -176,9 +177,9 @@ impl Opened {
     }
 }
 
-/// A node numbers its TTL sessions like its other leases, so that their ends share pages.
-fn new_id(cluster: &Cluster, purpose: Purpose) -> SessionId {
-    let name = u128::from_be_bytes(cluster.name_of_lease());
+/// TTL sessions are named like other leases, so that their ends share pages.
+fn new_id(name: [u8; 16], purpose: Purpose) -> SessionId {
+    let name = u128::from_be_bytes(name);
     let node = NodeId((name & !u128::from(u32::MAX)).to_be_bytes());
     let n = u64::from(name as u32) | if purpose == Purpose::Claim { SessionId::FOR_CLAIM } else { 0 };
     SessionId { incarnation: Incarnation { node, boot: SessionId::TTL_BOOT }, n }

@@ -110,7 +110,7 @@ impl Request {
                     return Ok(Answer::OtherTtl(ttl));
                 }
                 let given = Session::renewed_elsewhere(cluster, session, ttl);
-                (tenure.within, tenure.latch) = (Some(given.view()), Some(cluster.new_latch()));
+                (tenure.within, tenure.latch) = (Some(given.view()), Some(call.new_latch(None).await?));
                 let waiter = Waiter { cluster, session, ttl, latch: tenure.latch.clone() };
                 let holding =
                     match select(pin!(self.take(&call, tenure)), pin!(waiter.keep_alive(started))).await {

@@ -10,15 +10,11 @@ use crate::api::call::Call;
 use crate::api::{Attached, Session};
 use crate::codec::{Hex, Reader};
 use crate::rules::Rules;
-use crate::types::{Bucket, Error, Key, KeyId, Lease, SessionId, Value};
-
-/// Intents are names, because seats of every release accept and compact those, and nothing lists them.
-const BUCKET: &str = "$name";
-const PREFIX: &str = "\0intent/";
+use crate::types::{Bucket, Error, INTENT_BUCKET, INTENT_PREFIX, Key, KeyId, Lease, SessionId, Value};
 
 /// All intents have keys of one length, so those for one claim are adjacent.
 fn key(claim: &KeyId, latch: &[u8; 16]) -> Result<Key, Error> {
-    Key::new(&format!("{PREFIX}{}{}", Hex(&claim.fnv().to_be_bytes()), Hex(latch)))
+    Key::new(&format!("{INTENT_PREFIX}{}{}", Hex(&claim.fnv().to_be_bytes()), Hex(latch)))
 }
 
 /// An intent's value. The hash in its key is too weak to identify the claim, whose name may be too long for a value.
@@ -27,7 +23,7 @@ fn digest(claim: &KeyId) -> Value {
 }
 
 pub(super) fn is_intent(id: &KeyId) -> bool {
-    id.is_in(BUCKET) && Reader::new(id.key()).text().is_ok_and(|name| name.starts_with(PREFIX))
+    id.is_in(INTENT_BUCKET) && Reader::new(id.key()).text().is_ok_and(|name| name.starts_with(INTENT_PREFIX))
 }
 
 /// Records that `request`, a part of a TTL session, is for `claim`. The intent ends with that part.
@@ -36,7 +32,7 @@ pub(super) async fn announce(call: &Call, request: &Session, claim: &KeyId) -> R
     if let Lease::Latch { nonce } = request.own_lease()
         && rules.requests_announce_intents()
     {
-        let put = call.cluster.put(key(claim, &nonce)?, digest(claim)).library(BUCKET);
+        let put = call.cluster.put(key(claim, &nonce)?, digest(claim)).library(INTENT_BUCKET);
         put.bound_to(request).due(call.due).await?;
     }
     if request.outlasts_opener() && rules.further_claims_renew() {
@@ -47,7 +43,7 @@ pub(super) async fn announce(call: &Call, request: &Session, claim: &KeyId) -> R
 
 /// Ends the session's requests for `claim`. Returns whether there were any.
 pub(super) async fn withdraw(call: &Call, session: SessionId, claim: &KeyId) -> Result<bool, Error> {
-    let bound = |byte| Ok::<_, Error>(KeyId::new(Bucket::system(BUCKET), key(claim, &[byte; 16])?));
+    let bound = |byte| Ok::<_, Error>(KeyId::new(Bucket::system(INTENT_BUCKET), key(claim, &[byte; 16])?));
     let (mut attached, last, mut found_any) = (Attached::new(call, session), bound(u8::MAX)?, false);
     attached.skip_to(bound(0)?);
     while let Some(id) = attached.next_key(&|id| *id <= last).await? {

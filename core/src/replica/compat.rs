@@ -1,7 +1,7 @@
 //! Everything that exists only for older protocol versions and store formats (`docs/reference/compatibility.md`).
 
 use crate::paxos::AcceptorState;
-use crate::types::{ENDS, Entry, Error, KeyId};
+use crate::types::{ENDS, Effect, Entry, Error, KeyId};
 use crate::wire::{Message, Op, Outcome, PROTOCOL};
 
 /// The first protocol version with `Message::Removed`. Older peers refuse a removed store with `Message::Refuse`.
@@ -37,6 +37,18 @@ pub(crate) fn swaps_unsupported(obstacle: &str) -> Error {
 
 /// The first protocol version with `Op::Attached` and `Message::Scan`.
 pub(crate) const HAS_SCANS: u32 = 9;
+
+/// The first protocol version with horizons. An older seat would take a dropped receipt for a loss.
+pub(crate) const HAS_RETENTION: u32 = 9;
+
+/// Converts `Outcome::Forgotten` to an error that an older client reports as a timeout with an unknown effect. After an
+/// actual timeout it could start a hedged swap again as a first try.
+pub(crate) fn without_horizons(outcome: Outcome) -> Outcome {
+    let Outcome::Forgotten {} = outcome else { return outcome };
+    Outcome::Failed {
+        error: Error::NoQuorum { connected: 1, quorum: 1, cluster_size: 1, effect: Effect::Unknown },
+    }
+}
 
 pub(crate) fn scans_unsupported() -> Error {
     let why = "a seat runs an older release, so a release neither withdraws requests nor closes its session, and \

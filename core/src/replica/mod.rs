@@ -127,8 +127,11 @@ impl Replica {
         Self::start(setup, loaded, rules)
     }
 
-    fn start(setup: Setup, loaded: Loaded, rules: Rules) -> Result<Self, Error> {
-        let Setup { cluster, cluster_size, seat, settings, entropy } = setup;
+    fn start(
+        Setup { cluster, cluster_size, seat, settings, entropy }: Setup,
+        loaded: Loaded,
+        rules: Rules,
+    ) -> Result<Self, Error> {
         let mut random = Random::new(entropy, 0);
         if cluster_size.is_some_and(|size| Seat::new(size).is_none()) {
             return Err(Error::invalid(format!("a cluster has 1 to {} seats", Seat::MAX)));
@@ -163,6 +166,7 @@ impl Replica {
             probes: Probes::new(rules),
             pace: Pace::default(),
             has_swaps: store.has_swaps(),
+            drops_receipts: store.has_horizons(),
             without_swaps: Vec::new(),
             without_scans: Vec::new(),
             settings,

@@ -4,8 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::ended::ENDED;
-use super::{Bucket, Error, Key, KeyId, Lease, NodeId, RequestId, Value};
-use crate::codec::{Hex, Quoted, decode, encode};
+use super::{Bucket, Error, Key, KeyId, KeyVersion, Lease, NodeId, RequestId, Value};
+use crate::codec::{Hex, Quoted, decode, encode, wire_struct};
 
 /// The highest number in a lane, and the mask of the number in an ID.
 const LAST: u128 = (1 << 48) - 1;
@@ -16,8 +16,9 @@ const RECEIPT_BOOT: u64 = u64::MAX;
 /// Identifies a swap, so that it can be [retried](crate::Swap::retry_of) at any node.
 ///
 /// An ID consists of a *lane*, which is 80 random bits, and a number below 2⁴⁸. A client waits for one swap per lane at
-/// a time, and gives each a higher number. Seats keep one small record per lane for ever, so reuse lanes. Start a new
-/// lane if the last number is lost: a swap whose number is too low can report a wrong result.
+/// a time, and gives each a higher number. Seats keep one small record per lane until it has been idle for
+/// [`keep_names_for`](crate::Settings::keep_names_for). Start a new lane if the last number is lost: a swap whose number
+/// is too low can report a wrong result.
 ///
 /// ```
 /// use paxoskv_core::SwapId;
@@ -55,16 +56,24 @@ impl SwapId {
 
     /// The key of the row that holds the lane's receipt.
     pub(crate) fn row(self) -> KeyId {
+        KeyId::new(Bucket::system(ENDED), Key::from_canonical(encode(&Box::<[u8]>::from(&self.lane()[..10]))))
+    }
+
+    /// The key of the lane's row in protocol version 8. It names no key, so it can only expire with the other row.
+    pub(crate) fn plain_row(self) -> KeyId {
         KeyId::new(Bucket::system(ENDED), Key::from_canonical(encode(&self.lane())))
     }
 
     /// The value of that row while this swap is the lane's last winner.
-    pub(crate) fn receipt(self) -> Value {
+    pub(crate) fn plain_receipt(self) -> Value {
         Value::from_wire(&self.number())
     }
 
     /// The swap whose receipt a row holds, or `None` for any other row.
     pub(crate) fn of_row(row: &KeyId, receipt: &Value) -> Option<Self> {
+        if let Some(receipt) = Receipt::of_row(row, receipt) {
+            return Some(receipt.writer.into());
+        }
         Self::new(decode(row.is_in(ENDED).then(|| row.key())?).ok()?, decode(receipt.cbor()).ok()?)
     }
 
@@ -81,6 +90,22 @@ impl SwapId {
     fn new(lane: [u8; 16], number: u64) -> Option<Self> {
         let (lane, number) = (u128::from_be_bytes(lane), u128::from(number));
         (lane & LAST == 0 && number <= LAST).then_some(Self(lane | number))
+    }
+}
+
+/// The record that a swap has written one version of a key.
+pub(crate) struct Receipt {
+    pub(crate) writer: RequestId,
+    pub(crate) id: KeyId,
+    pub(crate) version: KeyVersion,
+}
+
+wire_struct!(Receipt { writer, id, version });
+
+impl Receipt {
+    /// The receipt in a lane's [row](SwapId::row), or `None` for any other row.
+    pub(crate) fn of_row(row: &KeyId, value: &Value) -> Option<Self> {
+        decode(row.is_in(ENDED).then(|| value.cbor())?).ok()
     }
 }
 
@@ -137,8 +162,9 @@ mod tests {
     #[test]
     fn a_receipt_is_never_taken_for_a_page_of_ended_leases() {
         let id = SwapId::first([7; 16]);
-        assert_eq!(SwapId::of_row(&id.row(), &id.receipt()), Some(id));
+        assert_eq!(SwapId::of_row(&id.plain_row(), &id.plain_receipt()), Some(id));
         assert_eq!(leases_on(&id.row()), None);
-        assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &id.receipt()), None);
+        assert_eq!(leases_on(&id.plain_row()), None);
+        assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &id.plain_receipt()), None);
     }
 }

@@ -5,10 +5,16 @@ use std::time::Duration;
 
 use super::key::SESSIONS;
 use super::{Bucket, Entry, Key, KeyId, Lease, RequestId, SessionId, Value};
-use crate::codec::{decode, encode, wire_struct};
+use crate::codec::{Hex, Reader, decode, encode, wire_struct};
 
 /// The shortest and the longest TTL.
 pub(crate) const TTLS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(24 * 3_600);
+
+/// Intents are names, because seats of every release accept and compact those, and nothing lists them.
+pub(crate) const INTENT_BUCKET: &str = "$name";
+
+/// The start of an intent's name. The hash of its claim's key and its latch follow, in hexadecimal.
+pub(crate) const INTENT_PREFIX: &str = "\0intent/";
 
 /// What the cluster stores about a TTL session. See [`Cluster::session_info`](crate::Cluster::session_info).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,6 +80,18 @@ impl SessionId {
     /// The TTL session whose state a key holds.
     pub(crate) fn of_state(id: &KeyId) -> Option<Self> {
         decode::<Self>(id.is_in(SESSIONS).then(|| id.key())?).ok().filter(|session| session.has_ttl())
+    }
+}
+
+impl KeyId {
+    /// The lease that every entry of this key has, if the key is a TTL session's state or an intent.
+    pub(crate) fn own_lease(&self) -> Option<Lease> {
+        if !self.is_in(INTENT_BUCKET) {
+            return SessionId::of_state(self).map(SessionId::lease);
+        }
+        let latch =
+            Hex::decode(Reader::new(self.key()).text().ok()?.strip_prefix(INTENT_PREFIX)?.get(16..)?)?;
+        Some(Lease::Latch { nonce: latch.try_into().ok()? })
     }
 }
 

@@ -117,6 +117,11 @@ pub enum Op {
         /// Only keys after this one.
         after: Option<KeyId>,
     },
+    /// Requests consecutive names for latches, deadlines and TTL sessions. Since version 9.
+    Names {
+        /// The number of names.
+        count: u32,
+    },
 }
 
 /// Where a waiting put joins the queue.
@@ -207,6 +212,7 @@ wire_enum!(Op, "an operation" {
     13 => Swap { id, expected, value, request, is_retry },
     14 => WatchRevision { id, after },
     15 => Attached { session, after },
+    110 => Names { count },
 });
 
 /// The result of an [`Op`].
@@ -292,6 +298,13 @@ pub enum Outcome {
         /// Whether there may be more after the last of these.
         more: bool,
     },
+    /// Names that no other request gets.
+    Names {
+        /// The lowest, as a big-endian number.
+        first: [u8; 16],
+    },
+    /// A repeated swap may have won, but its receipt would have expired. Since version 9.
+    Forgotten {},
     /// The operation failed.
     Failed {
         /// The cause.
@@ -314,6 +327,8 @@ wire_enum!(Outcome, "an outcome" {
     11 => Answered { value },
     12 => Unreachable {},
     13 => Attached { keys, more },
+    110 => Names { first },
+    111 => Forgotten {},
 });
 
 /// A key in a listing.

@@ -219,6 +219,7 @@ fn op() -> impl Strategy<Value = Op> {
         Just(Op::Status {}),
         swaps::op(),
         Just(Op::Clock {}),
+        any::<u32>().prop_map(|count| Op::Names { count }),
         (incarnation(), incarnation(), number(), value(), any::<[bool; 2]>()).prop_map(
             |(to, from, n, value, [asks, relay])| {
                 let [to, from] = [to, from].map(|incarnation| SessionId { incarnation, n });
@@ -258,6 +259,8 @@ fn outcome() -> impl Strategy<Value = Outcome> {
         }),
         Just(Outcome::Ended {}),
         number().prop_map(|unix_ms| Outcome::Clock { unix_ms }),
+        any::<[u8; 16]>().prop_map(|first| Outcome::Names { first }),
+        Just(Outcome::Forgotten {}),
         (option::of(number()), incarnation(), value()).prop_map(|(number, incarnation, value)| {
             Outcome::Received { number, from: SessionId { incarnation, n: 1 }, value }
         }),

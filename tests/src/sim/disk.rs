@@ -40,6 +40,8 @@ pub struct Disk {
     /// Epochs in which its store was frozen for a compaction.
     pub(super) frozen: BTreeSet<Epoch>,
     rows: BTreeMap<KeyId, Acceptor>,
+    /// The receipts that its store has dropped.
+    expired: BTreeSet<SwapId>,
     /// The floors that rosters name, by the epochs before.
     floors: BTreeMap<Epoch, Generation>,
 }
@@ -80,11 +82,12 @@ impl Disk {
         self.rows.iter().filter_map(|(id, row)| ended_page(id, row)).any(|page| page.has(lease))
     }
 
-    /// Whether it has the receipt of this swap, or of a later one in its lane.
+    /// Whether it has, or had, the receipt of this swap, or of a later one in its lane.
     pub fn has_receipt(&self, swap: SwapId) -> bool {
         self.rows
             .iter()
             .filter_map(|(id, row)| ended_page(id, row)?.receipt())
+            .chain(self.expired.iter().copied())
             .any(|last| last.has_reached(swap))
     }
 
@@ -122,7 +125,8 @@ impl Disk {
         for key in &batch.removes {
             self.records.remove(key);
             let Some(id) = stored_key(key) else { continue };
-            self.rows.remove(&id);
+            let removed = self.rows.remove(&id);
+            self.expired.extend(removed.and_then(|row| ended_page(&id, &row)?.receipt()));
             // A store removes the row of an end register once it has learned the end, and keeps one bit instead.
             if let (Some(_), Ok(value)) = (Lease::of_end(&id), Value::new(&true)) {
                 let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };

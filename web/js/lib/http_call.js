@@ -23,7 +23,7 @@ export const LONGEST = 240_000;
 export const ATTEMPT = 10_000;
 
 /**
- * The idle lanes of swap IDs. The cluster keeps a record of each lane for ever, so all clients share them.
+ * The idle lanes of swap IDs. The cluster keeps a record of each lane for a while, so all clients share them.
  *
  * @type {{ name: string, swaps: number }[]}
  */

@@ -29,10 +29,14 @@ impl Session {
 
     /// Returns a part of this session that `latch` can end, as soon as the session is not suspended.
     pub(crate) async fn open_part(&self, call: &Call, latch: Option<Lease>) -> Result<Self, Error> {
+        let latch = match latch {
+            Some(latch) => latch,
+            None => call.new_latch(self.parts.last().map(|outer| &outer.latch)).await?,
+        };
         self.until_active(call).await?;
         let mut part = self.view();
         part.use_stand_in()?;
-        part.parts.push(Part::new(latch.unwrap_or_else(|| self.cluster.new_latch())));
+        part.parts.push(Part::new(latch));
         (part.owned, part.keeps_state) = (true, true);
         Ok(part)
     }

@@ -82,7 +82,10 @@ impl Call {
     /// Whether an outcome describes a cluster's state, and not just a seat, which may not be in a cluster yet.
     pub(super) fn describes_cluster(&self, outcome: &Outcome) -> bool {
         match outcome {
-            Outcome::Failed { .. } | Outcome::Status { .. } | Outcome::Clock { .. } => false,
+            Outcome::Failed { .. }
+            | Outcome::Status { .. }
+            | Outcome::Clock { .. }
+            | Outcome::Names { .. } => false,
             Outcome::Keys { items, .. } => !items.is_empty(),
             Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. }),
             _ => true,

@@ -59,6 +59,8 @@ pub(crate) struct Requests {
     /// The bytes of observers' large values among the waiting requests.
     uploads: u64,
     pub(crate) scans: Scans,
+    /// The next name for an observer's lease.
+    next_name: Option<u128>,
 }
 
 /// What a request waits for.
@@ -151,7 +153,7 @@ impl Requests {
 
     /// Validates an operation. `Err` is an outcome that is known at once, which need not be a failure.
     fn validate(
-        &self,
+        &mut self,
         cx: &mut Context,
         electorate: &Electorate,
         registers: &Registers,
@@ -175,7 +177,10 @@ impl Requests {
                 check_swap(cx, &id, value.as_ref()).map_err(failed)?;
                 let fate = if is_retry { Fate::Unknown } else { Fate::Untried };
                 let not_before = registers.draw_turn(cx, &id, expected.revision).filter(|_| !is_retry);
-                Ok(Action::Decide(id, Goal::Swap(Swap { expected, value, request, fate, not_before })))
+                Ok(Action::Decide(
+                    id,
+                    Goal::Swap(Swap { expected, value, request, fate, not_before, is_forgotten: false }),
+                ))
             }
             Op::Get { id } => {
                 check_id(cx, &id).map_err(failed)?;
@@ -204,6 +209,7 @@ impl Requests {
             }
             Op::Keys { bucket, prefix, after } => Ok(Action::Walk(bucket, prefix, Start::Keys(after))),
             Op::Attached { session, after } => Ok(Action::Scan(session, after)),
+            Op::Names { count } => Err(Box::new(self.issue_names(cx, count))),
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
             // `dispatch` answers some of these, and the others are only for this node's own handle.
@@ -211,6 +217,13 @@ impl Requests {
                 Err(failed(Error::invalid("a seat does not execute this operation for other nodes")))
             }
         }
+    }
+
+    /// Each start has a random prefix, so nothing is stored. Its highest bit is clear, and 32 bits follow it.
+    fn issue_names(&mut self, cx: &mut Context, count: u32) -> Outcome {
+        let first = self.next_name.unwrap_or_else(|| u128::from_be_bytes(cx.random.name()) >> 33 << 32);
+        self.next_name = Some(first.wrapping_add(count.into()));
+        Outcome::Names { first: first.to_be_bytes() }
     }
 
     /// Call this before starting a write that another seat may already have executed.
@@ -404,6 +417,8 @@ pub(crate) fn respond(cx: &mut Context, origin: Origin, outcome: Outcome) {
         Origin::Observer(link, number) => {
             let outcome = if cx.lacks_swaps(link) { compat::without_stamps(outcome) } else { outcome };
             let outcome = if cx.lacks_quotas(link) { compat::without_quotas(outcome) } else { outcome };
+            let outcome =
+                if cx.without_scans.contains(&link) { compat::without_horizons(outcome) } else { outcome };
             cx.outbox.send(&[link], &Message::Response { number, outcome });
         }
         Origin::Cluster => {}

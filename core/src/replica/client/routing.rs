@@ -57,6 +57,8 @@ pub(super) fn waits_by_design(op: &Op) -> bool {
 pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
     match op {
         Op::Attached { .. } => !cx.without_scans.contains(&link),
+        // The only upgraded seat may be slow, and the node can use names of its own.
+        Op::Names { .. } => cx.without_scans.is_empty(),
         op => !cx.lacks_swaps(link) || !compat::needs_swaps(op),
     }
 }
@@ -84,6 +86,7 @@ pub(crate) fn is_local(op: &Op) -> bool {
 ///   the node has since discovered the others.
 /// - A write goes to the key's home seat, to which any other seat would forward it.
 /// - A node's prefix watchers start at one seat, and then follow [their cursors](seat_of_cursor).
+/// - Names come from one seat, so that they rise.
 /// - All other calls are spread over the seats.
 pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: &Op) -> usize {
     let home = match op {
@@ -92,7 +95,7 @@ pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: 
         // A client that steals a lock must have its put queued before it learns which holder to end.
         Op::Get { id } if id.is_in("$lock") => electorate.home_index(id),
         Op::End { lease } => electorate.home_index(&lease.end()),
-        Op::Changes { .. } => Some(me.0[0].into()),
+        Op::Changes { .. } | Op::Names { .. } => Some(me.0[0].into()),
         _ => None,
     };
     home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
@@ -142,7 +145,7 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, link: LinkId, since: Duration)
         // A seat of version 7 acknowledges no parts, so the value itself can make it look slow.
         op if value_length(op) > FRAME => is_recent() && !cx.lacks_swaps(link),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
-        Op::Attached { .. } => true,
+        Op::Attached { .. } | Op::Names { .. } => true,
         op => matches!(op, Op::Put { .. } | Op::Swap { .. } | Op::Get { .. } | Op::End { .. } | Op::Clock {}),
     }
 }

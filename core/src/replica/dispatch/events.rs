@@ -156,6 +156,7 @@ impl Replica {
         } else {
             self.store.upgrade.review(cx, &self.membership, &self.peers);
         }
+        self.store.retention.review(cx, &self.membership, &self.peers);
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);
         }

@@ -64,6 +64,7 @@ impl Replica {
             rules: _,
             started: _,
             unix: _,
+            drops_receipts: _,
             without_swaps: _,
             without_scans: _,
             // No seat is catching up in a model.

@@ -26,6 +26,7 @@ mod inspect;
 mod maintenance;
 mod progress;
 mod quotas;
+mod retention;
 mod seats;
 mod stopping;
 mod timers;

@@ -12,7 +12,7 @@ use crate::replica::registers::{Query, Reply};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::replica::{Replica, compat};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Register, is_page};
+use crate::types::{Bootstrap, Horizon, Register, is_page};
 use crate::wire::{EndedLeases, Message};
 
 impl Replica {
@@ -346,6 +346,11 @@ impl Replica {
     }
 
     fn handle_page(&mut self, link: LinkId, page: DecisionPage, ended: &[EndedLeases]) {
+        if !self.cx.drops_receipts
+            && ended.iter().any(|row| Horizon::of_row(&row.page, &row.places).is_some())
+        {
+            self.start_dropping_receipts();
+        }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);
         self.sessions.check_ends(cx, registers.records());

@@ -69,6 +69,7 @@ impl Replica {
             Timer::Again(call) => self.remote.call_again(cx, electorate, call),
             Timer::Pause => {} // Pauses advance after every input.
             Timer::ReadBackups => self.backups.readers.serve(cx, self.registers.records()),
+            Timer::Retention => self.expire_rows(),
             Timer::Heartbeat => self.sessions.heartbeat_due(cx, electorate),
             Timer::Suspend => self.sessions.check_suspension(cx),
             Timer::OpenSession(n) => self.sessions.time_out(cx, electorate, n),
@@ -80,6 +81,7 @@ impl Replica {
         self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);
         self.propose_seats();
         self.tick_quotas();
+        self.expire_rows();
         let electorate = self.peers.electorate();
         if electorate.may_vote() && electorate.has_quorum() && self.cx.rules.voters_take_calls_back() {
             self.take_back_calls(false);

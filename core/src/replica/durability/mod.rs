@@ -6,11 +6,13 @@
 //! | `contents` | Reading and creating stores while no node has them open |
 //! | `catch_up` | Learning the decisions that other seats know |
 //! | `syncs` | Learning everything that was chosen before some moment |
+//! | `retention` | When receipts and the rows of ended sessions expire |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
 //! | `upgrade` | Which other stores support swaps |
 
 pub(crate) mod catch_up;
 mod contents;
+mod retention;
 mod round_zero;
 mod store;
 mod syncs;

@@ -128,6 +128,6 @@ impl Upgrade {
     }
 }
 
-fn holders(membership: &Membership) -> impl Iterator<Item = (Seat, StoreId)> {
+pub(super) fn holders(membership: &Membership) -> impl Iterator<Item = (Seat, StoreId)> {
     Seat::all(membership.seats()).filter_map(|seat| Some((seat, membership.roster().holder(seat)?)))
 }

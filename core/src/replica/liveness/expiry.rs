@@ -107,9 +107,14 @@ fn expire(cx: &mut Context, registers: &mut Registers, session: SessionId) {
     let (id, request) = (session.state_key(), RequestId([0; 16]));
     let held = registers.records().by_id(&id).map(|record| record.held());
     let goal = match held.and_then(|held| Some(held.newest_learned()?.version_in(held.generation()))) {
-        Some(expected) => {
-            Goal::Swap(Swap { expected, value: None, request, fate: Fate::Untried, not_before: None })
-        }
+        Some(expected) => Goal::Swap(Swap {
+            expected,
+            value: None,
+            request,
+            fate: Fate::Untried,
+            not_before: None,
+            is_forgotten: false,
+        }),
         // A client may have named a session that was never opened. Unless this put finds a state, it creates a closed
         // one, which nobody can renew.
         None => {

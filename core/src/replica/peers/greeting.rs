@@ -8,7 +8,7 @@ use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
 use crate::replica::compat::{
-    HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_SCANS, HAS_SWAPS, versions_differ,
+    HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_RETENTION, HAS_SCANS, HAS_SWAPS, versions_differ,
 };
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
@@ -141,6 +141,12 @@ impl Peers {
         if cx.has_swaps && hello.newest < HAS_SWAPS && cx.rules.swaps_need_version() {
             return Err(format!(
                 "the node for {seat} runs a release that does not support mutable keys: update it"
+            )
+            .into());
+        }
+        if cx.drops_receipts && hello.newest < HAS_RETENTION && cx.rules.horizons_need_version() {
+            return Err(format!(
+                "the node for {seat} runs a release whose receipts cannot expire: update it"
             )
             .into());
         }

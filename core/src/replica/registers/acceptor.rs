@@ -8,7 +8,7 @@ use super::table::Table;
 use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Value};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, SwapId, Value};
 use crate::wire::{Message, Undecided};
 
 /// What Prepare, Accept and Read have in common.
@@ -48,7 +48,7 @@ impl AcceptorHandler<'_> {
         let (rules, generation) = (self.cx.rules, query.register.generation);
         match self.table.vote(rules, query.slot, |acceptor| acceptor.prepare(rules, generation, ballot)) {
             Some(Answer::Promise(state)) => {
-                let ended = self.flagged(asked, &state);
+                let ended = self.flagged(&query.register, asked, &state);
                 query.from.reply(self.cx, Message::Promise { query: query.id, state, ended });
             }
             Some(answer) => query.decline(self.cx, answer),
@@ -114,7 +114,7 @@ impl AcceptorHandler<'_> {
                     **next =
                         Entry { value: Value::yes(), leases: Vec::new(), ..**next }.with_stamp(next.stamp());
                 }
-                let ended = self.flagged(asked, &state);
+                let ended = self.flagged(&query.register, asked, &state);
                 query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });
             }
             Some(Err(answer)) => query.decline(self.cx, answer),
@@ -188,12 +188,18 @@ impl AcceptorHandler<'_> {
         self.table.records.close(slot);
     }
 
-    /// The flagged leases among those that were asked for and those of the accepted entry.
-    fn flagged(&self, asked: &[Lease], state: &AcceptorState) -> Vec<Lease> {
+    /// The flagged leases among those that were asked for and those of the accepted entry. If a receipt was asked
+    /// for, the key's horizon comes last.
+    fn flagged(&self, register: &Register, asked: &[Lease], state: &AcceptorState) -> Vec<Lease> {
         let own = state.entry().map_or(&[][..], |entry| &entry.leases);
         let unasked = own.iter().filter(|lease| !asked.contains(lease));
         let mut flagged = self.table.records.flagged(self.cx.rules, asked.iter().chain(unasked));
         flagged.dedup();
+        if asked.iter().any(|lease| SwapId::of_lease(lease).is_some())
+            && let Some(horizon) = self.table.records.horizon(register)
+        {
+            flagged.push(horizon.lease());
+        }
         flagged
     }
 

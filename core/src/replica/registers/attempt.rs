@@ -13,7 +13,9 @@ use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
-use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, Value};
+use crate::types::{
+    Entry, Generation, Horizon, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, Value,
+};
 use crate::wire::{Message, Turn};
 
 /// The operation that a request performs on a key.
@@ -286,9 +288,11 @@ impl Attempt {
         }
     }
 
-    /// Marks the swaps whose receipts are among the leases that an acceptor has flagged.
+    /// Marks the swaps whose receipts are among the leases that an acceptor has flagged, or within its horizon.
     pub(super) fn record_receipts(&mut self, flagged: &[Lease]) {
+        let horizon = flagged.last().and_then(Horizon::of_lease);
         for swap in self.swaps() {
+            swap.is_forgotten |= horizon >= Some(Horizon(swap.expected.next()));
             if swap.missing_receipt().is_some_and(|receipt| flagged.contains(&receipt)) {
                 swap.fate = Fate::Chosen;
             }

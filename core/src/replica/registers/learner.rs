@@ -94,9 +94,9 @@ impl LearnerHandler<'_> {
     /// early, because they end too many leases for one turn.
     pub(crate) fn merge_ended(&mut self, pages: &[EndedLeases]) -> bool {
         let (mut open_ends, ended_before) = (None, self.cx.counters.ended);
-        for row @ EndedLeases { page, places } in pages {
-            if let Some(swap) = row.receipt().filter(|_| self.cx.rules.catch_up_with_receipts()) {
-                self.table.record_receipt(self.cx, swap);
+        for EndedLeases { page, places } in pages {
+            if self.cx.rules.catch_up_with_receipts() {
+                self.table.merge_receipt(self.cx, page, places);
             }
             let (Some(leases), Some(theirs)) = (leases_on(page), Ended::read(places)) else { continue };
             let mut ended = self.table.ended_on(page);
@@ -138,6 +138,14 @@ impl LearnerHandler<'_> {
             self.cx.emit(Event::SessionEnded(n));
         }
         let attached = self.table.leases.keys_including(lease, self.attempts.slots());
+        // An intent's latch is never used without the intent's other leases, and its end lets the row expire.
+        for slot in self.table.leases.keys(lease) {
+            if let Some(latch @ Lease::Latch { .. }) = self.table.records.id(slot).and_then(KeyId::own_lease)
+                && !self.table.records.has_ended(&latch)
+            {
+                self.cx.emit(Event::Unused(latch));
+            }
+        }
         for slot in self.attempts.take_affected(&mut self.table.records, end, attached) {
             let Some(attempt) = self.attempts.running_mut(slot) else { continue };
             attempt.ends.retain(|other| *other != end);

@@ -14,6 +14,8 @@ pub(crate) struct Swap {
     pub(crate) value: Option<Value>,
     pub(crate) request: RequestId,
     pub(crate) fate: Fate,
+    /// Whether an acceptor may have dropped its receipt, so that a missing one shows no loss.
+    pub(crate) is_forgotten: bool,
     /// When it may be proposed, if it is delayed for fairness.
     pub(crate) not_before: Option<Duration>,
 }
@@ -37,6 +39,7 @@ impl Swap {
             value: (!entry.is_tombstone()).then(|| entry.value.clone()),
             request: entry.writer(),
             fate: Fate::Untried,
+            is_forgotten: false,
             not_before: None,
         }
     }
@@ -112,6 +115,7 @@ impl Swap {
             return failed(Error::Timeout { effect: Effect::Unknown });
         }
         match entry {
+            _ if self.is_forgotten && self.fate == Fate::Unknown => Some(Outcome::Forgotten {}),
             None => Some(Outcome::Absent { generation }),
             Some(entry) if self.value.is_some() && !entry.is_mutable() => failed(Error::WriteOnce),
             Some(entry) => Some(Outcome::Value { entry: entry.clone(), generation, won: false }),

@@ -105,6 +105,8 @@ pub(crate) struct Context {
     pub(crate) pace: Pace,
     /// Whether this store has enabled swaps. That is permanent, and precedes any state that concerns revisions.
     pub(crate) has_swaps: bool,
+    /// Whether this store drops receipts. That is permanent, and precedes its first horizon.
+    pub(crate) drops_receipts: bool,
     /// The links to peers whose release has no swaps.
     pub(crate) without_swaps: Vec<LinkId>,
     /// The links to peers whose release has no scans.
@@ -253,6 +255,7 @@ impl Context {
             probes: Probes::new(rules),
             pace: Pace::default(),
             has_swaps: false,
+            drops_receipts: false,
             without_swaps: Vec::new(),
             without_scans: Vec::new(),
             settings,

@@ -39,6 +39,8 @@ pub(crate) enum Timer {
     Pause,
     /// The search for the next page of a backup continues.
     ReadBackups,
+    /// The next step of a pass over the rows that may have expired.
+    Retention,
 }
 
 /// The pending timers.

@@ -2,6 +2,7 @@
 
 mod claims;
 mod distant;
+mod short_lived;
 mod site;
 
 use std::time::Duration;

@@ -5,6 +5,7 @@ mod fallbacks;
 mod hedged;
 mod reads;
 mod recovery;
+mod retention;
 mod ttl;
 mod versions;
 mod writes;

@@ -144,7 +144,7 @@ pub(crate) struct CommonArgs {
     /// Refuse writes that grow the store beyond this, such as 2GiB [default: about a quarter of the disk or memory]
     #[arg(long, env = "PAXOSKV_QUOTA", value_name = "SIZE", value_parser = bytes)]
     pub(crate) quota: Option<u64>,
-    /// Minimum time before compaction removes vacant keys; at least 10ms
+    /// Minimum time to keep vacant keys and swap results; at least 10ms
     #[arg(long, env = "PAXOSKV_KEEP_NAMES_FOR", value_name = "TIME", default_value = "10m", value_parser = time)]
     pub(crate) keep_names_for: Duration,
     /// Replace a node that is absent this long; use one value on all nodes [default: never; 10s with --memory]

@@ -147,9 +147,9 @@ impl Scenario {
     }
 
     pub(super) fn settings(&self) -> Settings {
-        let mut settings = Settings::default();
+        let mut settings = Settings { keep_names_for: Duration::from_secs(1), ..Settings::default() };
         if self.has_compaction {
-            (settings.keep_names, settings.keep_names_for) = (0, Duration::from_secs(1));
+            settings.keep_names = 0;
         }
         if self.lasting.as_ref().is_some_and(|lasting| lasting.has_long_grace) {
             settings.suspend_after = settings.suspend_after.max(Duration::from_micros(4 * self.phase()));

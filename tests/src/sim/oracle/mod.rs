@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use paxoskv_core::paxos::{Acceptor, AcceptorState, QueryId};
 use paxoskv_core::storage::Batch;
 use paxoskv_core::wire::Message;
-use paxoskv_core::{Ballot, Bootstrap, ClusterId, Epoch, KeyId, Opening, Register};
+use paxoskv_core::{Ballot, Bootstrap, ClusterId, Epoch, KeyId, Lease, Opening, Register};
 
 use super::disk::{Disk, ended_page, is_bootstrap};
 pub use ledger::{Choice, Ledger};
@@ -110,7 +110,21 @@ impl Oracle {
         for reply in own_replies {
             self.record_own_reply(disk, number, reply)?;
         }
-        changed.into_iter().try_for_each(|(id, row)| self.record_row(disk, cluster_id, id, row))
+        changed.into_iter().try_for_each(|(id, row)| {
+            let checked = self.record_row(disk, cluster_id, id.clone(), row);
+            self.unless_retired(Some(&id), checked)
+        })
+    }
+
+    /// Stores forget their votes on the state of a session that has ended. No client may see the entries that follow,
+    /// which is checked with their replies.
+    fn unless_retired(&self, id: Option<&KeyId>, checked: Result<(), String>) -> Result<(), String> {
+        let mut ended = self.ledgers.values().flat_map(Ledger::ended).filter_map(Lease::session);
+        if checked.is_err() && ended.any(|session| Some(&session.state_key()) == id) {
+            Ok(())
+        } else {
+            checked
+        }
     }
 
     fn record_row(
@@ -155,6 +169,13 @@ impl Oracle {
     /// # Errors
     /// The invariant that the message violates.
     pub fn record_sent(&mut self, disks: &[Disk], route: Route, message: &Message) -> Result<(), String> {
+        let checked = self.check_sent(disks, route, message);
+        let question = || self.questions.get(&route.to.zip(message.replies_to())?);
+        let register = message.register().or_else(|| Some(&question()?.register));
+        self.unless_retired(register.map(|register| &register.id), checked)
+    }
+
+    fn check_sent(&mut self, disks: &[Disk], route: Route, message: &Message) -> Result<(), String> {
         let disk = &disks[route.from];
         if let Some(query) = message.replies_to() {
             let Some(question) = route.to.and_then(|to| self.questions.get(&(to, query))) else {
@@ -224,7 +245,10 @@ impl Oracle {
         let Some(query) = reply.replies_to() else { return Ok(()) };
         let is_vote = matches!(reply, Message::Accepted { .. });
         match self.questions.get(&(number, query)).filter(|question| question.is_accept || !is_vote) {
-            Some(question) => count_reply(&mut self.ledgers, disk, question, &reply),
+            Some(question) => {
+                let checked = count_reply(&mut self.ledgers, disk, question, &reply);
+                self.unless_retired(Some(&question.register.id), checked)
+            }
             None => {
                 self.unmatched.entry((number, query)).or_default().push(reply);
                 Ok(())

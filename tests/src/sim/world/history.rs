@@ -212,6 +212,7 @@ impl Clients {
                 None
             }
             Outcome::Failed { error: Error::NoQuorum { .. } | Error::Timeout { .. } } => None,
+            Outcome::Forgotten {} if matches!(asked.operation.kind, Kind::Swap { .. }) => None,
             Outcome::Failed {
                 error: Error::Storage { .. } | Error::Refused { .. } | Error::Removed { .. } | Error::Closed,
             } => None,

@@ -9,7 +9,7 @@ use super::watchers::MAX_PAUSE;
 use super::{Event, Micros, World};
 use crate::linear::Kind;
 use crate::sim::Report;
-use crate::sim::disk::Disk;
+use crate::sim::disk::{Disk, is_session};
 use crate::sim::oracle::Choice;
 
 const SECOND: Micros = 1_000_000;
@@ -196,7 +196,7 @@ impl World {
 
     fn knows(&self, disk: &Disk, id: &KeyId, choice: &Choice) -> bool {
         let generation = choice.generation;
-        disk.row(id).is_some_and(|row| row.learned(generation) == Some(&choice.entry))
+        disk.row(id).is_some_and(|row| row.learned(generation) == Some(&choice.entry)) || is_session(id) && choice.entry.leases.iter().any(|lease| disk.has_ended(lease))
             || disk.floor() > generation
             // Once a seat has moved on, no seat need learn what was there before.
             || self.disks.iter().any(|disk| disk.row(id).is_some_and(|row| row.generation > generation))

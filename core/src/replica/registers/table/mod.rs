@@ -18,6 +18,7 @@ mod journal;
 mod leases;
 mod marks;
 mod order;
+mod receipts;
 mod records;
 mod size;
 mod slab;
@@ -30,7 +31,7 @@ use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::storage::Record;
 use crate::types::{
-    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, SESSIONS, SwapId, Value, is_page,
+    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Receipt, SESSIONS, Value, is_page,
     page_of,
 };
 
@@ -186,7 +187,11 @@ impl Table {
         let has_receipt = entry.writer() != entry.request
             && cx.rules.keep_receipts()
             && !(record.id.is_in(SESSIONS) && cx.rules.renewals_without_receipts());
-        let receipt = has_receipt.then(|| SwapId::from(entry.writer()));
+        let receipt = has_receipt.then(|| Receipt {
+            writer: entry.writer(),
+            id: record.id.clone(),
+            version: entry.version_in(generation),
+        });
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
@@ -195,7 +200,7 @@ impl Table {
             None => self.journal.record_change(&mut self.records, slot),
         }
         if let Some(receipt) = receipt {
-            self.record_receipt(cx, receipt);
+            self.record_receipt(cx, &receipt);
         }
         self.journal.write_soon(cx.now);
         self.reindex_leases(slot, &leases);
@@ -263,16 +268,6 @@ impl Table {
             if self.records.get(slot).is_some_and(|record| record.last_change() > 0) {
                 self.journal.record_change(&mut self.records, slot);
             }
-            self.journal.write_soon(cx.now);
-        }
-    }
-
-    /// Records that a swap has won, unless a later one of its lane has.
-    pub(super) fn record_receipt(&mut self, cx: &Context, swap: SwapId) {
-        let row = swap.row();
-        let replaces = |last| if cx.rules.receipts_only_rise() { swap > last } else { swap != last };
-        if self.records.last_winner(&row).is_none_or(replaces) {
-            self.write_page(&row, swap.receipt());
             self.journal.write_soon(cx.now);
         }
     }
@@ -351,6 +346,7 @@ impl Table {
     pub(super) fn take_dirty(&mut self, rules: Rules, writes: &mut Writes) {
         let dirty = self.journal.start_batch();
         writes.puts.reserve(dirty.len());
+        let (floor, mut has_discarded) = (self.records.floor, false);
         for slot in dirty {
             if let Some(record) = self.records.get(slot).filter(|_| self.has_expired_value(slot)) {
                 self.vacate(slot, self.records.next_generation(&record.id, record.held.generation()));
@@ -359,12 +355,19 @@ impl Table {
             let Some(record) = self.records.opened_mut(slot) else { continue };
             debug_assert_ne!(record.dirty, Dirty::Clean, "a record is listed once for each batch");
             record.dirty = Dirty::Clean;
-            if record.is_end_learned() {
+            let is_discarded = record.last_change() == 0
+                && record.held.is_vacant_at(floor)
+                && (is_page(&record.id) || record.id.own_lease().is_some());
+            has_discarded |= is_discarded;
+            if is_discarded || record.is_end_learned() {
                 writes.removes.push(encode(&record.id));
                 self.records.close(slot);
             } else if rules.persist_ends() || !is_page(&record.id) {
                 writes.puts.push(encode_row(record));
             }
+        }
+        if has_discarded {
+            writes.puts.push(Record { key: last_change_key(), value: encode(&self.journal.last_change()) });
         }
     }
 }

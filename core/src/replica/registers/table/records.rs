@@ -400,11 +400,6 @@ impl Records {
         self.learned_once(&page).is_some_and(|entry| Ended::has(&entry.value, bit))
     }
 
-    /// The swap whose receipt a lane's row holds.
-    pub(super) fn last_winner(&self, row: &KeyId) -> Option<SwapId> {
-        SwapId::of_row(row, &self.learned_once(row)?.value)
-    }
-
     /// Whether one of an entry's leases is known to have ended.
     pub(crate) fn is_expired(&self, entry: &Entry) -> bool {
         entry.leases.iter().any(|lease| self.has_ended(lease))
@@ -419,8 +414,7 @@ impl Records {
     ) -> Vec<Lease> {
         let is_accepted =
             |lease: &Lease| self.by_id(&lease.end()).is_some_and(|record| record.held.is_unlearned());
-        let is_receipt =
-            |lease| SwapId::of_lease(lease).is_some_and(|swap| self.last_winner(&swap.row()) == Some(swap));
+        let is_receipt = |lease| SwapId::of_lease(lease).is_some_and(|swap| self.has_receipt(swap));
         let is_flagged = |lease: &&'a Lease| {
             self.has_ended(lease) || is_receipt(*lease) || rules.flag_when_accepted() && is_accepted(lease)
         };

@@ -5,6 +5,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use super::retention::Retention;
 use super::upgrade::Upgrade;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
@@ -25,6 +26,9 @@ const FORMAT_WITH_FLOOR: u32 = 5;
 
 /// The format version once swaps are enabled. Older releases would overlook promises and votes for revisions.
 const FORMAT_WITH_SWAPS: u32 = 6;
+
+/// The format version once receipts expire. Older releases would take a dropped receipt for a loss.
+const FORMAT_WITH_HORIZONS: u32 = 7;
 
 /// The first byte of an encoded key ID: the CBOR header of an array of two items.
 const KEY_ID: u8 = 0x82;
@@ -73,6 +77,7 @@ pub(crate) struct Store {
     /// When the oldest unwritten change to `seen` was made. It joins the next write, or causes one after `lazy_write`.
     lazy_since: Option<Duration>,
     pub(crate) upgrade: Upgrade,
+    pub(crate) retention: Retention,
 }
 
 impl Store {
@@ -99,6 +104,7 @@ impl Store {
             dirty_seen,
             lazy_since: None,
             upgrade: Upgrade::default(),
+            retention: Retention::default(),
         }
     }
 
@@ -173,6 +179,7 @@ impl Store {
                 registers.fences.load(decode(&record.value).map_err(damaged)?);
             }
             key if *key == upgraded_key() => self.upgrade.load(decode(&record.value).map_err(damaged)?),
+            key if *key == Retention::key() => self.retention.load(&record.value).map_err(damaged)?,
             key if *key == outdated_key() => {
                 self.upgrade.load_outdated(decode(&record.value).map_err(damaged)?);
             }
@@ -218,6 +225,16 @@ impl Store {
         if rules.format_follows_swaps() {
             self.meta.enable_swaps();
             self.meta_is_dirty = true;
+        }
+    }
+
+    pub(crate) fn has_horizons(&self) -> bool {
+        self.meta.format >= FORMAT_WITH_HORIZONS
+    }
+
+    pub(crate) fn enable_horizons(&mut self, rules: Rules) {
+        if rules.horizons_need_version() {
+            (self.meta.format, self.meta_is_dirty) = (FORMAT_WITH_HORIZONS, true);
         }
     }
 
@@ -281,6 +298,7 @@ impl Store {
             puts.extend(upgraded.map(|stores| Record { key: upgraded_key(), value: encode(stores) }));
             let outdated = self.upgrade.take_outdated();
             puts.extend(outdated.map(|stores| Record { key: outdated_key(), value: encode(stores) }));
+            puts.extend(self.retention.take_dirty());
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
             let Writes { puts: rows, removes: ended } = registers.take_writes(cx.rules);
@@ -321,7 +339,7 @@ impl Meta {
     }
 
     pub(super) fn enable_swaps(&mut self) {
-        self.format = FORMAT_WITH_SWAPS;
+        self.format = self.format.max(FORMAT_WITH_SWAPS);
     }
 
     pub(crate) fn to_record(&self) -> Record {
@@ -332,10 +350,10 @@ impl Meta {
     fn decode_supported(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
         let mut r = Reader::new(bytes);
         let format = r.array().and_then(|_| r.uint()).map_err(damaged)?;
-        if !(1..=u64::from(FORMAT_WITH_SWAPS)).contains(&format) && rules.refuse_newer_stores() {
+        if !(1..=u64::from(FORMAT_WITH_HORIZONS)).contains(&format) && rules.refuse_newer_stores() {
             let why = format!(
                 "the store has format {format}, from a newer release, but this release supports formats 1 to \
-                 {FORMAT_WITH_SWAPS}: use the release that wrote it"
+                 {FORMAT_WITH_HORIZONS}: use the release that wrote it"
             );
             return Err(Error::Storage { why });
         }
@@ -441,49 +459,4 @@ pub fn stored_acceptor(record: &Record) -> Option<(KeyId, crate::paxos::Acceptor
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::paxos::{Acceptor, AcceptorState};
-    use crate::types::{Entry, RequestId, Value};
-
-    #[test]
-    fn refuses_a_store_of_a_newer_release() {
-        let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
-        meta.format = FORMAT_WITH_SWAPS + 1;
-        let load = |rules| {
-            let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
-            Store::load(
-                rules,
-                Expected { cluster: "demo", cluster_size: None, seat: Seat::new(1).unwrap() },
-                loaded,
-                &mut Random::new([0; 32], 0),
-            )
-        };
-        assert!(load(Rules::default()).err().unwrap().to_string().contains("use the release that wrote it"));
-        #[cfg(feature = "broken-rules")]
-        assert!(load(Rules::without(crate::rules::Rule::RefuseNewerStores)).is_ok());
-    }
-
-    #[test]
-    fn refuses_a_damaged_seat_register_even_before_the_bootstrap() {
-        let seat = Seat::new(1).unwrap();
-        let meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
-        let id = Bootstrap::seat_register(Epoch(0), seat);
-        let load = |value| {
-            let entry = Entry { value, leases: vec![], request: RequestId([1; 16]) };
-            let acceptor = Acceptor { state: AcceptorState::Learned { entry }, ..Acceptor::default() };
-            let record = Record { key: encode(&id), value: encode(&Row { acceptor, change: 1 }) };
-            let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record(), record] };
-            Store::load(
-                Rules::default(),
-                Expected { cluster: "demo", cluster_size: None, seat },
-                loaded,
-                &mut Random::new([0; 32], 0),
-            )
-            .map(drop)
-        };
-        assert_eq!(load(Value::from_wire(&StoreId([1; 16]))), Ok(()));
-        let why = load(Value::from_wire(&1_u64)).unwrap_err().to_string();
-        assert!(why.contains("the holder of seat 1 is damaged"), "{why}");
-    }
-}
+mod tests;

@@ -1,0 +1,92 @@
+//! The names of latches, deadlines and TTL sessions (`docs/internals/protocol.md#ended-leases`).
+//!
+//! Stores record ended leases in pages of consecutive names. An observer may end only a few leases in its life, so it
+//! takes its first names from a seat, and shares that seat's pages with other observers.
+
+use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use super::call::Call;
+use crate::types::{Error, Lease};
+use crate::wire::{Op, Outcome};
+
+/// An observer that has used this many names fills pages of its own.
+const FROM_SEATS: u32 = 512;
+
+/// See the [module](self).
+pub(super) struct Names(Mutex<Supply>);
+
+struct Supply {
+    /// The next of this node's own names. They have the highest bit set, so they are above those from any seat.
+    own: u128,
+    /// The unused names from a seat.
+    block: Range<u128>,
+    /// The number of names from seats that have been used.
+    used: u32,
+    /// The size of the next request. Only one request at a time is for more than one name.
+    count: u32,
+}
+
+impl Names {
+    pub(super) fn new(random: [u8; 16], has_seat: bool) -> Self {
+        // The low 32 bits are a counter. The random prefix keeps this node's names distinct from other nodes'.
+        let own = u128::from_be_bytes(random) & !u128::from(u32::MAX) | 1 << 127;
+        Self(Mutex::new(Supply { own, block: 0..0, used: if has_seat { FROM_SEATS } else { 0 }, count: 1 }))
+    }
+
+    fn supply(&self) -> MutexGuard<'_, Supply> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Supply {
+    fn take_own(&mut self) -> u128 {
+        self.own = self.own.wrapping_add(1);
+        self.own.wrapping_sub(1)
+    }
+
+    /// Returns a name, or else how many to request.
+    fn take(&mut self) -> Result<u128, u32> {
+        if self.used >= FROM_SEATS {
+            return Ok(self.take_own());
+        }
+        self.used += 1;
+        self.block.next().ok_or_else(|| std::mem::replace(&mut self.count, 1))
+    }
+
+    /// Returns the first name of a new block, and keeps the others.
+    fn refill(&mut self, first: u128, count: u32) -> u128 {
+        if count > 1 {
+            self.block = first.saturating_add(1)..first.saturating_add(count.into());
+        }
+        self.count = self.used;
+        first
+    }
+}
+
+impl Call {
+    /// Returns a name that no other lease has.
+    pub(super) async fn name_of_lease(&self) -> Result<[u8; 16], Error> {
+        let names = &self.cluster.shared.names;
+        let taken = names.supply().take();
+        let name = match taken {
+            Ok(name) => name,
+            // Boxed to keep the future of every put small.
+            Err(count) => match Box::pin(self.run(Op::Names { count })).await {
+                Ok(Outcome::Names { first }) => names.supply().refill(u128::from_be_bytes(first), count),
+                Ok(_) | Err(Error::Unsupported { .. }) => names.supply().take_own(),
+                Err(error) => return Err(error),
+            },
+        };
+        Ok(name.to_be_bytes())
+    }
+
+    /// Returns a new latch that sorts after `outer`, because the highest latch of an entry is taken for its claim's.
+    pub(crate) async fn new_latch(&self, outer: Option<&Lease>) -> Result<Lease, Error> {
+        let latch = Lease::Latch { nonce: self.name_of_lease().await? };
+        if Some(&latch) > outer {
+            return Ok(latch);
+        }
+        Ok(Lease::Latch { nonce: self.cluster.shared.names.supply().take_own().to_be_bytes() })
+    }
+}

@@ -1,0 +1,29 @@
+//! The expiry of rows, and the upgrade that the expiry of receipts needs.
+
+use crate::replica::Replica;
+
+impl Replica {
+    pub(super) fn expire_rows(&mut self) {
+        let (cx, retention, electorate) = (&mut self.cx, &mut self.store.retention, self.peers.electorate());
+        if !cx.has_swaps {
+            return;
+        }
+        let may_start = !cx.drops_receipts
+            && electorate.may_vote()
+            && electorate.has_quorum()
+            // An older store that has just lost its seat may still be needed for the state transfer.
+            && self.membership.previous().is_none()
+            && retention.review(cx, &self.membership, &self.peers);
+        if retention.step(cx, &mut self.registers.table, may_start) {
+            self.start_dropping_receipts();
+        }
+    }
+
+    /// From now on this store neither opens with a release without horizons, nor links to a seat that runs one.
+    pub(super) fn start_dropping_receipts(&mut self) {
+        tracing::info!("receipts of swaps now expire: this store cannot be downgraded");
+        self.cx.drops_receipts = true;
+        self.store.enable_horizons(self.cx.rules);
+        self.peers.review(&mut self.cx, &self.membership);
+    }
+}

@@ -1,0 +1,112 @@
+//! When rows expire (`docs/internals/protocol.md#retention`).
+//!
+//! Once per retention time, a pass visits the rows that have not changed since the previous pass began. Safety depends
+//! on nothing here: a row that expires early only makes a retry's outcome unknown.
+
+use std::time::Duration;
+
+use super::upgrade::holders;
+use crate::codec::{Malformed, decode, encode, wire_struct};
+use crate::replica::compat::HAS_RETENTION;
+use crate::replica::peers::{Membership, Peers};
+use crate::replica::registers::Table;
+use crate::replica::runtime::{Context, Timer};
+use crate::sorted::Gather;
+use crate::storage::Record;
+use crate::types::StoreId;
+
+/// The most rows that one step visits. Requests wait while it runs.
+const STEP: usize = 512;
+
+/// The time between the steps of a pass.
+const STEP_INTERVAL: Duration = Duration::from_millis(2);
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Retention {
+    stored: Stored,
+    /// Whether `stored` has changed since it was last in a batch. It never causes one.
+    is_dirty: bool,
+    /// When the next pass starts, on the steady clock.
+    due: Option<Duration>,
+    /// The pass has yet to visit the change numbers after `visited`, up to `last`.
+    visited: u64,
+    last: u64,
+}
+
+/// Stored so that rows also expire at a seat that never runs for a whole retention time, such as a browser tab.
+#[derive(Clone, Default)]
+struct Stored {
+    /// The number of the last change at the Unix time `marked_ms`.
+    mark: u64,
+    marked_ms: u64,
+    /// The stores whose release understood horizons when they were last linked.
+    capable: Vec<StoreId>,
+}
+
+wire_struct!(Stored { mark, marked_ms, capable });
+
+impl Retention {
+    pub(super) fn key() -> Vec<u8> {
+        encode(&String::from("retention"))
+    }
+
+    pub(super) fn load(&mut self, value: &[u8]) -> Result<(), Malformed> {
+        decode(value).map(|stored| self.stored = stored)
+    }
+
+    pub(super) fn take_dirty(&mut self) -> Option<Record> {
+        std::mem::take(&mut self.is_dirty).then(|| Record { key: Self::key(), value: encode(&self.stored) })
+    }
+
+    /// Records the releases of the linked seats and spares. Returns whether dropping receipts would lock none of them
+    /// out, nor a seat that is down.
+    pub(crate) fn review(&mut self, cx: &Context, membership: &Membership, peers: &Peers) -> bool {
+        let (capable, mut are_all_capable) = (&mut self.stored.capable, true);
+        let before = capable.clone();
+        capable.retain(|store| holders(membership).any(|(_, holder)| holder == *store));
+        for link in peers.seat_links() {
+            let Some(claim) = peers.hello(link).and_then(|hello| hello.claim) else { continue };
+            if !peers.speaks(link, HAS_RETENTION) {
+                are_all_capable = false;
+                capable.retain(|store| *store != claim.store);
+            } else if !capable.contains(&claim.store) {
+                capable.push(claim.store);
+            }
+        }
+        self.is_dirty |= *capable != before;
+        are_all_capable
+            && holders(membership).all(|(_, store)| store == cx.me.store || capable.contains(&store))
+    }
+
+    /// Visits some more rows. If this store `may_start` to drop receipts and one is due, it returns true, and repeats
+    /// the step next time.
+    pub(crate) fn step(&mut self, cx: &mut Context, table: &mut Table, may_start: bool) -> bool {
+        let (stored, retention) = (&mut self.stored, cx.settings.keep_names_for);
+        let age = Duration::from_millis(cx.unix_ms().saturating_sub(stored.marked_ms));
+        let due = *self.due.get_or_insert(cx.after(retention.saturating_sub(age)));
+        if self.visited >= self.last {
+            if cx.now < due {
+                return false;
+            }
+            (self.visited, self.last) = (0, stored.mark);
+            (stored.mark, stored.marked_ms) = (table.journal.last_batched(), cx.unix_ms());
+            (self.due, self.is_dirty) = (Some(cx.after(retention)), true);
+        }
+        let mut visited = self.last;
+        let old =
+            table.records.changed_after(self.visited).take_while(|record| record.last_change() <= self.last);
+        let old = old.take(STEP).inspect(|record| visited = record.last_change());
+        let rows = old.filter(|record| record.id().is_system()).map(|record| record.id().clone()).gather();
+        if visited < self.last {
+            cx.timers.set(cx.after(STEP_INTERVAL), Timer::Retention);
+        }
+        for row in rows {
+            if table.expire(cx, &row) && may_start {
+                return true;
+            }
+        }
+        self.visited = visited;
+        false
+    }
+}
