@@ -39,6 +39,18 @@ pub(crate) enum Command {
     Page,
     /// Browsers in a room over WebRTC; replaces only that section of docs/benchmarks.md; needs root
     Devices,
+    /// Puts, locks and memory during a backup, a restart, a replacement and a compaction
+    Maintenance {
+        /// Number of keys; without it, 300,000 and 3 million, which replaces that section of docs/benchmarks.md
+        #[arg(value_parser = clap::value_parser!(u64).range(30_000..))]
+        keys: Option<u64>,
+    },
+    /// Memory and disk use with many short-lived clients, and one seat down for half of the run
+    Clients {
+        /// Number of clients; without it, 200,000, which replaces that section of docs/benchmarks.md
+        #[arg(value_parser = clap::value_parser!(u64).range(1000..))]
+        clients: Option<u64>,
+    },
     /// Measure one part of the page in this process
     #[command(hide = true)]
     Part { part: Part, directory: PathBuf },
@@ -152,9 +164,9 @@ impl Cli {
         let cli = Self::from_arg_matches(&matches)?;
         let unused: &[&str] = match cli.command {
             Some(Command::Mutable(Mutable::Swaps)) => &["stored", "parts"],
-            Some(Command::Mutable(_) | Command::Page) => {
-                &["parts", "warm_up", "seconds", "rounds", "callers", "only", "stored"]
-            }
+            Some(
+                Command::Mutable(_) | Command::Page | Command::Maintenance { .. } | Command::Clients { .. },
+            ) => &["parts", "warm_up", "seconds", "rounds", "callers", "only", "stored"],
             Some(Command::Devices) => &["parts", "warm_up", "seconds", "callers", "only", "stored"],
             None | Some(Command::All) if cli.options.is_standard() => &[],
             _ => &["parts"],

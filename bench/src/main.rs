@@ -18,7 +18,7 @@ use anyhow::{Result, bail};
 use tokio::signal::unix::{SignalKind, signal};
 
 use args::{Cli, Command, Mutable, Options};
-use report::{Section, mutable};
+use report::{Section, ageing, mutable};
 use servers::{Site, Usage};
 
 /// The binary's allocator, so that nodes in this process use it too.
@@ -56,6 +56,18 @@ async fn run(cli: Cli) -> Result<()> {
             let section = measure_section(&site, part, &cli.options).await?;
             report::print_section(&section, Usage::read()?.others_since(&before))
         }
+        Some(Command::Maintenance { keys }) => {
+            let (site, before, mut impacts) = (site()?, Usage::read()?, Vec::new());
+            for keys in keys.map_or(vec![300_000, 3_000_000], |keys| vec![keys]) {
+                impacts.extend(parts::maintenance(&site, keys).await?);
+            }
+            publish_if(keys.is_none(), &ageing::maintenance(&impacts), &before)
+        }
+        Some(Command::Clients { clients }) => {
+            let (site, before) = (site()?, Usage::read()?);
+            let stages = parts::clients(&site, clients.unwrap_or(200_000)).await?;
+            publish_if(clients.is_none(), &ageing::clients(&stages), &before)
+        }
         Some(Command::Devices) => {
             let (program, rounds) = (cli.options.program.as_deref(), cli.options.rounds.into());
             let relay = if program.is_some() { "the relay of `--program`" } else { "an unoptimised relay" };
@@ -70,6 +82,15 @@ async fn run(cli: Cli) -> Result<()> {
             report::print(&measured, Usage::read()?.others_since(&before))
         }
     }
+}
+
+/// Prints a section, and puts it on the page if it was measured at the page's size.
+fn publish_if(is_standard: bool, section: &Section, before: &Usage) -> Result<()> {
+    let others = Usage::read()?.others_since(before);
+    if is_standard {
+        report::write_section(section, others)?;
+    }
+    report::print_section(section, others)
 }
 
 async fn measure_section(site: &Site, part: Mutable, options: &Options) -> Result<Section> {

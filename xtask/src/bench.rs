@@ -17,9 +17,11 @@ pub fn bench(args: &[String]) -> Result<(), String> {
     if args.iter().any(|what| what == "devices") {
         return devices(args);
     }
-    setup::tools(&[PROTOC])?;
-    let build =
-        ["run", "--locked", "--quiet", "--profile", "measure", "-p", "paxoskv-bench", "--features", "others"];
+    let mut build = vec!["run", "--locked", "--quiet", "--profile", "measure", "-p", "paxoskv-bench"];
+    if !args.iter().any(|what| what == "maintenance" || what == "clients") {
+        setup::tools(&[PROTOC])?;
+        build.push("--features=others");
+    }
     run(cargo_command().args(build).arg("--").args(args))
 }
 

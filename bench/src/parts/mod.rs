@@ -2,6 +2,7 @@
 
 mod batches;
 mod changes;
+mod clients;
 pub(crate) mod comparison;
 mod counter;
 mod curves;
@@ -9,6 +10,7 @@ mod devices;
 mod failover;
 mod faults;
 mod large;
+mod maintenance;
 mod names;
 mod regions;
 mod revisions;
@@ -21,6 +23,7 @@ mod stored;
 
 pub(crate) use batches::{Batches, SIZES, batches};
 pub(crate) use changes::changes;
+pub(crate) use clients::{Stage, clients};
 pub(crate) use counter::{Contention, counter};
 pub(crate) use curves::{
     BESIDE, Curve, Plot, against_callers, against_seats, against_stored, against_values, against_watchers,
@@ -31,6 +34,7 @@ pub(crate) use failover::hold;
 pub(crate) use failover::{Failovers, WITH_LEASES, failover};
 pub(crate) use faults::{CLIENT_KINDS, FAULT_OPS, faults};
 pub(crate) use large::{Large, large};
+pub(crate) use maintenance::{Impact, maintenance};
 pub(crate) use names::names;
 pub(crate) use regions::regions;
 pub(crate) use revisions::{Footprint, check_flat, revisions};

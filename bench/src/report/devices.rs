@@ -1,12 +1,10 @@
 //! The page's section about devices. It is measured and published apart from the others.
 
-use std::ops::Range;
-
-use anyhow::{Context, Result};
-
 use super::markdown::{Table, spread};
 use crate::parts::Timing;
 use crate::results::Spread;
+
+pub(super) const TITLE: &str = "Devices";
 
 const TEMPLATE: &str = include_str!("devices.template");
 
@@ -35,15 +33,9 @@ pub(super) fn section(timings: &[Timing], provenance: &str) -> String {
     TEMPLATE.replace("{table}\n", &table.render()).replace("{provenance}\n", provenance.trim_end())
 }
 
-/// The section's place in the page, from its heading to the end of its last line.
-pub(super) fn place(page: &str) -> Result<Range<usize>> {
-    let range =
-        page.find("## Devices\n").and_then(|start| Some(start..start + page[start..].find("\n\n## ")?));
-    range.context("docs/benchmarks.md has lost its section \"Devices\"; restore it from Git")
-}
-
 #[cfg(test)]
 mod tests {
+    use super::super::page::place;
     use super::*;
 
     #[test]
@@ -53,8 +45,8 @@ mod tests {
         assert!(new.contains("| 3.00 (2.00–4.00) | 5.00 (4.00–6.00) | 2.00 (1.00–3.00) |"), "{new}");
         assert!(new.ends_with("\n\nOn Monday."), "{new}");
         let mut page = "## Puts\n\n1\n\n## Devices\n\n2\n\n## Method\n\n3\n".to_owned();
-        page.replace_range(place(&page).unwrap(), &new);
+        page.replace_range(place(&page, TITLE).unwrap(), &new);
         assert_eq!(page, format!("## Puts\n\n1\n\n{new}\n\n## Method\n\n3\n"));
-        assert_eq!(page[place(&page).unwrap()], new);
+        assert_eq!(page[place(&page, TITLE).unwrap()], new);
     }
 }

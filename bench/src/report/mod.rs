@@ -3,13 +3,14 @@
 //! | module | content |
 //! |---|---|
 //! | `page`, `published`, `record` | `docs/benchmarks.md`, its tables, and the saved results behind them |
-//! | `devices` | the section of that page that is published on its own |
+//! | `ageing`, `devices` | the sections of that page that are published on their own |
 //! | `summary`, `tables` | the printed report of the other benchmarks |
 //! | `mutable`, `section` | reports about mutable keys and sessions |
 //! | `setups`, `machine` | configurations, versions and hardware |
 //! | `markdown` | formatting of tables and numbers |
 //! | `chart`, `stall_chart` | plots |
 
+pub(crate) mod ageing;
 mod chart;
 mod devices;
 mod machine;
@@ -41,12 +42,13 @@ pub(crate) use section::Section;
 
 const PAGE: &str = "docs/benchmarks.md";
 
-/// Generates the page and its plot from the saved results. The section about devices stays as it is.
+/// Generates the page and its plot from the saved results. Sections that are published on their own stay.
 pub(crate) fn write_page() -> Result<()> {
     let records = Part::value_variants().iter().map(|part| Ok((*part, Record::load(*part)?)));
     let records = records.collect::<Result<Vec<_>>>()?;
     let old = read_page()?;
-    save(&root().join(PAGE), &page::page(&records, &old[devices::place(&old)?]))?;
+    let separate = page::place(&old, ageing::MAINTENANCE)?.start..page::place(&old, devices::TITLE)?.end;
+    save(&root().join(PAGE), &page::page(&records, &old[separate]))?;
     let timelines: Vec<_> = records.into_iter().flat_map(|(_, record)| record.timelines).collect();
     let plot = chart::svg(stall_chart::SIZE, |area| stall_chart::draw(&timelines, area))?;
     save(&root().join("docs/benchmarks/stall.svg"), &plot)
@@ -63,7 +65,16 @@ pub(crate) fn write_devices(timings: &[Timing], relay: &str, rounds: usize) -> R
     let provenance = Machine::read(&std::env::temp_dir())?.provenance(&arguments, &software);
     let (section, mut page) = (devices::section(timings, &provenance), read_page()?);
     println!("{section}");
-    page.replace_range(devices::place(&page)?, &section);
+    page.replace_range(page::place(&page, devices::TITLE)?, &section);
+    save(&root().join(PAGE), &page)
+}
+
+/// Replaces a section in the page, including what it has missed.
+pub(crate) fn write_section(section: &Section, others: f64) -> Result<()> {
+    let (mut text, mut page) = (format!("## {}\n\n{}", section.title, section.body()), read_page()?);
+    section.faults.iter().for_each(|fault| text += &format!("\n**Missed:** {fault}.\n"));
+    text += conditions(others)?.trim_end();
+    page.replace_range(page::place(&page, section.title)?, &text);
     save(&root().join(PAGE), &page)
 }
 

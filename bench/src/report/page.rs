@@ -1,19 +1,31 @@
 //! Fills the template of `docs/benchmarks.md` with saved results.
 
+use std::ops::Range;
+
+use anyhow::{Context, Result};
+
 use super::record::Record;
 use crate::args::Part;
 
 /// A line of the form `{name}` stands for the block with that name.
 const TEMPLATE: &str = include_str!("page.template");
 
-pub(super) fn page(records: &[(Part, Record)], devices: &str) -> String {
+/// A section's place in the page, from its heading to the end of its last line.
+pub(super) fn place(page: &str, title: &str) -> Result<Range<usize>> {
+    let start = page.find(&format!("## {title}\n"));
+    let range = start.and_then(|start| Some(start..start + page[start..].find("\n\n## ")?));
+    range.with_context(|| format!("docs/benchmarks.md has lost its section {title:?}; restore it from Git"))
+}
+
+/// `separate` has the sections that are published on their own.
+pub(super) fn page(records: &[(Part, Record)], separate: &str) -> String {
     let provenance = provenance(records);
     let mut page = String::new();
     for line in TEMPLATE.lines() {
         page += match line.strip_prefix('{').and_then(|line| line.strip_suffix('}')) {
             None => line,
             Some("provenance") => &provenance,
-            Some("devices") => devices,
+            Some("separate") => separate,
             Some(name) => {
                 let block = records.iter().find_map(|(_, record)| record.blocks.get(name));
                 block.filter(|block| !block.is_empty()).map_or("Not measured.", String::as_str)

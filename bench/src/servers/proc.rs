@@ -56,10 +56,21 @@ impl Usage {
 
 /// The memory that a process uses, in bytes.
 pub(super) fn memory(id: u32) -> Result<u64> {
+    status_bytes(id, "VmRSS:")
+}
+
+/// The most memory that a process has used since the previous call, in bytes.
+pub(super) fn take_peak_memory(id: u32) -> Result<u64> {
+    let peak = status_bytes(id, "VmHWM:")?;
+    fs::write(format!("/proc/{id}/clear_refs"), "5").context("cannot reset the peak memory")?;
+    Ok(peak)
+}
+
+fn status_bytes(id: u32, field: &str) -> Result<u64> {
     let path = format!("/proc/{id}/status");
     let status = fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;
-    let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB"));
-    Ok(kib.with_context(|| format!("{path} has no VmRSS"))?.parse::<u64>()? << 10)
+    let kib = status.lines().find_map(|line| line.strip_prefix(field)?.trim().strip_suffix(" kB"));
+    Ok(kib.with_context(|| format!("{path} has no {field}"))?.parse::<u64>()? << 10)
 }
 
 /// Whether a child of this process has ended.

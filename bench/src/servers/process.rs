@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use super::proc::{has_ended, memory, process_cpu};
+use super::proc::{has_ended, memory, process_cpu, take_peak_memory};
 
 /// Makes the kernel kill a child when the thread that started it exits, even after SIGKILL.
 const TIED: [&str; 3] = ["setpriv", "--pdeathsig", "KILL"];
@@ -103,6 +103,11 @@ impl Process {
     /// Its resident memory, in bytes.
     pub(crate) fn memory(&self) -> Result<u64> {
         memory(self.child.id())
+    }
+
+    /// Its highest resident memory since the previous call, in bytes.
+    pub(crate) fn take_peak_memory(&self) -> Result<u64> {
+        take_peak_memory(self.child.id())
     }
 
     /// Fails with its last line of output if it has exited.

@@ -3,10 +3,11 @@
 use std::ffi::OsStr;
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
 use super::client::{Homes, Node};
-use crate::servers::{Place, Process, Site, free_ports};
+use super::http::Http;
+use crate::servers::{Place, Process, Site, free_ports, tied};
 
 /// The name of every cluster. Each knows only its own addresses.
 const NAME: &str = "bench";
@@ -77,6 +78,26 @@ impl Cluster {
         Process::start("the holder", &self.program, args, &self.folder)
     }
 
+    /// Runs `paxoskv backup`.
+    pub(crate) async fn backup(&self) -> Result<()> {
+        let file = self.folder.join("backup");
+        let mut command = tokio::process::Command::from(tied(&self.program));
+        let output = command
+            .arg("backup")
+            .arg(&file)
+            .args(["--at", self.address(1)])
+            .kill_on_drop(true)
+            .output()
+            .await?;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
+        Ok(())
+    }
+
+    /// The number of records in a seat's memory.
+    pub(crate) async fn records(&self, seat: usize) -> Result<u64> {
+        Http::new(self.address(seat)).counter("paxoskv_keys").await
+    }
+
     fn start_with(&self, seat: usize, prefix: &[&str], options: &[&str]) -> Result<Process> {
         let (address, data) = (self.address(seat), self.data(seat));
         let mut args = vec!["node".to_owned(), seat.to_string(), format!("--cluster={NAME}")];
@@ -104,10 +125,9 @@ impl Cluster {
 
     /// The configuration of a node in this process: an observer, unless it is given a seat.
     pub(crate) fn node(&self) -> paxoskv::NativeBuilder {
-        let mut node = paxoskv::native(NAME);
-        if self.link == Link::Libp2p {
-            node = node.libp2p_only();
-        }
+        let node = paxoskv::native(NAME);
+        #[cfg(feature = "libp2p")]
+        let node = if self.link == Link::Libp2p { node.libp2p_only() } else { node };
         self.addresses.iter().fold(node, |node, address| node.join(address))
     }
 

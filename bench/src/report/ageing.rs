@@ -1,0 +1,81 @@
+//! The page's sections about large and old stores. Each is measured and published apart from the others.
+
+use std::time::Duration;
+
+use super::markdown::{Table, count, number};
+use super::section::Section;
+use crate::parts::{Impact, Stage};
+
+pub(super) const MAINTENANCE: &str = "Maintenance of a large store";
+pub(super) const CLIENTS: &str = "Short-lived clients";
+
+const MAX_PUT: Duration = Duration::from_millis(100);
+const MAX_PEAK: f64 = 1.5;
+
+/// The largest ratio of the second half's peak to the first half's that counts as flat.
+const MAX_GROWTH: f64 = 1.1;
+
+fn mib(bytes: u64) -> String {
+    number(bytes as f64 / f64::from(1 << 20))
+}
+
+pub(crate) fn maintenance(impacts: &[Impact]) -> Section {
+    let mut table = Table::new([
+        "during",
+        "keys",
+        "takes, s",
+        "slowest put, ms",
+        "locks lost",
+        "peak memory, MiB",
+        "÷ steady",
+    ]);
+    let mut faults = Vec::new();
+    for impact in impacts {
+        let (action, keys) = (format!("{:?}", impact.action).to_lowercase(), count(impact.keys));
+        let ratio = impact.peak as f64 / impact.steady as f64;
+        for (is_missed, what) in [
+            (impact.slowest_put > MAX_PUT, "a put took over 100 ms"),
+            (impact.locks_lost > 0, "a lock was lost"),
+            (ratio > MAX_PEAK, "memory exceeded 1.5 times the steady state"),
+        ] {
+            faults.extend(is_missed.then(|| format!("{action}, {keys} keys: {what}")));
+        }
+        let [took, put] = [impact.took, 1000 * impact.slowest_put].map(|time| number(time.as_secs_f64()));
+        table.add(
+            &action,
+            [keys, took, put, impact.locks_lost.to_string(), mib(impact.peak), number(ratio)].map(Some),
+        );
+    }
+    Section {
+        title: MAINTENANCE,
+        text: include_str!("maintenance.template").trim_end(),
+        tables: vec![table],
+        faults,
+    }
+}
+
+pub(crate) fn clients(stages: &[Stage]) -> Section {
+    let mut table =
+        Table::new(["clients so far", "per second", "seats up", "records", "memory, MiB", "disk, MiB"]);
+    for stage in stages {
+        let cells = [
+            number(stage.per_second),
+            stage.seats.to_string(),
+            count(stage.records),
+            mib(stage.memory),
+            mib(stage.disk),
+        ];
+        table.add(&count(stage.clients), cells.map(Some));
+    }
+    let (first, second) = stages.split_at(stages.len() / 2);
+    let growth = |what: &str, size: fn(&Stage) -> u64| {
+        let [before, after] = [first, second].map(|half| half.iter().map(size).max().unwrap_or(0));
+        (after as f64 > MAX_GROWTH * before as f64)
+            .then(|| format!("{what} use grew from {} to {} MiB", mib(before), mib(after)))
+    };
+    let faults = growth("memory", |stage| stage.memory)
+        .into_iter()
+        .chain(growth("disk", |stage| stage.disk))
+        .collect();
+    Section { title: CLIENTS, text: include_str!("clients.template").trim_end(), tables: vec![table], faults }
+}
