@@ -109,3 +109,5 @@ pub use types::{
     Roster, Round, SavedKey, Seat, SeatState, SeatStatus, Seated, Seats, SessionId, SessionInfo,
     SessionState, Stamp, Status, StoreId, SwapId, Usage, Value, quorum,
 };
+#[doc(hidden)]
+pub use types::{Comparison, Health};

@@ -257,6 +257,13 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn digest_messages() -> Vec<(&'static str, Message)> {
+    use paxoskv_core::wire::{Digest, DigestPage};
+    let digest = Digest { register: register(), revision: 4, is_permanent: false, request: 5, entry: 6 };
+    let page = DigestPage { pass: 1, after: 2, upto: 3, more: true, items: vec![digest] };
+    vec![("compare", Message::Compare { pass: 1, after: 2, upto: 3 }), ("digests", Message::Digests { page })]
+}
+
 fn scan_messages() -> Vec<(&'static str, Message)> {
     let query = QueryId { opening: Opening(3), number: 4 };
     let (session, id) = ("09090909090909090909090909090909.0.5".parse().unwrap(), register().id);
@@ -289,6 +296,7 @@ fn each_message_has_its_bytes() {
         .iter()
         .chain(&swap_messages())
         .chain(&retention_messages())
+        .chain(&digest_messages())
         .chain(&scan_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))
         .collect();

@@ -95,6 +95,35 @@ fn an_erased_value_takes_no_memory() {
     assert!(growth < 1_000, "{growth} bytes are left of a name");
 }
 
+/// The seat holds each value in its reply to its own read, and in a row that only a batch would free.
+#[test]
+fn a_seat_with_a_hung_disk_stays_bounded_and_recovers() {
+    let _alone = ALONE.lock();
+    let mut world = World::new();
+    world.hung_disks = vec![3];
+    let (before, value) = (ALLOCATOR.current_usage(), "x".repeat(250_000));
+    let mut calls = (UNRECORDED..).map(CallId);
+    for (is_one_key, count, limit) in [(true, 100, 8 << 20), (false, 240, 42 << 20)] {
+        for n in 0..count {
+            let lease = Lease::Latch { nonce: u128::to_be_bytes(count * 10 + n) };
+            let id = key(&format!("name {}", if is_one_key { 0 } else { n }));
+            for op in [put(&id, &value, vec![lease.clone()]), get(&id), Op::End { lease }] {
+                world.call_unrecorded(3, calls.next().unwrap(), op, Duration::from_secs(1));
+            }
+            world.pass_milliseconds(80);
+        }
+        let growth = ALLOCATOR.current_usage().saturating_sub(before);
+        assert!(growth < limit, "{growth} bytes after {count} values");
+        world.link_all(&[1, 2, 3]);
+        assert_eq!(world.are_linked(1, 3), is_one_key);
+    }
+    world.hung_disks.clear();
+    world.pass(1);
+    world.kill(2);
+    world.link(1, 3);
+    assert_eq!(world.put_number(3, "after", 1), Some((1, true)));
+}
+
 /// Handles the inputs with a disk that keeps nothing in memory. Returns the number of puts that won.
 fn turn(seat: &mut Replica, now: Duration, mut inputs: Vec<Input>) -> u64 {
     let mut won = 0;

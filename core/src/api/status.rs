@@ -11,7 +11,7 @@ use super::Cluster;
 use super::call::{BoxFuture, Caller, timeout_method, unexpected};
 use crate::codec::decode;
 use crate::driver::{Command, Waiting};
-use crate::types::{ClusterId, Error, KeyId, Status, StoreId, Usage};
+use crate::types::{ClusterId, Error, Health, KeyId, Status, StoreId, Usage};
 use crate::wire::{Op, Outcome};
 
 /// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
@@ -62,6 +62,16 @@ impl Cluster {
     /// Like [`vacant_keys`](Self::vacant_keys).
     pub async fn usage(&self) -> Result<Option<Usage>, Error> {
         match self.caller().begin().run(Op::Peek { id: KeyId::of_usage() }).await? {
+            Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns one seat's report, or `None` if its release has none. With `compare`, that seat starts to compare all
+    /// entries with those of the others. This is not a stable API.
+    #[doc(hidden)]
+    pub async fn health(&self, compare: bool) -> Result<Option<Health>, Error> {
+        match self.caller().begin().run(Op::Peek { id: Health::key(compare) }).await? {
             Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
             _ => Ok(None),
         }

@@ -62,7 +62,7 @@ use crate::wire::Quota;
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
-use durability::{CatchUp, Expected, RoundZero, Store};
+use durability::{CatchUp, Digests, Expected, RoundZero, Stall, Store};
 #[allow(deprecated)]
 pub use durability::{Contents, new_store, new_store_at};
 pub use durability::{stored_acceptor, stored_epoch, stored_key};
@@ -89,6 +89,8 @@ pub struct Replica {
     requests: Requests,
     remote: Remote,
     catch_up: CatchUp,
+    digests: Digests,
+    stall: Stall,
     detector: FailureDetector,
     expiry: Expiry,
     sessions: Sessions,
@@ -184,6 +186,8 @@ impl Replica {
             requests: Requests::default(),
             remote: Remote::default(),
             catch_up: CatchUp::default(),
+            digests: Digests::default(),
+            stall: Stall::default(),
             detector: FailureDetector::default(),
             expiry: Expiry::default(),
             sessions: Sessions::new(cx.settings.suspend_after),
@@ -259,6 +263,7 @@ impl Replica {
                 let asserts = self.cx.outbox.has_waiting() && self.cx.rules.assert_with_answers();
                 let all = self.stopped.is_some();
                 if let Some(batch) = self.store.batch(&self.cx, &mut self.registers, all, asserts) {
+                    self.stall.start_batch(self.cx.now, &batch);
                     self.cx.outbox.persist(batch);
                     self.membership.persisting();
                 }

@@ -291,6 +291,11 @@ impl KeyId {
 
 const FNV_OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
 
+/// FNV-1a (64 bit).
+pub(crate) fn fnv_of(bytes: &[u8]) -> u64 {
+    fnv(bytes, FNV_OFFSET)
+}
+
 fn fnv(bytes: &[u8], hash: u64) -> u64 {
     bytes.iter().fold(hash, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
 }

@@ -16,7 +16,8 @@ pub struct Status {
     pub cluster: String,
     /// The number of seats.
     pub cluster_size: u32,
-    /// Whether a majority of the seats are up and can vote. A seat cannot vote while it waits for a state transfer.
+    /// Whether a majority of the seats are up and can vote. A seat cannot vote while it waits for a state transfer,
+    /// or while its disk is stalled.
     pub quorum: bool,
     /// The current epoch.
     pub epoch: Epoch,

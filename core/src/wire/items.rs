@@ -15,6 +15,40 @@ pub struct Decision {
 
 wire_struct!(Decision { register, bytes });
 
+/// A summary of a decided entry, by which another seat can tell whether it holds the same one or a successor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Digest {
+    /// The entry's register.
+    pub register: Register,
+    /// The entry's revision.
+    pub revision: u64,
+    /// Whether the entry has no leases, so that its generation can never be over.
+    pub is_permanent: bool,
+    /// The FNV-1a hash of the request ID, which all revisions share.
+    pub request: u64,
+    /// The FNV-1a hash of the encoded entry.
+    pub entry: u64,
+}
+
+wire_struct!(Digest { register, revision, is_permanent, request, entry });
+
+/// The reply to a [`Compare`](super::Message::Compare).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DigestPage {
+    /// The `pass` of the request.
+    pub pass: u64,
+    /// The `after` of the request.
+    pub after: u64,
+    /// The last change number that this page covers.
+    pub upto: u64,
+    /// Whether the requested range has more changes.
+    pub more: bool,
+    /// The entries of those changes, unless they are known to have ended.
+    pub items: Vec<Digest>,
+}
+
+wire_struct!(DigestPage { pass, after, upto, more, items });
+
 /// One page of the bitmap of ended leases (`docs/internals/protocol.md#ended-leases`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndedLeases {

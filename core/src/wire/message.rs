@@ -1,6 +1,6 @@
 //! The protocol's messages: link management, Paxos, catch-up, failure detection and client requests.
 
-use super::{Claim, Decision, EndedLeases, Hello, Op, Outcome, Quota, Terms, Undecided};
+use super::{Claim, Decision, DigestPage, EndedLeases, Hello, Op, Outcome, Quota, Terms, Undecided};
 use crate::codec::wire_enum;
 use crate::paxos::{AcceptorState, QueryId};
 use crate::types::{
@@ -28,7 +28,7 @@ pub enum Message {
     },
     /// Announces whether the sender's seat can vote. A seat that cannot repeats this with every ping. Since version 8.
     Voting {
-        /// False while it waits for a state transfer, or is frozen for a compaction.
+        /// False while it waits for a state transfer or a stalled disk, or is frozen for a compaction.
         votes: bool,
     },
     /// The sender is leaving.
@@ -197,6 +197,20 @@ pub enum Message {
     Fetch {
         /// The registers.
         registers: Vec<Register>,
+    },
+    /// Requests the digests of entries that the sender has already pulled. Since version 9.
+    Compare {
+        /// Echoed in the reply.
+        pass: u64,
+        /// The receiver's last change number that the sender has compared.
+        after: u64,
+        /// The last change number to include.
+        upto: u64,
+    },
+    /// Answers a [`Compare`](Self::Compare). Since version 9.
+    Digests {
+        /// The first digests of the requested range.
+        page: DigestPage,
     },
     /// Requests the receiver's [`State`](Self::State), for a state transfer from the previous roster.
     AskState {},
@@ -492,4 +506,6 @@ wire_enum!(Message, "a message" {
     80 => Scan { query, session, after },
     81 => Scanned { query, epoch, keys },
     120 => Quotas { quotas, size },
+    140 => Compare { pass, after, upto },
+    141 => Digests { page },
 });

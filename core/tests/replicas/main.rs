@@ -21,6 +21,7 @@ mod extensions;
 mod forgetting;
 mod founders;
 mod full;
+mod health;
 mod hedging;
 mod hostile;
 mod large_transfers;

@@ -32,14 +32,15 @@ pub struct World {
     pub make: Option<fn(Setup, Loaded) -> Replica>,
     /// The quotas with which nodes start.
     pub quotas: BTreeMap<u8, u64>,
-    nodes: BTreeMap<u8, Replica>,
+    pub nodes: BTreeMap<u8, Replica>,
     /// Nodes that join a cluster which is there, and may wait for their seats.
     spares: BTreeSet<u8>,
     /// Nodes in the seat of another name.
     duplicates: BTreeMap<u8, u8>,
-    disks: BTreeMap<u8, BTreeMap<Vec<u8>, Vec<u8>>>,
+    pub disks: BTreeMap<u8, BTreeMap<Vec<u8>, Vec<u8>>>,
     /// The node whose disk writes only while time passes.
     pub slow_disk: Option<u8>,
+    pub hung_disks: Vec<u8>,
     /// Nodes that wait for such a write.
     writing: Vec<u8>,
     /// How often each disk was opened, and how many nodes were started.
@@ -208,7 +209,7 @@ impl World {
                         let disk = self.disks.entry(at).or_default();
                         disk.extend(records);
                         batch.removes.iter().for_each(|key| drop(disk.remove(key)));
-                        if self.slow_disk == Some(at) {
+                        if self.slow_disk == Some(at) || self.hung_disks.contains(&at) {
                             self.writing.push(at);
                         } else {
                             waiting.push_back((at, Input::Persisted));
@@ -287,7 +288,7 @@ impl World {
                     self.run([(to, Input::Frame { link, bytes })]);
                 }
             }
-            let written = std::mem::take(&mut self.writing);
+            let written: Vec<u8> = self.writing.extract_if(.., |at| !self.hung_disks.contains(at)).collect();
             self.run(written.into_iter().map(|name| (name, Input::Persisted)));
             let names: Vec<u8> = self.nodes.keys().copied().collect();
             self.run(names.into_iter().map(|name| (name, Input::Tick)));

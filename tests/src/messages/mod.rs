@@ -3,6 +3,7 @@
 //! Large and much-used strategies are boxed, or unoptimised builds would overflow the stack.
 #![allow(clippy::unwrap_used)]
 
+mod digests;
 mod scans;
 mod swaps;
 
@@ -28,6 +29,7 @@ pub fn message() -> impl Strategy<Value = Message> {
         links(),
         votes().boxed(),
         swaps::messages(),
+        digests::messages(),
         scans::messages(),
         incarnations(),
         requests().boxed()

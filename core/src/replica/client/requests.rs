@@ -231,6 +231,10 @@ impl Requests {
         self.repeated.push(origin);
     }
 
+    pub(crate) fn is_repeated(&self, origin: Origin) -> bool {
+        self.repeated.contains(&origin)
+    }
+
     /// Replaces an error that says that nothing happened, if that only holds at this seat.
     fn overall(&self, origin: Origin, outcome: Outcome) -> Outcome {
         match outcome {

@@ -6,8 +6,13 @@ use crate::replica::Replica;
 use crate::replica::client::{self, Request, status};
 use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::{CallId, Effect, Error};
+use crate::types::{CallId, Effect, Error, Health};
 use crate::wire::{Op, Outcome};
+
+/// Whether a node with a store answers this itself, even before it can vote.
+fn is_about_node(op: &Op) -> bool {
+    matches!(op, Op::Status {}) || matches!(op, Op::Peek { id } if Health::is_key(id))
+}
 
 impl Replica {
     /// Whether this node sends its calls to other seats: it has no seat, waits for one, or is still catching up.
@@ -19,7 +24,7 @@ impl Replica {
 
     /// A call of this node's own handle.
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
-        let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && matches!(op, Op::Status {});
+        let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };
         if is_local {
             let early = self.membership.may_bootstrap().then(|| request.op.clone());
@@ -69,6 +74,9 @@ impl Replica {
 
     /// A request that this node is to execute, for its own handle or for an observer.
     pub(super) fn handle_request(&mut self, request: Request) {
+        if self.answer_by_health(&request) {
+            return;
+        }
         let Some(request) = self.handle_mail(request) else { return };
         let (cx, origin) = (&mut self.cx, request.origin);
         if matches!(request.op, Op::Status {}) && cx.me.seat.is_some() {

@@ -38,6 +38,8 @@ impl Replica {
             expiry: _,
             mailboxes: _,
             catch_up: _,
+            digests: _,
+            stall: _,
             transfer: _,
             snapshots: _,
             // Models make no backups, and have too few vacant keys for compaction.
@@ -91,6 +93,8 @@ impl Replica {
     /// Returns this node's counters, except those for storage batches.
     pub fn counters(&self) -> Counters {
         Counters {
+            is_stalled: self.stall.is_stalled(),
+            differing: self.digests.differing(),
             waiting: self.requests.waiting() as u64,
             keys: self.registers.records().len() as u64,
             vacant: self.registers.sweep.vacant() as u64,

@@ -10,6 +10,7 @@
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
 //! | `hedging` | Probes, and the requests that wait for slow seats |
+//! | `health` | Stalled disks, and comparisons with other stores |
 //! | `events` | Events that components emit for one another |
 //! | `maintenance` | Pauses, backups and compactions |
 //! | `progress` | The checks after each input, and what is published |
@@ -21,6 +22,7 @@ mod calls;
 mod echoes;
 mod events;
 mod frames;
+mod health;
 mod hedging;
 mod inspect;
 mod maintenance;
@@ -42,6 +44,9 @@ impl Replica {
     pub(super) fn dispatch(&mut self, input: Input) {
         let cx = &mut self.cx;
         match input {
+            Input::LinkUp { link, .. } if self.stall.is_withdrawn() => {
+                cx.outbox.close(link, health::stalled())
+            }
             Input::LinkUp { link, dialed, attested, addresses } => {
                 self.peers.link_up(cx, &self.membership, NewLink { link, dialed, attested, addresses });
             }
@@ -105,6 +110,7 @@ impl Replica {
     }
 
     fn handle_persisted(&mut self) {
+        self.stall.finish_batch(self.cx.now);
         if self.membership.persisted() {
             // The batch had the bootstrap. Peers ignore this seat's votes and responses until a Hello has named its
             // cluster, so that Hello must leave before the messages that waited for the batch.

@@ -16,7 +16,8 @@ impl Replica {
     }
 
     pub(in crate::replica) fn publish_vote(&mut self) {
-        let can_vote = self.peers.electorate().may_vote() && !self.pause.is_frozen();
+        let can_vote =
+            self.peers.electorate().may_vote() && !self.pause.is_frozen() && !self.stall.is_stalled();
         self.peers.set_can_vote(&mut self.cx, can_vote);
     }
 

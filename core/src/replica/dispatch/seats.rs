@@ -81,7 +81,12 @@ impl Replica {
         } else if matches!(message, Message::Sync { .. } | Message::Synced { .. }) {
             self.handle_sync(from, message);
         } else if let Some(link) = from.link {
-            self.handle_other(link, from, replace(message, Message::Goodbye {}));
+            match replace(message, Message::Goodbye {}) {
+                message @ (Message::Compare { .. } | Message::Digests { .. }) => {
+                    self.handle_comparison(link, message)
+                }
+                message => self.handle_other(link, from, message),
+            }
         }
     }
 

@@ -26,6 +26,7 @@ impl Replica {
             self.expiry.resume(cx, self.registers.records());
             self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
             cx.pace.discount_pause(cx.now.saturating_sub(previous));
+            self.stall.discount_pause(cx.now.saturating_sub(previous));
             cx.probes.record_resumed(cx.now);
             self.spare.restart();
         }
@@ -61,6 +62,7 @@ impl Replica {
                     self.expiry.check(cx, electorate, &mut self.registers, &self.watches);
                 }
                 self.send_echo(self.cx.settings.look_every());
+                self.compare_stores();
             }
             Timer::TryAnotherSeat(call) => {
                 self.remote.ask_another(cx, electorate, call);
@@ -79,6 +81,7 @@ impl Replica {
     /// Gives each component with slow background work a turn: repeating lost requests, and expiring old state.
     fn housekeeping(&mut self) {
         self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);
+        self.check_disk();
         self.propose_seats();
         self.tick_quotas();
         self.expire_rows();

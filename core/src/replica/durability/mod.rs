@@ -7,13 +7,17 @@
 //! | `catch_up` | Learning the decisions that other seats know |
 //! | `syncs` | Learning everything that was chosen before some moment |
 //! | `retention` | When receipts and the rows of ended sessions expire |
+//! | `digests` | Noticing that another seat has decided differently |
+//! | `stall` | Noticing a disk that hangs |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
 //! | `upgrade` | Which other stores support swaps |
 
 pub(crate) mod catch_up;
 mod contents;
+pub(crate) mod digests;
 mod retention;
 mod round_zero;
+mod stall;
 mod store;
 mod syncs;
 mod upgrade;
@@ -21,7 +25,9 @@ mod upgrade;
 pub(crate) use catch_up::CatchUp;
 #[allow(deprecated)]
 pub use contents::{Contents, new_store, new_store_at};
+pub(crate) use digests::Digests;
 pub(crate) use round_zero::RoundZero;
+pub(crate) use stall::Stall;
 pub(crate) use store::{Expected, Store};
 pub use store::{stored_acceptor, stored_epoch, stored_key};
 pub(crate) use syncs::Syncs;

@@ -1,7 +1,7 @@
 //! Which seats can currently vote, for the status.
 //!
-//! A seat can be linked and still unable to vote: its state transfer is not finished, or a compaction has frozen it.
-//! Such a seat notifies its peers. No decision of the protocol depends on this.
+//! A seat can be linked and still unable to vote: its state transfer is not finished, a compaction has frozen it, or
+//! its disk is stalled. Such a seat notifies its peers. No decision of the protocol depends on this.
 
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use crate::replica::compat::{HAS_COPYING, HAS_VOTING};
 use crate::replica::runtime::Context;
 use crate::sorted::{Gather, Map};
 use crate::transport::LinkId;
+use crate::types::Seat;
 use crate::wire::Message;
 
 #[derive(Clone, Default)]
@@ -77,6 +78,19 @@ impl Peers {
         self.voting.abstaining.retain(|link, until| !cx.outbox.has_arrived(*link, *until));
         self.changed |= self.voting.abstaining.len() != before;
         self.send_abstaining(cx, &self.greeted_links());
+    }
+
+    pub(crate) fn abstains(&self, link: LinkId) -> bool {
+        self.voting.abstaining.contains_key(&link)
+    }
+
+    /// The seats that are up but cannot vote, this one included.
+    pub(crate) fn not_voting(&self, cx: &Context, membership: &Membership) -> Vec<Seat> {
+        let abstains = |seat: &Seat| match cx.me.seat == Some(*seat) && membership.is_member(&cx.me) {
+            true => !self.voting.votes,
+            false => self.electorate.voter(*seat).is_some_and(|link| self.abstains(link)),
+        };
+        self.electorate.seats().filter(abstains).collect()
     }
 
     /// Whether the linked seats that can vote, this one included, are a quorum.

@@ -127,9 +127,10 @@ impl Outbox {
         *arrived = sent.max(*arrived);
     }
 
-    /// Discards the arrival time of a link that is down.
+    /// Discards the arrival time and the held messages of a link that is down.
     pub(crate) fn forget(&mut self, link: LinkId) {
         self.arrived.remove(&link);
+        self.awaiting_batch.take(link);
     }
 
     /// Whether a message sent at `sent` has arrived or never will: a later ping was answered, or the link is down. Any
@@ -172,6 +173,7 @@ impl Outbox {
             | Message::Paused { .. }
             | Message::LearnedPage { .. }
             | Message::RevisedPage { .. }
+            | Message::Digests { .. }
             | Message::HeartbeatAck { .. }
             | Message::RelayedHeartbeatAck { .. }
             // The asking seat counts its own suspicion.
@@ -220,6 +222,7 @@ impl Outbox {
             | Message::Bind { .. }
             | Message::Response { .. }
             | Message::Pull { .. }
+            | Message::Compare { .. }
             | Message::Fetch { .. }
             | Message::Heartbeat { .. }
             | Message::RelayedHeartbeat { .. }
@@ -234,6 +237,11 @@ impl Outbox {
     pub(crate) fn hold(&mut self, message: Message) {
         debug_assert!(self.needs_durability(&message));
         self.waiting_to_self.push(message);
+    }
+
+    /// This seat's messages to itself that wait for the next batch.
+    pub(crate) fn waiting_to_self(&mut self) -> &mut Vec<Message> {
+        &mut self.waiting_to_self
     }
 
     /// Queues a reply to a local client. The messages that notify peers of the underlying decision go first.

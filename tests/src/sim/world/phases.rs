@@ -80,7 +80,17 @@ impl World {
 
     fn step(&mut self) -> Result<(), String> {
         self.run_until(self.now + POLL)?;
+        self.check_digests()?;
         self.check_statuses()
+    }
+
+    /// Simulated disks keep their promises, so lag, expiry and compaction must never look like a difference.
+    fn check_digests(&self) -> Result<(), String> {
+        let differs = |node: &Replica| node.counters().differing > 0;
+        match self.hosts.iter().position(|host| host.node.as_ref().is_some_and(differs)) {
+            Some(host) => Err(format!("at {}, host {host} reports that decided entries differ", self.now)),
+            None => Ok(()),
+        }
     }
 
     /// No status claims a quorum for longer than a few pings while too few seats can vote. That takes links that

@@ -55,6 +55,7 @@ fn first_version(message: &Message) -> u32 {
         Message::Sync { .. } | Message::Synced { .. } => 9,
         Message::Quotas { .. } => 9,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
+        Message::Compare { .. } | Message::Digests { .. } => 9,
         _ => OLDEST_PROTOCOL,
     }
 }

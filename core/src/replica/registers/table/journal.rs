@@ -19,6 +19,9 @@ const PER_REVISION: usize = 9;
 /// The most keys that one kind of background work changes in a batch, because votes wait for that batch.
 pub(crate) const KEYS_PER_BATCH: usize = 2_048;
 
+/// The memory, in bytes, that a row takes in the table and its indexes, without its key and value.
+const PER_ROW: usize = 256;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Journal {
@@ -102,6 +105,13 @@ impl Journal {
     /// How many more keys background work may add to the next batch. It always gets a share.
     pub(super) fn allowance(&self) -> usize {
         KEYS_PER_BATCH.saturating_sub(self.dirty.len()).max(KEYS_PER_BATCH / 32)
+    }
+
+    /// An estimate of the memory, in bytes, of the rows that wait for a batch.
+    pub(crate) fn unwritten_bytes(&self, records: &Records) -> usize {
+        let dirty = self.dirty.iter().filter_map(|slot| records.get(*slot));
+        let value = |entry: &Entry| entry.value.cbor().len();
+        dirty.map(|record| PER_ROW + record.id.bytes().len() + record.held.entry().map_or(0, value)).sum()
     }
 
     pub(crate) fn is_clean(&self) -> bool {

@@ -1,0 +1,114 @@
+//! Stalled disks, comparisons with other stores, and the report on both.
+
+use crate::replica::client::{self, Request};
+use crate::replica::durability::digests;
+use crate::replica::{Replica, compat};
+use crate::transport::{CloseReason, LinkId};
+use crate::types::{Entry, Error, Generation, Health, Value};
+use crate::wire::{Claim, Message, Op, Outcome};
+
+/// A seat in wasm has no log or metrics in which to report, so it only answers the comparisons of others.
+const IS_NATIVE: bool = cfg!(not(target_family = "wasm"));
+
+/// The limit, in bytes, of the rows that wait for a stalled disk. Only a batch frees those of erased keys.
+const MAX_UNWRITTEN: usize = 32 << 20;
+
+/// The limit of the messages to itself that a stalled seat keeps.
+const MAX_HELD: usize = 1 << 16;
+
+pub(super) fn stalled() -> CloseReason {
+    CloseReason::Faulty("the disk is stalled".into())
+}
+
+impl Replica {
+    /// Notices a stalled disk, and limits what accumulates behind a slow one.
+    pub(super) fn check_disk(&mut self) {
+        self.stall.tick(self.cx.now);
+        let (held, attempts) = (self.cx.outbox.waiting_to_self(), &self.registers.attempts);
+        let is_full = self.stall.is_stalled() && held.len() > MAX_HELD;
+        held.retain(|message| match message.replies_to() {
+            // A proposer never asks its own acceptor again, and a state transfer never its own store.
+            Some(query) => attempts.queried(query.number).is_some(),
+            None => !is_full || matches!(message, Message::State { .. }),
+        });
+        let table = &self.registers.table;
+        if self.stall.is_stalled()
+            && !self.stall.is_withdrawn()
+            && table.journal.unwritten_bytes(&table.records) > MAX_UNWRITTEN
+        {
+            self.stall.withdraw();
+            for link in self.peers.links() {
+                self.peers.close(&mut self.cx, &self.membership, link, stalled());
+            }
+        }
+    }
+
+    /// The claim of a voter whose entries this seat can compare with its own.
+    fn comparable(&self, link: LinkId) -> Option<Claim> {
+        let claim = self.peers.hello(link)?.claim?;
+        let is_holder = self.membership.roster().holder(claim.seat) == Some(claim.store);
+        (is_holder && self.votes() && self.peers.speaks(link, compat::HAS_DIGESTS)).then_some(claim)
+    }
+
+    /// Requests the pages of digests that are due.
+    pub(super) fn compare_stores(&mut self) {
+        if !IS_NATIVE {
+            return;
+        }
+        self.digests.forget_removed(self.membership.roster());
+        for link in self.peers.electorate().voter_links() {
+            if let Some(claim) = self.comparable(*link).filter(|_| !self.peers.abstains(*link)) {
+                let has_caught_up = self.catch_up.has_caught_up(claim.store, 1);
+                self.digests.pass(claim).advance(
+                    &mut self.cx,
+                    *link,
+                    self.store.seen(claim.store),
+                    has_caught_up,
+                );
+            }
+        }
+    }
+
+    pub(super) fn handle_comparison(&mut self, link: LinkId, message: Message) {
+        match message {
+            Message::Compare { pass, after, upto } => {
+                let page = digests::page(&self.cx, &self.registers.table, pass, after, upto);
+                self.cx.outbox.send(&[link], &Message::Digests { page });
+            }
+            Message::Digests { page } if IS_NATIVE => {
+                let Some(claim) = self.comparable(link) else { return };
+                self.digests.pass(claim).handle_page(&self.cx, self.registers.records(), page);
+                self.compare_stores();
+            }
+            _ => {}
+        }
+    }
+
+    /// Answers a request for the report, or a put that a withdrawn seat has no memory for. Returns whether it did.
+    pub(super) fn answer_by_health(&mut self, Request { origin, op, .. }: &Request) -> bool {
+        let outcome = match (op, self.cx.me.seat) {
+            // A call that was taken back from another seat may have had an effect.
+            (Op::Put { .. }, _) if self.stall.is_withdrawn() && !self.requests.is_repeated(*origin) => {
+                Outcome::Failed { error: Error::Overloaded { limit: self.cx.settings.max_requests as u64 } }
+            }
+            (Op::Peek { id }, Some(seat)) if IS_NATIVE && Health::is_key(id) => {
+                if *id == Health::key(true) {
+                    self.compare_stores();
+                    self.digests.hurry();
+                    self.compare_stores();
+                }
+                let health = Health {
+                    seat,
+                    is_stalled: self.stall.is_stalled(),
+                    not_voting: self.peers.not_voting(&self.cx, &self.membership),
+                    comparisons: self.digests.report(),
+                };
+                let entry = Entry { value: Value::from_wire(&health), ..Entry::of_end() };
+                Outcome::Value { entry, generation: Generation(0), won: false }
+            }
+            _ => return false,
+        };
+        client::respond(&mut self.cx, *origin, outcome);
+        true
+    }
+}

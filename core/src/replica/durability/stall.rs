@@ -1,0 +1,72 @@
+//! Noticing a disk that has stopped completing writes (`docs/internals/protocol.md#hung-disks`).
+
+use std::time::Duration;
+
+use tracing::{error, info};
+
+use crate::storage::Batch;
+
+/// How long a batch may take on a disk that has been fast.
+const STALLED_AFTER: Duration = Duration::from_secs(5);
+
+/// A slow disk gets twice the time of its previous write on top, up to this much: that write may itself have hung.
+const MAX_ALLOWANCE: Duration = Duration::from_secs(30);
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Stall {
+    /// When the batch in progress was started, and whether it writes anything.
+    batch: Option<(Duration, bool)>,
+    allowance: Duration,
+    is_stalled: bool,
+    is_withdrawn: bool,
+}
+
+impl Stall {
+    pub(crate) fn start_batch(&mut self, now: Duration, batch: &Batch) {
+        self.batch = Some((now, !batch.puts.is_empty() || !batch.removes.is_empty()));
+    }
+
+    pub(crate) fn finish_batch(&mut self, now: Duration) {
+        if let Some((since, true)) = self.batch.take() {
+            let took = now.saturating_sub(since);
+            self.allowance = took.saturating_add(took).min(MAX_ALLOWANCE);
+        }
+        if self.is_stalled {
+            info!("the disk responds again");
+        }
+        (self.is_stalled, self.is_withdrawn) = (false, false);
+    }
+
+    /// A paused process could not have seen its batch finish.
+    pub(crate) fn discount_pause(&mut self, pause: Duration) {
+        if let Some((since, _)) = &mut self.batch {
+            *since = since.saturating_add(pause);
+        }
+    }
+
+    pub(crate) fn tick(&mut self, now: Duration) {
+        let waited = self.batch.map_or(Duration::ZERO, |(since, _)| now.saturating_sub(since));
+        if !self.is_stalled && waited >= STALLED_AFTER.saturating_add(self.allowance) {
+            self.is_stalled = true;
+            error!(
+                "the disk is stalled: a write has not finished in {} s, and this seat cannot vote until it does",
+                waited.as_secs()
+            );
+        }
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.is_stalled
+    }
+
+    pub(crate) fn withdraw(&mut self) {
+        self.is_withdrawn = true;
+        error!("too many changes wait for the stalled disk: this seat disconnects until the disk responds");
+    }
+
+    /// Whether the seat takes no links and no new entries until the batch has finished.
+    pub(crate) fn is_withdrawn(&self) -> bool {
+        self.is_withdrawn
+    }
+}
