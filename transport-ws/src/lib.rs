@@ -51,6 +51,9 @@ mod native;
 pub use browser::WebSockets;
 pub use deprecated::*;
 #[cfg(not(target_family = "wasm"))]
+#[doc(hidden)]
+pub use native::CertificateStatus;
+#[cfg(not(target_family = "wasm"))]
 pub use native::{Connection, Guard, Server, SetupError, Tls, TlsError, WsConfig, WsTransport, serve};
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]

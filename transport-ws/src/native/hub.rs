@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use paxoskv_links::dialing::Overtime;
 use paxoskv_links::inbox::Events;
@@ -43,8 +43,6 @@ pub(super) struct Hub {
     pub(super) tls: Tls,
     /// Loaded on first use.
     pub(super) system_roots: OnceCell<RootCertStore>,
-    /// Guards the warning that the certificate covers no advertised address.
-    uncovered: Once,
     /// The nodes waiting at this relay.
     pub(super) waiting: Waiting,
     /// This node's name at relays.
@@ -62,7 +60,6 @@ impl Hub {
             overload_log: ThrottledLog::default(),
             tls,
             system_roots: OnceCell::new(),
-            uncovered: Once::new(),
             waiting: Waiting::new(config.max_relays),
             name: Name::new(random()?, config.secret.as_ref()),
             local_ips: Mutex::default(),
@@ -100,20 +97,15 @@ impl Hub {
         }
         let at = |host: &str| Address { tls: true, host: host.to_ascii_lowercase(), ..listen.into() };
         let names = self.config.allow_hosts.iter().chain(ips.iter().map(|ip| &ip.host));
+        let is_local = !ips.is_empty() && ips.iter().filter_map(Address::ip).all(|ip| ip.is_loopback());
+        self.tls.set_hosts(names.clone().cloned().chain(is_local.then(|| "localhost".to_owned())).collect());
         let covered: Vec<_> = names.filter(|host| self.tls.covers(host)).map(|host| at(host)).collect();
         if !covered.is_empty() || ips.is_empty() {
             return covered;
         }
-        if ips.iter().filter_map(Address::ip).all(|ip| ip.is_loopback()) && self.tls.covers("localhost") {
+        if is_local && self.tls.covers("localhost") {
             return vec![at("localhost")];
         }
-        self.uncovered.call_once(|| {
-            tracing::warn!(
-                "the certificate is not valid for {}, which this node advertises: add that to its subjectAltName, \
-                 or give one of its names with --allow-host",
-                ips[0].host
-            );
-        });
         ips.iter().map(|ip| at(&ip.host)).collect()
     }
 

@@ -37,5 +37,5 @@ mod waiting;
 pub use config::{SetupError, WsConfig};
 pub use guard::Guard;
 pub use server::{Connection, Server, Slot, serve};
-pub use tls::{Tls, TlsError};
+pub use tls::{CertificateStatus, Tls, TlsError};
 pub use transport::WsTransport;

@@ -23,7 +23,7 @@ use super::slots::Slot;
 use super::stall::Impatient;
 use super::{Connection, Unauthenticated};
 use crate::native::socket::ByteStream;
-use crate::native::tls::TLS_ONLY;
+use crate::native::tls::{TLS_ONLY, Tls};
 
 /// The time allowed for the TLS handshake, and for sending a request's headers, including idle time before them.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
@@ -55,7 +55,7 @@ impl Client {
     }
 
     /// Serves the connection until it is closed, upgraded or evicted.
-    pub(super) async fn run(self, tcp: TcpStream, tls: Option<TlsAcceptor>) {
+    pub(super) async fn run(self, tcp: TcpStream, tls: Tls) {
         let (eviction, peer) = (self.slot.eviction.clone(), self.connection.peer);
         tokio::select! {
             biased;
@@ -66,10 +66,10 @@ impl Client {
         }
     }
 
-    async fn serve(self, tcp: TcpStream, tls: Option<TlsAcceptor>) -> Result<(), BoxError> {
-        match tls {
+    async fn serve(self, tcp: TcpStream, tls: Tls) -> Result<(), BoxError> {
+        match tls.acceptor() {
             // Boxed, so that plain connections do not pay for the state of TLS and HTTP/2.
-            Some(tls) => Box::pin(self.tls(tcp, tls)).await,
+            Some(acceptor) => Box::pin(self.tls(tcp, acceptor, &tls)).await,
             None => self.plain(tcp).await,
         }
     }
@@ -83,7 +83,7 @@ impl Client {
         self.http1(socket).await
     }
 
-    async fn tls(mut self, tcp: TcpStream, tls: TlsAcceptor) -> Result<(), BoxError> {
+    async fn tls(mut self, tcp: TcpStream, acceptor: TlsAcceptor, tls: &Tls) -> Result<(), BoxError> {
         let mut first = [0];
         timeout(HEAD_TIMEOUT, tcp.peek(&mut first)).await??;
         if first != [TLS_HANDSHAKE] {
@@ -92,8 +92,9 @@ impl Client {
             return self.plain(tcp).await;
         }
         let allowed = HEAD_TIMEOUT * self.slot.overtime().factor(Instant::now());
-        let accepted = timeout(allowed, tls.accept(self.socket(tcp))).await;
-        let stream = accepted.inspect_err(|_| self.slot.overtime().record_timeout(Instant::now()))??;
+        let accepted = timeout(allowed, acceptor.accept(self.socket(tcp))).await;
+        let stream = accepted.inspect_err(|_| self.slot.overtime().record_timeout(Instant::now()))?;
+        let stream = stream.inspect_err(|error| tls.log_rejection(self.connection.peer, error))?;
         match stream.get_ref().1.alpn_protocol() {
             Some(b"h2") => self.http2(stream).await,
             _ => self.http1(stream).await,

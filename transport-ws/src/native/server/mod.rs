@@ -74,6 +74,7 @@ impl Server {
     pub async fn serve(self, listener: TcpListener, router: Router) {
         let slots = Slots::new(self.max_connections, self.max_idle, self.max_unread);
         let (mut connections, failures) = (JoinSet::new(), ThrottledLog::default());
+        connections.spawn(self.tls.clone().monitor());
         loop {
             // Reap finished connection tasks.
             while connections.try_join_next().is_some() {}
@@ -90,7 +91,7 @@ impl Server {
             let Ok(local) = tcp.set_nodelay(true).and_then(|()| tcp.local_addr()) else { continue };
             let Some(slot) = slots.admit().await else { continue };
             let client = Client::new(Connection { local, peer }, router.clone(), slot);
-            connections.spawn(client.run(tcp, self.tls.acceptor()));
+            connections.spawn(client.run(tcp, self.tls.clone()));
         }
     }
 }

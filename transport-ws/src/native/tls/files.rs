@@ -3,11 +3,13 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 
@@ -15,7 +17,10 @@ use super::TlsError;
 use crate::native::capacity::lock;
 
 /// How often the files are read. Comparing contents also notices a swapped symbolic link, as in Kubernetes.
-const INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Forces all files to be reloaded. It is global, like the signal that triggers it.
+pub(super) static RELOAD: Notify = Notify::const_new();
 
 /// The size limit of a file, in MiB. A bundle of all public authorities takes a quarter of one.
 const MAX_MIB: u64 = 4;
@@ -70,13 +75,17 @@ type Parse<T> = fn(&[Pem], Load) -> Result<T, TlsError>;
 
 /// The latest valid contents of some files.
 #[derive(Debug)]
-pub(super) struct Reloaded<T>(Mutex<Arc<T>>);
+pub(super) struct Reloaded<T> {
+    value: Mutex<Arc<T>>,
+    is_current: AtomicBool,
+}
 
 impl<T: Send + Sync + 'static> Reloaded<T> {
     /// Loads the files, and follows their changes until the result is dropped.
     pub(super) async fn load(paths: Vec<PathBuf>, parse: Parse<T>) -> Result<Arc<Self>, TlsError> {
         let files = read(paths.clone()).await?;
-        let loaded = Arc::new(Self(Mutex::new(Arc::new(parse(&files, Load::First)?))));
+        let value = Mutex::new(Arc::new(parse(&files, Load::First)?));
+        let loaded = Arc::new(Self { value, is_current: true.into() });
         // A pipe can be read only once.
         if paths.iter().all(|path| path.is_file()) {
             tokio::spawn(Self::follow(Arc::downgrade(&loaded), paths, files, parse));
@@ -85,25 +94,32 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
     }
 
     pub(super) fn get(&self) -> Arc<T> {
-        Arc::clone(&lock(&self.0))
+        Arc::clone(&lock(&self.value))
+    }
+
+    /// False while the files hold something that cannot be used.
+    pub(super) fn is_current(&self) -> bool {
+        self.is_current.load(Ordering::Relaxed)
     }
 
     async fn follow(loaded: Weak<Self>, paths: Vec<PathBuf>, mut in_use: Vec<Pem>, parse: Parse<T>) {
-        let mut logged = None;
+        let (mut logged, mut forced) = (None, RELOAD.notified());
         loop {
-            tokio::time::sleep(INTERVAL).await;
+            let is_forced = tokio::time::timeout(INTERVAL, forced).await.is_ok();
+            forced = RELOAD.notified();
             let Some(loaded) = loaded.upgrade() else { return };
             let reloaded = read(paths.clone()).await.and_then(|files| {
-                if files != in_use {
+                if is_forced || files != in_use {
                     let value = Arc::new(parse(&files, Load::Reload)?);
-                    *lock(&loaded.0) = value;
+                    *lock(&loaded.value) = value;
                     info!("reloaded {}", paths[0].display());
                     in_use = files;
                 }
                 Ok(())
             });
             let failure = reloaded.err();
-            if let Some(error) = failure.as_ref().filter(|_| failure != logged) {
+            loaded.is_current.store(failure.is_none(), Ordering::Relaxed);
+            if let Some(error) = failure.as_ref().filter(|_| is_forced || failure != logged) {
                 warn!("keeping the previous certificate: {error}");
             }
             logged = failure;

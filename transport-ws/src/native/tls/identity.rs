@@ -1,5 +1,6 @@
 //! The listener's certificate and key.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -13,6 +14,7 @@ use super::{TlsError, provider};
 
 #[derive(Debug)]
 pub(super) struct Identity {
+    pub(super) path: PathBuf,
     /// Starts with the node's own certificate.
     pub(super) chain: Vec<CertificateDer<'static>>,
     pub(super) config: Arc<ServerConfig>,
@@ -38,13 +40,11 @@ impl Identity {
             _ => key.error("unsupported key: use ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 4096 bits"),
         })?;
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec(), b"http/1.0".to_vec()];
-        match check_dates(&chain[0]) {
-            Err(why) if load == Load::Reload => return Err(certificate.error(why)),
-            // The seat can still dial its peers and vote, so it starts.
-            Err(why) => tracing::warn!("clients will reject {}: {why}", certificate.path.display()),
-            Ok(()) => {}
+        // At the start there is no better one, and the seat can still dial its peers and vote.
+        if load == Load::Reload {
+            check_dates(&chain[0]).map_err(|why| certificate.error(why))?;
         }
-        Ok(Self { chain, config: Arc::new(config) })
+        Ok(Self { path: certificate.path.clone(), chain, config: Arc::new(config) })
     }
 
     pub(super) fn covers(&self, host: &str) -> bool {

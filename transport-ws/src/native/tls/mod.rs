@@ -1,9 +1,13 @@
 //! TLS for the listener and for dialling `wss://`.
 
+mod audit;
 mod files;
 mod identity;
+mod monitor;
 pub(super) mod trust;
 
+use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -14,6 +18,10 @@ use tokio_rustls::TlsAcceptor;
 
 use files::{Pem, Reloaded};
 use identity::Identity;
+pub use monitor::CertificateStatus;
+use monitor::Monitor;
+
+use super::capacity::lock;
 
 /// The body of a TLS listener's response to a plain request. Dialers recognise it.
 pub(super) const TLS_ONLY: &str = "this node uses TLS: connect with https:// or wss://\n";
@@ -31,6 +39,7 @@ pub struct TlsError(String);
 pub struct Tls {
     identity: Option<Arc<Reloaded<Identity>>>,
     authorities: Option<Arc<Reloaded<Vec<CertificateDer<'static>>>>>,
+    monitor: Arc<Monitor>,
 }
 
 impl Tls {
@@ -45,7 +54,7 @@ impl Tls {
     pub async fn with_certificate(self, chain: PathBuf, key: PathBuf) -> Result<Self, TlsError> {
         let loaded =
             Reloaded::load(vec![chain, key], |files, load| Identity::parse(&files[0], &files[1], load));
-        Ok(Self { identity: Some(loaded.await?), ..self })
+        Ok(Self { identity: Some(loaded.await?), monitor: Arc::default(), ..self })
     }
 
     /// Trusts the certificates in a PEM file besides the system's. Without this, a node trusts its own chain instead.
@@ -62,6 +71,36 @@ impl Tls {
     #[must_use]
     pub fn has_certificate(&self) -> bool {
         self.identity.is_some()
+    }
+
+    /// Reloads all TLS files of this process at once, and logs each result. This is not a stable API.
+    #[doc(hidden)]
+    pub fn reload_all() {
+        files::RELOAD.notify_waiters();
+    }
+
+    /// Returns the result of the server's latest check of its certificate. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn certificate_status(&self) -> Option<CertificateStatus> {
+        *lock(&self.monitor.status)
+    }
+
+    /// Keeps checking the listener's certificate, if there is one.
+    pub(super) async fn monitor(self) {
+        if let Some(identity) = &self.identity {
+            self.monitor.run(identity, self.authorities.as_deref()).await;
+        }
+    }
+
+    /// Sets the names and IP addresses by which clients can reach the listener.
+    pub(super) fn set_hosts(&self, hosts: Vec<String>) {
+        *lock(&self.monitor.hosts) = hosts;
+    }
+
+    /// Logs a handshake that failed because of the listener's certificate.
+    pub(super) fn log_rejection(&self, peer: SocketAddr, error: &io::Error) {
+        self.monitor.log_rejection(peer, error);
     }
 
     /// Whether the listener's certificate is valid for a host name or IP address.

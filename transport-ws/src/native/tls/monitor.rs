@@ -1,0 +1,97 @@
+//! Reports the problems of the certificate in use. They can arise from a reload, or just from the passing of time.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+
+use rustls::pki_types::{CertificateDer, UnixTime};
+use tokio::time::sleep;
+use tracing::{error, info, warn};
+
+use super::files::{INTERVAL, Reloaded};
+use super::identity::Identity;
+use super::{audit, trust};
+use crate::native::capacity::{ThrottledLog, lock};
+
+const DAY: u64 = 24 * 60 * 60;
+
+/// A certificate with fewer days left is logged daily.
+const WARN_DAYS: u64 = 7;
+
+/// What is known about the listener's certificate. This is not a stable API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CertificateStatus {
+    /// When the certificate or one of its issuers expires, in seconds since the Unix epoch.
+    pub expiry: u64,
+    /// Whether clients should accept it, and the files can be loaded again.
+    pub is_valid: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Monitor {
+    /// The certificate must be valid for one of these, if there are any.
+    pub(super) hosts: Mutex<Vec<String>>,
+    pub(super) status: Mutex<Option<CertificateStatus>>,
+    rejections: ThrottledLog,
+}
+
+impl Monitor {
+    /// Runs until it is dropped.
+    pub(super) async fn run(
+        &self,
+        files: &Reloaded<Identity>,
+        ca_file: Option<&Reloaded<Vec<CertificateDer<'static>>>>,
+    ) {
+        let (mut previous, mut logged, mut logged_days) = (files.get(), None, None);
+        let (mut authorities, mut roots) = (Arc::default(), None);
+        loop {
+            if let Some(new) = ca_file.map(Reloaded::get).filter(|new| !Arc::ptr_eq(new, &authorities)) {
+                roots.insert(trust::system_roots().await).add_parsable_certificates(new.iter().cloned());
+                authorities = new;
+            }
+            let (identity, hosts) = (files.get(), lock(&self.hosts).clone());
+            let path = identity.path.display();
+            if !Arc::ptr_eq(&previous, &identity) {
+                for name in audit::lost_names(&previous, &identity, &hosts) {
+                    warn!(
+                        "clients that connect to {name} will reject {path}: the new certificate lacks that name"
+                    );
+                }
+                previous = Arc::clone(&identity);
+            }
+            let problem = audit::chain_problem(&identity.chain, &authorities, roots.as_ref());
+            let problem = problem.map(str::to_owned).or_else(|| name_problem(&identity, &hosts));
+            let expiry = audit::expiry(&identity.chain, &authorities).unwrap_or(0);
+            let is_valid =
+                problem.is_none() && files.is_current() && ca_file.is_none_or(Reloaded::is_current);
+            *lock(&self.status) = Some(CertificateStatus { expiry, is_valid });
+            match &problem {
+                _ if problem == logged => {}
+                Some(why) => error!("clients will reject {path}: {why}"),
+                None => info!("{path} is valid now"),
+            }
+            let days = expiry.checked_sub(UnixTime::now().as_secs()).map(|left| left / DAY + 1);
+            if let Some(days) = days.filter(|left| *left <= WARN_DAYS && days != logged_days) {
+                warn!("{path} or its issuer expires within {} hours: renew it", days * 24);
+            }
+            (logged, logged_days) = (problem, days);
+            sleep(INTERVAL).await;
+        }
+    }
+
+    /// Anyone can send an alert, so it does not affect the status.
+    pub(super) fn log_rejection(&self, peer: SocketAddr, error: &io::Error) {
+        if let Some(why) = audit::rejection(error) {
+            self.rejections.warn(format_args!("the client at {} rejected the certificate: {why}", peer.ip()));
+        }
+    }
+}
+
+fn name_problem(identity: &Identity, hosts: &[String]) -> Option<String> {
+    let first = hosts.first().filter(|_| !hosts.iter().any(|host| identity.covers(host)))?;
+    Some(format!(
+        "the certificate is not valid for {first}: add that to its subjectAltName, or give one of its names with \
+         --allow-host"
+    ))
+}
