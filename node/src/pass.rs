@@ -24,6 +24,7 @@
 use data_encoding::BASE64URL_NOPAD;
 use hmac::{Hmac, KeyInit, Mac};
 use paxoskv_links::Secret;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
@@ -32,6 +33,9 @@ const START: &str = "pass1.";
 
 /// The label from which the signing key is derived.
 const PURPOSE: &[u8] = b"paxoskv pass 1\0";
+
+/// The same for a [`MetricsPass`]. With a key of its own, not even a verifier that ignores claims takes it for more.
+const METRICS_PURPOSE: &[u8] = b"paxoskv metrics pass 1\0";
 
 /// The claims of an access token. A token with an unknown claim is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,9 +89,7 @@ impl Pass {
     /// Signs the pass and returns it as a bearer token.
     #[must_use]
     pub fn sign(&self, secret: &Secret) -> String {
-        let claims = serde_json::to_vec(self).unwrap_or_default();
-        let code = code(secret, &claims).finalize().into_bytes();
-        format!("{START}{}.{}", BASE64URL_NOPAD.encode(&claims), BASE64URL_NOPAD.encode(&code))
+        sign(self, secret, PURPOSE)
     }
 
     /// Verifies a token and returns its claims. `unix` is the current time in seconds since the Unix epoch.
@@ -96,14 +98,7 @@ impl Pass {
     /// Returns [`BadPass::Forged`] if the token is malformed or not signed with `secret`, and [`BadPass::Expired`] if
     /// it has expired.
     pub fn verify(text: &str, secret: &Secret, unix: u64) -> Result<Self, BadPass> {
-        let read = || {
-            let (claims, shown) = text.strip_prefix(START)?.split_once('.')?;
-            let claims = BASE64URL_NOPAD.decode(claims.as_bytes()).ok()?;
-            let shown = BASE64URL_NOPAD.decode(shown.as_bytes()).ok()?;
-            code(secret, &claims).verify_slice(&shown).ok()?;
-            serde_json::from_slice::<Self>(&claims).ok()
-        };
-        let pass = read().ok_or(BadPass::Forged)?;
+        let pass: Self = read(text, secret, PURPOSE).ok_or(BadPass::Forged)?;
         if pass.until.is_some_and(|until| unix >= until) { Err(BadPass::Expired) } else { Ok(pass) }
     }
 
@@ -125,8 +120,48 @@ impl Pass {
     }
 }
 
-fn code(secret: &Secret, claims: &[u8]) -> Hmac<Sha256> {
-    let key = secret.key(PURPOSE);
+/// The claims of an access token that permits only `GET /metrics`. [`Pass::verify`] rejects such a token.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MetricsPass {
+    /// The expiry time in seconds since the Unix epoch, or `None` if the pass never expires.
+    pub until: Option<u64>,
+}
+
+impl MetricsPass {
+    /// Signs the pass and returns it as a bearer token.
+    #[must_use]
+    pub fn sign(&self, secret: &Secret) -> String {
+        sign(self, secret, METRICS_PURPOSE)
+    }
+
+    /// Verifies a token and returns its claims. `unix` is the current time in seconds since the Unix epoch.
+    ///
+    /// # Errors
+    /// The same as for [`Pass::verify`].
+    pub fn verify(text: &str, secret: &Secret, unix: u64) -> Result<Self, BadPass> {
+        let pass: Self = read(text, secret, METRICS_PURPOSE).ok_or(BadPass::Forged)?;
+        if pass.until.is_some_and(|until| unix >= until) { Err(BadPass::Expired) } else { Ok(pass) }
+    }
+}
+
+fn sign(claims: &impl Serialize, secret: &Secret, purpose: &'static [u8]) -> String {
+    let claims = serde_json::to_vec(claims).unwrap_or_default();
+    let code = code(secret, purpose, &claims).finalize().into_bytes();
+    format!("{START}{}.{}", BASE64URL_NOPAD.encode(&claims), BASE64URL_NOPAD.encode(&code))
+}
+
+/// The claims of a token, if its signature is valid.
+fn read<T: DeserializeOwned>(text: &str, secret: &Secret, purpose: &'static [u8]) -> Option<T> {
+    let (claims, shown) = text.strip_prefix(START)?.split_once('.')?;
+    let claims = BASE64URL_NOPAD.decode(claims.as_bytes()).ok()?;
+    let shown = BASE64URL_NOPAD.decode(shown.as_bytes()).ok()?;
+    code(secret, purpose, &claims).verify_slice(&shown).ok()?;
+    serde_json::from_slice(&claims).ok()
+}
+
+fn code(secret: &Secret, purpose: &'static [u8], claims: &[u8]) -> Hmac<Sha256> {
+    let key = secret.key(purpose);
     let mut code =
         Hmac::<Sha256>::new_from_slice(&key).unwrap_or_else(|_| unreachable!("HMAC accepts any key length"));
     code.update(claims);
@@ -160,7 +195,7 @@ mod tests {
     #[test]
     fn a_claim_that_is_not_known_is_refused() {
         let claims = br#"{"write":true,"until":null,"only_on_sundays":true}"#;
-        let code = code(&secret(1), claims).finalize().into_bytes();
+        let code = code(&secret(1), PURPOSE, claims).finalize().into_bytes();
         let text = format!("{START}{}.{}", BASE64URL_NOPAD.encode(claims), BASE64URL_NOPAD.encode(&code));
         assert_eq!(Pass::verify(&text, &secret(1), 0), Err(BadPass::Forged));
     }

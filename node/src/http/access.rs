@@ -17,7 +17,7 @@ use paxoskv_links::Secret;
 use super::body;
 use super::problem::Problem;
 use super::warning::warn;
-use crate::pass::{Action, BadPass, Pass};
+use crate::pass::{Action, BadPass, MetricsPass, Pass};
 
 /// Verifies passes against the cluster secret, if there is one.
 #[derive(Clone)]
@@ -29,6 +29,16 @@ impl Access {
         self.rights(headers.typed_get::<Authorization<Bearer>>().as_ref().map(Authorization::token))
     }
 
+    /// Like [`of_request`](Self::of_request), for `/metrics`. No other route accepts a [`MetricsPass`].
+    pub(super) fn of_scrape(&self, headers: &HeaderMap) -> Result<Rights, Problem> {
+        match (&self.0, headers.typed_get::<Authorization<Bearer>>()) {
+            (Some(secret), Some(bearer)) if verify(MetricsPass::verify, bearer.token(), secret).is_ok() => {
+                Ok(Rights(Pass::read_only()))
+            }
+            _ => self.of_request(headers),
+        }
+    }
+
     /// Verifies a pass.
     pub(super) fn rights(&self, token: Option<&str>) -> Result<Rights, Problem> {
         let Some(secret) = &self.0 else {
@@ -37,11 +47,25 @@ impl Access {
             }
             return Ok(Rights(Pass::full()));
         };
-        let token = token.ok_or_else(Problem::no_pass)?.trim();
-        let mut checked = secret.accepted().map(|secret| Pass::verify(token, &secret, now().as_secs()));
-        let is_known = |result: &Result<Pass, BadPass>| *result != Err(BadPass::Forged);
-        Ok(Rights(checked.find(is_known).unwrap_or(Err(BadPass::Forged))?))
+        let token = token.ok_or_else(Problem::no_pass)?;
+        match verify(Pass::verify, token, secret) {
+            Err(BadPass::Forged) => {
+                verify(MetricsPass::verify, token, secret)?;
+                Err(Problem::forbidden("the pass permits only reading /metrics".to_owned()))
+            }
+            verified => Ok(Rights(verified?)),
+        }
     }
+}
+
+/// Verifies a token with each secret that the node accepts.
+fn verify<T>(
+    check: fn(&str, &Secret, u64) -> Result<T, BadPass>,
+    token: &str,
+    secret: &Secret,
+) -> Result<T, BadPass> {
+    let mut checked = secret.accepted().map(|secret| check(token.trim(), &secret, now().as_secs()));
+    checked.find(|result| !matches!(result, Err(BadPass::Forged))).unwrap_or(Err(BadPass::Forged))
 }
 
 /// What a request wants to do.

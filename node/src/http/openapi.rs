@@ -97,7 +97,10 @@ impl Operation {
     /// Authenticates and checks a request before its handler runs.
     pub(super) async fn enforce(&self, access: &Access, request: &mut Request) -> Result<(), Problem> {
         if self.needs_pass {
-            let rights = access.of_request(request.headers())?;
+            let rights = match request.uri().path() {
+                "/metrics" => access.of_scrape(request.headers())?,
+                _ => access.of_request(request.headers())?,
+            };
             request.extensions_mut().insert(rights);
         }
         accept::check(request.headers(), &self.response_types)?;

@@ -198,7 +198,7 @@ impl<'a> Audit<'a> {
             };
             let message = format!(
                 "{name} {problem}, so the output would contain the cluster's secret; for a pass use --read-only, \
-                 --prefix, --bucket or --for, and for a ticket unset the variable"
+                 --metrics, --prefix, --bucket or --for, and for a ticket unset the variable"
             );
             return Err(Failure::new(Exit::Usage, message));
         }

@@ -139,7 +139,7 @@ pub(crate) enum Command {
     Inspect(InspectArgs),
     /// Print a join ticket, which contains the secret, or a pass (HTTP access token)
     Ticket(TicketArgs),
-    /// Diagnose problems with the disk, connectivity, clocks, port and secret
+    /// Diagnose problems with the disk, connectivity, clocks, stored entries, port and secret
     Check(CheckArgs),
     /// Measure throughput and latency
     Bench(BenchArgs),
@@ -199,7 +199,7 @@ mod tests {
             // These differ in meaning from other commands' options of the same name. A variable set for those must not
             // create a pass or change its permissions.
             let is_exception = |long| match command.get_name() {
-                "ticket" => ["read-only", "prefix", "bucket", "for"].contains(&long),
+                "ticket" => ["read-only", "metrics", "prefix", "bucket", "for"].contains(&long),
                 "bench" => long == "prefix",
                 _ => false,
             };

@@ -27,6 +27,9 @@ pub(crate) struct PassArgs {
     /// Print a pass that permits only reads
     #[arg(long, env = "PAXOSKV_PASS_READ_ONLY", action = ArgAction::SetTrue)]
     pub(crate) read_only: bool,
+    /// Print a pass that permits only reading /metrics
+    #[arg(long, env = "PAXOSKV_PASS_METRICS", action = ArgAction::SetTrue)]
+    pub(crate) metrics: bool,
     /// Print a pass for key and lock names with this prefix; repeatable
     #[arg(long, env = "PAXOSKV_PASS_PREFIX", value_name = "TEXT")]
     pub(crate) prefix: Vec<String>,

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fast_qr::QRBuilder;
-use paxoskv::pass::Pass;
+use paxoskv::pass::{MetricsPass, Pass};
 use paxoskv::ticket::{MAX_LEN, Ticket};
 use paxoskv::{NativeNode, Secret};
 
@@ -23,13 +23,17 @@ const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Prints a pass if a pass option is given, and otherwise a ticket for the running cluster.
 pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
     let TicketArgs { connection, timeout, pass, .. } = args;
+    let only_metrics = pass.metrics;
     if let Some(pass) = requested_pass(pass)? {
         let secret = oneshot::read_secret(&connection).await?.ok_or_else(|| {
             let message = "a pass is signed with the cluster's secret, so --secret-file is required; \
                            a cluster without a secret needs no pass";
             Failure::new(Exit::Usage, message)
         })?;
-        output::line(&pass.sign(&secret))?;
+        output::line(&match only_metrics {
+            true => MetricsPass { until: pass.until }.sign(&secret),
+            false => pass.sign(&secret),
+        })?;
         return Ok(Exit::Done);
     }
     let addresses = oneshot::addresses(&connection);
@@ -52,8 +56,14 @@ pub(crate) async fn run(args: TicketArgs) -> Result<Exit, Failure> {
 
 /// Returns the requested pass, or `None` if no pass option is given.
 fn requested_pass(args: PassArgs) -> Result<Option<Pass>, Failure> {
-    let PassArgs { read_only, mut prefix, bucket, good_for } = args;
-    if !read_only && prefix.is_empty() && bucket.is_none() && good_for.is_none() {
+    let PassArgs { read_only, metrics, mut prefix, bucket, good_for } = args;
+    if metrics && (!prefix.is_empty() || bucket.is_some()) {
+        return Err(Failure::new(
+            Exit::Usage,
+            "--metrics permits no keys, so it cannot have --prefix or --bucket",
+        ));
+    }
+    if !read_only && !metrics && prefix.is_empty() && bucket.is_none() && good_for.is_none() {
         return Ok(None);
     }
     if prefix.is_empty() && bucket.is_some() {
