@@ -97,7 +97,14 @@ fn start(cli: Cli, audit: Option<Audit<'_>>, as_json: bool) -> Result<i32, Failu
         .enable_all()
         .build()
         .map_err(|e| Failure::error(format!("cannot start the async runtime: {e}")))?;
+    #[cfg(unix)]
+    if is_server {
+        runtime.block_on(async { system::signals::reload_on_hangup() })?;
+    }
     let result = runtime.block_on(run(cli.command));
+    if is_server {
+        server::leave::exit_within(server::leave::STALLED_EXIT_TIMEOUT);
+    }
     // A thread blocked on standard input must not delay the exit.
     runtime.shutdown_timeout(Duration::ZERO);
     result

@@ -14,7 +14,7 @@ pub(super) mod bootstrap;
 pub(super) mod demo;
 mod hang_probe;
 mod launch;
-mod leave;
+pub(super) mod leave;
 pub(super) mod node;
 pub(super) mod relay;
 pub(super) mod shell;

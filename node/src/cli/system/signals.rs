@@ -1,4 +1,4 @@
-//! Handles Ctrl-C and SIGTERM.
+//! Handles Ctrl-C, SIGTERM and SIGHUP.
 
 use crate::cli::failure::Failure;
 
@@ -63,4 +63,24 @@ pub(crate) use system::Signals;
 /// Installs the handlers. From then on, these signals no longer terminate the process.
 pub(crate) fn listen() -> Result<Signals, Failure> {
     Signals::listen().map_err(|e| Failure::error(format!("cannot listen for Ctrl-C: {e}")))
+}
+
+/// Makes SIGHUP reload the certificates. In a terminal it means that the terminal is gone, and still ends the process.
+#[cfg(unix)]
+pub(crate) fn reload_on_hangup() -> Result<(), Failure> {
+    use std::io::{IsTerminal, stderr, stdin, stdout};
+    use tokio::signal::unix::{SignalKind, signal};
+
+    if stdin().is_terminal() || stdout().is_terminal() || stderr().is_terminal() {
+        return Ok(());
+    }
+    let mut hangups =
+        signal(SignalKind::hangup()).map_err(|e| Failure::error(format!("cannot listen for SIGHUP: {e}")))?;
+    tokio::spawn(async move {
+        while hangups.recv().await.is_some() {
+            tracing::info!("received SIGHUP: reading any certificate files again");
+            paxoskv::ws::Tls::reload_all();
+        }
+    });
+    Ok(())
 }
