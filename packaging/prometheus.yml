@@ -7,6 +7,7 @@ scrape_configs:
   - job_name: paxoskv
     static_configs:
       - targets: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"]
+        labels: { cluster: default }
     # If the cluster has a secret:
     # authorization:
     #   credentials_file: paxoskv.pass

@@ -117,6 +117,7 @@ impl NativeNode {
                 max_value,
                 outstanding,
                 budget.http,
+                tls.clone(),
             )),
             None => routes,
         };

@@ -21,6 +21,7 @@ use super::Served;
 use super::access::{Need, Rights};
 use super::problem::Problem;
 use super::status::current;
+use super::trouble::Trouble;
 
 type Labels = Vec<(&'static str, String)>;
 
@@ -181,8 +182,9 @@ fn set(counter: &Counter, to: u64) {
 
 impl Metrics {
     /// Registers all metrics. `links` has the counters of each transport.
-    pub(super) fn new(links: Vec<Arc<Outstanding>>) -> Self {
+    pub(super) fn new(links: Vec<Arc<Outstanding>>, trouble: Trouble) -> Self {
         let mut registry = Registry::with_prefix("paxoskv");
+        registry.register_collector(Box::new(trouble));
         let mut gauge = |name, help| gauge(&mut registry, name, help);
         let quorum = gauge("quorum", "1 if this node sees a quorum that can vote, otherwise 0");
         let cluster_size = gauge("cluster_size", "Number of seats in the cluster");

@@ -41,6 +41,7 @@ mod sessions;
 mod status;
 mod swap;
 mod texts;
+mod trouble;
 mod upload;
 mod warning;
 mod watch;
@@ -101,8 +102,10 @@ pub(crate) fn routes(
     max_value: usize,
     outstanding: Vec<Arc<Outstanding>>,
     budget: crate::budget::HttpBudget,
+    tls: paxoskv_transport_ws::Tls,
 ) -> Router {
-    let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding));
+    let trouble = trouble::Trouble { cluster: cluster.clone(), tls };
+    let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding, trouble));
     let (held, quota) = (Held::default(), Quota::default());
     let cluster = cluster.warn_with(|text| warning::warn("request", text));
     let uploads = Uploads::new(max_value, crate::limits::memory_limit());

@@ -20,7 +20,11 @@ pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Resu
     // A node without a vote has to ask a seat, which may be unreachable.
     let usage =
         timeout(Duration::from_secs(1), served.cluster.usage()).await.ok().and_then(Result::ok).flatten();
-    Ok(Json(objects::status_with_usage(&status, usage)).into_response())
+    let mut status = objects::status_with_usage(&status, usage);
+    if let Ok(Ok(Some(health))) = timeout(within(None), served.cluster.health(false)).await {
+        objects::add_health(&mut status, &health);
+    }
+    Ok(Json(status).into_response())
 }
 
 pub(super) async fn current(served: &Served) -> Result<Status, Error> {
@@ -35,9 +39,17 @@ pub(super) async fn health(State(served): State<Served>) -> Result<&'static str,
     }
 }
 
-/// The readiness check. It succeeds if a quorum of seats can vote.
+/// The readiness check. It succeeds if a quorum of seats can vote, and this node's disk works.
 pub(super) async fn ready(State(served): State<Served>) -> Result<String, Problem> {
     let status = current(&served).await?;
+    if served.cluster.counters().is_stalled {
+        let code = if status.quorum { "Storage" } else { "NoQuorum" };
+        return Err(Problem::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            code,
+            format!("{status}: this node's disk is stalled"),
+        ));
+    }
     match status.quorum {
         true => Ok(format!("{status}\n")),
         false => Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "NoQuorum", status.to_string())),

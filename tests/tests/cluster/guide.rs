@@ -41,6 +41,7 @@ pages! {
     recipes_transactions: "recipes/transactions",
     operations_backups: "operations/backups",
     operations_deploy: "operations/deploy",
+    operations_disks: "operations/disks",
     operations_membership: "operations/membership",
     operations_monitoring: "operations/monitoring",
     operations_relay: "operations/relay",

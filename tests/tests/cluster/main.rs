@@ -55,6 +55,7 @@ mod swaps_upgrade;
 mod three_nodes;
 mod tickets;
 mod tls;
+mod trouble;
 mod ttl_upgrade;
 mod unread_watches;
 mod upgrading;

@@ -42,6 +42,7 @@ fn a_check_finds_what_is_there_and_what_is_not() {
         (&second, whole),
         (&third, whole),
         ("seats", "all 3 are reachable"),
+        ("entries", "3 seats agree"),
         ("port", "a node is listening on"),
         ("secret", "needs none"),
     ] {

@@ -106,6 +106,12 @@ fn alerts_come_when_seats_are_down_and_when_the_quorum_is_lost() {
 }
 
 #[test]
+fn each_alert_fires_for_its_own_cluster() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/alerts_test.yml");
+    assert!(Command::new("promtool").args(["test", "rules", file]).status().unwrap().success());
+}
+
+#[test]
 fn the_guide_shows_the_files_as_they_are() {
     let page = std::fs::read_to_string(folder().join("operations/monitoring.md")).unwrap();
     for name in ["prometheus.yml", "alerts.yml"] {

@@ -206,7 +206,10 @@ async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Res
     let vacant = tokio::time::timeout(VACANT_KEYS_TIMEOUT, vacant).await.unwrap_or_default();
     let usage = tokio::time::timeout(VACANT_KEYS_TIMEOUT, cluster.usage()).await;
     let usage = usage.ok().and_then(Result::ok).flatten();
-    output::line(&output::status(&status, vacant, usage, args.call.json))
+    let health = async { cluster.health(false).await.unwrap_or_default() };
+    let health =
+        tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), health).await.unwrap_or_default();
+    output::line(&output::status(&status, vacant, usage, health.as_ref(), args.call.json))
 }
 
 async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Result<(), Failure> {

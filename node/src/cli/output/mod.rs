@@ -14,6 +14,7 @@ use bytesize::ByteSize;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, object, objects};
 use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status, Usage};
+use paxoskv_core::Health;
 
 use super::args::CallArgs;
 use super::failure::{Exit, Failure};
@@ -119,10 +120,17 @@ pub(crate) fn session(id: SessionId, as_json: bool) -> String {
 }
 
 /// The state of the cluster.
-pub(crate) fn status(status: &Status, vacant: u64, usage: Option<Usage>, as_json: bool) -> String {
+pub(crate) fn status(
+    status: &Status,
+    vacant: u64,
+    usage: Option<Usage>,
+    health: Option<&Health>,
+    as_json: bool,
+) -> String {
     if as_json {
         let mut object = objects::status_with_usage(status, usage);
         object["vacant_keys"] = vacant.into();
+        health.inspect(|health| objects::add_health(&mut object, health));
         return object.to_string();
     }
     let Status { cluster, epoch, observers, seats, .. } = status;
@@ -136,8 +144,24 @@ pub(crate) fn status(status: &Status, vacant: u64, usage: Option<Usage>, as_json
     for seat in seats {
         let state = Json::of(&seat.state);
         text += &format!("\n{}  {}", seat.seat, state.as_str().unwrap_or_default());
+        if let Some(health) = health.filter(|_| seat.state != paxoskv::SeatState::Waiting) {
+            text += &problems(seat, health);
+        }
     }
     text
+}
+
+/// What the answering seat knows to be wrong with a seat.
+fn problems(&SeatStatus { seat, .. }: &SeatStatus, health: &Health) -> String {
+    let vote = match health.not_voting.contains(&seat) {
+        _ if health.is_stalled && health.seat == seat => "  cannot vote: its disk is stalled",
+        true => "  cannot vote",
+        false => "",
+    };
+    match health.comparisons.iter().any(|other| other.seat == seat && other.differing > 0) {
+        true => format!("{vote}  differs from {}: run `paxoskv check`", health.seat),
+        false => vote.to_owned(),
+    }
 }
 
 /// A seat with its store, the epoch in which the store took it, and its catch-up progress.

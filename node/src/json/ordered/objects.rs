@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 
 #[cfg(feature = "_http")]
 use paxoskv_core::SessionId;
-use paxoskv_core::{Chosen, Found, Key, Listed, State, Status, Usage};
+use paxoskv_core::{Chosen, Found, Health, Key, Listed, State, Status, Usage};
 use serde::Serialize;
 
 use super::{Json, object};
@@ -116,4 +116,17 @@ pub fn status_with_usage(status: &Status, usage: Option<Usage>) -> Json {
         object["quota_bytes"] = usage.quota_bytes.into();
     }
     object
+}
+
+/// Adds the problems that a seat reports to a status.
+pub fn add_health(status: &mut Json, health: &Health) {
+    if !health.not_voting.is_empty() {
+        status["not_voting"] = Json::of(&health.not_voting);
+    }
+    if health.is_stalled {
+        status["disk_stalled"] = true.into();
+    }
+    if let Some(count @ 1..) = health.comparisons.iter().map(|other| other.differing).max() {
+        status["differing_keys"] = count.into();
+    }
 }

@@ -2,6 +2,7 @@
 
 mod disk;
 mod nodes;
+mod stores;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

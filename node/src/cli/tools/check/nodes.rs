@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::Finding;
+use super::{Finding, stores};
 use crate::cli::args::ConnectionArgs;
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
@@ -43,8 +43,9 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
     let Some((status, announced)) = connect_to_seats(connection, secret, limit, &given).await else {
         return all;
     };
-    let given: Vec<&str> = given.iter().filter_map(|address| plain(address)).collect();
-    let others = announced.iter().filter_map(|address| plain(address)).filter(|other| !given.contains(other));
+    let checked: Vec<&str> = given.iter().filter_map(|address| plain(address)).collect();
+    let others =
+        announced.iter().filter_map(|address| plain(address)).filter(|other| !checked.contains(other));
     let others = ticket::shareable(others.map(str::to_owned).collect());
     // An announced address may be stale, or valid only on the member's own machine.
     all.extend(check_all(connection, secret, limit, &others, false).await);
@@ -64,6 +65,7 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
         )),
     };
     all.push(("seats".to_owned(), found));
+    all.extend(stores::Client { connection, secret, limit }.check(&given).await);
     all
 }
 
@@ -171,7 +173,7 @@ fn describe(status: &Status) -> Finding {
     match status.quorum {
         true => Ok(found),
         false if status.up() >= status.needed() => {
-            Err(format!("{found}: enough seats are up, but they cannot vote yet; see their logs"))
+            Err(format!("{found}: enough seats are up, but they cannot vote; see their logs"))
         }
         false => Err(format!("{found}: start more nodes, or check the connections between them")),
     }

@@ -1,0 +1,157 @@
+//! Has the seats compare their decided entries, and reports those that cannot vote.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use futures::future::join_all;
+use paxoskv::{Cluster, Seat, Secret, json};
+use paxoskv_core::{Comparison, Health, KeyId};
+use tokio::time::{sleep, timeout};
+
+use super::Finding;
+use crate::cli::args::ConnectionArgs;
+use crate::cli::client::oneshot;
+use crate::cli::tools::ticket;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A comparison may go without progress for this many time limits, because its pages wait for a disk.
+const PATIENCE: u32 = 4;
+
+/// How to reach the cluster.
+pub(super) struct Client<'a> {
+    pub(super) connection: &'a ConnectionArgs,
+    pub(super) secret: &'a Option<Secret>,
+    /// How long a node may take to answer.
+    pub(super) limit: Duration,
+}
+
+/// What one address has answered.
+enum Answer {
+    Report(Health),
+    OlderRelease,
+}
+
+impl Client<'_> {
+    pub(super) async fn check(&self, given: &[String]) -> Vec<(String, Finding)> {
+        let Some(addresses) = self.at(given, async |cluster| self.seats(cluster).await).await else {
+            return vec![("entries".to_owned(), Err("not compared, because no seat answered".to_owned()))];
+        };
+        let mut seats: Vec<Seat> = addresses.keys().copied().collect();
+        let ask = async |at: &[String]| self.at(at, async |cluster| self.compare(cluster).await).await;
+        // An announced address may be unreachable from here, so a given one is asked too.
+        let answers = join_all(addresses.values().map(Vec::as_slice).chain([given]).map(ask)).await;
+        let is_older = |(_, answer): &(&Seat, &Option<Answer>)| matches!(answer, Some(Answer::OlderRelease));
+        let older: Vec<Seat> = seats.iter().zip(&answers).filter(is_older).map(|(seat, _)| *seat).collect();
+        let reports = answers.into_iter().filter_map(|answer| match answer? {
+            Answer::Report(health) => Some(health),
+            Answer::OlderRelease => None,
+        });
+        let reports: Vec<Health> = reports.collect();
+        let not_voting: BTreeSet<Seat> =
+            reports.iter().flat_map(|health| health.not_voting.clone()).collect();
+        seats.retain(|seat| !older.contains(seat) && !not_voting.contains(seat));
+        let votes = not_voting.into_iter().map(|seat| {
+            let is_stalled = reports.iter().any(|health| health.seat == seat && health.is_stalled);
+            let why = if is_stalled { "its disk is stalled" } else { "see its log" };
+            ("votes".to_owned(), Err(format!("{seat} cannot vote: {why}")))
+        });
+        votes
+            .chain(verdicts(&reports, &seats, &older).into_iter().map(|found| ("entries".to_owned(), found)))
+            .collect()
+    }
+
+    /// Runs `ask` in an observer whose local reads go to one of these addresses.
+    async fn at<T>(&self, addresses: &[String], ask: impl AsyncFnOnce(&Cluster) -> Option<T>) -> Option<T> {
+        // An observer without addresses would try the default ones.
+        addresses.first()?;
+        let node = oneshot::observer_with(self.connection, self.secret.clone(), addresses).await.ok()?;
+        let answer = ask(node.cluster()).await;
+        timeout(self.limit, node.leave()).await.ok();
+        answer
+    }
+
+    /// The seats that are up, with their addresses.
+    async fn seats(&self, cluster: &Cluster) -> Option<BTreeMap<Seat, Vec<String>>> {
+        let mut all = BTreeMap::new();
+        for seat in cluster.status().timeout(self.limit).await.ok()?.seats {
+            let Some(store) = seat.store.filter(|_| seat.is_up()) else { continue };
+            let announced = cluster.addresses(store).await.into_iter();
+            let (libp2p, ws): (Vec<_>, Vec<_>) = announced.partition(|address| address.starts_with('/'));
+            all.insert(seat.seat, ticket::shareable(if ws.is_empty() { libp2p } else { ws }));
+        }
+        Some(all)
+    }
+
+    /// Starts a seat's comparisons, and waits for as long as they advance.
+    async fn compare(&self, cluster: &Cluster) -> Option<Answer> {
+        let status = cluster.status().timeout(self.limit).await.ok()?;
+        let ask = async |compare| timeout(self.limit, cluster.health(compare)).await.ok()?.ok();
+        let Some(mut health) = ask(true).await? else { return Some(Answer::OlderRelease) };
+        let outstanding = |health: &Health| -> Vec<u64> {
+            let votes = |seat| {
+                !health.not_voting.contains(&seat)
+                    && status.seats.iter().any(|one| one.seat == seat && one.is_up())
+            };
+            let open = health.comparisons.iter().filter(|other| !other.is_complete && votes(other.seat));
+            open.map(|other| other.position).collect()
+        };
+        let mut advanced = Instant::now();
+        while !outstanding(&health).is_empty() && advanced.elapsed() < self.limit * PATIENCE {
+            sleep(POLL_INTERVAL).await;
+            if let Some(next) = ask(false).await.flatten().filter(|next| next.seat == health.seat) {
+                if outstanding(&next) != outstanding(&health) {
+                    advanced = Instant::now();
+                }
+                health = next;
+            }
+        }
+        Some(Answer::Report(health))
+    }
+}
+
+/// One problem for each pair of seats that differs, or is among `seats` and was not compared.
+fn verdicts(reports: &[Health], seats: &[Seat], older: &[Seat]) -> Vec<Finding> {
+    let mut pairs: BTreeMap<(Seat, Seat), Vec<&Comparison>> = BTreeMap::new();
+    for (index, one) in seats.iter().enumerate() {
+        pairs.extend(seats[index + 1..].iter().map(|other| ((*one, *other), Vec::new())));
+    }
+    for Health { seat, comparisons, .. } in reports {
+        for other in comparisons.iter().filter(|other| other.is_complete || other.differing > 0) {
+            pairs.entry((other.seat.min(*seat), other.seat.max(*seat))).or_default().push(other);
+        }
+    }
+    let problems = pairs.into_iter().filter_map(|((one, other), found)| {
+        let Some(count) = found.iter().map(|found| found.differing).max() else {
+            return Some(Err(format!(
+                "{one} and {other} could not be compared; check the connection between them"
+            )));
+        };
+        let keys: BTreeSet<String> = found.iter().flat_map(|found| &found.keys).map(name).collect();
+        let count = count.max(keys.len() as u64);
+        let more = if count > keys.len() as u64 { ", …" } else { "" };
+        let keys = Vec::from_iter(keys).join(", ");
+        let remedy = "a disk has lost durable writes: see docs/operations/disks.md";
+        (count > 0).then(|| {
+            Err(format!("{one} and {other} differ in {count} of their keys ({keys}{more}); {remedy}"))
+        })
+    });
+    let mut findings: Vec<Finding> = problems.collect();
+    if findings.is_empty() {
+        findings.push(Ok(match seats.len() {
+            0 | 1 => "there are no two seats to compare".to_owned(),
+            count => format!("{count} seats agree on all decided entries"),
+        }));
+    }
+    findings.extend(
+        older.iter().map(|seat| Ok(format!("{seat} was skipped, because its release cannot compare"))),
+    );
+    findings
+}
+
+fn name(id: &KeyId) -> String {
+    match (json::display_key(id.key()), id.bucket()) {
+        (key, "") => key,
+        (key, bucket) => format!("{key} in bucket {bucket:?}"),
+    }
+}

@@ -1,0 +1,39 @@
+//! The metrics that show a stalled disk, stores that differ, and a bad certificate.
+
+use std::fmt;
+
+use paxoskv_core::Cluster;
+use paxoskv_transport_ws::Tls;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::gauge::ConstGauge;
+
+/// Read at each scrape. A node without TLS has no certificate metrics, so that no alert fires for it.
+#[derive(Debug)]
+pub(super) struct Trouble {
+    pub(super) cluster: Cluster,
+    pub(super) tls: Tls,
+}
+
+impl Collector for Trouble {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let mut gauge = |name: &str, help: &str, value: u64| {
+            let gauge = ConstGauge::new(value as i64);
+            gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)
+        };
+        let counters = self.cluster.counters();
+        gauge("disk_stalled", "1 while a write to this seat's disk hangs.", counters.is_stalled.into())?;
+        gauge(
+            "differing_keys",
+            "Keys whose decided entries differ from another seat's.",
+            counters.differing,
+        )?;
+        if let Some(certificate) = self.tls.certificate_status() {
+            let help = "When the certificate or one of its issuers expires.";
+            gauge("certificate_expiry_timestamp_seconds", help, certificate.expiry)?;
+            let help = "0 if clients will reject the certificate, or its files cannot be reloaded.";
+            gauge("certificate_valid", help, certificate.is_valid.into())?;
+        }
+        Ok(())
+    }
+}
