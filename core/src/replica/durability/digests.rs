@@ -12,7 +12,7 @@ use crate::codec::encode;
 use crate::replica::registers::{Records, Table};
 use crate::replica::runtime::{Context, Page};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Comparison, Entry, KeyId, Register, Roster, SESSIONS, fnv_of};
+use crate::types::{Bootstrap, Comparison, Entry, KeyId, Register, Roster, fnv_of};
 use crate::wire::{Claim, Digest, DigestPage, Message};
 
 /// The shortest pause between two pages in the background.
@@ -165,10 +165,7 @@ impl Pass {
 
 /// Other rows are local to a store, or are dropped by each store in its own time.
 fn is_compared(id: &KeyId) -> bool {
-    let may_be_intent = id.is_in("$name") && id.key().contains(&0);
-    !id.is_system()
-        || id.is_library() && !id.is_in(SESSIONS) && !may_be_intent
-        || Bootstrap::decides_seats(id)
+    !id.is_system() || id.is_library() && id.own_lease().is_none() || Bootstrap::decides_seats(id)
 }
 
 fn digest(register: Register, entry: &Entry) -> Digest {
