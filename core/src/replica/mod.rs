@@ -173,6 +173,11 @@ impl Replica {
             without_scans: Vec::new(),
             settings,
         };
+        Ok(Self::assemble(cx, membership, store, registers))
+    }
+
+    fn assemble(cx: Context, membership: Membership, store: Store, registers: Registers) -> Self {
+        let rules = cx.rules;
         let mut replica = Self {
             transfer: StateTransfer::restored(&membership, &cx.me),
             snapshots: Snapshots::default(),
@@ -206,7 +211,7 @@ impl Replica {
         }
         replica.peers.review(&mut replica.cx, &replica.membership);
         replica.publish_vote();
-        Ok(replica)
+        replica
     }
 
     /// Records that a link [is relayed](crate::Transport::is_relayed). Call it right after its [`Input::LinkUp`].

@@ -8,6 +8,7 @@ mod hello;
 mod items;
 mod kinds;
 mod message;
+mod numbers;
 mod op;
 
 pub(crate) use frame::{Messages, protocol_of};
