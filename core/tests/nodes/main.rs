@@ -22,6 +22,7 @@ mod messages;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod mutations;
 mod numbers;
+mod quota;
 mod recipes;
 mod restore;
 mod sleep;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use paxoskv_core::storage::StorageError;
 
 use super::names::UNFINISHED;
+use super::space::Space;
 
 const LOCK: &str = "store.lock";
 
@@ -20,6 +21,10 @@ pub(super) trait Disk: Send + Sync + 'static {
 
     /// The names of all files.
     fn names(&self) -> io::Result<Vec<String>>;
+
+    fn space(&self) -> Space {
+        Space::UNLIMITED
+    }
 
     /// Creates an empty file, replacing any file of that name.
     fn create(&self, name: &str) -> io::Result<Box<dyn Output>>;
@@ -155,6 +160,10 @@ impl Folder {
 }
 
 impl Disk for Folder {
+    fn space(&self) -> Space {
+        Space::of(&self.path)
+    }
+
     fn place(&self, name: &str) -> String {
         self.path.join(name).display().to_string()
     }

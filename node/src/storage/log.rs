@@ -64,6 +64,8 @@ pub(super) struct Log {
     spare: Option<Task<Segment>>,
     /// The number of the next batch.
     next: u64,
+    /// The number of the first batch after the closed files.
+    closed_next: u64,
     /// The files before the active segment.
     closed: Files,
     extent: Extent,
@@ -109,7 +111,8 @@ impl Log {
             snapshot::remove(&*disk, files.replaced.iter().copied());
         }
         let opening = files.opening().next();
-        let active = Segment::create(&*disk, Place::first(opening), plan.first_segment, extent.next)?;
+        let length = plan.first_segment.min(disk.space().longest_segment());
+        let active = Segment::create(&*disk, Place::first(opening), length, extent.next)?;
         let mut log = Self {
             disk,
             plan,
@@ -117,6 +120,7 @@ impl Log {
             active,
             spare: None,
             next: extent.next,
+            closed_next: extent.next,
             closed: Files { replaced: Vec::new(), ..files },
             extent,
             live: Live::new(plan.grain, &records),
@@ -130,6 +134,7 @@ impl Log {
         } else {
             log.rewrite_if_old();
         }
+        log.make_room(length);
         Ok((log, Loaded { opening, records }))
     }
 
@@ -173,6 +178,7 @@ impl Log {
         // Preallocation may have failed on a full disk that has space again by now.
         let spare = self.spare.take().and_then(|spare| spare.wait().ok());
         let length = self.next_length().max(room);
+        self.make_room(length);
         let fresh = match spare {
             Some(spare) => spare,
             None => Segment::create(&*self.disk, self.active.place().next(), length, self.next)?,
@@ -180,12 +186,34 @@ impl Log {
         self.closed.segments.push(self.active.place());
         self.extent.segments += self.active.used();
         self.active = fresh;
+        self.closed_next = self.next;
         self.rewrite_if_old();
         Ok(())
     }
 
+    /// Rewrites the log now, or waits for that, if a segment of `length` would take the space that a rewrite needs.
+    fn make_room(&mut self, length: u64) {
+        // A rewrite in progress does not cover the segments that were closed since it began.
+        for _ in 0..2 {
+            if self.disk.space().fits(self.live.bytes(), 2 * length) {
+                return;
+            }
+            if self.has_garbage() {
+                self.rewrite_if_possible();
+            }
+            self.rewriting.iter_mut().for_each(|rewriting| rewriting.task.join());
+            self.rewritten();
+        }
+    }
+
+    /// Whether a rewrite frees enough to be worthwhile on a small disk.
+    fn has_garbage(&self) -> bool {
+        self.disk.space().used.saturating_sub(2 * self.active.length()) > self.live.bytes() / 4 * 5
+    }
+
     fn next_length(&self) -> u64 {
-        (self.active.length() * 2).clamp(self.plan.first_segment, self.plan.largest_segment)
+        let length = (self.active.length() * 2).clamp(self.plan.first_segment, self.plan.largest_segment);
+        length.min(self.disk.space().longest_segment())
     }
 
     /// Preallocates the next segment in the background, so that batches need not wait for it.
@@ -206,8 +234,20 @@ impl Log {
     }
 
     fn rewrite_if_old(&mut self) {
-        if self.is_old() && self.rewriting.is_none() && !self.closed.segments.is_empty() {
-            self.rewrite(self.plan.inline);
+        let space = self.disk.space();
+        if self.is_old() || space.used > space.free && self.has_garbage() {
+            self.rewrite_if_possible();
+        }
+    }
+
+    fn rewrite_if_possible(&mut self) {
+        if self.rewriting.is_some() || self.closed.segments.is_empty() {
+            return;
+        }
+        // A snapshot that filled the disk would make batches fail.
+        match self.disk.space().fits(self.live.bytes(), 0) {
+            true => self.rewrite(self.plan.inline),
+            false => self.failed_with = Some(self.live.bytes()),
         }
     }
 
@@ -215,10 +255,10 @@ impl Log {
     fn rewrite(&mut self, inline: bool) {
         let (files, stop) = (self.closed.clone(), Arc::new(AtomicBool::new(false)));
         let (disk, its_files, its_stop) = (self.disk.clone(), files.clone(), stop.clone());
-        let batches = self.extent.first..self.next;
+        let batches = self.extent.first..self.closed_next;
         let task = Task::start(inline, move || snapshot::rewrite(&*disk, &its_files, batches, &its_stop));
         self.rewriting =
-            Some(Rewriting { task, stop, files, segments: self.extent.segments, next: self.next });
+            Some(Rewriting { task, stop, files, segments: self.extent.segments, next: self.closed_next });
         self.rewritten();
     }
 

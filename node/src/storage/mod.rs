@@ -65,6 +65,8 @@ use paxoskv_core::Opening;
 /// left segments mostly unused. Segments are preallocated: 3 MiB in total at first, growing to 32 MiB. A batch that
 /// does not fit waits for a larger segment.
 ///
+/// On a disk with little free space, segments are shorter, the log is rewritten sooner, and batches may wait for that.
+///
 /// Writes run on a dedicated thread. Dropping the store blocks until that thread exits, and releases the directory
 /// lock.
 ///
@@ -106,7 +108,7 @@ impl LogStorage {
 
     fn lock(dir: &Path) -> Result<Self, StorageError> {
         let worker = Worker::start(dir)?;
-        let default_quota = crate::limits::memory_quota().min(space::disk_quota(dir).unwrap_or(u64::MAX));
+        let default_quota = crate::limits::memory_quota().min(space::Space::of(dir).quota());
         Ok(Self { worker, opening: None, default_quota })
     }
 

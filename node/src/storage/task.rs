@@ -37,6 +37,13 @@ impl<T: Send + 'static> Task<T> {
         }
     }
 
+    /// Waits until [`poll`](Self::poll) has the result.
+    pub(super) fn join(&mut self) {
+        if let Some(thread) = self.thread.take() {
+            let _ = thread.join();
+        }
+    }
+
     /// Waits for the result.
     pub(super) fn wait(self) -> Result<T, StorageError> {
         self.result.recv().unwrap_or_else(|_| Err(ended()))

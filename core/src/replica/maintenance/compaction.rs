@@ -89,10 +89,15 @@ impl CompactionHandler<'_> {
             && !self.registers.records().has_entry(&NextRoster::register(self.membership.epoch()))
             && !self.endangers_sessions();
         let (cx, compaction, electorate) = (&mut *self.cx, &mut *self.compaction, self.electorate);
-        let (threshold, interval) = (cx.settings.keep_names, cx.settings.keep_names_for);
+        let sweep = &self.registers.sweep;
+        let (threshold, interval) = (cx.settings.keep_names, sweep.retention(cx, &self.registers.table));
+        let delay = interval.saturating_mul(1 << compaction.failures.min(MAX_DOUBLINGS));
+        // The interval shrinks when space gets short.
+        compaction.not_before = compaction.not_before.min(cx.after(delay));
         // The count may have begun before the last compaction.
         let raises_floor = vacant.floor > self.membership.roster().floor;
-        let is_worthwhile = raises_floor && vacant.keys >= threshold.max(vacant.others) || threshold == 0;
+        let is_worthwhile = raises_floor && (sweep.is_urgent || vacant.keys >= threshold.max(vacant.others))
+            || threshold == 0;
         compaction.due_since = is_worthwhile.then(|| compaction.due_since.unwrap_or(cx.now));
         // Higher seats step in later, in case a lower one has a hung disk, too few links or an older release.
         let rank = electorate.voters().iter().filter(|(seat, _)| Some(*seat) < electorate.own()).count();
@@ -102,7 +107,6 @@ impl CompactionHandler<'_> {
             return;
         }
         info!(names = vacant.keys, "starting a compaction");
-        let delay = interval.saturating_mul(1 << compaction.failures.min(MAX_DOUBLINGS));
         compaction.not_before = cx.after(delay);
         compaction.failures += 1; // Reset on success.
         compaction.floor = vacant.floor;

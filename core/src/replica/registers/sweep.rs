@@ -73,6 +73,13 @@ impl Sweep {
         (self.mark, self.keep_after) = (last_change, last_change);
     }
 
+    /// How long vacant keys are kept, and the interval between compactions. Deletions restart the listings of
+    /// watches, so even an urgent one leaves time for those.
+    pub(crate) fn retention(&self, cx: &Context, table: &Table) -> Duration {
+        let urgent = Duration::from_secs(2 + table.records.len() as u64 / 10_000);
+        if self.is_urgent { urgent.min(cx.settings.keep_names_for) } else { cx.settings.keep_names_for }
+    }
+
     /// Scans some more keys, for deletion up to `floor`. Returns the count when a pass is complete.
     pub(crate) fn step(&mut self, cx: &Context, table: &mut Table, floor: Generation) -> Option<Vacant> {
         self.floor = if cx.rules.forget_at_floor() { floor } else { Generation(u64::MAX) };
@@ -80,12 +87,9 @@ impl Sweep {
         if self.found.len() > KEYS_PER_BATCH || table.leases.has_deferred() {
             return None;
         }
-        if self.position == 0 && cx.now >= self.marked_at.saturating_add(cx.settings.keep_names_for) {
+        if self.position == 0 && cx.now >= self.marked_at.saturating_add(self.retention(cx, table)) {
             self.keep_after = self.keep_after.max(self.mark);
             (self.mark, self.marked_at) = (table.journal.last_change(), cx.now);
-        }
-        if self.is_urgent {
-            self.keep_after = table.journal.last_change();
         }
         let slots = table.records.capacity();
         let end = slots.min(self.position + (slots / 16).clamp(MIN_STEP, MAX_STEP));

@@ -5,6 +5,7 @@ mod bytes;
 mod faulty;
 mod folder;
 mod power;
+mod small_disk;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
