@@ -10,7 +10,10 @@ use std::time::Duration;
 
 use paxoskv_core::replica::{Input, Output, Replica};
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{CallId, Lease, Moment, Opening, Seat, Settings};
+use paxoskv_core::{
+    CallId, Entry, Incarnation, KeyVersion, Lease, Moment, NodeId, Opening, RequestId, Seat, SessionId,
+    Settings, SwapId,
+};
 use peak_alloc::PeakAlloc;
 use stepped::{Loaded, Setup, UNRECORDED, World, get, hello, key, put};
 
@@ -122,6 +125,52 @@ fn a_seat_with_a_hung_disk_stays_bounded_and_recovers() {
     world.kill(2);
     world.link(1, 3);
     assert_eq!(world.put_number(3, "after", 1), Some((1, true)));
+}
+
+/// Each client greets all nodes, swaps in a lane of its own, uses a TTL session and leaves. Disks count as memory here.
+#[test]
+fn short_lived_clients_leave_no_memory_at_seats_or_spares() {
+    const CLIENTS: u64 = 500;
+    const CLIENT: u8 = 9;
+    let _alone = ALONE.lock();
+    let mut world = World::with(Settings { keep_names_for: Duration::from_secs(1), ..Settings::default() });
+    world.start_spare(4);
+    world.link_all(&[1, 2, 3, 4]);
+    let mut calls = (UNRECORDED..).map(CallId);
+    let mut call = |world: &mut World, op| world.call_unrecorded(1, calls.next().unwrap(), op, TIMEOUT);
+    let create = |id, entry| Op::Put { id, entry, within: None, turn: None };
+    let session = |n| SessionId { incarnation: Incarnation { node: NodeId([1; 16]), boot: 0 }, n };
+    let erasable = Entry { leases: vec![Lease::own_latch(Entry::of_end().request)], ..Entry::of_end() };
+    call(&mut world, create(key("key"), erasable.into_mutable()));
+    let usage = [0, CLIENTS].map(|first| {
+        for n in first..first + CLIENTS {
+            let Message::Hello { mut hello } = hello(CLIENT) else { unreachable!() };
+            let name = u128::from(n + 1).to_le_bytes();
+            (hello.node, hello.claim) = (NodeId(name), None);
+            for node in 1..=4 {
+                world.link(node, CLIENT);
+                world.frame(
+                    CLIENT,
+                    node,
+                    write_frame(&[Message::Hello { hello: hello.clone() }, Message::Goodbye {}]),
+                );
+            }
+            let (expected, value) =
+                (KeyVersion { revision: n, ..KeyVersion::default() }, Some(Entry::of_end().value));
+            let request = SwapId::first(name).into();
+            call(&mut world, Op::Swap { id: key("key"), expected, value, request, is_retry: false });
+            let state = session(n).state_entry(Duration::from_secs(1), None, RequestId(name));
+            call(&mut world, create(session(n).state_key(), state));
+            world.pass_milliseconds(20);
+        }
+        world.pass(10);
+        (world.closed, world.with_quorum, world.without_quorum) = Default::default();
+        ALLOCATOR.current_usage()
+    });
+    assert_eq!(world.format(4), 7, "the spare has dropped no receipt");
+    let growth = usage[1].saturating_sub(usage[0]) as u64;
+    println!("{CLIENTS} clients leave {growth} bytes");
+    assert!(growth < 8 * CLIENTS);
 }
 
 /// Handles the inputs with a disk that keeps nothing in memory. Returns the number of puts that won.

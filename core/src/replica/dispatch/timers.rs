@@ -93,6 +93,8 @@ impl Replica {
         self.spare.tick(cx, &self.membership, &self.peers);
         self.transfer.request_states(cx, &self.membership, &self.peers);
         self.snapshots.expire(cx);
+        self.detector.prune(cx, &self.registers);
+        self.expiry.prune(&self.registers);
         self.remote.leave_stranded(cx, self.peers.electorate());
         self.requests.scans.tick(cx, self.peers.electorate());
         self.watches.walks.tick(cx);

@@ -51,6 +51,13 @@ impl Expiry {
         self.due.insert(session, deadline(cx, records, session));
     }
 
+    /// Drops the timers of ended sessions once they are the majority. A spare makes no reviews, which would do that.
+    pub(crate) fn prune(&mut self, registers: &Registers) {
+        if self.due.len() > 2 * registers.table.leases.len() {
+            self.due.retain(|session, _| !registers.records().has_ended(&session.lease()));
+        }
+    }
+
     /// Starts to expire the sessions that are due.
     pub(crate) fn check(
         &mut self,

@@ -158,8 +158,11 @@ impl Incarnations {
 
     /// Removes incarnations that have no attached keys and have long been silent.
     pub(super) fn forget(&mut self, cx: &Context, is_owner: impl Fn(&Incarnation) -> bool) {
-        let retention = MIN_RETENTION.max(cx.settings.session_grace.saturating_mul(2));
         self.known.retain(|incarnation, known| {
+            // One that has left sends no more heartbeats, and a seat suspects those that it does not know.
+            let least =
+                if known.left { MIN_RETENTION.min(cx.settings.keep_names_for) } else { MIN_RETENTION };
+            let retention = least.max(cx.settings.session_grace.saturating_mul(2));
             known.links > 0 || cx.now < known.heard.saturating_add(retention) || is_owner(incarnation)
         });
         let known = &self.known;

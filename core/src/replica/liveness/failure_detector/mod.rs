@@ -152,6 +152,11 @@ impl FailureDetector {
         }
     }
 
+    /// Forgets the nodes that have gone and hold no keys.
+    pub(crate) fn prune(&mut self, cx: &Context, registers: &Registers) {
+        self.incarnations.forget(cx, |incarnation| registers.table.leases.is_owner(incarnation));
+    }
+
     /// The periodic check for sessions of suspected nodes and for expired deadlines.
     pub(crate) fn check_all(
         &mut self,
@@ -165,7 +170,6 @@ impl FailureDetector {
         if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
-        self.incarnations.forget(cx, |incarnation| registers.table.leases.is_owner(incarnation));
         let mut owners: Set<Incarnation> = registers.table.leases.owners().copied().collect();
         owners.extend(watches.monitored_incarnations());
         // Drop obsolete queries. A node that is back must be suspected from scratch. If it has no attached keys left,
