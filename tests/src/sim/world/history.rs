@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use paxoskv_core::codec::Writer;
-use paxoskv_core::wire::Outcome;
+use paxoskv_core::wire::{Op, Outcome};
 use paxoskv_core::{
     Bucket, CallId, ClusterId, Entry, Error, Generation, Key, KeyId, KeyVersion, Lease, Register, RequestId,
     Value,
@@ -51,6 +51,10 @@ pub(super) struct Clients {
     pub(super) sightings: BTreeMap<u64, BTreeMap<KeyVersion, Sighting>>,
     /// Operations that were refused as having no effect, by their index in `asked`.
     refused: BTreeSet<usize>,
+    /// The retry of each client's latest swap.
+    pub(super) retries: BTreeMap<usize, Op>,
+    /// The calls that repeat a swap which was chosen.
+    pub(super) late_retries: BTreeSet<CallId>,
 }
 
 /// The key that stands for the lock.
@@ -70,6 +74,8 @@ impl Clients {
             leases: Leases::new(),
             sightings: BTreeMap::new(),
             refused: BTreeSet::new(),
+            retries: BTreeMap::new(),
+            late_retries: BTreeSet::new(),
         }
     }
 
@@ -168,6 +174,11 @@ impl Clients {
         cluster_id: Option<ClusterId>,
         oracle: &Oracle,
     ) -> Result<Option<usize>, String> {
+        if self.late_retries.remove(&call)
+            && matches!(outcome, Outcome::Value { won: false, .. } | Outcome::Absent { .. })
+        {
+            return Err(format!("the retry of a swap that was chosen is told that it lost: {outcome:?}"));
+        }
         let Some((at, client)) = self.calls.remove(&call) else { return Ok(None) };
         if let Outcome::Value { entry, .. } = &outcome
             && entry.value.cbor() != self.entry(number_of(entry.writer()), Vec::new()).value.cbor()

@@ -164,6 +164,7 @@ impl World {
 
     /// Every host reads every key that was used, and one that was not.
     fn last_reads(&mut self) -> Result<(), String> {
+        self.late_retries()?;
         let mut keys = self.clients.keys();
         keys.insert(self.plan.keys);
         for key in keys {

@@ -57,10 +57,24 @@ impl World {
         let value = (!is_erase).then_some(number);
         let kind = Kind::Swap { generation: expected.generation.0, revision: expected.revision, value };
         let value = value.map(|number| self.clients.entry(number, Vec::new()).value);
-        Some((
-            key,
-            kind,
-            Op::Swap { id: id(key), expected, value, request: swap_request(client, number), is_retry: false },
-        ))
+        let request = swap_request(client, number);
+        let op = |is_retry| Op::Swap { id: id(key), expected, value: value.clone(), request, is_retry };
+        self.clients.retries.insert(client, op(true));
+        Some((key, kind, op(false)))
+    }
+
+    /// Clients repeat their last swaps, if those were chosen. Most of their receipts have expired by now.
+    pub(super) fn late_retries(&mut self) -> Result<(), String> {
+        for op in std::mem::take(&mut self.clients.retries).into_values() {
+            let Op::Swap { request, value: Some(_), .. } = op else { continue };
+            let host = self.dice.index(self.hosts.len());
+            let is_chosen = self.oracle.ledgers().any(|(_, ledger)| ledger.written_by(request).is_some());
+            if is_chosen && !self.plan.double_seat && self.is_usable(host) && self.swaps_at(host).is_some() {
+                let call = self.clients.next_call();
+                self.clients.late_retries.insert(call);
+                self.call(host, call, op, None)?;
+            }
+        }
+        Ok(())
     }
 }
