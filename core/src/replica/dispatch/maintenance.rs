@@ -35,6 +35,8 @@ impl Replica {
         let verdict = || self.store.upgrade.verdict(&self.cx, &self.membership, &self.peers);
         if !self.cx.rules.compaction_needs_quorum() {
             1
+        } else if self.stall.is_stalled() {
+            usize::MAX // No seat could catch up with this one.
         } else if self.cx.has_swaps || matches!(verdict(), Some(Ok(()))) {
             self.peers.electorate().quorum()
         } else {

@@ -161,6 +161,8 @@ impl Coordinator {
         let is_draining = matches!(step, Step::Drain | Step::DrainToFreeze);
         let counts = |(seat, progress): &(&Seat, &Progress)| match step {
             Step::Hold => view.catch_up.knows(cx, **progress),
+            // The others will depend on this seat's disk.
+            Step::DrainToFreeze => electorate.own().is_some_and(|own| self.acks.contains_key(&own)),
             _ => is_draining || self.holders.contains(**seat),
         };
         let seats: Seats = self.acks.iter().filter(counts).map(|(seat, _)| *seat).collect();

@@ -15,7 +15,7 @@ const MAX_READERS: usize = 8;
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 const MAX_IDLE_BYTES: usize = 4 << 20;
 
-/// Together, backups may add half of the store's size to it, or this many bytes if that is more.
+/// Together, several backups may add half of the store's size to it, or this many bytes if that is more.
 const MIN_BUDGET: u64 = 16 << 20;
 
 /// The most records that are visited in one turn. Long runs of them may be internal, or newer than the backup.
@@ -143,7 +143,9 @@ impl Readers {
         };
         let store = self.0.iter().fold(records.size.total, |most, reader| most.max(reader.store));
         let used = records.cuts.iter().fold(records.size.total, |sum, cut| sum + cut.bytes as u64);
-        let excess = self.least_useful().filter(|_| used > store + MIN_BUDGET.max(store / 2));
+        // A lone backup must finish even if every key is overwritten before it is read.
+        let budget = if self.0.len() > 1 { store / 2 } else { store + MIN_BUDGET };
+        let excess = self.least_useful().filter(|_| used > store + MIN_BUDGET.max(budget));
         if let Some(at) = self.0.iter().position(is_expired).or(excess) {
             self.remove(cx, records, at);
         }
