@@ -35,6 +35,7 @@ use tools::{bench, check, lock, ticket};
 
 /// Runs the CLI and returns its exit status.
 pub(crate) fn main() -> i32 {
+    system::arenas::limit();
     let typed: Vec<_> = std::env::args_os().collect();
     logs::report_as_json(environment::wants_json(&typed));
     let root = Cli::command();

@@ -175,7 +175,7 @@ impl NativeBuilder {
 
     /// Sets the seat's [quota](crate::Builder::quota) in bytes.
     ///
-    /// Defaults to about a quarter of its disk space or its memory limit, whichever is less.
+    /// Defaults to about a fifth of its disk space or its memory limit, whichever is less.
     pub fn quota(mut self, bytes: u64) -> Self {
         self.quota = Some(bytes);
         self

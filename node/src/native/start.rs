@@ -189,7 +189,10 @@ impl NativeBuilder {
 
     /// The link settings for every transport, derived from the core's settings.
     fn link_settings(&self) -> LinkSettings {
-        self.links.link.clone().with_max_frame(self.settings.max_frame)
+        let (mut link, memory) = (self.links.link.clone(), crate::limits::memory_limit() as usize);
+        link.inbound_bytes = link.inbound_bytes.min(memory / 32);
+        link.total_queue_bytes = link.total_queue_bytes.min((memory / 8).max(2 * link.queue_bytes));
+        link.with_max_frame(self.settings.max_frame)
     }
 
     #[cfg(feature = "libp2p")]

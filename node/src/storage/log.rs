@@ -66,6 +66,8 @@ pub(super) struct Log {
     next: u64,
     /// The number of the first batch after the closed files.
     closed_next: u64,
+    /// The live bytes in the closed files.
+    closed_live: u64,
     /// The files before the active segment.
     closed: Files,
     extent: Extent,
@@ -80,6 +82,8 @@ pub(super) struct Log {
 struct Rewriting {
     task: Task<u64>,
     stop: Arc<AtomicBool>,
+    /// The expected length of the snapshot.
+    live: u64,
     /// The files being rewritten. `segments` is the total length of the segments among them, in bytes.
     files: Files,
     segments: u64,
@@ -113,6 +117,7 @@ impl Log {
         let opening = files.opening().next();
         let length = plan.first_segment.min(disk.space().longest_segment());
         let active = Segment::create(&*disk, Place::first(opening), length, extent.next)?;
+        let live = Live::new(plan.grain, &records);
         let mut log = Self {
             disk,
             plan,
@@ -123,7 +128,8 @@ impl Log {
             closed_next: extent.next,
             closed: Files { replaced: Vec::new(), ..files },
             extent,
-            live: Live::new(plan.grain, &records),
+            closed_live: live.bytes(),
+            live,
             rewrite_at: plan.rewrite_at.max(extent.snapshot),
             rewriting: None,
             failed_with: None,
@@ -186,7 +192,7 @@ impl Log {
         self.closed.segments.push(self.active.place());
         self.extent.segments += self.active.used();
         self.active = fresh;
-        self.closed_next = self.next;
+        (self.closed_next, self.closed_live) = (self.next, self.live.bytes());
         self.rewrite_if_old();
         Ok(())
     }
@@ -195,7 +201,8 @@ impl Log {
     fn make_room(&mut self, length: u64) {
         // A rewrite in progress does not cover the segments that were closed since it began.
         for _ in 0..2 {
-            if self.disk.space().fits(self.live.bytes(), 2 * length) {
+            let live = self.rewriting.as_ref().map_or(0, |rewriting| rewriting.live).max(self.live.bytes());
+            if self.disk.space().fits(live, 2 * length) {
                 return;
             }
             if self.has_garbage() {
@@ -245,9 +252,12 @@ impl Log {
             return;
         }
         // A snapshot that filled the disk would make batches fail.
-        match self.disk.space().fits(self.live.bytes(), 0) {
-            true => self.rewrite(self.plan.inline),
-            false => self.failed_with = Some(self.live.bytes()),
+        if self.disk.space().fits(self.closed_live, 0) {
+            self.rewrite(self.plan.inline);
+        } else if self.failed_with.replace(self.closed_live).is_none() {
+            tracing::warn!(
+                "the disk is too full to rewrite the store's log: erase keys, or enlarge the disk"
+            );
         }
     }
 
@@ -257,8 +267,14 @@ impl Log {
         let (disk, its_files, its_stop) = (self.disk.clone(), files.clone(), stop.clone());
         let batches = self.extent.first..self.closed_next;
         let task = Task::start(inline, move || snapshot::rewrite(&*disk, &its_files, batches, &its_stop));
-        self.rewriting =
-            Some(Rewriting { task, stop, files, segments: self.extent.segments, next: self.closed_next });
+        self.rewriting = Some(Rewriting {
+            task,
+            stop,
+            files,
+            segments: self.extent.segments,
+            live: self.closed_live,
+            next: self.closed_next,
+        });
         self.rewritten();
     }
 

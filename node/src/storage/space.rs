@@ -36,7 +36,7 @@ impl Space {
 
     /// The largest store that fits. The log has each value twice, and a rewrite adds a third copy while writes go on.
     pub(super) fn quota(self) -> u64 {
-        self.free.saturating_add(self.used) / 4
+        self.free.saturating_add(self.used) / 5
     }
 
     /// The longest segment to preallocate, in whole blocks.

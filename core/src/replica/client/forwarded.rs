@@ -56,7 +56,7 @@ impl Call {
             // A session whose ID nobody has received can only expire.
             (Op::Put { id, .. }, Outcome::Failed { error: Error::Unsupported { .. } }) => !id.is_in(SESSIONS),
             (Op::Swap { .. } | Op::Put { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => {
-                self.hedges > 0 || compat::needs_swaps(&self.op)
+                self.hedges > 0 || self.sent > self.void.saturating_add(1) || compat::needs_swaps(&self.op)
             }
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
                 self.sent > self.void.saturating_add(1) && cx.rules.full_means_no_effect()

@@ -176,10 +176,13 @@ mod tests {
 }
 
 /// The size of an observer's value in bytes, or 0 if it is so small that the limit on requests is enough.
+/// Renewals never count.
 pub(super) fn upload_size(origin: Origin, op: &Op) -> u32 {
     let length = match (origin, op) {
         (Origin::Observer(..), Op::Put { entry, .. }) => entry.value.cbor().len(),
-        (Origin::Observer(..), Op::Swap { value: Some(value), .. }) => value.cbor().len(),
+        (Origin::Observer(..), Op::Swap { id, value: Some(value), .. }) if !id.is_in(SESSIONS) => {
+            value.cbor().len()
+        }
         _ => 0,
     };
     if length > 1 << 10 { length as u32 } else { 0 }

@@ -33,7 +33,7 @@ impl Replica {
             && let Some(Quota { claim, bytes }) = self.quotas.iter().find(|quota| quota.bytes == size.quota)
         {
             tracing::warn!(
-                "the store takes {} bytes, and the quota of seat {} is {bytes}",
+                "the store takes {} bytes, and the quota of {} is {bytes}",
                 size.total,
                 claim.seat
             );

@@ -141,7 +141,7 @@ pub(crate) struct CommonArgs {
     /// End a node's sessions once a quorum has lost contact for this long; at least 20ms; use one value on all seats
     #[arg(long, env = "PAXOSKV_SESSION_GRACE", value_name = "TIME", default_value = "1s", value_parser = time)]
     pub(crate) session_grace: Duration,
-    /// Refuse writes that grow the store beyond this, such as 2GiB [default: about a quarter of the disk or memory]
+    /// Refuse writes that grow the store beyond this, such as 2GiB [default: about a fifth of the disk or memory]
     #[arg(long, env = "PAXOSKV_QUOTA", value_name = "SIZE", value_parser = bytes)]
     pub(crate) quota: Option<u64>,
     /// Minimum time to keep vacant keys and swap results; at least 10ms

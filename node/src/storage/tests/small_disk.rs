@@ -1,4 +1,4 @@
-//! The log on a disk that is only four times as large as its records.
+//! The log on a disk that is only five times as large as its records.
 
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -54,7 +54,7 @@ impl Disk for Small {
 
 #[test]
 fn a_store_at_its_quota_takes_overwrites_and_restarts() -> Result<(), StorageError> {
-    let (dir, value) = (tempfile::tempdir().expect("a directory"), vec![7; CAPACITY as usize / 4 / 16]);
+    let (dir, value) = (tempfile::tempdir().expect("a directory"), vec![7; CAPACITY as usize / 5 / 16]);
     for batches in [100_u8].into_iter().chain([1; 20]) {
         let disk = Small(Folder::open(dir.path())?, dir.path().into());
         let mut store = Store::new(Arc::new(disk), Plan::default());

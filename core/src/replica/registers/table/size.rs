@@ -29,6 +29,8 @@ pub(crate) struct Size {
     pub(crate) total: u64,
     /// The share of locks, sessions and the other recipes.
     pub(crate) recipes: u64,
+    /// The share of the cluster's own rows, such as rosters and ended leases.
+    internal: u64,
     /// The size of another store, while this one is far behind it. Otherwise 0.
     pub(crate) expected: u64,
     /// The smallest quota among the seats.
@@ -36,12 +38,14 @@ pub(crate) struct Size {
 }
 
 impl Size {
-    pub(super) const EMPTY: Self = Self { total: 0, recipes: 0, expected: 0, quota: u64::MAX };
+    pub(super) const EMPTY: Self = Self { total: 0, recipes: 0, internal: 0, expected: 0, quota: u64::MAX };
 
     pub(super) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
         self.total = self.total + u64::from(after) - u64::from(before);
         if is_recipe(id) {
             self.recipes = self.recipes + u64::from(after) - u64::from(before);
+        } else if id.is_system() {
+            self.internal = self.internal + u64::from(after) - u64::from(before);
         }
     }
 
@@ -50,8 +54,9 @@ impl Size {
         vacant > (self.free() / 4).max(self.quota / 64)
     }
 
-    /// How much the store may still grow.
+    /// How much the store may still grow. Rows that no client can erase take at most half of the quota.
     pub(crate) fn free(&self) -> u64 {
-        self.quota.saturating_sub(self.total.max(self.expected))
+        let exempt = self.internal.saturating_sub(self.quota / 2);
+        self.quota.saturating_sub(self.total.max(self.expected) - exempt)
     }
 }
