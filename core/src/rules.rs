@@ -324,8 +324,7 @@ rules! {
     link_timeouts_grow: LinkTimeoutsGrow,
     /// An acceptor votes for a revision only after it has learned the one before.
     ///
-    /// Counterexample: a quorum skips a revision, and so lacks its receipt. The retry of that swap is told that it
-    /// lost.
+    /// Counterexample: a quorum skips a revision, and so lacks its receipt. That swap's retry is told that it lost.
     learn_before_next_vote: LearnBeforeNextVote,
     /// A read does not return a revision while a vote shows that the next one may be chosen.
     votes_flag_reads: VotesFlagReads,
@@ -398,8 +397,7 @@ rules! {
     format_follows_swaps: FormatFollowsSwaps,
     /// A tombstone's lease is ended only after a quorum has durably learned the tombstone.
     ///
-    /// Counterexample: only the eraser's seat has the receipt, and fails. The retry is told that it lost, so nobody
-    /// wins.
+    /// Counterexample: only the eraser's seat has the receipt, and fails. Its retry loses, so nobody wins.
     tombstone_before_end: TombstoneBeforeEnd,
     /// A seat that learns a tombstone ends its lease, in case the eraser has failed.
     finish_tombstones: FinishTombstones,

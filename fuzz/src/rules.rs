@@ -80,6 +80,11 @@ impl Watched {
         }
         for key in &batch.removes {
             self.records.remove(key);
+            // The rows of ended sessions and their intents expire, and can then start again.
+            let id = paxoskv_core::replica::stored_key(key);
+            if let Some(id) = id.filter(|id| matches!(id.bucket(), "$session" | "$name")) {
+                self.rows.remove(&id);
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use paxoskv_core::replica::stored_key;
+use paxoskv_core::replica::{Replica, stored_key};
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Error, Generation, NextRoster, Register, RequestId, SessionId};
 
@@ -149,6 +149,21 @@ fn receipts_expire_at_seats_that_never_run_for_the_retention_time() {
         world.pass(2);
     }
     assert!(world.has_forgotten(1, retry(0, 1)));
+}
+
+#[test]
+fn receipts_expire_sooner_in_a_store_above_its_quota() {
+    let mut world = with_key(World::default());
+    world.make = Some(|setup, loaded| {
+        let mut seat = Replica::new(setup, loaded).unwrap();
+        seat.set_quota(100);
+        seat
+    });
+    world.swap_twice_and_wait();
+    world.start(3);
+    world.link_all(&[1, 2, 3]);
+    world.pass(65);
+    assert_eq!(world.rows_in(1, "$ended"), 1);
 }
 
 #[test]
