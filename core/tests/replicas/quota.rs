@@ -168,8 +168,20 @@ fn a_write_with_a_copy_elsewhere_has_an_unknown_outcome() {
         world.arrives = Some(|from, to, _| (from, to) != (4, 1));
         let call = world.call(4, excess(), None);
         world.unlink(4, 1);
+        world.pass(2);
         result(&world, call) == "Timeout"
     });
+}
+
+#[test]
+fn a_hedged_put_is_refused_once_both_seats_have_refused_it() {
+    let mut world = filled(World::default());
+    world.distant = Some((1, 40));
+    let call = world.call(4, excess(), None);
+    world.frame(1, 4, write_frame(&[Message::Isolated {}]));
+    world.pass(2);
+    assert!(world.hedged() > 0);
+    assert_eq!(result(&world, call), "StoreFull");
 }
 
 #[test]

@@ -28,6 +28,12 @@ pub(super) struct Call {
     pub(super) sent: u32,
     /// How many of those have ended in a way that rules out any later effect.
     pub(super) void: u32,
+    /// Whether the latest request is one of them.
+    pub(super) is_void: bool,
+    /// The last two requests that were cancelled, or 0. A full seat still refuses them.
+    pub(super) cancelled: [u64; 2],
+    /// How often the call has waited for those refusals.
+    pub(super) pauses: u8,
     /// When the latest request was sent.
     pub(super) since: Duration,
     pub(super) created: Duration,
@@ -37,6 +43,29 @@ pub(super) struct Call {
 }
 
 impl Call {
+    pub(super) fn record_cancel(&mut self) {
+        if !self.is_void {
+            self.cancelled = [self.number, self.cancelled[0]];
+        }
+    }
+
+    /// A seat has refused a request that is no longer any call's latest.
+    pub(super) fn record_late_refusal(&mut self, number: u64) {
+        for cancelled in self.cancelled.iter_mut().filter(|cancelled| **cancelled == number) {
+            (*cancelled, self.void) = (0, self.void.saturating_add(1));
+        }
+    }
+
+    /// The latest request got `StoreFull`. Returns whether to ask again later, when the earlier ones may have too.
+    pub(super) fn awaits_refusals(&mut self) -> bool {
+        let waits =
+            self.pauses < 2 && self.sent > self.void.saturating_add(1) && matches!(self.op, Op::Put { .. });
+        if waits {
+            (self.pauses, self.void, self.link) = (self.pauses + 1, self.void.saturating_add(1), None);
+        }
+        waits
+    }
+
     pub(super) fn schedule_probe(&self, cx: &mut Context) {
         if self.link.is_some_and(|link| is_hedgeable(cx, &self.op, link, self.since)) {
             cx.probes.review(self.since);

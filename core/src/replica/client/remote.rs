@@ -108,6 +108,9 @@ impl Remote {
                 refused: 0,
                 sent: 0,
                 void: 0,
+                cancelled: [0; 2],
+                pauses: 0,
+                is_void: false,
                 since: cx.now,
                 created: cx.now,
                 hedges: 0,
@@ -161,9 +164,10 @@ impl Remote {
         let Some(call) = self.calls.get_mut(&id) else { return };
         self.by_number.remove(&call.number);
         if let Some(link) = call.link.take() {
+            call.record_cancel();
             cx.outbox.send(&[link], &Message::Cancel { number: call.number });
         }
-        call.number = number;
+        (call.number, call.is_void) = (number, false);
         self.by_number.insert(number, id);
         cx.timers.cancel(Timer::TryAnotherSeat(id));
         let Some(first) = seats.iter().map(|(_, link)| *link).min() else { return };
@@ -320,8 +324,15 @@ impl Remote {
         electorate: &Electorate,
         Response { link, number, outcome, is_from_cluster }: Response,
     ) {
+        let is_full = matches!(outcome, Outcome::Failed { error: Error::StoreFull { .. } });
+        if is_full && !self.by_number.contains_key(&number) {
+            self.calls.iter_mut().for_each(|(_, call)| call.record_late_refusal(number));
+        }
         let Some(id) = self.by_number.get(&number).copied() else { return };
         let Some(call) = self.calls.get_mut(&id) else { return };
+        if is_full && call.link == Some(link) && call.awaits_refusals() {
+            return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
+        }
         if call.describes_cluster(&outcome) && !is_from_cluster {
             return; // The outcome may be that of another cluster.
         }
@@ -329,7 +340,8 @@ impl Remote {
             if call.link == Some(link) && matches!(call.op, Op::Put { within: Some(_), .. } | Op::Swap { .. })
             {
                 if let Op::Put { within: Some(within), .. } = &mut call.op {
-                    call.void += u32::from(*generation > *within);
+                    call.is_void = *generation > *within;
+                    call.void += u32::from(call.is_void);
                     *within = (*within).max(*generation);
                 }
                 // Retry at the same seat, which knows this generation.
@@ -344,7 +356,8 @@ impl Remote {
         {
             // That node is waiting for a seat. Another may have one.
             call.refused += 1;
-            call.void += u32::from(matches!(call.op, Op::Put { .. }));
+            call.is_void = matches!(call.op, Op::Put { .. });
+            call.void += u32::from(call.is_void);
             if call.refused < electorate.claimants().len() {
                 return self.send_to_next_seat(cx, electorate, id);
             }

@@ -52,7 +52,7 @@ pub(crate) struct Requests {
     gated: Vec<(Origin, KeyId, Goal)>,
     /// The highest request number of a swap or a mutable put on each observer's link.
     last_swap: Map<LinkId, u64>,
-    /// Likewise for a write that got `StoreFull`.
+    /// Likewise for a request that got `StoreFull` or was cancelled.
     last_refused: Map<LinkId, u64>,
     /// The writes that another seat may already have executed.
     repeated: Vec<Origin>,
@@ -311,16 +311,20 @@ impl Requests {
     pub(crate) fn answer(&mut self, cx: &mut Context, origin: Origin, outcome: Outcome) {
         let outcome = self.overall(origin, outcome);
         if self.remove(origin).is_some() {
-            if let (Outcome::Failed { error: Error::StoreFull { .. } }, Origin::Observer(link, number)) =
-                (&outcome, origin)
-            {
-                self.last_refused
-                    .insert(link, self.last_refused.get(&link).map_or(number, |last| number.max(*last)));
+            if matches!(outcome, Outcome::Failed { error: Error::StoreFull { .. } }) {
+                self.refuse_duplicates(origin);
             }
             if let Some(timer) = timer_of(origin) {
                 cx.timers.cancel(timer);
             }
             respond(cx, origin, outcome);
+        }
+    }
+
+    fn refuse_duplicates(&mut self, origin: Origin) {
+        if let Origin::Observer(link, number) = origin {
+            self.last_refused
+                .insert(link, self.last_refused.get(&link).map_or(number, |last| number.max(*last)));
         }
     }
 
@@ -348,7 +352,7 @@ impl Requests {
         true
     }
 
-    /// Removes a request without answering it.
+    /// Removes a request. Only a put that does not fit is answered, so that its observer can rule out this copy.
     pub(crate) fn cancel(
         &mut self,
         cx: &mut Context,
@@ -356,6 +360,14 @@ impl Requests {
         watches: &mut Watches,
         origin: Origin,
     ) {
+        if let (Some(Waiting::Key(id, _)), Origin::Observer(..)) = (self.waiting.get(&origin), origin)
+            && registers.records().size.quota < u64::MAX
+        {
+            if let Some(error) = registers.refusal(id, origin) {
+                respond(cx, origin, Outcome::Failed { error });
+            }
+            self.refuse_duplicates(origin);
+        }
         self.abandon(cx, registers, watches, origin);
     }
 

@@ -49,11 +49,12 @@ use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::rules::Rules;
 use crate::sorted::sort_by;
-use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, Register, Value};
+use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, Value};
 use crate::wire::Message;
 
 use acceptor::AcceptorHandler;
 pub(crate) use acceptor::Query;
+use admission::Admission;
 pub(crate) use attempt::{Attempt, Goal, retain};
 pub(crate) use attempts::Attempts;
 use contention::Contention;
@@ -64,6 +65,7 @@ pub(crate) use replies::Reply;
 use replies::ReplyHandler;
 pub(crate) use swap::{Fate, Swap};
 pub(crate) use sweep::{Sweep, Vacant};
+use table::row_size;
 pub(crate) use table::{Cut, Journal, Records, Row, Table, Writes, last_change_key};
 use undecided::UndecidedVotes;
 
@@ -142,6 +144,16 @@ impl Registers {
     /// When a client's swap of this revision may be proposed, or `None` if it need not wait.
     pub(crate) fn draw_turn(&self, cx: &mut Context, id: &KeyId, revision: u64) -> Option<Duration> {
         self.contention.draw(cx, self.records().find(id)?, revision)
+    }
+
+    /// The refusal of a put that does not fit and has never left this seat.
+    pub(crate) fn refusal(&self, id: &KeyId, origin: Origin) -> Option<Error> {
+        let (attempt, size) = (self.attempts.get(self.records().find(id)?)?, self.records().size);
+        let put = attempt
+            .pending
+            .iter()
+            .find(|put| put.origin == origin && put.admission != Admission::Admitted)?;
+        (u64::from(row_size(id, Some(put.entry()?))) > size.free()).then(|| size.full())
     }
 
     /// Removes a request that has timed out or was cancelled.

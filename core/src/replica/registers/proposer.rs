@@ -133,7 +133,7 @@ impl ProposerHandler<'_> {
                     true => {
                         Error::NoQuorum { connected: 0, quorum: 0, cluster_size: 0, effect: Effect::Unknown }
                     }
-                    false => Error::StoreFull { size: size.total.max(size.expected), quota: size.quota },
+                    false => size.full(),
                 };
                 self.cx.emit(Event::Answer(refused.origin, Outcome::Failed { error }));
                 self.attempts.wake(slot);

@@ -1,7 +1,7 @@
 //! The store's size, as quotas count it (`docs/reference/limits.md#quota`).
 
 use super::held::Held;
-use crate::types::{Entry, KeyId};
+use crate::types::{Entry, Error, KeyId};
 
 /// The bytes of memory that a row takes besides its key and value. Each of its leases takes about as much again.
 const OVERHEAD: usize = 160;
@@ -52,6 +52,10 @@ impl Size {
     /// Whether this many bytes of vacant keys are worth freeing before their retention time is over.
     pub(crate) fn needs(&self, vacant: u64) -> bool {
         vacant > (self.free() / 4).max(self.quota / 64)
+    }
+
+    pub(crate) fn full(&self) -> Error {
+        Error::StoreFull { size: self.total.max(self.expected), quota: self.quota }
     }
 
     /// How much the store may still grow. Rows that no client can erase take at most half of the quota.
