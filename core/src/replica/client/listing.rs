@@ -25,7 +25,7 @@ fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
 pub(super) fn peek(records: &Records, id: &KeyId, vacant: usize) -> Outcome {
     let is_usage = *id == KeyId::of_usage();
     if is_usage || *id == KeyId::of_vacancies() {
-        let usage = Usage { store_bytes: records.size.total, quota_bytes: records.size.quota };
+        let usage = Usage { store_bytes: records.size.used(), quota_bytes: records.size.quota };
         let value = if is_usage { Value::from_wire(&usage) } else { Value::from_wire(&(vacant as u64)) };
         let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
         return Outcome::Value { entry, generation: Generation(0), won: false };

@@ -99,7 +99,7 @@ impl Replica {
             keys: self.registers.records().len() as u64,
             vacant: self.registers.sweep.vacant() as u64,
             leases: self.registers.table.leases.len() as u64,
-            store_bytes: self.registers.records().size.total,
+            store_bytes: self.registers.records().size.used(),
             quota_bytes: self.cx.me.seat.map_or(0, |_| self.registers.records().size.quota),
             missed: self.catch_up.missed() as u64,
             ..self.cx.counters

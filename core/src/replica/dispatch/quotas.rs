@@ -34,7 +34,7 @@ impl Replica {
         {
             tracing::warn!(
                 "the store takes {} bytes, and the quota of {} is {bytes}",
-                size.total,
+                size.used(),
                 claim.seat
             );
         }
@@ -47,7 +47,7 @@ impl Replica {
     /// Includes the quotas of other stores, which the peer needs if they are down.
     pub(super) fn send_quotas(&mut self, link: LinkId) {
         if !self.quotas.is_empty() && !self.cx.lacks_quotas(link) {
-            let (quotas, size) = (self.quotas.clone(), self.registers.records().size.total);
+            let (quotas, size) = (self.quotas.clone(), self.registers.records().size.used());
             self.cx.outbox.send(&[link], &Message::Quotas { quotas, size });
         }
     }
@@ -75,7 +75,7 @@ impl Replica {
             let size = &mut self.registers.table.records.size;
             let is_behind = !self.catch_up.has_caught_up(sender.store, 1) || self.catch_up.missed() > 0;
             size.expected =
-                if is_behind && theirs.saturating_sub(size.total) > size.quota / 8 { theirs } else { 0 };
+                if is_behind && theirs.saturating_sub(size.used()) > size.quota / 8 { theirs } else { 0 };
         }
     }
 

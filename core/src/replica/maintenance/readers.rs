@@ -91,7 +91,7 @@ impl Readers {
         let mut reader = Reader {
             number,
             last_read: cx.now,
-            store: records.size.total,
+            store: records.size.used(),
             has_begun: false,
             is_complete: false,
             pending,
@@ -141,8 +141,8 @@ impl Readers {
             cx.now.saturating_sub(reader.last_read) >= cx.paced(IDLE_AFTER, 60)
                 && (reader.is_complete || records.cuts.iter().any(has_grown))
         };
-        let store = self.0.iter().fold(records.size.total, |most, reader| most.max(reader.store));
-        let used = records.cuts.iter().fold(records.size.total, |sum, cut| sum + cut.bytes as u64);
+        let store = self.0.iter().fold(records.size.used(), |most, reader| most.max(reader.store));
+        let used = records.cuts.iter().fold(records.size.used(), |sum, cut| sum + cut.bytes as u64);
         // A lone backup must finish even if every key is overwritten before it is read.
         let budget = if self.0.len() > 1 { store / 2 } else { store + MIN_BUDGET };
         let excess = self.least_useful().filter(|_| used > store + MIN_BUDGET.max(budget));

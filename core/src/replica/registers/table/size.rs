@@ -26,7 +26,7 @@ pub(crate) fn is_recipe(id: &KeyId) -> bool {
 #[derive(Clone, Copy)]
 pub(crate) struct Size {
     /// The sum of all rows.
-    pub(crate) total: u64,
+    total: u64,
     /// The share of locks, sessions and the other recipes.
     pub(crate) recipes: u64,
     /// The share of the cluster's own rows, such as rosters and ended leases.
@@ -55,12 +55,16 @@ impl Size {
     }
 
     pub(crate) fn full(&self) -> Error {
-        Error::StoreFull { size: self.total.max(self.expected), quota: self.quota }
+        Error::StoreFull { size: self.used().max(self.expected), quota: self.quota }
     }
 
-    /// How much the store may still grow. Rows that no client can erase take at most half of the quota.
+    /// What counts towards the quota. Rows that no client can erase take at most half of it.
+    pub(crate) fn used(&self) -> u64 {
+        self.total - self.internal.saturating_sub(self.quota / 2)
+    }
+
+    /// How much the store may still grow.
     pub(crate) fn free(&self) -> u64 {
-        let exempt = self.internal.saturating_sub(self.quota / 2);
-        self.quota.saturating_sub(self.total.max(self.expected) - exempt)
+        self.quota.saturating_sub(self.used().max(self.expected))
     }
 }
