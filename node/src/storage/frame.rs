@@ -48,7 +48,7 @@ const MAGIC: &[u8; 8] = b"PXKVSTOR";
 /// The length of a header without its zero padding.
 const USED: usize = 60;
 /// The length of a frame's head: the body length twice, then the checksum.
-const HEAD: usize = 12;
+pub(super) const HEAD: usize = 12;
 const END: u8 = 0xFF;
 
 /// A file's first sector.

@@ -1,14 +1,17 @@
 //! Reading a store's files.
 
 use std::hash::BuildHasher;
-use std::io::{BufReader, Read};
+use std::io::{BufRead, BufReader, Read};
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 use paxoskv_core::storage::{Record, StorageError};
 
 use super::disk::Disk;
-use super::frame::{Change, Header, SECTOR, frame_start, read_body, read_frame, tail, write_frame};
+use super::frame::{Change, HEAD, Header, SECTOR, frame_start, read_body, read_frame, tail, write_frame};
 use super::names::{Files, Kind, Name, Place};
+
+/// The size of a read buffer in bytes.
+const BUFFER: usize = 64 << 10;
 
 /// The error for a store that cannot be used.
 pub(super) fn damaged(place: &str, why: &str) -> StorageError {
@@ -63,13 +66,13 @@ pub(super) fn read_log(
     mut extent: Extent,
     visit: &mut dyn FnMut(Change<'_>) -> Result<(), StorageError>,
 ) -> Result<Extent, StorageError> {
-    let (mut previous, mut buffer) = (files.snapshot, Vec::new());
+    let mut previous = files.snapshot;
     for place in &files.segments {
         if place.index > 1 && previous.map(Place::next) != Some(*place) {
             let name = Name(Kind::Segment, *place).to_string();
             return Err(damaged(&disk.place(&name), "the segment before it is missing"));
         }
-        read_segment(disk, *place, &mut buffer, &mut extent, visit)?;
+        read_segment(disk, *place, &mut extent, visit)?;
         previous = Some(*place);
     }
     Ok(extent)
@@ -148,7 +151,7 @@ fn read_snapshot(
     let name = Name(Kind::Snapshot, place);
     let (place, file) = open(disk, name)?;
     let damage = |why: &str| damaged(&place, why);
-    let mut file = BufReader::with_capacity(1 << 20, file);
+    let mut file = BufReader::with_capacity(BUFFER, file);
     let header = Header::read(&mut file, name).map_err(|why| damage(&why))?;
     let disk_failed = |error: std::io::Error| failed("read", &place, &error);
     let mut at = SECTOR as u64;
@@ -168,40 +171,37 @@ fn read_snapshot(
     }
 }
 
-/// Reads a segment and advances `extent`. `bytes` is a reusable buffer.
+/// Reads a segment and advances `extent`.
 fn read_segment(
     disk: &dyn Disk,
     at: Place,
-    bytes: &mut Vec<u8>,
     extent: &mut Extent,
     visit: &mut dyn FnMut(Change<'_>) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
     let name = Name(Kind::Segment, at);
-    let (place, mut file) = open(disk, name)?;
+    let (place, file) = open(disk, name)?;
     let damage = |why: &str| damaged(&place, why);
     let disk_failed = |error: std::io::Error| failed("read", &place, &error);
-    bytes.clear();
-    file.by_ref().take(SECTOR as u64).read_to_end(bytes).map_err(disk_failed)?;
-    if bytes.is_empty() {
+    let mut file = BufReader::with_capacity(BUFFER, file);
+    if file.fill_buf().map_err(disk_failed)?.is_empty() {
         return Err(damage("the file is empty"));
     }
-    let header = Header::read(&mut bytes.as_slice(), name).map_err(|why| damage(&why))?;
-    // The limit guards against a corrupt length. The extra byte detects a file that was extended.
-    bytes.reserve_exact(header.length.min(16 << 20) as usize + 1);
-    file.take(header.length.saturating_sub(SECTOR as u64) + 1).read_to_end(bytes).map_err(disk_failed)?;
-    if bytes.len() as u64 != header.length {
-        return Err(damage("it was truncated or extended"));
-    }
+    let header = Header::read(&mut file, name).map_err(|why| damage(&why))?;
     if header.next > extent.next {
         return Err(damage(&format!("batches {} to {} are missing before it", extent.next, header.next - 1)));
     }
     let mut end = SECTOR as u64;
     loop {
         let start = frame_start(end);
-        let mut rest = bytes.get(start as usize..).unwrap_or_default();
+        let mut head = Vec::new();
+        file.by_ref().take(start - end + HEAD as u64).read_to_end(&mut head).map_err(disk_failed)?;
+        let mut rest = head.get((start - end) as usize..).unwrap_or_default().chain(&mut file);
         let frame = read_frame(&mut rest, &header, start).map_err(disk_failed)?;
         let Some((body, frame_end)) = frame else {
-            tail(bytes, start, &header).map_err(damage)?;
+            let zeros = count_zeros(head.as_slice().chain(file)).map_err(disk_failed)?;
+            if zeros.map(|zeros| end + zeros) != Some(header.length) {
+                check_torn(disk, &header, start)?;
+            }
             extent.segments += end;
             extent.unused += header.length.saturating_sub(end);
             return Ok(());
@@ -214,6 +214,33 @@ fn read_segment(
         end = frame_end;
         (extent.next, extent.last) = (found + 1, Some((at, start)));
     }
+}
+
+/// The number of remaining bytes, if all are zero.
+fn count_zeros(mut source: impl BufRead) -> std::io::Result<Option<u64>> {
+    static ZEROS: [u8; SECTOR] = [0; SECTOR];
+    let mut count = 0;
+    loop {
+        let bytes = source.fill_buf()?;
+        let length = bytes.len().min(SECTOR);
+        if length == 0 || bytes[..length] != ZEROS[..length] {
+            return Ok((length == 0).then_some(count));
+        }
+        count += length as u64;
+        source.consume(length);
+    }
+}
+
+/// Fails unless a segment has at most a torn batch from `start` on. Only this needs a whole segment in memory.
+fn check_torn(disk: &dyn Disk, header: &Header, start: u64) -> Result<(), StorageError> {
+    let ((place, file), mut bytes) = (open(disk, header.name)?, Vec::new());
+    // The extra byte detects a file that was extended.
+    let read = file.take(header.length.saturating_add(1)).read_to_end(&mut bytes);
+    read.map_err(|error| failed("read", &place, &error))?;
+    if bytes.len() as u64 != header.length {
+        return Err(damaged(&place, "it was truncated or extended"));
+    }
+    tail(&bytes, start, header).map_err(|why| damaged(&place, why))
 }
 
 /// Rewrites the last batch in place and syncs it.
