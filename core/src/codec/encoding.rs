@@ -112,8 +112,8 @@ impl<T: Wire> Wire for Vec<T> {
     }
     fn read(r: &mut Reader<'_>) -> Result<Self, Malformed> {
         let len = r.array()?;
-        // Do not preallocate: the declared length is untrusted.
-        let mut items = Vec::new();
+        // The declared length is untrusted. A first push would reserve four, and most entries have one lease.
+        let mut items = Vec::with_capacity(len.min(4));
         for _ in 0..len {
             items.push(T::read(r)?);
         }
