@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use hashbrown::HashMap;
 #[cfg(feature = "redb")]
@@ -17,6 +18,8 @@ use super::read::{Extent, failed, read_base, read_log};
 const FRAME: usize = 64 << 10;
 /// The number of bytes between syncs, which limits how long a concurrent batch waits.
 const PIECE: usize = 1 << 20;
+/// The longest pause between the removals of two files.
+const MAX_REST: Duration = Duration::from_millis(50);
 
 /// A snapshot being written.
 struct Snapshot<'a> {
@@ -150,7 +153,14 @@ pub(super) fn rewrite(
     })?;
     let old = files.snapshot.map(|place| Name(Kind::Snapshot, place));
     let segments = files.segments.iter().map(|place| Name(Kind::Segment, *place));
-    remove(disk, old.into_iter().chain(segments));
+    for name in old.into_iter().chain(segments) {
+        // Batches wait while the file system frees blocks, so leave the disk to them for half of the time.
+        let start = Instant::now();
+        remove(disk, std::iter::once(name));
+        if go_on().is_ok() && disk.sync_names().is_ok() {
+            std::thread::sleep(start.elapsed().min(MAX_REST));
+        }
+    }
     Ok(length)
 }
 
