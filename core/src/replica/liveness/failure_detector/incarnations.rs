@@ -163,10 +163,13 @@ impl Incarnations {
             let least =
                 if known.left { MIN_RETENTION.min(cx.settings.keep_names_for) } else { MIN_RETENTION };
             let retention = least.max(cx.settings.session_grace.saturating_mul(2));
-            known.links > 0 || cx.now < known.heard.saturating_add(retention) || is_owner(incarnation)
+            let is_kept =
+                known.links > 0 || cx.now < known.heard.saturating_add(retention) || is_owner(incarnation);
+            if !is_kept && self.latest.get(&incarnation.node) == Some(&incarnation.boot) {
+                self.latest.remove(&incarnation.node);
+            }
+            is_kept
         });
-        let known = &self.known;
-        self.latest.retain(|node, boot| known.contains_key(&Incarnation { node: *node, boot: *boot }));
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Incarnation, &Known)> {
