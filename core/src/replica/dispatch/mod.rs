@@ -57,7 +57,7 @@ impl Replica {
             Input::Persisted => {
                 self.handle_persisted();
                 self.keep_up();
-                self.registers.continue_work(&self.cx);
+                self.registers.continue_work(&mut self.cx);
             }
             Input::PersistFailed { why } => self.stop(Error::Storage { why }),
             Input::Call { call, op, timeout } => self.handle_call(call, op, timeout),

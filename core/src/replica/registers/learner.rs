@@ -138,13 +138,8 @@ impl LearnerHandler<'_> {
             self.cx.emit(Event::SessionEnded(n));
         }
         let attached = self.table.leases.keys_including(lease, self.attempts.slots());
-        // An intent's latch is never used without the intent's other leases, and its end lets the row expire.
         for slot in self.table.leases.keys(lease) {
-            if let Some(latch @ Lease::Latch { .. }) = self.table.records.id(slot).and_then(KeyId::own_lease)
-                && !self.table.records.has_ended(&latch)
-            {
-                self.cx.emit(Event::Unused(latch));
-            }
+            self.table.end_latch_of_intent(self.cx, slot);
         }
         for slot in self.attempts.take_affected(&mut self.table.records, end, attached) {
             let Some(attempt) = self.attempts.running_mut(slot) else { continue };

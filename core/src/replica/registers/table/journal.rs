@@ -17,7 +17,7 @@ const PER_DECISION: usize = 24;
 const PER_REVISION: usize = 9;
 
 /// The most keys that one kind of background work changes in a batch, because votes wait for that batch.
-pub(crate) const KEYS_PER_BATCH: usize = 2_048;
+pub(crate) const KEYS_PER_BATCH: usize = 1_024;
 
 /// The memory, in bytes, that a row takes in the table and its indexes, without its key and value.
 const PER_ROW: usize = 256;

@@ -26,7 +26,7 @@ mod slab;
 use crate::codec::{Wire, Writer, encode, wire_struct};
 use crate::paxos::Acceptor;
 use crate::replica::compat::normalise_end;
-use crate::replica::runtime::{Context, Slot};
+use crate::replica::runtime::{Context, Event, Slot};
 use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::storage::Record;
@@ -261,14 +261,26 @@ impl Table {
     }
 
     /// Gives more keys of ended leases their change, which notifies watchers and frees the values.
-    pub(super) fn continue_ends(&mut self, cx: &Context) {
+    pub(super) fn continue_ends(&mut self, cx: &mut Context) {
         for _ in 0..self.journal.allowance() {
             let Some(slot) = self.leases.take_deferred() else { return };
+            self.end_latch_of_intent(cx, slot);
             // A key that never had more than a vote may have lost its record since.
             if self.records.get(slot).is_some_and(|record| record.last_change() > 0) {
                 self.journal.record_change(&mut self.records, slot);
             }
             self.journal.write_soon(cx.now);
+        }
+    }
+
+    /// An intent's latch is never used without the intent's other leases, and its end lets the row expire.
+    pub(super) fn end_latch_of_intent(&self, cx: &mut Context, slot: Slot) {
+        if let Some(record) = self.records.get(slot)
+            && let Some(latch @ Lease::Latch { .. }) = record.id.own_lease()
+            && record.held.entry().is_some_and(|entry| self.records.is_expired(entry))
+            && !self.records.has_ended(&latch)
+        {
+            cx.emit(Event::Unused(latch));
         }
     }
 

@@ -35,7 +35,7 @@ impl Bench {
             self.registers.table.records.take_changed();
             let writes = self.registers.take_writes(self.cx.rules);
             assert!(writes.puts.len().max(writes.removes.len()) <= KEYS_PER_BATCH);
-            self.registers.continue_work(&self.cx);
+            self.registers.continue_work(&mut self.cx);
         }
     }
 }
@@ -93,7 +93,7 @@ fn many_deadlines_end_a_few_at_a_time() {
     bench.registers.end_deadlines(&bench.cx, 0);
     assert!(!bench.registers.has_attempt(&deadline(MAX_ENDING).end()));
     bench.learn_first(&deadline(0).end(), Entry::of_end());
-    bench.registers.continue_work(&bench.cx);
+    bench.registers.continue_work(&mut bench.cx);
     assert!(bench.registers.has_attempt(&deadline(MAX_ENDING).end()));
 }
 
