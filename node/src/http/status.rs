@@ -17,7 +17,7 @@ use crate::json::ordered::objects;
 pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Result<Response, Problem> {
     rights.require(Need::Overview)?;
     let status = current(&served).await?;
-    // A node without a vote has to ask a seat, which may be unreachable.
+    // An observer has to ask a seat, which may be unreachable.
     let usage =
         timeout(Duration::from_secs(1), served.cluster.usage()).await.ok().and_then(Result::ok).flatten();
     let mut status = objects::status_with_usage(&status, usage);

@@ -261,7 +261,8 @@ export class Cluster extends Handle {
     const [{ timeout, signal }, tab] = [read("status", options, TIMED), this.#tab];
     const asked = tab.informed;
     const ask = (late) => tab.call(() => asked.core.usage(), signal, late);
-    const usage = clock.within(timeout, () => tab.timedOut(), ask).catch(ignore);
+    // The seat that answers for the status may be gone by the second request.
+    const usage = clock.within(Math.min(timeout, 1000), () => tab.timedOut(), ask).catch(ignore);
     return { ...tab.show(await tab.request(() => asked.core.status(timeout), signal), asked), ...(await usage) };
   }
 

@@ -32,7 +32,7 @@ export interface Status {
   seats: SeatStatus[];
   /** Nodes without a seat that are linked to this one. */
   observers: number;
-  /** The size of the store. Only `status()` reports it, and only if the seat's release has quotas. */
+  /** The size of the store. Only `status()` reports it, if a seat with quotas answers within a second. */
   storeBytes?: number;
   /** The smallest quota among the seats, likewise. */
   quotaBytes?: number;

@@ -7,7 +7,7 @@ use super::routing::is_hedgeable;
 use crate::replica::compat;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
-use crate::types::{Effect, Error, SESSIONS};
+use crate::types::{Effect, Error, KeyId, SESSIONS};
 use crate::wire::{Op, Outcome};
 
 /// A forwarded call that has no outcome yet.
@@ -115,6 +115,7 @@ impl Call {
             | Outcome::Status { .. }
             | Outcome::Clock { .. }
             | Outcome::Names { .. } => false,
+            Outcome::Value { .. } => !matches!(&self.op, Op::Peek { id } if *id == KeyId::of_usage()),
             Outcome::Keys { items, .. } => !items.is_empty(),
             Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. }),
             _ => true,
