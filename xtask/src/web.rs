@@ -47,6 +47,8 @@ const SMALL_CODE: &[&str] = &[
     "-enable-pre=false -enable-load-pre=false -instcombine-code-sinking=false",
     // Thresholds that suit WebAssembly's short calls and branches.
     "-inline-call-penalty=15 -jump-threading-threshold=6",
+    // In a large stack frame, offsets take two bytes and rarely repeat.
+    "-inline-max-stacksize=64",
 ];
 
 /// Files of the project's root.
@@ -124,21 +126,33 @@ pub(crate) fn compile_in(
 ) -> Result<(), String> {
     // Cargo optimises across crates only where it makes nothing that other crates link, as tests do.
     let build = ["rustc", "-p", "paxoskv-web", "--lib", "--crate-type", "cdylib"];
-    let paths = format!("target.{WASM}.rustflags={:?}", shorter_paths());
-    let how = ["--target", WASM, "--profile", "web", "--config", &paths];
+    let how = ["--target", WASM, "--profile", "web", "--config", &compiler_flags()];
     let mut cargo = cargo_command();
     cargo.current_dir(source).args(build).args(how).args(arguments).arg("--target-dir").arg(target());
     // The package installs no subscriber, and formatting logs would be a good part of the download.
     cargo.args(["--features", "tracing/max_level_off"]);
-    run(cargo.arg("--").args(rustc).arg(format!("-Cllvm-args={}", SMALL_CODE.join(" "))))?;
+    run(cargo.arg("--").args(rustc))?;
     bind(&target().join(WASM).join("web/paxoskv_web.wasm"), made)
+}
+
+/// The Cargo setting with the flags for all crates. Most inlining happens before they are linked.
+fn compiler_flags() -> String {
+    let mut flags = shorter_paths();
+    flags.push(format!("-Cllvm-args={}", SMALL_CODE.join(" ")));
+    format!("target.{WASM}.rustflags={flags:?}")
 }
 
 /// Builds the demo page's QR encoder into a directory of the package that is served, but not published.
 fn build_qr_encoder(package: &Path) -> Result<(), String> {
     let build = ["rustc", "--locked", "-p", "paxoskv-qr", "--crate-type", "cdylib"];
-    let paths = format!("target.{WASM}.rustflags={:?}", shorter_paths());
-    run(cargo_command().args(build).args(["--target", WASM, "--profile", "web", "--config", &paths]))?;
+    run(cargo_command().args(build).args([
+        "--target",
+        WASM,
+        "--profile",
+        "web",
+        "--config",
+        &compiler_flags(),
+    ]))?;
     let folder = package.join("page");
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "qr", "--no-typescript", "--remove-name-section"])
@@ -152,9 +166,8 @@ fn build_qr_encoder(package: &Path) -> Result<(), String> {
 fn bind(built: &Path, made: &Path) -> Result<(), String> {
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "paxoskv"])
-        // With the names of functions the download would be half as large again. `wasm-opt` sorts by them first.
-        .args((!shrink::is_available()).then_some("--remove-name-section"))
-        .args(["--remove-producers-section", "--out-dir"])
+        // With the names of functions the download would be half as large again.
+        .args(["--remove-name-section", "--remove-producers-section", "--out-dir"])
         .arg(made)
         .arg(built))?;
     ["paxoskv.js", "paxoskv_bg.wasm"].map(|name| made.join(name)).iter().try_for_each(|file| {

@@ -1,5 +1,7 @@
 //! Shrinks WebAssembly with `wasm-opt`, which `web/shrink` pins. Older versions break the bindings' tables.
 
+mod order;
+
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
@@ -8,11 +10,14 @@ use std::path::Path;
 use crate::run::{command, run};
 use crate::tools::{NODE, NPM};
 
-/// The download is compressed, so repeated code is cheap, especially if similar functions are neighbours.
-const OPTIONS: &str = "--reorder-functions-by-name -Oz -Oz --strip-debug --skip-pass=local-cse \
+/// The download is compressed, so repeated code is cheap.
+const OPTIONS: &str = "-Oz --flatten --rereloop -Oz -Oz --reorder-functions --strip-debug --skip-pass=local-cse \
                        --skip-pass=merge-similar-functions --one-caller-inline-max-function-size=30";
 
-const LOCK_FILE: &str = include_str!("../../web/shrink/package-lock.json");
+/// The levels make the writer optimise the use of the operand stack again.
+const REORDER: &str = "--reorder-functions-by-name --optimize-level=2 --shrink-level=2 --strip-debug";
+
+const LOCK_FILE: &str = include_str!("../../../web/shrink/package-lock.json");
 
 /// Whether Node.js and npm are installed, which `wasm-opt` needs.
 pub(crate) fn is_available() -> bool {
@@ -23,17 +28,26 @@ pub(crate) fn is_available() -> bool {
 pub(crate) fn shrink(file: &Path) -> Result<(), String> {
     let failed = |error: io::Error| format!("{}: {error}", file.display());
     let mut hasher = DefaultHasher::new();
-    (fs::read(file).map_err(failed)?, OPTIONS, LOCK_FILE).hash(&mut hasher);
+    (fs::read(file).map_err(failed)?, OPTIONS, REORDER, LOCK_FILE, include_str!("order.rs"))
+        .hash(&mut hasher);
     let key = hasher.finish().to_string();
     let (cached, cached_key) = (file.with_extension("shrunk"), file.with_extension("key"));
     if !fs::read_to_string(&cached_key).is_ok_and(|found| found == key) {
         fs::write(&cached_key, "").map_err(failed)?;
         let install = ["--prefix=web/shrink", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
         run(command(NPM.need()?).args(install))?;
-        let mut node = command(NODE.need()?);
-        node.arg("web/shrink/node_modules/binaryen/bin/wasm-opt").args(OPTIONS.split(' '));
-        run(node.arg(file).arg("--output").arg(&cached))?;
+        wasm_opt(OPTIONS, file, &cached)?;
+        let mut module = fs::read(&cached).map_err(failed)?;
+        order::name_by_similarity(&mut module).map_err(|error| format!("{}: {error}", cached.display()))?;
+        fs::write(&cached, module).map_err(failed)?;
+        wasm_opt(REORDER, &cached, &cached)?;
         fs::write(&cached_key, key).map_err(failed)?;
     }
     fs::copy(cached, file).map(drop).map_err(failed)
+}
+
+fn wasm_opt(options: &str, input: &Path, output: &Path) -> Result<(), String> {
+    let mut node = command(NODE.need()?);
+    node.arg("web/shrink/node_modules/binaryen/bin/wasm-opt").args(options.split(' '));
+    run(node.arg(input).arg("--output").arg(output))
 }
