@@ -48,7 +48,7 @@ const SMALL_CODE: &[&str] = &[
     // Thresholds that suit WebAssembly's short calls and branches.
     "-inline-call-penalty=15 -jump-threading-threshold=6",
     // In a large stack frame, offsets take two bytes and rarely repeat.
-    "-inline-max-stacksize=64",
+    "-inline-max-stacksize=128",
 ];
 
 /// Files of the project's root.

@@ -11,7 +11,8 @@ use crate::run::{command, run};
 use crate::tools::{NODE, NPM};
 
 /// The download is compressed, so repeated code is cheap.
-const OPTIONS: &str = "-Oz --flatten --rereloop -Oz -Oz --reorder-functions --strip-debug --skip-pass=local-cse \
+const OPTIONS: &str = "-Oz --flatten --rereloop -Oz --gufa -Oz --reorder-functions --strip-debug \
+                       --zero-filled-memory --skip-pass=local-cse \
                        --skip-pass=merge-similar-functions --one-caller-inline-max-function-size=30";
 
 /// The levels make the writer optimise the use of the operand stack again.

@@ -9,10 +9,10 @@ use wasmparser::{BinaryReaderError, Parser, Payload, TypeRef};
 const SEQUENCE: usize = 6;
 
 /// A sequence in more functions than this is always nearby.
-const COMMON: usize = 40;
+const COMMON: usize = 120;
 
 /// After about this many bytes, a sequence has lost most of its weight.
-const REACH: f64 = 8_000.0;
+const REACH: f64 = 40_000.0;
 
 /// Calls to this many functions have a one-byte index.
 const SHORT_INDICES: usize = 128;
@@ -53,7 +53,7 @@ fn ranks(bodies: &[&[u8]], pinned: usize) -> Vec<usize> {
     }
     holders.retain(|_, holders| (2..=COMMON).contains(&holders.len()));
     // The head start keeps a tiny function from looking similar by chance.
-    let mut sizes = vec![8.0; bodies.len()];
+    let mut sizes = vec![60.0; bodies.len()];
     holders.values().flatten().for_each(|index| sizes[*index] += 1.0);
 
     let (mut ranks, mut scores) = (vec![0; bodies.len()], vec![0.0_f64; bodies.len()]);
