@@ -82,9 +82,9 @@ impl Retention {
     /// Visits some more rows. If this store `may_start` to drop receipts and one is due, it returns true, and repeats
     /// the step next time.
     pub(crate) fn step(&mut self, cx: &mut Context, table: &mut Table, may_start: bool) -> bool {
-        // A store that is short of space keeps receipts only for prompt retries.
+        // A store that is short of space keeps receipts only until a proxy would have resent a request.
         let is_short = table.records.size.free() < table.records.size.quota / 4;
-        let longest = if is_short { Duration::from_secs(30) } else { Duration::MAX };
+        let longest = if is_short { Duration::from_secs(120) } else { Duration::MAX };
         let (stored, retention) = (&mut self.stored, cx.settings.keep_names_for.min(longest));
         self.due = self.due.map(|due| due.min(cx.after(retention)));
         let age = Duration::from_millis(cx.unix_ms().saturating_sub(stored.marked_ms));
