@@ -21,6 +21,9 @@ const STEP: usize = 512;
 /// The time between the steps of a pass.
 const STEP_INTERVAL: Duration = Duration::from_millis(2);
 
+/// The shortest retention in a slow cluster, in replies of a quorum. A request may try every seat in that time.
+const MIN_PACES: u32 = 40;
+
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Retention {
@@ -90,7 +93,7 @@ impl Retention {
         let age = Duration::from_millis(cx.unix_ms().saturating_sub(stored.marked_ms));
         let due = *self.due.get_or_insert(cx.after(retention.saturating_sub(age)));
         if self.visited >= self.last {
-            if cx.now < due {
+            if cx.now < due.saturating_add(cx.paces(MIN_PACES).saturating_sub(retention)) {
                 return false;
             }
             (self.visited, self.last) = (0, stored.mark);

@@ -147,7 +147,11 @@ impl Scenario {
     }
 
     pub(super) fn settings(&self) -> Settings {
-        let mut settings = Settings { keep_names_for: Duration::from_secs(1), ..Settings::default() };
+        let mut settings = Settings::default();
+        // A retry after the retention time has an unknown outcome, and lasting faults delay retries by seconds.
+        if self.lasting.is_none() {
+            settings.keep_names_for = Duration::from_secs(1);
+        }
         if self.has_compaction {
             settings.keep_names = 0;
         }
