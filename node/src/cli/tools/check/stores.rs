@@ -26,10 +26,11 @@ pub(super) struct Client<'a> {
     pub(super) limit: Duration,
 }
 
-/// What one address has answered.
-enum Answer {
-    Report(Health),
-    OlderRelease,
+/// A seat's answer. WebAssembly seats and those of older releases give none.
+struct Report {
+    health: Health,
+    /// The seats that it sees as up.
+    up: Vec<Seat>,
 }
 
 impl Client<'_> {
@@ -41,23 +42,18 @@ impl Client<'_> {
         let ask = async |at: &[String]| self.at(at, async |cluster| self.compare(cluster).await).await;
         // An announced address may be unreachable from here, so a given one is asked too.
         let answers = join_all(addresses.values().map(Vec::as_slice).chain([given]).map(ask)).await;
-        let is_older = |(_, answer): &(&Seat, &Option<Answer>)| matches!(answer, Some(Answer::OlderRelease));
-        let older: Vec<Seat> = seats.iter().zip(&answers).filter(is_older).map(|(seat, _)| *seat).collect();
-        let reports = answers.into_iter().filter_map(|answer| match answer? {
-            Answer::Report(health) => Some(health),
-            Answer::OlderRelease => None,
-        });
-        let reports: Vec<Health> = reports.collect();
+        let reports: Vec<Report> = answers.into_iter().flatten().collect();
         let not_voting: BTreeSet<Seat> =
-            reports.iter().flat_map(|health| health.not_voting.clone()).collect();
-        seats.retain(|seat| !older.contains(seat) && !not_voting.contains(seat));
+            reports.iter().flat_map(|report| report.health.not_voting.clone()).collect();
+        seats.retain(|seat| !not_voting.contains(seat));
         let votes = not_voting.into_iter().map(|seat| {
-            let is_stalled = reports.iter().any(|health| health.seat == seat && health.is_stalled);
+            let is_stalled =
+                reports.iter().any(|Report { health, .. }| health.seat == seat && health.is_stalled);
             let why = if is_stalled { "its disk is stalled" } else { "see its log" };
             ("votes".to_owned(), Err(format!("{seat} cannot vote: {why}")))
         });
         votes
-            .chain(verdicts(&reports, &seats, &older).into_iter().map(|found| ("entries".to_owned(), found)))
+            .chain(verdicts(&reports, &seats).into_iter().map(|found| ("entries".to_owned(), found)))
             .collect()
     }
 
@@ -84,15 +80,13 @@ impl Client<'_> {
     }
 
     /// Starts a seat's comparisons, and waits for as long as they advance.
-    async fn compare(&self, cluster: &Cluster) -> Option<Answer> {
+    async fn compare(&self, cluster: &Cluster) -> Option<Report> {
         let status = cluster.status().timeout(self.limit).await.ok()?;
         let ask = async |compare| timeout(self.limit, cluster.health(compare)).await.ok()?.ok();
-        let Some(mut health) = ask(true).await? else { return Some(Answer::OlderRelease) };
+        let mut health = ask(true).await??;
+        let up: Vec<Seat> = status.seats.iter().filter(|one| one.is_up()).map(|one| one.seat).collect();
         let outstanding = |health: &Health| -> Vec<u64> {
-            let votes = |seat| {
-                !health.not_voting.contains(&seat)
-                    && status.seats.iter().any(|one| one.seat == seat && one.is_up())
-            };
+            let votes = |seat| !health.not_voting.contains(&seat) && up.contains(&seat);
             let open = health.comparisons.iter().filter(|other| !other.is_complete && votes(other.seat));
             open.map(|other| other.position).collect()
         };
@@ -106,22 +100,35 @@ impl Client<'_> {
                 health = next;
             }
         }
-        Some(Answer::Report(health))
+        Some(Report { health, up })
     }
 }
 
-/// One problem for each pair of seats that differs, or is among `seats` and was not compared.
-fn verdicts(reports: &[Health], seats: &[Seat], older: &[Seat]) -> Vec<Finding> {
+/// Whether `one` should have reported a comparison with `other`. It starts none with a seat of an older release.
+fn is_expected(reports: &[Report], one: Seat, other: Seat) -> bool {
+    let of = |seat| reports.iter().find(|report| report.health.seat == seat);
+    of(one).is_some_and(|Report { health, up }| {
+        of(other).is_some()
+            || !up.contains(&other)
+            || health.comparisons.iter().any(|pass| pass.seat == other)
+    })
+}
+
+/// One finding for each pair of seats that differs, or is among `seats` and was not compared.
+fn verdicts(reports: &[Report], seats: &[Seat]) -> Vec<Finding> {
     let mut pairs: BTreeMap<(Seat, Seat), Vec<&Comparison>> = BTreeMap::new();
     for (index, one) in seats.iter().enumerate() {
         pairs.extend(seats[index + 1..].iter().map(|other| ((*one, *other), Vec::new())));
     }
-    for Health { seat, comparisons, .. } in reports {
+    for Health { seat, comparisons, .. } in reports.iter().map(|report| &report.health) {
         for other in comparisons.iter().filter(|other| other.is_complete || other.differing > 0) {
             pairs.entry((other.seat.min(*seat), other.seat.max(*seat))).or_default().push(other);
         }
     }
-    let problems = pairs.into_iter().filter_map(|((one, other), found)| {
+    let (skipped, pairs): (Vec<_>, Vec<_>) = pairs.into_iter().partition(|((one, other), found)| {
+        found.is_empty() && !is_expected(reports, *one, *other) && !is_expected(reports, *other, *one)
+    });
+    let problems = pairs.iter().filter_map(|((one, other), found)| {
         let Some(count) = found.iter().map(|found| found.differing).max() else {
             return Some(Err(format!(
                 "{one} and {other} could not be compared; check the connection between them"
@@ -137,15 +144,21 @@ fn verdicts(reports: &[Health], seats: &[Seat], older: &[Seat]) -> Vec<Finding> 
         })
     });
     let mut findings: Vec<Finding> = problems.collect();
-    if findings.is_empty() {
+    if findings.is_empty() && skipped.is_empty() {
         findings.push(Ok(match seats.len() {
             0 | 1 => "there are no two seats to compare".to_owned(),
             count => format!("{count} seats agree on all decided entries"),
         }));
+    } else if findings.is_empty() {
+        findings.extend(
+            pairs
+                .iter()
+                .map(|((one, other), _)| Ok(format!("{one} and {other} agree on all decided entries"))),
+        );
     }
-    findings.extend(
-        older.iter().map(|seat| Ok(format!("{seat} was skipped, because its release cannot compare"))),
-    );
+    let why = "both must run a current release, and one must be a native node that answers this machine";
+    findings
+        .extend(skipped.iter().map(|((one, other), _)| Ok(format!("{one} and {other} were skipped: {why}"))));
     findings
 }
 
