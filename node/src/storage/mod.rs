@@ -100,7 +100,9 @@ impl LogStorage {
     /// cannot be converted, or if a restore into it did not finish.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
         let storage = Self::lock(dir)?;
-        if !Self::exists(dir) {
+        if Self::exists(dir) {
+            restore::unmark(dir)?;
+        } else {
             restore::check(dir)?;
         }
         Ok(storage)

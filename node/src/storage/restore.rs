@@ -9,6 +9,7 @@ use std::{fs, io};
 use paxoskv_core::storage::StorageError;
 
 use super::aside::Aside;
+use super::disk::sync_folder;
 use super::read::failed;
 
 const MARKER: &str = "restore.unfinished";
@@ -39,7 +40,16 @@ pub(super) fn begin(dir: &Path) -> Result<(), StorageError> {
 
 pub(super) fn finish(dir: &Path) -> Result<(), StorageError> {
     Aside::Unused.call_off(dir)?;
-    fs::remove_file(dir.join(MARKER)).map_err(not_written(dir))
+    unmark(dir)
+}
+
+/// Removes any marker beside a complete store. A crash in [`finish`] leaves one, which would block the store's
+/// replacement. The caller holds the lock.
+pub(super) fn unmark(dir: &Path) -> Result<(), StorageError> {
+    match fs::remove_file(dir.join(MARKER)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.and_then(|()| sync_folder(dir)).map_err(not_written(dir)),
+    }
 }
 
 fn not_written(dir: &Path) -> impl Fn(io::Error) -> StorageError {

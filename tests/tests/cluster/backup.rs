@@ -189,8 +189,8 @@ fn what_is_no_backup_is_said_to_be_none() {
     for arguments in [&["inspect", &file][..], &["restore", &file, "--data", &data]] {
         assert!(run(arguments).failed(1).contains(&file));
     }
-    assert!(!folder.path().join("data").exists(), "nothing was made of it");
-    assert!(run(&["inspect", &data]).failed(1).contains("No such file"));
+    assert!(folder.path().join("data/restore.unfinished").exists());
+    assert!(run(&["inspect", &format!("{file}-missing")]).failed(1).contains("No such file"));
     run(&["restore"]).failed(2);
 }
 
@@ -201,14 +201,23 @@ fn no_node_starts_on_a_failed_restore_and_the_restore_can_be_repeated() {
     cluster.run(1, &["put", "kept", "1"]).done();
     cluster.run(1, &["backup", &file]).done();
     (1..=3).for_each(|seat| cluster.kill(seat));
+    let node = cluster.arguments(1).with("--data", &data);
+    let restore_missing = || run(&["restore", &format!("{file}-missing"), "--data", &data]);
+    assert!(restore_missing().failed(1).contains("No such file"));
+    assert!(node.start().end().failed(1).contains("did not finish"));
     let backup = std::fs::read(&file).unwrap();
     let restore = Process::start(&["restore", "-", "--data", &data], &backup[..backup.len() - 1]);
     assert!(restore.end().failed(1).contains("truncated"));
-    let node = cluster.arguments(1).with("--data", &data);
     for _ in 0..2 {
         assert!(node.start().end().failed(1).contains("did not finish"));
     }
     run(&["restore", &file, "--data", &data]).done();
+    let marker = cluster.folder().join("new/restore.unfinished");
+    restore_missing().failed(1);
+    assert!(!marker.exists(), "a complete store was marked");
+    // As after a crash in the last step of a restore.
+    std::fs::write(&marker, "").unwrap();
     cluster.start_by(&node);
     assert_eq!(cluster.run(1, &["get", "kept"]).done().line(), "1");
+    assert!(!marker.exists());
 }

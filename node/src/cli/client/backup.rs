@@ -134,19 +134,29 @@ fn read_stores(dirs: &[PathBuf]) -> Result<Contents, Failure> {
     all.ok_or_else(|| Failure::new(Exit::Usage, "specify at least one data directory"))
 }
 
+/// If the source cannot be read, marks the data directory like any failed restore, so that no node starts empty there.
+async fn mark_on_failure<T>(args: &RestoreArgs, source: Result<T, Failure>) -> Result<T, Failure> {
+    let dir = args.data.clone().or_else(|| data_folder(args.cluster.as_ref()?, Seat::new(1)?));
+    if let (Err(failure), Some(dir)) = (&source, dir) {
+        // This always fails, and leaves an existing store alone.
+        try_restore(&dir, "default", [Err(io::Error::other(failure.message.clone()))]).await.ok();
+    }
+    source
+}
+
 /// Creates a new cluster from a backup or from surviving stores.
 pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
     let progress = key_counter();
     let contents;
     let (name, keys): (String, Box<dyn Iterator<Item = io::Result<SavedKey>>>) = match &args.file {
         Some(file) => {
-            let backup = open(file)?;
+            let backup = mark_on_failure(&args, open(file)).await?;
             let name = backup.status().cluster.clone();
             let named = move |error| io::Error::other(format!("backup {}: {error}", file.display()));
             (name, Box::new(backup.map(move |key| key.map_err(named))))
         }
         None => {
-            contents = read_stores(&args.from_stores)?;
+            contents = mark_on_failure(&args, read_stores(&args.from_stores)).await?;
             progress.suspend(|| warn_about_data_loss(&contents));
             (contents.cluster.clone(), Box::new(contents.keys().map(Ok)))
         }
