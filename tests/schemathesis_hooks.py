@@ -22,9 +22,9 @@ def filter_failure(context, failure, case, response):
     # Nor that a claim takes `timeout` only with a short `wait`.
     if "timeout" in (case.query or {}) and response.status_code == 400 and "use wait to limit" in response.text:
         return False
-    if "If-Match" not in (case.headers or {}):
+    if not any(name in (case.headers or {}) for name in ("If-Match", "If-None-Match")):
         return True
     # OpenAPI cannot express that parameters exclude each other.
     has_excluded = any(name in (case.query or {}) for name in ("set", "until", "session", "bound_to"))
     is_excluded = has_excluded and response.status_code == 400 and "cannot be combined" in response.text
-    return not (is_excluded or response.status_code == 412)
+    return not (is_excluded or response.status_code in (304, 412))

@@ -14,11 +14,11 @@ fn a_node_answers_whatever_its_description_permits_as_it_says() {
 
     // Most generated writes have every optional header, so the other kinds need runs without them.
     let mut description = ask(&cluster.address(1), "GET /openapi.json", &[], b"").json();
-    for header in ["Paxoskv-Swap-Id", "If-Match"] {
+    for headers in [&["Paxoskv-Swap-Id"][..], &["If-Match", "If-None-Match"]] {
         for method in ["put", "delete"] {
             let parameters =
                 description["paths"]["/v1/kv/{key}"][method]["parameters"].as_array_mut().unwrap();
-            parameters.retain(|parameter| parameter["name"] != header);
+            parameters.retain(|parameter| headers.iter().all(|header| parameter["name"] != *header));
         }
         std::fs::write(cluster.folder().join("reduced.json"), description.to_string()).unwrap();
         check(&cluster, &["reduced.json", "--url", &url, "--include-path-regex", "^/v1/kv"]);
