@@ -187,11 +187,17 @@ impl NativeBuilder {
         parsed.map(drop).map_err(|error| wrong(&error.to_string()))
     }
 
-    /// The link settings for every transport, derived from the core's settings.
+    /// The link settings for every transport, derived from the core's settings. Defaults shrink to fit the memory.
     fn link_settings(&self) -> LinkSettings {
         let (mut link, memory) = (self.links.link.clone(), crate::limits::memory_limit() as usize);
-        link.inbound_bytes = link.inbound_bytes.min(memory / 32);
-        link.total_queue_bytes = link.total_queue_bytes.min((memory / 8).max(2 * link.queue_bytes));
+        let defaults = LinkSettings::default();
+        if link.inbound_bytes == defaults.inbound_bytes {
+            link.inbound_bytes = link.inbound_bytes.min(memory / 32);
+        }
+        if link.total_queue_bytes == defaults.total_queue_bytes {
+            link.total_queue_bytes =
+                link.total_queue_bytes.min((memory / 8).max(link.queue_bytes.saturating_mul(2)));
+        }
         link.with_max_frame(self.settings.max_frame)
     }
 
