@@ -11,7 +11,7 @@ import { newInstance } from "./instance.js";
 import { ObjectLinks, nameOf } from "./links.js";
 
 /** In bytes. Rewriting the log takes up to twelve times as much of Cloudflare's 128 MB, which objects may share. */
-const QUOTA = 4 << 20;
+const QUOTA = 8 << 20;
 
 /** @typedef {{ tab: import("../lib/tab.js").Tab, cluster: Cluster, links: ObjectLinks | undefined }} Member */
 
@@ -27,7 +27,7 @@ export async function startMember(name, options, voter) {
   const report = (/** @type {string} */ problem) => (advised.advice = `The last failed connection was to ${problem}`);
   /** @type {ObjectLinks | undefined} */
   let links;
-  const all = { quota: QUOTA, ...options };
+  const all = { quota: Math.max(QUOTA, 2 * (options.maxValue ?? 0)), ...options };
   if (options.objects) {
     // Each seat dials those below it, so a pair has one link, and old seats need not know about new ones.
     const dialled = seatsUpTo(voter ? voter.seat - 1 : (options.clusterSize ?? SIZE));
