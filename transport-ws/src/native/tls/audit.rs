@@ -38,6 +38,12 @@ fn not_after(certificate: &Certificate) -> Option<u64> {
     }
 }
 
+/// The chain without the certificates at its end that a client with these roots ignores, such as a cross-signed root.
+pub(super) fn needed<'a>(chain: &'a [Certificate], roots: &RootCertStore) -> &'a [Certificate] {
+    let suffices = |end: &usize| verify(&chain[0], &chain[1..*end], roots, UnixTime::now()).is_none();
+    (1..chain.len()).find(suffices).map_or(chain, |end| &chain[..end])
+}
+
 /// When the certificate or the first of its known issuers expires, in Unix seconds.
 pub(super) fn expiry(chain: &[Certificate], authorities: &[Certificate]) -> Option<u64> {
     let (mut current, mut earliest) = (&chain[0], not_after(&chain[0])?);
@@ -132,5 +138,37 @@ pub(super) fn rejection(error: &io::Error) -> Option<&'static str> {
             Some("check its issuer, and the name by which the client connects")
         }
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
+
+    use super::*;
+
+    fn authority(name: &str, until: i32) -> CertificateParams {
+        let mut params = CertificateParams::default();
+        params.distinguished_name.push(DnType::CommonName, name);
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.not_after = date_time_ymd(until, 1, 1);
+        params
+    }
+
+    #[test]
+    fn an_expired_cross_signed_root_counts_only_if_it_is_needed() {
+        let [old_key, new_key, key] = [(); 3].map(|()| KeyPair::generate().unwrap());
+        let (old, new) = (authority("old", 4000), authority("new", 4000));
+        let crossed = authority("new", 2001).signed_by(&new_key, &Issuer::from_params(&old, &old_key));
+        let leaf = CertificateParams::new(["localhost".to_owned()]).unwrap();
+        let leaf = leaf.signed_by(&key, &Issuer::from_params(&new, &new_key));
+        let chain = [leaf, crossed].map(|signed| signed.unwrap().der().clone());
+        for (root, is_valid) in [(new.self_signed(&new_key), true), (old.self_signed(&old_key), false)] {
+            let mut roots = RootCertStore::empty();
+            roots.add(root.unwrap().der().clone()).unwrap();
+            let chain = needed(&chain, &roots);
+            assert_eq!(chain_problem(chain, &[], Some(&roots)).is_none(), is_valid);
+            assert_eq!(expiry(chain, &[]).unwrap() > UnixTime::now().as_secs(), is_valid);
+        }
     }
 }

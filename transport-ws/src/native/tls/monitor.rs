@@ -44,7 +44,7 @@ impl Monitor {
         ca_file: Option<&Reloaded<Vec<CertificateDer<'static>>>>,
     ) {
         let (mut previous, mut logged, mut logged_days) = (files.get(), None, None);
-        let (mut authorities, mut roots) = (Arc::default(), None);
+        let (mut authorities, mut roots, mut system) = (Arc::default(), None, None);
         loop {
             if let Some(new) = ca_file.map(Reloaded::get).filter(|new| !Arc::ptr_eq(new, &authorities)) {
                 roots.insert(trust::system_roots().await).add_parsable_certificates(new.iter().cloned());
@@ -60,9 +60,14 @@ impl Monitor {
                 }
                 previous = Arc::clone(&identity);
             }
-            let problem = audit::chain_problem(&identity.chain, &authorities, roots.as_ref());
+            if roots.is_none() && system.is_none() && identity.chain.len() > 1 {
+                system = Some(trust::system_roots().await);
+            }
+            let trusted = roots.as_ref().or(system.as_ref());
+            let chain = trusted.map_or(&identity.chain[..], |roots| audit::needed(&identity.chain, roots));
+            let problem = audit::chain_problem(chain, &authorities, roots.as_ref());
             let problem = problem.map(str::to_owned).or_else(|| name_problem(&identity, &hosts));
-            let expiry = audit::expiry(&identity.chain, &authorities).unwrap_or(0);
+            let expiry = audit::expiry(chain, &authorities).unwrap_or(0);
             let is_valid =
                 problem.is_none() && files.is_current() && ca_file.is_none_or(Reloaded::is_current);
             *lock(&self.status) = Some(CertificateStatus { expiry, is_valid });
