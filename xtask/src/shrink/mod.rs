@@ -1,6 +1,7 @@
 //! Shrinks WebAssembly with `wasm-opt`, which `web/shrink` pins. Older versions break the bindings' tables.
 
 mod order;
+mod panics;
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -28,9 +29,12 @@ pub(crate) fn is_available() -> bool {
 /// Shrinks a file in place. That is slow, so the last result is cached beside it.
 pub(crate) fn shrink(file: &Path) -> Result<(), String> {
     let failed = |error: io::Error| format!("{}: {error}", file.display());
+    let malformed = |error| format!("{}: {error}", file.display());
+    let mut module = fs::read(file).map_err(failed)?;
+    panics::trap(&mut module).map_err(malformed)?;
+    fs::write(file, &module).map_err(failed)?;
     let mut hasher = DefaultHasher::new();
-    (fs::read(file).map_err(failed)?, OPTIONS, REORDER, LOCK_FILE, include_str!("order.rs"))
-        .hash(&mut hasher);
+    (module, OPTIONS, REORDER, LOCK_FILE, include_str!("order.rs")).hash(&mut hasher);
     let key = hasher.finish().to_string();
     let (cached, cached_key) = (file.with_extension("shrunk"), file.with_extension("key"));
     if !fs::read_to_string(&cached_key).is_ok_and(|found| found == key) {
@@ -39,7 +43,7 @@ pub(crate) fn shrink(file: &Path) -> Result<(), String> {
         run(command(NPM.need()?).args(install))?;
         wasm_opt(OPTIONS, file, &cached)?;
         let mut module = fs::read(&cached).map_err(failed)?;
-        order::name_by_similarity(&mut module).map_err(|error| format!("{}: {error}", cached.display()))?;
+        order::name_by_similarity(&mut module).map_err(malformed)?;
         fs::write(&cached, module).map_err(failed)?;
         wasm_opt(REORDER, &cached, &cached)?;
         fs::write(&cached_key, key).map_err(failed)?;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use wasm_encoder::{NameMap, NameSection, Section};
-use wasmparser::{BinaryReaderError, Parser, Payload, TypeRef};
+use wasmparser::{BinaryReaderError, ImportSectionReader, Parser, Payload, TypeRef};
 
 /// Functions are compared by their byte sequences of this length.
 const SEQUENCE: usize = 6;
@@ -17,15 +17,17 @@ const REACH: f64 = 40_000.0;
 /// Calls to this many functions have a one-byte index.
 const SHORT_INDICES: usize = 128;
 
+/// Imported functions take the first indices.
+pub(super) fn imported_functions(section: ImportSectionReader<'_>) -> usize {
+    section.into_iter().flatten().filter(|import| matches!(import.ty, TypeRef::Func(_))).count()
+}
+
 /// Appends names that sort in the better order. The module must have no names, and its most called functions first.
 pub(super) fn name_by_similarity(module: &mut Vec<u8>) -> Result<(), BinaryReaderError> {
     let (mut imports, mut bodies) = (0, Vec::new());
     for payload in Parser::new(0).parse_all(module) {
         match payload? {
-            Payload::ImportSection(section) => {
-                imports =
-                    section.into_iter().flatten().filter(|it| matches!(it.ty, TypeRef::Func(_))).count();
-            }
+            Payload::ImportSection(section) => imports = imported_functions(section),
             Payload::CodeSectionEntry(body) => bodies.push(body.as_bytes()),
             _ => {}
         }
