@@ -35,12 +35,33 @@ pub(crate) async fn save(cluster: &Cluster, args: &BackupArgs, deadline: Deadlin
         return write(cluster, pipe, name, deadline).await.map(drop);
     }
     let output_file = AtomicFile::create(name).map_err(write_failed)?;
-    let count = write(cluster, output_file.file(), name, deadline).await?;
+    let count = write(cluster, Synced { file: output_file.file(), unsynced: 0 }, name, deadline).await?;
     let bytes = blocking(|| output_file.commit()).await.map_err(write_failed)?;
     output::line(&match args.call.json {
         true => object!({ "keys": count, "bytes": bytes }).to_string(),
         false => format!("{}, {bytes} bytes", format_key_count(count)),
     })
+}
+
+/// Syncs a file as it grows. One large sync at the end would stall a seat that uses the same disk.
+struct Synced<'a> {
+    file: &'a File,
+    /// In bytes.
+    unsynced: usize,
+}
+
+impl Write for Synced<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.unsynced >= 2 << 20 {
+            self.file.sync_data()?;
+            self.unsynced = 0;
+        }
+        self.file.write(bytes).inspect(|written| self.unsynced += written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
