@@ -161,6 +161,19 @@ pub(super) fn request_limit(cx: &Context, op: &Op) -> usize {
     })
 }
 
+/// The size of an observer's value in bytes, or 0 if it is so small that the limit on requests is enough.
+/// Renewals never count.
+pub(super) fn upload_size(origin: Origin, op: &Op) -> u32 {
+    let length = match (origin, op) {
+        (Origin::Observer(..), Op::Put { entry, .. }) => entry.value.cbor().len(),
+        (Origin::Observer(..), Op::Swap { id, value: Some(value), .. }) if !id.is_in(SESSIONS) => {
+            value.cbor().len()
+        }
+        _ => 0,
+    };
+    if length > 1 << 10 { length as u32 } else { 0 }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -173,17 +186,4 @@ mod tests {
         let indices = [1, 2, 3].map(|call| first_seat(&electorate, me, CallId(call), &op));
         assert_eq!(indices, [indices[0]; 3]);
     }
-}
-
-/// The size of an observer's value in bytes, or 0 if it is so small that the limit on requests is enough.
-/// Renewals never count.
-pub(super) fn upload_size(origin: Origin, op: &Op) -> u32 {
-    let length = match (origin, op) {
-        (Origin::Observer(..), Op::Put { entry, .. }) => entry.value.cbor().len(),
-        (Origin::Observer(..), Op::Swap { id, value: Some(value), .. }) if !id.is_in(SESSIONS) => {
-            value.cbor().len()
-        }
-        _ => 0,
-    };
-    if length > 1 << 10 { length as u32 } else { 0 }
 }
