@@ -331,7 +331,7 @@ impl Remote {
         let Some(id) = self.by_number.get(&number).copied() else { return };
         let Some(call) = self.calls.get_mut(&id) else { return };
         if is_full && call.link == Some(link) && call.awaits_refusals() {
-            return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
+            return cx.timers.set(cx.after(cx.paced(cx.settings.retry_after, 4)), Timer::TryAnotherSeat(id));
         }
         if call.describes_cluster(&outcome) && !is_from_cluster {
             return; // The outcome may be that of another cluster.

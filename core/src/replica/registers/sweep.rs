@@ -76,7 +76,8 @@ impl Sweep {
     /// How long vacant keys are kept, and the interval between compactions. Deletions restart the listings of
     /// watches, so even an urgent one leaves time for those.
     pub(crate) fn retention(&self, cx: &Context, table: &Table) -> Duration {
-        let urgent = Duration::from_secs(2 + table.records.len() as u64 / 10_000);
+        let seconds = 2 + (table.records.len() / 10_000) as u32;
+        let urgent = cx.paced(Duration::from_secs(1), 10).saturating_mul(seconds);
         if self.is_urgent { urgent.min(cx.settings.keep_names_for) } else { cx.settings.keep_names_for }
     }
 
