@@ -72,7 +72,8 @@ impl Replica {
     pub(super) fn handle_comparison(&mut self, link: LinkId, message: Message) {
         match message {
             Message::Compare { pass, after, upto } => {
-                let page = digests::page(&self.cx, &self.registers.table, pass, after, upto);
+                let is_loaded = IS_NATIVE && self.catch_up.is_loaded(self.cx.now);
+                let page = digests::page(&self.cx, &self.registers.table, pass, after, upto, is_loaded);
                 self.cx.outbox.send(&[link], &Message::Digests { page });
             }
             Message::Digests { page } if IS_NATIVE => {

@@ -48,7 +48,7 @@ impl Replica {
     /// Under load, pulls the other voters' changes without waiting for their pings.
     pub(super) fn keep_up(&mut self) {
         if self.stopped.is_some()
-            || !self.catch_up.take_early_pull(self.registers.table.journal.last_change())
+            || !self.catch_up.take_early_pull(&self.cx, self.registers.table.journal.last_change())
         {
             return;
         }

@@ -315,7 +315,8 @@ impl Replica {
                 self.transfer_handler().handle_state(link, head, undecided);
             }
             Message::Pull { after } if electorate.is_bootstrapped() => {
-                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
+                let has_retention = self.peers.speaks(link, compat::HAS_RETENTION);
+                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after, has_retention);
                 self.peers.record_catch_up_percent(link, after, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {

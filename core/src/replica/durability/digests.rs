@@ -18,6 +18,9 @@ use crate::wire::{Claim, Digest, DigestPage, Message};
 /// The shortest pause between two pages in the background.
 const PAUSE: Duration = Duration::from_millis(200);
 
+/// The most digests in a page under load. Requests that wait behind a full page would be hedged.
+const PAGE_UNDER_LOAD: usize = 32;
+
 /// While keys differ, a new pass starts this long after the previous one has ended. They may have been erased since.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 
@@ -195,14 +198,21 @@ fn differs(records: &Records, theirs: &Digest) -> bool {
 }
 
 /// One page of the digests of this store's changes after number `after`, up to number `upto`.
-pub(crate) fn page(cx: &Context, table: &Table, pass: u64, after: u64, upto: u64) -> DigestPage {
+pub(crate) fn page(
+    cx: &Context,
+    table: &Table,
+    pass: u64,
+    after: u64,
+    upto: u64,
+    is_loaded: bool,
+) -> DigestPage {
     // A store that has lost writes has not reached `upto`, and will use those numbers again.
     let upto = upto.min(table.journal.last_change());
     let (mut capacity, mut items, mut reached) = (Page::new(&cx.settings), Vec::new(), after);
     for record in table.records.changed_after(after).take_while(|record| record.last_change() <= upto) {
         let entry = table.records.state_of(record).1.filter(|_| is_compared(record.id()));
         // Values and vacant keys count too, because the page also limits the work of one turn.
-        if !capacity.add(record.id().bytes(), entry) {
+        if is_loaded && items.len() == PAGE_UNDER_LOAD || !capacity.add(record.id().bytes(), entry) {
             return DigestPage { pass, after, upto: reached, more: true, items };
         }
         reached = record.last_change();

@@ -121,8 +121,15 @@ impl Journal {
     /// One page of the decisions after change number `after`, for a seat that catches up.
     ///
     /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages
-    /// that are requested after it, up to the first that has no more.
-    pub(crate) fn learned_page(&self, cx: &Context, records: &Records, after: u64) -> Message {
+    /// that are requested after it, up to the first that has no more. A seat that `has_retention` derives plain
+    /// receipts from full ones, so it gets only the latter.
+    pub(crate) fn learned_page(
+        &self,
+        cx: &Context,
+        records: &Records,
+        after: u64,
+        has_retention: bool,
+    ) -> Message {
         let mut page = Page::new(&cx.settings);
         let per_item = PER_DECISION + if cx.has_swaps { PER_REVISION } else { 0 };
         let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
@@ -136,6 +143,9 @@ impl Journal {
                 (None, None) => continue,
             };
             let places = value.filter(|_| is_page(&record.id));
+            if has_retention && places.is_some_and(|value| records.is_derived(&record.id, value)) {
+                continue;
+            }
             let bits = places.map_or(0, |places| places.cbor().len());
             more = !page.add_bytes(record.id.bytes().len() + per_item + bits);
             if more {

@@ -18,6 +18,14 @@ impl Records {
         self.last_winner(&swap.row()) == Some(swap) || self.last_winner(&swap.plain_row()) == Some(swap)
     }
 
+    /// Whether a row is a plain receipt that merging its lane's full receipt reproduces.
+    pub(super) fn is_derived(&self, row: &KeyId, value: &Value) -> bool {
+        SwapId::of_row(row, value).is_some_and(|swap| {
+            let full = swap.row();
+            full != *row && self.last_winner(&full) == Some(swap)
+        })
+    }
+
     fn horizon_in(&self, row: &KeyId) -> Option<Horizon> {
         Some(Horizon::of_row(row, &self.learned_once(row)?.value)?.1)
     }
