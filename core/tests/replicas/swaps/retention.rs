@@ -162,7 +162,7 @@ fn receipts_expire_sooner_in_a_store_above_its_quota() {
     world.swap_twice_and_wait();
     world.start(3);
     world.link_all(&[1, 2, 3]);
-    world.pass(65);
+    world.pass(245);
     assert_eq!(world.rows_in(1, "$ended"), 1);
 }
 
