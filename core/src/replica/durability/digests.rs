@@ -19,7 +19,7 @@ use crate::wire::{Claim, Digest, DigestPage, Message};
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The most digests in a page under load. Requests that wait behind a full page would be hedged.
-const PAGE_UNDER_LOAD: usize = 32;
+const PAGE_UNDER_LOAD: usize = 64;
 
 /// While keys differ, a new pass starts this long after the previous one has ended. They may have been erased since.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
