@@ -101,7 +101,7 @@ async fn flooded(way: &str, suffix: &str) -> u64 {
     let before = nodes[0].memory("VmHWM");
     let gone: usize = join_all((0..CONNECTIONS).map(|_| pour(&address))).await.into_iter().sum();
     assert!(gone >> 20 > 10, "{gone} bytes are no flood");
-    let grown = (nodes[0].memory("VmHWM") - before) >> 10;
+    let grown = nodes[0].memory("VmHWM").saturating_sub(before) >> 10;
     println!("{} MiB were sent at {}, which has grown by {grown}", gone >> 20, at(1));
     // And it does what it is there for.
     let put = ["put", "k", "v", "--at", &at(1), "--secret-file", &file];
@@ -154,7 +154,7 @@ async fn asked<T: Transport>(at: impl Fn(&Cluster) -> String, peer: impl AsyncFn
     }
     // The first to ask is answered first.
     assert_eq!(cluster.run(1, &["get", "long"]).done().line().len(), 1_000_000);
-    let grown = (cluster.node(1).memory("VmHWM") - before) >> 10;
+    let grown = cluster.node(1).memory("VmHWM").saturating_sub(before) >> 10;
     println!("{} MiB were asked for, and the node has grown by {grown}", DEAF as u64 * ANSWERS);
     drop(peers);
     cluster.unharmed();
