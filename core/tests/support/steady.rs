@@ -28,8 +28,9 @@ const ROSTER: usize = 2_048;
 /// The same for the lease that a round may end: a byte for each of the four stores.
 const ENDED_LEASE: usize = 4;
 
-/// The bytes by which the capacities of all bounded collections may still rise.
-const NOISE: usize = 16 << 10;
+/// The bytes by which the capacities of all bounded collections may still rise. The hash tables of nodes and stores
+/// account for 20 kB, and their random seeds decide when they double.
+const NOISE: usize = 28 << 10;
 
 /// The kinds of work that [`work`] knows.
 const KINDS: u32 = 9;
