@@ -80,7 +80,8 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             None => Default::default(),
         };
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
-        let mut replica = Replica::new(self.setup, loaded)?;
+        // Boxed, because this future is copied several times on its way to an executor, whose stack may be small.
+        let mut replica = Box::new(Replica::new(self.setup, loaded)?);
         replica.set_quota(self.quota);
         if only_joins {
             log_role(self.is_spare, &replica);

@@ -32,7 +32,7 @@ pub(super) enum Ready {
 
 /// The state of a running node.
 pub(super) struct Running<'a, T, C> {
-    replica: Replica,
+    replica: Box<Replica>,
     transport: T,
     timer: &'a C,
     published: Arc<Published>,
@@ -59,7 +59,7 @@ pub(super) struct Running<'a, T, C> {
 
 impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     pub(super) fn new(
-        replica: Replica,
+        replica: Box<Replica>,
         transport: T,
         timer: &'a C,
         published: Arc<Published>,
