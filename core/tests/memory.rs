@@ -136,8 +136,7 @@ fn a_seat_with_a_hung_disk_stays_bounded_and_recovers() {
 /// Each client greets all nodes, swaps in a lane of its own, uses a TTL session and leaves. Disks count as memory here.
 #[test]
 fn short_lived_clients_leave_no_memory_at_seats_or_spares() {
-    const WARM_UP: u64 = 500;
-    // Each node's index doubles once, at a time that its random seed decides. This many clients outweigh that.
+    // Each node's index doubles once, at a time that its random seed decides. A long first half covers that.
     const CLIENTS: u64 = 4_000;
     const CLIENT: u8 = 9;
     let _alone = ALONE.lock();
@@ -150,7 +149,7 @@ fn short_lived_clients_leave_no_memory_at_seats_or_spares() {
     let session = |n| SessionId { incarnation: Incarnation { node: NodeId([1; 16]), boot: 0 }, n };
     let erasable = Entry { leases: vec![Lease::own_latch(Entry::of_end().request)], ..Entry::of_end() };
     call(&mut world, create(key("key"), erasable.into_mutable()));
-    let usage = [0..WARM_UP, WARM_UP..WARM_UP + CLIENTS].map(|clients| {
+    let usage = [0..CLIENTS, CLIENTS..2 * CLIENTS].map(|clients| {
         for n in clients {
             let Message::Hello { mut hello } = hello(CLIENT) else { unreachable!() };
             let name = u128::from(n + 1).to_le_bytes();
