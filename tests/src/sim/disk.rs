@@ -77,6 +77,11 @@ impl Disk {
         self.floors.range(..self.voted_in).map(|(_, floor)| *floor).max().unwrap_or(Generation(0))
     }
 
+    /// The floor that this store will have when it next votes. Once sealed, it deletes vacant rows up to it.
+    pub fn next_floor(&self) -> Generation {
+        self.floors.values().copied().max().unwrap_or(Generation(0))
+    }
+
     /// Whether a page of ended leases on the disk has this lease.
     pub fn has_ended(&self, lease: &Lease) -> bool {
         self.rows.iter().filter_map(|(id, row)| ended_page(id, row)).any(|page| page.has(lease))

@@ -34,7 +34,10 @@ pub(super) fn check_durable(reply: &Message, question: &Question, disk: &Disk) -
         _ => question.revision,
     };
     // A row below the floor does not count, unless it is known to be chosen.
-    let first = Acceptor { generation: disk.floor(), ..Acceptor::default() };
+    // The batch that releases an empty read can also seal the store and delete the row.
+    let is_deleted = (at, promise) == (None, None) && disk.row(&register.id).is_none();
+    let floor = if is_deleted { disk.next_floor() } else { disk.floor() };
+    let first = Acceptor { generation: floor, ..Acceptor::default() };
     let counts = |row: &&Acceptor| row.generation >= first.generation || is_learned(row);
     let row = disk.row(&register.id).filter(counts).unwrap_or(&first);
     let (durable, asked) = ((row.generation, open_revision(row)), (register.generation, revision));
