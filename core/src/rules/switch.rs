@@ -15,7 +15,7 @@ pub struct Rules {
 }
 
 macro_rules! rules {
-    ($($(#[doc = $doc:literal])* $name:ident: $rule:ident,)*) => {
+    ([] $($(#[doc = $doc:literal])* $name:ident: $rule:ident,)*) => {
         /// A safety rule.
         #[cfg(feature = "broken-rules")]
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,140 @@
+//! The rules of generations, leases, sessions and locks.
+
+super::group::group! { $ leases:
+    /// Messages for an older generation are answered Stale.
+    stale_generations: StaleGenerations,
+    /// A put checks whether a leased entry has ended before it returns it.
+    put_checks_flags: PutChecksFlags,
+    /// A get checks whether a leased entry has ended before it returns it.
+    get_checks_flags: GetChecksFlags,
+    /// Flags count only from acceptors that knew the entry or were asked by name after it was chosen.
+    ///
+    /// Counterexample: a lease has ended, but the reader's quorum has only acceptors that missed the end or do not hold
+    /// the entry. None of them reports a flag.
+    flags_from_knowers: FlagsFromKnowers,
+    /// An end counts as soon as it is accepted, not only when it is learned.
+    ///
+    /// Counterexample: two of three acceptors have accepted the end of a lease, so it is chosen. Neither has learned
+    /// that yet, so a reader's quorum reports no flag and the ended entry is returned.
+    flag_when_accepted: FlagWhenAccepted,
+    /// A get that has finished an end reads the next generation.
+    ///
+    /// Counterexample: a get finishes an end and reports the key absent, although another node has already put the next
+    /// generation.
+    read_after_end: ReadAfterEnd,
+    /// A put does not overlook its own success.
+    ///
+    /// Counterexample: a put's entry is chosen, seen by others, and ends. The put then returns its successor as if it
+    /// had lost.
+    own_leases_first: OwnLeasesFirst,
+    /// An observer accepts only the response to its latest request.
+    ///
+    /// Counterexample: the response to an observer's earlier request is taken for the response to a later one.
+    match_requests: MatchRequests,
+    /// A put on another node's behalf happens in one generation only.
+    ///
+    /// Counterexamples:
+    /// * A forwarded or retried copy of a put is chosen in a later generation, after the caller was told that it lost.
+    /// * A put names the floor as its generation while another entry is in force below it. The caller is told of that
+    ///   entry, and the put is chosen later.
+    bind_to_generation: BindToGeneration,
+    /// A put reports success only if its entry, with its leases, was in force when a quorum accepted it.
+    win_must_be_in_force: WinMustBeInForce,
+    /// A generation is opened only once the end of the previous one is decided.
+    finish_ends: FinishEnds,
+    /// A session ends only when a quorum suspects its node.
+    suspicion_of_quorum: SuspicionOfQuorum,
+    /// A suspicion expires after a short time, and the querying seat must still suspect the node itself.
+    ///
+    /// Counterexample: a suspicion query ends sessions that were opened after it was sent.
+    suspicion_is_fresh: SuspicionIsFresh,
+    /// A node whose heartbeat another seat relays is not suspected.
+    relayed_heartbeats: RelayedHeartbeats,
+    /// A node's later boot ends the sessions of the earlier ones.
+    later_boot_ends: LaterBootEnds,
+    /// A seat that accepts an entry whose owner has left has its session ended.
+    check_owner_of_accepted: CheckOwnerOfAccepted,
+    /// A seat that has just started, or was paused, measures missed heartbeats only from then on.
+    ///
+    /// Counterexample: a seat confirms a suspicion before it has listened for long enough to receive a heartbeat.
+    grace_from_quorum: GraceFromQuorum,
+    /// An end that a node proposes for itself does not depend on a client's request, which may be cancelled.
+    own_ends_are_separate: OwnEndsAreSeparate,
+    /// A lock's holder loses it permanently when its session is suspended.
+    suspended_is_final: SuspendedIsFinal,
+    /// An erase ends the latch that it first saw, even when it is retried.
+    ///
+    /// Counterexample: an erase succeeds but its response is lost. Another node puts the key, and the retry erases that
+    /// entry.
+    erase_what_was_seen: EraseWhatWasSeen,
+    /// A heartbeat's age is measured from when it was sent, not from when it was acknowledged.
+    heartbeats_from_sending: HeartbeatsFromSending,
+    /// A seat's new announcement ends the backoff of the nodes that dial it.
+    redial_announced: RedialAnnounced,
+    /// It also closes the links to that seat's previous run.
+    close_restarted: CloseRestarted,
+    /// An owner sends a heartbeat whenever it gains or loses a link to a seat.
+    heartbeats_follow_links: HeartbeatsFollowLinks,
+    /// Heartbeats are relayed to a seat until it acknowledges one directly.
+    relay_until_direct: RelayUntilDirect,
+    /// With the default session times, heartbeats count for longer while a quorum is slow.
+    heartbeats_are_extended: HeartbeatsAreExtended,
+    /// A seat counts no silence during an extension that it has granted.
+    extensions_delay_suspicion: ExtensionsDelaySuspicion,
+    /// After a restart or a reconfiguration, a seat waits for every extension that may have been granted before.
+    extensions_are_inherited: ExtensionsAreInherited,
+    /// When a link times out, its peer's silence counts from the last frame.
+    silence_from_last_frame: SilenceFromLastFrame,
+    /// Silence never counts from before a relayed heartbeat, on whose acknowledgement the owner may rely.
+    latest_contact_counts: LatestContactCounts,
+    /// An unconfirmed suspicion query is sent again at each check.
+    resend_suspicion_queries: ResendSuspicionQueries,
+    /// A seat confirms a suspicion even if only the querying seat has a quorum.
+    any_voter_confirms: AnyVoterConfirms,
+    /// Only a limited number of pauses of a seat restart one silence.
+    starved_seats_suspect: StarvedSeatsSuspect,
+    /// A clock's reading counts even if the query has been repeated since.
+    late_clock_replies_count: LateClockRepliesCount,
+    /// Timeouts and backoff last at least a few times as long as a quorum currently takes to reply.
+    ///
+    /// Counterexample: syncs take a second, and three seats outbid one another for ever to finish one swap.
+    timeouts_follow_pace: TimeoutsFollowPace,
+    /// A link's timeout grows if it expires before the Hello, or while the whole cluster is slow.
+    link_timeouts_grow: LinkTimeoutsGrow,
+    /// The failure detector leaves TTL sessions alone.
+    ttl_sessions_are_not_suspected: TtlSessionsAreNotSuspected,
+    /// Renewals of TTL sessions leave no receipts.
+    renewals_without_receipts: RenewalsWithoutReceipts,
+    /// A TTL session expires through a swap, which competes with its renewal for one register.
+    ///
+    /// Counterexample: a seat that has missed a renewal ends the session, while its client relies on it.
+    expire_by_swap: ExpireBySwap,
+    /// Time in which a seat was paused or had no quorum does not count towards a TTL.
+    restart_ttl_timers: RestartTtlTimers,
+    /// A holder counts its TTL from when it sent the renewal, not from the reply.
+    ttl_from_sending: TtlFromSending,
+    /// A renewal that finds its session gone fails for good.
+    gone_sessions_stay_gone: GoneSessionsStayGone,
+    /// A node renews a TTL session for as long as it holds or waits for anything with it.
+    renew_while_waiting: RenewWhileWaiting,
+    /// A node renews a waiting client's session only while that holds nothing. The client may be frozen.
+    holders_renew_themselves: HoldersRenewThemselves,
+    /// A TTL session that the cluster does not have, as after a restore, gets no keys and no state that can be renewed.
+    unknown_sessions_are_gone: UnknownSessionsAreGone,
+    /// No claim is attached to a session that has been suspended. An old proposal to end it could win at any time.
+    claims_avoid_late_ends: ClaimsAvoidLateEnds,
+    /// Releasing a shared request at the gate ends the request. If only the gate ended, it would still take a place.
+    releases_end_whole_claims: ReleasesEndWholeClaims,
+    /// Releasing the claim that opened a TTL session does not end the session while that has further claims.
+    releases_keep_other_claims: ReleasesKeepOtherClaims,
+    /// A further claim renews such a session after its intent, so that a release that has missed it cannot close it.
+    further_claims_renew: FurtherClaimsRenew,
+    /// A request within a TTL session puts an intent first. Otherwise its put could be chosen after a release.
+    requests_announce_intents: RequestsAnnounceIntents,
+    /// A scan of a session's keys needs a quorum, because one seat may have missed some.
+    scans_ask_a_quorum: ScansAskAQuorum,
+    /// A scan counts only replies of the current epoch.
+    scans_of_one_epoch: ScansOfOneEpoch,
+    /// A scan is refused while a seat without scans votes.
+    scans_need_version: ScansNeedVersion,
+}

@@ -1,0 +1,85 @@
+//! The rules of mutable keys: revisions, receipts and tombstones.
+
+super::group::group! { $ swaps:
+    /// An acceptor votes for a revision only after it has learned the one before.
+    ///
+    /// Counterexample: a quorum skips a revision, and so lacks its receipt. That swap's retry is told that it lost.
+    learn_before_next_vote: LearnBeforeNextVote,
+    /// A read does not return a revision while a vote shows that the next one may be chosen.
+    votes_flag_reads: VotesFlagReads,
+    /// A read never returns a revision that only a minority accepted.
+    finish_minority_revision: FinishMinorityRevision,
+    /// Any revision that was chosen after a request arrived can answer it, so that a busy key does not starve reads.
+    later_revisions_answer: LaterRevisionsAnswer,
+    /// A lease check counts only acceptors that held the revision, or were asked after it was chosen.
+    ///
+    /// Counterexample: one acceptor replies, the lease ends, and a later swap is chosen. A second acceptor, which
+    /// missed the end, reports that swap, and the read returns a value that was never in force.
+    leases_by_revision: LeasesByRevision,
+    /// A swap reports success only if a quorum saw no ended lease.
+    swap_must_be_in_force: SwapMustBeInForce,
+    /// A swap, and every copy of it, is proposed for one revision only.
+    bind_to_revision: BindToRevision,
+    /// The home seat uses round 0 once per revision, and only if it has neither promised nor accepted there.
+    home_once_per_revision: HomeOncePerRevision,
+    /// Learning a revision sets the receipt of its swap.
+    keep_receipts: KeepReceipts,
+    /// A receipt replaces only those of earlier swaps in its lane.
+    ///
+    /// Counterexample: a client gives up on a swap, and its next one wins. Then the first wins too, at another key, and
+    /// the retry of the second is told that it lost.
+    receipts_only_rise: ReceiptsOnlyRise,
+    /// Catching up transfers receipts, because it skips replaced revisions.
+    catch_up_with_receipts: CatchUpWithReceipts,
+    /// Dropping a receipt raises its key's horizon, so that a retry is not told that it lost.
+    receipts_leave_a_horizon: ReceiptsLeaveAHorizon,
+    /// Catching up transfers horizons.
+    catch_up_with_horizons: CatchUpWithHorizons,
+    /// Dropping the horizon of a compacted key raises the one for all such keys.
+    compacted_keys_share_a_horizon: CompactedKeysShareAHorizon,
+    /// A store that drops receipts has a newer format, and refuses seats that would ignore its horizons.
+    horizons_need_version: HorizonsNeedVersion,
+    /// A store keeps the vacant row of a session's state or an intent until it has learned of the lease's end.
+    rows_outlast_their_lease: RowsOutlastTheirLease,
+    /// A missing receipt means a loss only once the revision after the swap's own is chosen.
+    receipts_after_next: ReceiptsAfterNext,
+    /// A seat can tell the first try of a swap from a retry and from a repeated frame.
+    retries_are_marked: RetriesAreMarked,
+    /// A hedged swap of a future version returns to the seats that it left. Otherwise a brief delay makes it time out.
+    recall_hedged_swaps: RecallHedgedSwaps,
+    /// A vote for a revision counts as undecided in fences, pauses and state transfers.
+    revision_votes_are_undecided: RevisionVotesAreUndecided,
+    /// A seat that catches up compares revisions.
+    catch_up_with_revisions: CatchUpWithRevisions,
+    /// The announcement of a decision names its revision.
+    ///
+    /// Counterexample: the home seat uses the same ballot in every revision, so a late announcement passes for that of
+    /// the next vote.
+    decided_by_revision: DecidedByRevision,
+    /// A seat that has not learned the version that a swap expects reads the key before it answers.
+    read_when_behind: ReadWhenBehind,
+    /// A watcher is notified of each later revision.
+    watch_revisions: WatchRevisions,
+    /// A seat catches up with a quorum before it lists keys for a watcher that comes from elsewhere.
+    sync_before_listing: SyncBeforeListing,
+    /// A seat answers Sync only once its votes are decided: the only seat that has learned an entry may be down.
+    sync_waits_for_votes: SyncWaitsForVotes,
+    /// Only a tombstone can follow a write-once entry, and only if that is erasable.
+    write_once_stays: WriteOnceStays,
+    /// A store that has enabled swaps refuses seats whose release does not support them.
+    swaps_need_version: SwapsNeedVersion,
+    /// Only a seat that was last seen with an older release blocks swaps. One that was never seen does not.
+    unknown_seats_are_current: UnknownSeatsAreCurrent,
+    /// Seats tell each other about older ones, so that one broken link does not lock such a seat out.
+    share_older_seats: ShareOlderSeats,
+    /// A store's format rises when it enables swaps, so that it remembers this and older releases refuse it.
+    format_follows_swaps: FormatFollowsSwaps,
+    /// A tombstone's lease is ended only after a quorum has durably learned the tombstone.
+    ///
+    /// Counterexample: only the eraser's seat has the receipt, and fails. Its retry loses, so nobody wins.
+    tombstone_before_end: TombstoneBeforeEnd,
+    /// A seat that learns a tombstone ends its lease, in case the eraser has failed.
+    finish_tombstones: FinishTombstones,
+    /// A backup treats a tombstone's lease as ended.
+    backups_apply_tombstones: BackupsApplyTombstones,
+}
