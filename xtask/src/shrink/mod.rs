@@ -1,5 +1,6 @@
 //! Shrinks WebAssembly with `wasm-opt`, which `web/shrink` pins. Older versions break the bindings' tables.
 
+mod locals;
 mod order;
 mod panics;
 
@@ -34,7 +35,8 @@ pub(crate) fn shrink(file: &Path) -> Result<(), String> {
     panics::trap(&mut module).map_err(malformed)?;
     fs::write(file, &module).map_err(failed)?;
     let mut hasher = DefaultHasher::new();
-    (module, OPTIONS, REORDER, LOCK_FILE, include_str!("order.rs")).hash(&mut hasher);
+    (module, OPTIONS, REORDER, LOCK_FILE, include_str!("order.rs"), include_str!("locals.rs"))
+        .hash(&mut hasher);
     let key = hasher.finish().to_string();
     let (cached, cached_key) = (file.with_extension("shrunk"), file.with_extension("key"));
     if !fs::read_to_string(&cached_key).is_ok_and(|found| found == key) {
@@ -42,10 +44,13 @@ pub(crate) fn shrink(file: &Path) -> Result<(), String> {
         let install = ["--prefix=web/shrink", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
         run(command(NPM.need()?).args(install))?;
         wasm_opt(OPTIONS, file, &cached)?;
-        let mut module = fs::read(&cached).map_err(failed)?;
+        let renumbered = || locals::renumber(&fs::read(&cached).map_err(failed)?).map_err(malformed);
+        let mut module = renumbered()?;
         order::name_by_similarity(&mut module).map_err(malformed)?;
         fs::write(&cached, module).map_err(failed)?;
         wasm_opt(REORDER, &cached, &cached)?;
+        // `wasm-opt` has grouped the locals by type again.
+        fs::write(&cached, renumbered()?).map_err(failed)?;
         fs::write(&cached_key, key).map_err(failed)?;
     }
     fs::copy(cached, file).map(drop).map_err(failed)
