@@ -27,7 +27,9 @@ impl World {
         self.run_until(healed)?;
         // An observer asks again up to 8 s after the last fault, or 30 s if its clock has jumped.
         let asked_again = healed + if self.plan.jump > 0 { 32 * SECOND } else { 10 * SECOND };
-        let leases_end = asked_again.max(self.now + 4 * SECOND);
+        // The last call may be an erase that has timed out. Seats wait for `finish_after` before they complete it.
+        let finished = (self.plan.finish_after * 1_000 + 3 * SECOND).max(4 * SECOND);
+        let leases_end = asked_again.max(self.now + finished);
         self.wait(leases_end, Self::lingering_lease)?;
         // Some runs stay idle for long, in case something goes wrong by itself.
         if self.dice.chance(20) {
