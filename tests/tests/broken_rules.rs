@@ -57,6 +57,7 @@ const BY_STEPS: &[&str] = &[
     "grace_from_take_over",
     "fill_seats_by_epoch",
     "roster_needs_quorum",
+    "spares_retry_each_epoch",
     "rosters_before_refusals",
     "rivals_void_addresses",
     "no_bootstrap_after_meeting",

@@ -44,6 +44,8 @@ super::group::group! { $ epochs:
     fill_seats_by_epoch: FillSeatsByEpoch,
     /// A seat accepts a roster only while a quorum of it is linked and has caught up.
     roster_needs_quorum: RosterNeedsQuorum,
+    /// A spare whose replacement has lost to another roster requests it again at once.
+    spares_retry_each_epoch: SparesRetryEachEpoch,
     /// A store is sent the rosters that it has missed before it is refused.
     rosters_before_refusals: RostersBeforeRefusals,
     /// A node that meets a seat of another cluster stops announcing the addresses of absent seats.

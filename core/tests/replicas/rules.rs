@@ -214,3 +214,23 @@ fn a_store_keeps_the_older_format_until_there_is_a_floor() {
         formats == [4, 5]
     });
 }
+
+#[test]
+fn a_replacement_that_lost_to_a_compaction_is_requested_again_at_once() {
+    needs!(SparesRetryEachEpoch, |mut world| {
+        world.settings.auto_replace = Some(Duration::from_secs(1));
+        let mut world = world.begin();
+        let lost = world.holder(1, 3);
+        world.kill(3);
+        world.forget(3);
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Request { .. }));
+        world.start(3);
+        world.link_all(&[1, 2, 3]);
+        // The spare's timeout grows with each request.
+        world.pass(16);
+        turn(&mut world, 1);
+        world.arrives = None;
+        world.pass(1);
+        world.holder(1, 3) != lost
+    });
+}

@@ -9,7 +9,7 @@ use crate::replica::client::status;
 use crate::replica::peers::{Membership, Peers};
 use crate::replica::runtime::Context;
 use crate::settings::millis;
-use crate::types::{Entry, Generation, NextRoster, RequestId, StoreId};
+use crate::types::{Entry, Epoch, Generation, NextRoster, RequestId, StoreId};
 use crate::wire::{Message, Op};
 
 /// How long a seat has to perform the replacement before the request goes to another. It grows with each
@@ -24,8 +24,8 @@ fn request_timeout(cx: &Context, earlier: usize) -> Duration {
 pub(crate) struct Spare {
     /// The seat's holder, and since when a quorum has let this node wait for its seat.
     since: Option<(StoreId, Duration)>,
-    /// The time of the latest request to replace the holder, and the number of requests so far.
-    requested: Option<(Duration, usize)>,
+    /// The time and epoch of the latest request to replace the holder, and the number of requests so far.
+    requested: Option<(Duration, Epoch, usize)>,
     /// Whether the reason for waiting has been logged.
     is_logged: bool,
 }
@@ -74,12 +74,14 @@ impl Spare {
         peers: &Peers,
         holder: StoreId,
     ) {
-        let (last, count) = self.requested.unwrap_or_default();
+        let (last, epoch, count) = self.requested.unwrap_or_default();
         let voters = peers.electorate().voter_links();
-        if voters.is_empty() || count > 0 && cx.now < last.saturating_add(request_timeout(cx, count - 1)) {
+        // A request has lost if another roster, such as that of a compaction, has ended its epoch.
+        let is_open = count > 0 && (epoch == membership.epoch() || !cx.rules.spares_retry_each_epoch());
+        if voters.is_empty() || is_open && cx.now < last.saturating_add(request_timeout(cx, count - 1)) {
             return;
         }
-        self.requested = Some((cx.now, count + 1));
+        self.requested = Some((cx.now, membership.epoch(), count + 1));
         let value =
             NextRoster::exchanged(&status::current(cx, membership, peers), holder, cx.me.store).to_value();
         let entry = Entry { value, leases: Vec::new(), request: RequestId(cx.random.name()) };
