@@ -88,6 +88,8 @@ impl Replica {
             } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
                 self.expiry.renewed(cx, records, session);
             }
+        } else if let Some(session) = records.lease_of_end(slot).and_then(|lease| lease.session()) {
+            self.expiry.record_end(session);
         }
         let Some(id) = records.id(slot).filter(|id| self.catch_up.is_busy() || Bootstrap::decides_seats(id))
         else {

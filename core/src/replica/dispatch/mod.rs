@@ -75,7 +75,7 @@ impl Replica {
             Input::Tick => {}
             Input::Leave => {
                 self.sessions.end_all(cx, &Error::Closed);
-                self.mailboxes.close_ended(cx, &self.sessions);
+                self.mailboxes.close_ended(cx, &mut self.sessions);
                 self.peers.send_goodbye(cx);
                 self.stop(Error::Closed);
             }

@@ -28,7 +28,7 @@ impl Replica {
         let is_new = has_quorum && !self.detector.has_quorum();
         self.detector.set_quorum(&self.cx, has_quorum);
         if is_new {
-            self.expiry.resume(&self.cx, self.registers.records());
+            self.expiry.resume(&self.cx);
             self.registers.wake_all();
             self.process_events();
         }
@@ -105,6 +105,6 @@ impl Replica {
     pub(in crate::replica) fn publish(&mut self) {
         self.watches.notify_all(&mut self.cx, self.peers.electorate(), &mut self.registers, &self.catch_up);
         self.sessions.publish(&mut self.cx);
-        self.mailboxes.close_ended(&mut self.cx, &self.sessions);
+        self.mailboxes.close_ended(&mut self.cx, &mut self.sessions);
     }
 }

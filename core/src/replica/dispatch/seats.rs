@@ -359,7 +359,7 @@ impl Replica {
         }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);
-        self.sessions.check_ends(cx, registers.records());
+        ended.iter().for_each(|row| self.sessions.check_ends(cx, registers.records(), &row.page));
         if !is_merged {
             return cx.outbox.send(&[link], &Message::Pull { after: page.after });
         }

@@ -23,7 +23,7 @@ impl Replica {
         } else if was_paused(&cx.settings, cx.now.saturating_sub(previous)) {
             // Peers only seemed silent, because this process was not listening.
             self.detector.record_resumed(cx);
-            self.expiry.resume(cx, self.registers.records());
+            self.expiry.resume(cx);
             self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
             cx.pace.discount_pause(cx.now.saturating_sub(previous));
             self.stall.discount_pause(cx.now.saturating_sub(previous));

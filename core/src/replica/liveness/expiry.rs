@@ -10,7 +10,7 @@ use crate::replica::peers::Electorate;
 use crate::replica::registers::{Fate, Goal, Records, Registers, Swap};
 use crate::replica::runtime::{Context, Origin};
 use crate::sorted::{Gather, Map};
-use crate::types::{RequestId, SessionId, SessionInfo, TTLS};
+use crate::types::{Lease, NodeId, RequestId, SessionId, SessionInfo, TTLS};
 
 /// How much longer other seats wait than the key's home seat, so that normally only one seat proposes.
 const STAGGER: Duration = Duration::from_millis(300);
@@ -18,8 +18,11 @@ const STAGGER: Duration = Duration::from_millis(300);
 /// A seat allows for a client's slower clock with a hundredth of the TTL, up to this much.
 const MAX_DRIFT: Duration = Duration::from_millis(250);
 
-/// How often the list of sessions is rebuilt, to drop ended ones and to find those that have no state.
+/// How often a review starts. It finds the sessions without a timer, such as those that have no state.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The most sessions with attached keys that one check reviews.
+const REVIEW_STEP: usize = 8_192;
 
 /// The most sessions that one check starts to expire, so that renewals of the others do not wait long.
 const MAX_AT_ONCE: usize = 2_500;
@@ -27,8 +30,10 @@ const MAX_AT_ONCE: usize = 2_500;
 /// See the [module](self).
 #[derive(Clone, Default)]
 pub(crate) struct Expiry {
-    /// When the latest learned revision of each session expires.
-    due: Map<SessionId, Duration>,
+    /// When the latest learned revision of each session expires, and its whole [`lifetime`].
+    due: Map<SessionId, (Duration, Duration)>,
+    /// Where the review in progress continues.
+    review_from: Option<Lease>,
     next_review: Duration,
     /// When this seat last ran with a quorum.
     checked: Duration,
@@ -37,21 +42,28 @@ pub(crate) struct Expiry {
 impl Expiry {
     /// Discounts an outage, in which clients may have had no way to renew. Starting each TTL again would keep a session
     /// alive for ever if every seat stalls once per TTL.
-    pub(crate) fn resume(&mut self, cx: &Context, records: &Records) {
+    pub(crate) fn resume(&mut self, cx: &Context) {
         let outage = cx.now.saturating_sub(std::mem::replace(&mut self.checked, cx.now));
         // One check interval counts, or a seat that is paused between any two checks would expire nothing.
         let outage = outage.saturating_sub(cx.settings.look_every());
-        for (session, due) in self.due.iter_mut().filter(|_| cx.rules.restart_ttl_timers()) {
-            *due = due.saturating_add(outage).min(deadline(cx, records, *session));
+        for (due, lifetime) in self.due.values_mut().filter(|_| cx.rules.restart_ttl_timers()) {
+            *due = due.saturating_add(outage).min(cx.after(*lifetime));
         }
     }
 
     /// Restarts the timer of a session whose state has a new revision.
     pub(crate) fn renewed(&mut self, cx: &Context, records: &Records, session: SessionId) {
-        self.due.insert(session, deadline(cx, records, session));
+        if !records.has_ended(&session.lease()) {
+            let lifetime = lifetime(cx, records, session);
+            self.due.insert(session, (cx.after(lifetime), lifetime));
+        }
     }
 
-    /// Drops the timers of ended sessions once they are the majority. A spare makes no reviews, which would do that.
+    pub(crate) fn record_end(&mut self, session: SessionId) {
+        self.due.remove(&session);
+    }
+
+    /// Drops the timers of ended sessions once they are the majority. An end that arrives as a mere bit leaves one.
     pub(crate) fn prune(&mut self, registers: &Registers) {
         if self.due.len() > 2 * registers.table.leases.len() {
             self.due.retain(|session, _| !registers.records().has_ended(&session.lease()));
@@ -70,10 +82,8 @@ impl Expiry {
             return;
         }
         self.checked = cx.now;
-        if cx.now >= self.next_review {
-            self.review(cx, registers, watches);
-        }
-        let due = self.due.iter().filter(|(_, due)| **due <= cx.now).map(|(session, _)| *session);
+        self.review(cx, registers, watches);
+        let due = self.due.iter().filter(|(_, (due, _))| *due <= cx.now).map(|(session, _)| *session);
         for session in due.take(MAX_AT_ONCE).gather() {
             self.due.remove(&session);
             expire(cx, registers, session);
@@ -81,26 +91,40 @@ impl Expiry {
     }
 
     fn review(&mut self, cx: &Context, registers: &Registers, watches: &Watches) {
-        self.next_review = cx.after(REVIEW_INTERVAL);
-        let (before, leases) = (std::mem::take(&mut self.due), &registers.table.leases);
-        let attached = leases.owners().flat_map(|owner| leases.sessions_of(owner));
-        let monitored = watches.monitored_incarnations().flat_map(|owner| watches.monitored_sessions(owner));
-        for session in attached.chain(monitored).filter_map(|lease| lease.session()) {
-            if session.has_ttl() {
-                let due = before.get(&session).copied();
-                self.due.insert(session, due.unwrap_or_else(|| deadline(cx, registers.records(), session)));
+        if self.review_from.is_none() && cx.now >= self.next_review {
+            self.next_review = cx.after(REVIEW_INTERVAL);
+            self.review_from = Some(Lease::Session { node: NodeId([0; 16]), boot: 0, n: 0 });
+            for owner in watches.monitored_incarnations() {
+                for lease in watches.monitored_sessions(owner) {
+                    self.ensure_timer(cx, registers.records(), &lease);
+                }
             }
+        }
+        let Some(first) = self.review_from.take() else { return };
+        let rest = first..=Lease::Session { node: NodeId([u8::MAX; 16]), boot: u64::MAX, n: u64::MAX };
+        for (count, lease) in registers.table.leases.among(&rest).enumerate() {
+            if count == REVIEW_STEP {
+                self.review_from = Some(lease.clone());
+                break;
+            }
+            self.ensure_timer(cx, registers.records(), lease);
+        }
+    }
+
+    fn ensure_timer(&mut self, cx: &Context, records: &Records, lease: &Lease) {
+        if let Some(session) = lease.session().filter(|it| it.has_ttl() && !self.due.contains_key(it)) {
+            self.renewed(cx, records, session);
         }
     }
 }
 
-/// When a session expires, if its current revision is new.
-fn deadline(cx: &Context, records: &Records, session: SessionId) -> Duration {
+/// How long this seat lets a session's current revision last.
+fn lifetime(cx: &Context, records: &Records, session: SessionId) -> Duration {
     let record = records.by_id(&session.state_key());
     let state = record.and_then(|record| record.held().newest_learned());
     let ttl = state.map_or(*TTLS.start(), |state| SessionInfo::of(state).ttl);
     let is_home = record.is_some_and(|record| Some(records.home(record)) == cx.me.seat);
-    cx.after(ttl + (ttl / 100).min(MAX_DRIFT) + if is_home { Duration::ZERO } else { STAGGER })
+    ttl + (ttl / 100).min(MAX_DRIFT) + if is_home { Duration::ZERO } else { STAGGER }
 }
 
 fn expire(cx: &mut Context, registers: &mut Registers, session: SessionId) {
@@ -130,4 +154,27 @@ fn expire(cx: &mut Context, registers: &mut Registers, session: SessionId) {
         }
     };
     registers.submit(cx, &id, Origin::Cluster, goal);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::{Generation, Incarnation};
+
+    #[test]
+    fn a_review_reaches_all_sessions_in_steps() {
+        let (mut cx, mut registers) = (Context::for_tests(), Registers::new("test".into(), 3));
+        let incarnation = Incarnation { node: NodeId([9; 16]), boot: SessionId::TTL_BOOT };
+        for session in (0..=REVIEW_STEP as u64).map(|n| SessionId { incarnation, n }) {
+            let slot = registers.table.records.open(&session.state_key());
+            let entry = session.state_entry(*TTLS.start(), None, RequestId([1; 16]));
+            registers.learner(&mut cx).learn(slot, Generation(0), entry);
+        }
+        let mut expiry = Expiry::default();
+        for timers in [REVIEW_STEP, REVIEW_STEP + 1] {
+            expiry.review(&cx, &registers, &Watches::default());
+            assert_eq!(expiry.due.len(), timers);
+        }
+        assert_eq!(expiry.review_from, None);
+    }
 }

@@ -325,12 +325,9 @@ impl Mailboxes {
     }
 
     /// Closes the mailboxes of ended sessions, failing their receivers and unread requests.
-    pub(crate) fn close_ended(&mut self, cx: &mut Context, sessions: &Sessions) {
-        if self.open.is_empty() {
-            return;
-        }
-        let ended: Vec<u64> = self.open.keys().filter(|n| !sessions.is_open(**n)).copied().gather();
-        for mailbox in ended.into_iter().filter_map(|n| self.open.remove(&n)).gather() {
+    pub(crate) fn close_ended(&mut self, cx: &mut Context, sessions: &mut Sessions) {
+        for n in std::mem::take(&mut sessions.closed) {
+            let Some(mailbox) = self.open.remove(&n) else { continue };
             for receiver in mailbox.receivers {
                 respond(cx, receiver, failed(Error::LeaseEnded));
             }

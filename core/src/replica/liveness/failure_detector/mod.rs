@@ -170,8 +170,8 @@ impl FailureDetector {
         if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
-        let mut owners: Set<Incarnation> = registers.table.leases.owners().copied().collect();
-        owners.extend(watches.monitored_incarnations());
+        let owners = registers.table.leases.owners().chain(watches.monitored_incarnations());
+        let owners: Set<Incarnation> = owners.copied().filter(|owner| !is_exempt(cx, *owner)).collect();
         // Drop obsolete queries. A node that is back must be suspected from scratch. If it has no attached keys left,
         // another seat's query succeeded first, and this one may never be answered.
         let is_obsolete = |of: &&Incarnation| !owners.contains(of) || !self.incarnations.suspects(cx, of);

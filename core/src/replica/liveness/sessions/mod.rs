@@ -15,11 +15,11 @@ use std::time::Duration;
 use super::extension::{self, Level};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Records;
-use crate::replica::runtime::{Context, Event, Liveness, Output, Timer};
+use crate::replica::runtime::{Context, Event, Liveness, Output, Timer, own_session};
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
 use crate::transport::LinkId;
-use crate::types::{CallId, Epoch, Error, Seat, Seats, SessionId, SessionState};
+use crate::types::{CallId, Epoch, Error, KeyId, Seat, Seats, SessionId, SessionState, leases_on};
 use crate::wire::{Message, Terms};
 
 use demand::Demand;
@@ -47,6 +47,8 @@ pub(crate) struct Sessions {
     opening: Set<u64>,
     /// Sessions whose state may have changed since it was last published.
     changed: Set<u64>,
+    /// Sessions that have ended or were closed, and may still have a mailbox.
+    pub(super) closed: Vec<u64>,
     next: u64,
     /// The number of heartbeats sent.
     count: u64,
@@ -102,6 +104,7 @@ impl Sessions {
             by_call: Map::new(),
             opening: Set::new(),
             changed: Set::new(),
+            closed: Vec::new(),
             next: 0,
             count: 0,
             demand: Demand::default(),
@@ -196,6 +199,7 @@ impl Sessions {
         for (n, open) in &mut self.open {
             open.ended = true;
             self.changed.insert(*n);
+            self.closed.push(*n);
         }
         self.publish(cx);
         for open in std::mem::take(&mut self.open).into_values() {
@@ -211,6 +215,7 @@ impl Sessions {
     /// Closes a session. The event has its end proposed, so it ends even though this node stays alive.
     pub(crate) fn close(&mut self, cx: &mut Context, n: u64) {
         if let Some(open) = self.open.remove(&n) {
+            self.closed.push(n);
             self.by_call.remove(&open.call);
             if self.opening.remove(&n) {
                 cx.timers.cancel(Timer::OpenSession(n));
@@ -387,18 +392,27 @@ impl Sessions {
         }
     }
 
-    /// Marks the open sessions whose end has been learned.
-    pub(crate) fn check_ends(&mut self, cx: &Context, records: &Records) {
+    /// Marks the open sessions on a page of ended leases whose end has been learned.
+    pub(crate) fn check_ends(&mut self, cx: &Context, records: &Records, page: &KeyId) {
+        let Some(leases) = leases_on(page) else { return };
+        let (Some(first), Some(last)) =
+            (own_session(&cx.me, leases.start()), own_session(&cx.me, leases.end()))
+        else {
+            return;
+        };
         let incarnation = cx.me.incarnation();
-        let has_ended = |n: &u64| records.has_ended(&SessionId { incarnation, n: *n }.lease());
-        let ended: Vec<u64> = self.open.keys().copied().filter(has_ended).gather();
-        ended.into_iter().for_each(|n| self.record_end(n));
+        for n in self.open.range(first..=last).map(|(n, _)| *n).gather() {
+            if records.has_ended(&SessionId { incarnation, n }.lease()) {
+                self.record_end(n);
+            }
+        }
     }
 
     pub(crate) fn record_end(&mut self, n: u64) {
         if let Some(open) = self.open.get_mut(&n) {
             open.ended = true;
             self.changed.insert(n);
+            self.closed.push(n);
         }
     }
 
