@@ -43,6 +43,11 @@ pub(super) trait Disk: Send + Sync + 'static {
     /// Renames a file, replacing any file named `to`. Not durable until `sync_names`.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
+    /// Frees the last few megabytes of an obsolete file. Returns false if it should be removed whole instead.
+    fn shorten(&self, _name: &str) -> io::Result<bool> {
+        Ok(false)
+    }
+
     /// Removes a file. Not durable until `sync_names`.
     fn remove(&self, name: &str) -> io::Result<()>;
 
@@ -194,6 +199,21 @@ impl Disk for Folder {
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         std::fs::rename(self.path.join(from), self.path.join(to))
+    }
+
+    #[cfg(unix)]
+    fn shorten(&self, name: &str) -> io::Result<bool> {
+        use std::os::unix::fs::MetadataExt;
+        const STEP: u64 = 4 << 20;
+        let path = self.path.join(name);
+        let found = path.symlink_metadata()?;
+        // A file with another link belongs to somebody's copy of the store.
+        if found.len() <= STEP || found.nlink() > 1 {
+            return Ok(false);
+        }
+        let file = private().open(path)?;
+        file.set_len(found.len() - STEP)?;
+        file.sync_data().map(|()| true)
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {

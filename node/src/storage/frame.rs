@@ -124,8 +124,14 @@ impl Header {
 
     /// Applies or removes the pad, for a body at file offset `at`.
     fn mask(&self, at: u64, body: &mut [u8]) {
-        let apply =
-            |part: &mut [u8], pad: &[u8]| part.iter_mut().zip(pad).for_each(|(byte, pad)| *byte ^= pad);
+        // Whole words keep unoptimised builds usable.
+        let apply = |part: &mut [u8], pad: &[u8]| {
+            let ((pads, last), (words, rest)) = (pad[..part.len()].as_chunks(), part.as_chunks_mut());
+            for (word, pad) in words.iter_mut().zip(pads) {
+                *word = (u128::from_ne_bytes(*word) ^ u128::from_ne_bytes(*pad)).to_ne_bytes();
+            }
+            rest.iter_mut().zip(last).for_each(|(byte, pad)| *byte ^= pad);
+        };
         let offset = at as usize % SECTOR;
         let (first, others) = body.split_at_mut(body.len().min(SECTOR - offset));
         apply(first, &self.pad[offset..]);

@@ -1,7 +1,7 @@
 //! The write-ahead log. Batches are appended to segments, which are periodically rewritten as a snapshot.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use paxoskv_core::Opening;
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
@@ -12,7 +12,7 @@ use super::live::Live;
 use super::names::{Files, Name, Place, UNFINISHED};
 use super::read::{Extent, failed, make_durable, read_records};
 use super::segment::Segment;
-use super::snapshot;
+use super::snapshot::{self, Progress};
 use super::task::Task;
 
 /// The log's tuning parameters. Sizes are in bytes.
@@ -81,7 +81,7 @@ pub(super) struct Log {
 
 struct Rewriting {
     task: Task<u64>,
-    stop: Arc<AtomicBool>,
+    progress: Arc<Progress>,
     /// The expected length of the snapshot.
     live: u64,
     /// The files being rewritten. `segments` is the total length of the segments among them, in bytes.
@@ -91,9 +91,16 @@ struct Rewriting {
     next: u64,
 }
 
+impl Rewriting {
+    fn join(&mut self) {
+        self.progress.is_awaited.store(true, Ordering::Relaxed);
+        self.task.join();
+    }
+}
+
 impl Drop for Rewriting {
     fn drop(&mut self) {
-        self.stop.store(true, Ordering::Relaxed);
+        self.progress.is_stopped.store(true, Ordering::Relaxed);
     }
 }
 
@@ -160,19 +167,25 @@ impl Log {
         self.active.append(&body)?;
         self.next += 1;
         self.live.apply(batch);
+        self.tidy();
+        Ok(())
+    }
+
+    /// Starts and completes background work. While the log [has shrunk](Self::has_shrunk), call it without batches too.
+    pub(super) fn tidy(&mut self) {
         if self.spare.is_none() {
             self.make_spare();
         }
         self.rewritten();
+        let is_busy = self.rewriting.is_some() || self.spare.as_ref().is_some_and(Task::is_running);
         // The removals may be in the active segment, and only closed segments are rewritten.
-        if self.rewriting.is_none() && self.has_shrunk() && self.begin_segment(0).is_err() {
+        if !is_busy && self.has_shrunk() && self.begin_segment(0).is_err() {
             self.failed_with = Some(self.live.bytes());
         }
-        Ok(())
     }
 
     /// Whether most of the data has been removed, which takes too few bytes to fill a segment.
-    fn has_shrunk(&self) -> bool {
+    pub(super) fn has_shrunk(&self) -> bool {
         let size = self.extent.snapshot + self.extent.segments;
         let excess = size.saturating_sub(self.plan.amplification * self.live.bytes());
         excess > self.plan.most_excess && self.failed_with.is_none_or(|live| self.live.bytes() < live / 4 * 3)
@@ -202,13 +215,14 @@ impl Log {
         // A rewrite in progress does not cover the segments that were closed since it began.
         for _ in 0..2 {
             let live = self.rewriting.as_ref().map_or(0, |rewriting| rewriting.live).max(self.live.bytes());
-            if self.disk.space().fits(live, 2 * length) {
+            let written = self.rewriting.as_ref().map_or(0, |it| it.progress.written.load(Ordering::Relaxed));
+            if self.disk.space().without(written).fits(live, 2 * length) {
                 return;
             }
             if self.has_garbage() {
                 self.rewrite_if_possible();
             }
-            self.rewriting.iter_mut().for_each(|rewriting| rewriting.task.join());
+            self.rewriting.iter_mut().for_each(Rewriting::join);
             self.rewritten();
         }
     }
@@ -263,13 +277,14 @@ impl Log {
 
     /// Replaces the closed files with a snapshot, in the background unless `inline`.
     fn rewrite(&mut self, inline: bool) {
-        let (files, stop) = (self.closed.clone(), Arc::new(AtomicBool::new(false)));
-        let (disk, its_files, its_stop) = (self.disk.clone(), files.clone(), stop.clone());
+        let (files, progress) =
+            (self.closed.clone(), Arc::new(Progress { is_awaited: inline.into(), ..Progress::default() }));
+        let (disk, its_files, shared) = (self.disk.clone(), files.clone(), progress.clone());
         let batches = self.extent.first..self.closed_next;
-        let task = Task::start(inline, move || snapshot::rewrite(&*disk, &its_files, batches, &its_stop));
+        let task = Task::start(inline, move || snapshot::rewrite(&*disk, &its_files, batches, &shared));
         self.rewriting = Some(Rewriting {
             task,
-            stop,
+            progress,
             files,
             segments: self.extent.segments,
             live: self.closed_live,

@@ -13,6 +13,7 @@
 //! | `read` | Recovery |
 //! | `segment` | Appending to one log file |
 //! | `snapshot` | Rewriting the log as a snapshot |
+//! | `tally` | Finding each key's last change |
 //! | `live` | Estimating how much of the log is still needed |
 //! | `space` | Free disk space |
 //! | `log` | Openings, batches and segment rotation |
@@ -39,6 +40,7 @@ mod restore;
 mod segment;
 mod snapshot;
 mod space;
+mod tally;
 mod task;
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,9 @@
 //! Snapshots, which replace a mostly obsolete log with one file of live records.
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use hashbrown::HashMap;
 #[cfg(feature = "redb")]
 use paxoskv_core::storage::Record;
 use paxoskv_core::storage::StorageError;
@@ -13,13 +12,38 @@ use super::disk::{Disk, Output, publish, unfinished};
 use super::frame::{Body, Change, Header, frame_start, write_frame};
 use super::names::{Files, Kind, Name, Place};
 use super::read::{Extent, failed, read_base, read_log};
+use super::tally::Tally;
 
 /// The target size of a frame body in bytes.
 const FRAME: usize = 64 << 10;
 /// The number of bytes between syncs, which limits how long a concurrent batch waits.
 const PIECE: usize = 1 << 20;
-/// The longest pause between the removals of two files.
+/// The longest pause between two steps of removing files.
 const MAX_REST: Duration = Duration::from_millis(50);
+
+/// The state that a rewrite shares with its log.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// Makes the rewrite fail.
+    pub(super) is_stopped: AtomicBool,
+    /// Whether batches wait for the rewrite, so that pausing for them would only delay them.
+    pub(super) is_awaited: AtomicBool,
+    /// The length of the unfinished snapshot in bytes.
+    pub(super) written: AtomicU64,
+}
+
+impl Progress {
+    fn check(&self) -> Result<(), StorageError> {
+        match self.is_stopped.load(Ordering::Relaxed) {
+            true => Err(StorageError::Failed("the store is being closed".into())),
+            false => Ok(()),
+        }
+    }
+
+    fn may_rest(&self) -> bool {
+        !self.is_stopped.load(Ordering::Relaxed) && !self.is_awaited.load(Ordering::Relaxed)
+    }
+}
 
 /// A snapshot being written.
 struct Snapshot<'a> {
@@ -105,63 +129,63 @@ fn write(
     })
 }
 
-/// Replaces `files`, whose segments hold `batches`, with a snapshot and returns its length. Fails as soon as `stop` is
-/// set.
+/// Replaces `files`, whose segments hold `batches`, with a snapshot and returns its length.
 ///
-/// The segments are read twice, so that only the keys that changed since the previous snapshot need to be in memory.
+/// The segments are read twice: to count each key's changes, and to copy the last one.
 pub(super) fn rewrite(
     disk: &dyn Disk,
     files: &Files,
     batches: Range<u64>,
-    stop: &AtomicBool,
+    progress: &Progress,
 ) -> Result<u64, StorageError> {
-    let go_on = || match stop.load(Ordering::Relaxed) {
-        true => Err(StorageError::Failed("the store is being closed".into())),
-        false => Ok(()),
-    };
-    // For each changed key, the position of its last change.
-    let (mut position, mut newest) = (0_u64, HashMap::<Box<[u8]>, u64>::new());
+    let mut changes = Tally::new();
     let start = Extent { next: batches.start, ..Extent::default() };
     let indexed = read_log(disk, files, start, &mut |change| {
-        position += 1;
         if let Change::Put(key, _) | Change::Remove(key) = change {
-            match newest.get_mut(key) {
-                Some(last) => *last = position,
-                None => drop(newest.insert(key.into(), position)),
-            }
+            changes.add(key)?;
         }
-        go_on()
+        progress.check()
     })?;
     let last = files.segments.last().copied().max(files.snapshot);
     let last = last.ok_or_else(|| StorageError::Failed("an empty store cannot be rewritten".into()))?;
     let length = write(disk, last, |snapshot| {
-        let mut copy = |change: Change<'_>, position: Option<u64>| {
-            go_on()?;
+        let mut copy = |change: Change<'_>, is_last: &mut dyn FnMut(&[u8]) -> bool| {
             match change {
-                Change::Put(key, value) if newest.get(key).copied() == position => snapshot.add(key, value),
-                _ => Ok(()),
+                Change::Put(key, value) if is_last(key) => snapshot.add(key, value)?,
+                Change::Remove(key) => _ = is_last(key),
+                _ => {}
             }
+            progress.written.store(snapshot.written, Ordering::Relaxed);
+            progress.check()
         };
-        let base = read_base(disk, files, &mut |change| copy(change, None))?;
-        let mut positions = 1..;
-        let copied = read_log(disk, files, start, &mut |change| copy(change, positions.next()))?;
+        let base = read_base(disk, files, &mut |change| copy(change, &mut |key| !changes.contains(key)))?;
+        let copied = read_log(disk, files, start, &mut |change| copy(change, &mut |key| changes.take(key)))?;
         if (base.next..copied.next) != batches || copied != indexed {
             let why = "the log differs from what was written: the disk lost data, or another program changed the store";
             return Err(StorageError::Failed(why.into()));
         }
         Ok(batches.end)
-    })?;
+    });
+    drop(changes);
+    progress.written.store(0, Ordering::Relaxed);
+    let length = length?;
     let old = files.snapshot.map(|place| Name(Kind::Snapshot, place));
     let segments = files.segments.iter().map(|place| Name(Kind::Segment, *place));
-    for name in old.into_iter().chain(segments) {
-        // Batches wait while the file system frees blocks, so leave the disk to them for half of the time.
-        let start = Instant::now();
-        remove(disk, std::iter::once(name));
-        if go_on().is_ok() && disk.sync_names().is_ok() {
-            std::thread::sleep(start.elapsed().min(MAX_REST));
-        }
-    }
+    old.into_iter().chain(segments).for_each(|name| remove_gradually(disk, name, progress));
     Ok(length)
+}
+
+/// Batches wait while the file system frees blocks, so this leaves the disk to them for half of the time.
+fn remove_gradually(disk: &dyn Disk, name: Name, progress: &Progress) {
+    let mut start = Instant::now();
+    while progress.may_rest() && disk.shorten(&name.to_string()).unwrap_or(false) {
+        std::thread::sleep(start.elapsed().min(MAX_REST));
+        start = Instant::now();
+    }
+    remove(disk, std::iter::once(name));
+    if progress.check().is_ok() && disk.sync_names().is_ok() && progress.may_rest() {
+        std::thread::sleep(start.elapsed().min(MAX_REST));
+    }
 }
 
 /// Removes obsolete files. Any that remain are removed when the store is next opened.

@@ -44,6 +44,11 @@ impl Space {
         (self.free / 16).max(1).next_multiple_of(64 << 10)
     }
 
+    /// The space if `bytes` of the store's files had not been written.
+    pub(super) fn without(self, bytes: u64) -> Self {
+        Self { free: self.free.saturating_add(bytes), used: self.used.saturating_sub(bytes) }
+    }
+
     /// Whether a snapshot of about `live` bytes fits, after `written` more.
     pub(super) fn fits(self, live: u64, written: u64) -> bool {
         self.free >= written + live + live / 8

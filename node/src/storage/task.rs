@@ -37,6 +37,10 @@ impl<T: Send + 'static> Task<T> {
         }
     }
 
+    pub(super) fn is_running(&self) -> bool {
+        self.thread.as_ref().is_some_and(|thread| !thread.is_finished())
+    }
+
     /// Waits until [`poll`](Self::poll) has the result.
     pub(super) fn join(&mut self) {
         if let Some(thread) = self.thread.take() {

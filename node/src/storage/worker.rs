@@ -6,6 +6,7 @@
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use futures::channel::oneshot;
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
@@ -14,6 +15,9 @@ use paxoskv_core::storage::{Batch, Loaded, StorageError};
 use super::convert::convert;
 use super::disk::{Disk, Folder};
 use super::log::{Log, Plan};
+
+/// How often an idle store that has space to free checks its background work.
+const TIDY_EVERY: Duration = Duration::from_millis(100);
 
 type Reply<T> = oneshot::Sender<Result<T, StorageError>>;
 
@@ -116,8 +120,18 @@ impl Store {
     }
 }
 
+fn next_job(store: &mut Store, inbox: &mpsc::Receiver<Job>) -> Option<Job> {
+    while let Some(log) = store.log.as_mut().filter(|log| store.failed.is_none() && log.has_shrunk()) {
+        match inbox.recv_timeout(TIDY_EVERY) {
+            Err(mpsc::RecvTimeoutError::Timeout) => log.tidy(),
+            received => return received.ok(),
+        }
+    }
+    inbox.recv().ok()
+}
+
 fn work(mut store: Store, inbox: &mpsc::Receiver<Job>) {
-    while let Ok(job) = inbox.recv() {
+    while let Some(job) = next_job(&mut store, inbox) {
         match job {
             Job::Open(reply) => drop(reply.send(store.open())),
             Job::Apply(batch, reply) => drop(reply.send(store.apply(&batch))),

@@ -1,6 +1,7 @@
 //! Tests of the log on a disk that fails, loses writes and corrupts data.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test that cannot go on has failed")]
 
+mod background;
 mod bytes;
 mod faulty;
 mod folder;
