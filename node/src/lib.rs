@@ -52,6 +52,8 @@ mod limits;
 #[cfg(feature = "_ws")]
 mod links;
 #[cfg(feature = "_ws")]
+mod loading;
+#[cfg(feature = "_ws")]
 mod native;
 #[cfg(feature = "_http")]
 pub mod pass;

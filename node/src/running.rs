@@ -29,6 +29,7 @@ use tracing::info;
 
 use crate::budget::Budget;
 use crate::links::{Known, Libp2pTransport, Links, TlsFailures};
+use crate::loading::Loader;
 use crate::shutdown::{LeaveOnDrop, Resources};
 use crate::start_error::StartError;
 #[cfg(feature = "disk")]
@@ -108,6 +109,7 @@ impl NativeNode {
         let transport = Links::new(transport, by_ws, libp2p, given, known.clone());
         let tls_failures = transport.tls_failures.clone();
         let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy);
+        let (loader, kept) = Loader::new(kept);
         let (cluster, driver) = builder.storage(kept).build()?;
         #[cfg(feature = "_http")]
         let routes = match http {
@@ -130,7 +132,7 @@ impl NativeNode {
         let handle = cluster.clone();
         tokio::spawn(async move {
             // The result is sent even if the driver panics. The node then counts as closed.
-            let result = tokio::spawn(driver).await.unwrap_or(Err(Error::Closed));
+            let result = tokio::spawn(loader.drive(Box::pin(driver))).await.unwrap_or(Err(Error::Closed));
             resources.free(&handle).await;
             ended.send_replace(Some(result));
         });

@@ -80,8 +80,13 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
             None => Default::default(),
         };
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
+        let has_records = !loaded.records.is_empty();
         // Boxed, because this future is copied several times on its way to an executor, whose stack may be small.
         let mut replica = Box::new(Replica::new(self.setup, loaded)?);
+        if has_records && cfg!(not(target_family = "wasm")) {
+            // A poll that loads records uses no other port, so a native node can make it on a blocking thread.
+            yield_now().await;
+        }
         replica.set_quota(self.quota);
         if only_joins {
             log_role(self.is_spare, &replica);
