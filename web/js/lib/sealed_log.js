@@ -12,6 +12,9 @@ const VERSION = 1;
 /** The bytes of an entry's version, its end-of-batch flag, its length and the opening that wrote it. */
 const HEADER = 14;
 
+/** @type {WeakSet<Uint8Array>} Whole logs, each in a buffer that its store does not keep. They need no copy. */
+export const unshared = new WeakSet();
+
 /** @param {Uint8Array[]} pieces */
 export const lengthOf = (pieces) => pieces.reduce((sum, { length }) => sum + length, 0);
 
@@ -39,7 +42,7 @@ export function sealBatch(seals, opening, offset, entries) {
  * @param {Uint8Array[]} pieces
  */
 export function unsealLog(seals, pieces) {
-  const log = concat(pieces);
+  const log = pieces.find((piece) => unshared.has(piece)) ?? concat(pieces);
   const view = new DataView(log.buffer);
   const entries = [];
   let opening = 0;

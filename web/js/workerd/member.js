@@ -10,8 +10,11 @@ import { unlessAborted } from "../lib/waiting.js";
 import { newInstance } from "./instance.js";
 import { ObjectLinks, nameOf } from "./links.js";
 
-/** In bytes. Rewriting the log takes up to twelve times as much of Cloudflare's 128 MB, which objects may share. */
-const QUOTA = 8 << 20;
+/** In bytes. Rewriting the log takes about thirteen times as much of Cloudflare's 128 MB, which objects may share. */
+export const QUOTA = 8 << 20;
+
+/** @param {{ quota?: number, maxValue?: number }} options */
+export const quotaOf = ({ quota, maxValue = 0 }) => quota ?? Math.max(QUOTA, 2 * maxValue);
 
 /** @typedef {{ tab: import("../lib/tab.js").Tab, cluster: Cluster, links: ObjectLinks | undefined }} Member */
 
@@ -27,7 +30,7 @@ export async function startMember(name, options, voter) {
   const report = (/** @type {string} */ problem) => (advised.advice = `The last failed connection was to ${problem}`);
   /** @type {ObjectLinks | undefined} */
   let links;
-  const all = { quota: Math.max(QUOTA, 2 * (options.maxValue ?? 0)), ...options };
+  const all = { ...options, quota: quotaOf(options) };
   if (options.objects) {
     // Each seat dials those below it, so a pair has one link, and old seats need not know about new ones.
     const dialled = seatsUpTo(voter ? voter.seat - 1 : (options.clusterSize ?? SIZE));

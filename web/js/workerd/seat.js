@@ -9,7 +9,7 @@ import { closed, ignore, invalid } from "../lib/errors.js";
 import { seatNumber } from "../lib/options.js";
 import { isMoved, ownSeat } from "../lib/spare.js";
 import { forbidden, nameOf } from "./links.js";
-import { startMember } from "./member.js";
+import { QUOTA, quotaOf, startMember } from "./member.js";
 import { readFlag, readSeatOptions } from "./options.js";
 import { SqliteStore } from "./sqlite.js";
 
@@ -24,9 +24,11 @@ const NO_QUORUM = "no quorum: start the other seats; only to create a new cluste
 /** In bytes. Reading a log takes several times its length in memory. */
 const LARGE_LOG = 16 << 20;
 
+/** The same under the default quota, which keeps a log shorter than this unless the store was larger before. */
+const INHERITED_LOG = 5 * QUOTA;
+
 const TOO_LARGE =
-  `its log has exceeded ${LARGE_LOG >> 20} MiB, and may soon be too large to read within Cloudflare's 128 MB of ` +
-  "memory: erase keys, or use native nodes";
+  "its log may soon be too large to read within Cloudflare's 128 MB of memory: erase keys, or use native nodes";
 
 /** @typedef {{ seat: number, running: boolean, reason?: string }} Role */
 /** @typedef {import("../types/workerd.js").SeatReport} SeatReport */
@@ -149,7 +151,8 @@ export class Seat extends DurableObject {
       const options = readSeatOptions(this.#options);
       checkObject(this.ctx, options.objects, role.seat);
       this.#isLarge = false;
-      const storage = () => new SqliteStore(this.ctx.storage, (length) => this.#checkLength(role, length));
+      const limit = quotaOf(options) > QUOTA ? LARGE_LOG : INHERITED_LOG;
+      const storage = () => new SqliteStore(this.ctx.storage, (length) => length > limit && this.#warnOfSize(role));
       const member = await startMember(options.cluster, options, { ...role, bootstrap, storage });
       [this.#member, this.#failure] = [member, undefined];
       member.cluster.closed.then((/** @type {Error} */ reason) =>
@@ -192,9 +195,9 @@ export class Seat extends DurableObject {
     return { state: seat ? "voting" : "waiting", seat: seat ?? role.seat };
   }
 
-  /** @type {(role: Role, length: number) => void} */
-  #checkLength({ seat }, length) {
-    if (this.#isLarge || length <= LARGE_LOG) return;
+  /** @param {Role} role */
+  #warnOfSize({ seat }) {
+    if (this.#isLarge) return;
     this.#isLarge = true;
     console.warn(`paxoskv: seat ${seat}: ${TOO_LARGE}`);
   }

@@ -1,9 +1,8 @@
 // A seat's store in a Durable Object's SQLite database. docs/internals/formats.md describes the tables.
 // As with any `storage` hook, the entries carry their own checksums.
 
-import { concat } from "../lib/decode.js";
 import { damaged, takenOver } from "../lib/seal.js";
-import { lengthOf } from "../lib/sealed_log.js";
+import { lengthOf, unshared } from "../lib/sealed_log.js";
 
 const FORMAT = 1;
 
@@ -40,25 +39,33 @@ export class SqliteStore {
       if (!head) sql.exec("INSERT INTO paxoskv_store VALUES (?, 0, 0)", FORMAT);
       this.#opening = (head?.opening ?? 0) + 1;
       sql.exec("UPDATE paxoskv_store SET opening = ?", this.#opening);
-      const [{ length }] = sql.exec("SELECT total(length(bytes)) AS length FROM paxoskv_log");
-      this.#length = length;
+      this.#length = this.#measure();
     });
     return this.#opening;
   }
 
+  /** @returns {number} */
+  #measure() {
+    const [{ length }] = this.#storage.sql.exec("SELECT total(length(bytes)) AS length FROM paxoskv_log");
+    return length;
+  }
+
+  /** Joins the rows as it reads them, because a second copy of a full store's log may not fit in memory. */
   read() {
     const expected = this.#countPieces();
-    const [entries, pieces] = /** @type {[Uint8Array[], Uint8Array[]]} */ ([[], []]);
-    let count = 0;
+    const log = new Uint8Array(this.#measure());
+    let [count, offset, isComplete] = [0, 0, true];
     for (const { last, bytes } of this.#storage.sql.exec("SELECT last, bytes FROM paxoskv_log ORDER BY number")) {
       count += 1;
       const piece = new Uint8Array(bytes);
-      if (!last) pieces.push(piece);
-      else entries.push(pieces.length > 0 ? concat([...pieces.splice(0), piece]) : piece);
+      log.set(piece, offset);
+      offset += piece.length;
+      isComplete = Boolean(last);
     }
     if (count !== expected) throw damaged(`paxoskv_log has ${count} rows instead of ${expected}`);
-    if (pieces.length > 0) throw damaged("the last entry of paxoskv_log is incomplete");
-    return entries;
+    if (!isComplete) throw damaged("the last entry of paxoskv_log is incomplete");
+    unshared.add(log);
+    return count > 0 ? [log] : [];
   }
 
   /** @type {(entries: Uint8Array[], replace: boolean) => Promise<void>} */

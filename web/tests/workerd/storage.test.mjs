@@ -45,7 +45,8 @@ test("entries over 2 MB are split into rows, compacted, and read after a kill", 
 
 test("a seat refuses writes beyond its default quota, restarts, and recovers by erasing", async () => {
   const probe = await alone({ peerTimeout: 60_000 });
-  for (let at = 0; at < 8; at++) await probe.seat(1, "setZeros", at, 1e6);
+  for (let at = 0; at < 12; at++) await probe.seat(1, "setZeros", at % 8, 1e6);
+  assert.equal((await probe.seat(1, "status")).warning, undefined);
   await probe.kill();
   await probe.start();
   await assert.rejects(probe.seat(1, "setZeros", "more", 1e6), /store is full/);
