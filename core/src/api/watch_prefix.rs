@@ -28,6 +28,7 @@ pub struct WatchPrefix {
 
 /// An item of a [resumed](WatchPrefix::resume) prefix watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum PrefixEvent {
     /// The whole current state follows, and replaces what earlier watches have reported.
     Reset,
@@ -77,6 +78,7 @@ impl WatchPrefix {
     ///             None => drop(cache.remove(&key)),
     ///         },
     ///         PrefixEvent::Listed { .. } => println!("the cache is complete"),
+    ///         _ => {}
     ///     }
     /// }
     /// # Ok(())

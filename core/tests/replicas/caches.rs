@@ -72,6 +72,7 @@ impl Cache {
                     .iter_mut()
                     .for_each(|(key, (_, has_ended))| *has_ended = !self.map.contains_key(key));
             }
+            other => panic!("unexpected {other:?}"),
         }
     }
 }

@@ -1,5 +1,7 @@
 //! `watch`.
 
+use std::future::ready;
+
 use futures::{StreamExt, TryStreamExt};
 use paxoskv::json::ordered::{Json, object, objects};
 use paxoskv::{Cluster, Generation, PrefixEvent, Watched};
@@ -20,7 +22,7 @@ pub(super) async fn run(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failu
             let states =
                 cluster.watch_prefix(args.prefix.as_deref().unwrap_or_default()).bucket(&args.bucket);
             match args.resume {
-                true => states.resume().map_ok(describe).boxed(),
+                true => states.resume().try_filter_map(|event| ready(Ok(describe(event)))).boxed(),
                 false => states.map_ok(|(key, state)| objects::state(Some(&key), &state)).boxed(),
             }
         }
@@ -49,12 +51,13 @@ pub(super) async fn run(cluster: &Cluster, args: &WatchArgs) -> Result<(), Failu
     }
 }
 
-fn describe(event: PrefixEvent) -> Json {
-    match event {
+fn describe(event: PrefixEvent) -> Option<Json> {
+    Some(match event {
         PrefixEvent::Reset => object!({ "event": "reset" }),
         PrefixEvent::State(key, state) => objects::state(Some(&key), &state),
         PrefixEvent::Listed { exact } => object!({ "event": "listed", "exact": exact }),
-    }
+        _ => return None,
+    })
 }
 
 fn notice(has_quorum: bool, as_json: bool) -> String {

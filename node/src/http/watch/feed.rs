@@ -34,13 +34,14 @@ pub(super) enum Event {
 }
 
 impl Event {
-    fn of_prefix(cluster: &Cluster, event: PrefixEvent) -> Self {
-        match event {
+    fn of_prefix(cluster: &Cluster, event: PrefixEvent) -> Option<Self> {
+        Some(match event {
             // The node may not have known its cluster yet when the client connected.
             PrefixEvent::Reset => Self::Notice("reset", object!({ "cluster": cluster_id::own(cluster) })),
             PrefixEvent::State(key, state) => Self::State(Some(key), state),
             PrefixEvent::Listed { exact } => Self::Notice("listed", object!({ "exact": exact })),
-        }
+            _ => return None,
+        })
     }
 }
 
@@ -105,7 +106,7 @@ impl Feed {
                     Some(_) => states
                         .with_vacant()
                         .resume()
-                        .map_ok(move |event| Event::of_prefix(&cluster, event))
+                        .try_filter_map(move |event| ready(Ok(Event::of_prefix(&cluster, event))))
                         .boxed(),
                     None => states.map_ok(|(key, state)| Event::State(Some(key), state)).boxed(),
                 }
