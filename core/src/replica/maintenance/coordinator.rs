@@ -26,6 +26,9 @@ const CATCH_UP_PER_KEY: Duration = Duration::from_micros(100);
 /// The percentage of this seat's changes that a peer must have pulled even after that wait, if it pulls at all.
 const BULK: u32 = 90;
 
+/// The most by which timeouts multiply the time for a step, during which writes wait. That time follows the pace too.
+const MAX_SCALE: u32 = 16;
+
 /// A seat's acknowledgement of a step.
 #[derive(Clone, Copy)]
 pub(crate) struct Ack {
@@ -166,11 +169,11 @@ impl Coordinator {
             _ => is_draining || self.holders.contains(**seat),
         };
         let seats: Seats = self.acks.iter().filter(counts).map(|(seat, _)| *seat).collect();
-        let scale = self.timeouts.saturating_add(1);
+        let scale = self.timeouts + 1;
         if seats.count() < needed {
             let catches_up = matches!(step, Step::Hold | Step::Freeze);
             if !is_able || elapsed >= max_pause(cx).saturating_mul(if catches_up { scale } else { 1 }) {
-                self.timeouts += u32::from(catches_up && is_able);
+                self.timeouts += u32::from(catches_up && is_able && scale < MAX_SCALE);
                 self.request(cx, electorate, Step::Resume);
                 self.stop();
                 return Verdict::Failed;
