@@ -1,4 +1,4 @@
-//! Seats in IndexedDB under a quota that the browser enforces.
+//! Seats in IndexedDB under their own quota, and under one that the browser enforces.
 
 use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use serde_json::json;
@@ -6,7 +6,11 @@ use tempfile::TempDir;
 
 use crate::entries::expect;
 
-in_both_browsers!(only_writes_that_do_not_fit_fail, pruning_never_changes_the_records);
+in_both_browsers!(
+    only_writes_that_do_not_fit_fail,
+    pruning_never_changes_the_records,
+    all_tabs_obey_the_quota_of_the_seats
+);
 
 /// Holds less than three copies of a megabyte.
 pub(crate) const QUOTA: u32 = 2_800_000;
@@ -63,6 +67,27 @@ fn only_writes_that_do_not_fit_fail(kind: Kind) {
     erasing_frees_a_full_store(&tabs);
     assert_eq!(tabs[0].run("return held.signal.aborted"), false);
     a_rewrite_that_does_not_fit_keeps_the_log(&tabs[0]);
+}
+
+fn all_tabs_obey_the_quota_of_the_seats(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let tabs: [Tab; 2] = browser.tabs(&site);
+    for tab in &tabs {
+        tab.run(HELPERS);
+        tab.join("demo", json!({ "persist": false, "quota": 100_000 }));
+    }
+    tabs[1].run("await cluster.set('small', 1); await cluster.set('old', noise(60_000))");
+    for tab in &tabs {
+        tab.run("while (!((await cluster.status()).storeBytes > 60_000)) await new Promise((go) => setTimeout(go, 20))");
+    }
+    let write = "return outcome(cluster.set('large', noise(60_000)))";
+    for tab in &tabs {
+        assert_eq!(tab.run(write), "StoreFull");
+        assert_usable(tab);
+    }
+    tabs[0].run("await cluster.erase('old')");
+    // A seat frees the value once it has learned of the erase.
+    tabs[1].run("while (await outcome(cluster.set('large', noise(60_000))) !== 'done') await new Promise((go) => setTimeout(go, 20))");
 }
 
 fn large_writes_fail_alone(tab: &Tab) {
