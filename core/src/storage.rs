@@ -105,8 +105,8 @@ pub trait Storage {
     /// this one has it open, an empty batch can succeed immediately.
     fn apply(&mut self, batch: Batch) -> impl Future<Output = Result<(), StorageError>>;
 
-    /// Returns the [quota](crate::Builder::quota) in bytes for a seat that sets none. It is called before the store is
-    /// opened. The default is 2 GiB, or 256 MiB on 32-bit targets.
+    /// Returns the [quota](crate::Builder::quota) in bytes for a seat that sets none. It is called about once a second
+    /// and must not block. The default is 2 GiB, or 256 MiB on 32-bit targets.
     ///
     /// A seat needs up to four times its quota in memory.
     fn default_quota(&self) -> u64 {

@@ -4,6 +4,7 @@
 
 use std::fs::read_to_string;
 use std::path::Path;
+use std::sync::LazyLock;
 
 /// Assumed where the machine's memory is unknown, in bytes.
 const USUAL_MEMORY: u64 = 8 << 30;
@@ -13,7 +14,8 @@ const BASE_MEMORY: u64 = 128 << 20;
 
 /// The largest store that the memory allows, in bytes. Loading, backups and fragmentation need the rest.
 pub(crate) fn memory_quota() -> u64 {
-    let memory = memory_limit();
+    static MEMORY: LazyLock<u64> = LazyLock::new(memory_limit);
+    let memory = *MEMORY;
     (memory.saturating_sub(BASE_MEMORY) / 4).max(memory / 16)
 }
 

@@ -170,6 +170,9 @@ impl NativeNode {
     ///
     /// HTTP requests in flight first get up to two seconds to complete. New ones are rejected. Then this does what
     /// [`Cluster::leave`] does. When it returns, the node's ports and its data directory are free.
+    ///
+    /// If the disk is stalled, the directory stays locked until the disk responds, and [`stopped`](Self::stopped)
+    /// returns [`Error::Storage`].
     pub async fn leave(&self) {
         self.leaving.get_or_init(|| Ok(()));
         let requests = &self.doors.requests;

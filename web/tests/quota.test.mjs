@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { join } from "../pkg/paxoskv.js";
 
@@ -39,6 +40,19 @@ test("the default follows the disk and the memory limit", async (t) => {
     const cluster = await seatFor(t)();
     assert.equal((await cluster.status().finally(() => cluster.leave())).quotaBytes, expected);
     t.mock.restoreAll();
+  }
+});
+
+test("the default follows a disk whose free space changes", { timeout: 60_000 }, async (t) => {
+  let bavail = 20e6;
+  t.mock.method(fs, "statfsSync", () => ({ bavail, bsize: 1 }));
+  const cluster = await seatFor(t)();
+  try {
+    bavail = 1e6;
+    while (!((await cluster.status()).quotaBytes < 1e6)) await sleep(50, undefined, { signal: t.signal });
+    await assert.rejects(cluster.put(1, new Uint8Array(1e6)), { code: "StoreFull" });
+  } finally {
+    await cluster.leave();
   }
 });
 

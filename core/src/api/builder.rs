@@ -195,8 +195,8 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let entropy = plan.entropy.ok_or_else(|| Error::invalid("missing entropy: set 32 random bytes"))?;
         let (cluster_size, seat) = plan.place()?;
         plan.settings.check_bounds().map_err(Error::invalid)?;
-        let quota = plan.quota.unwrap_or_else(|| storage.default_quota().max(1));
-        if quota == 0 {
+        let quota = plan.quota;
+        if quota == Some(0) {
             return Err(Error::invalid("the quota must be above 0"));
         }
         // The handle and the replica use separate streams of the same seed.

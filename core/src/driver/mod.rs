@@ -47,7 +47,8 @@ const TURN: usize = 512;
 
 pub(crate) struct Driver<S, T, C> {
     pub(crate) setup: Setup,
-    pub(crate) quota: u64,
+    /// Without one, the quota follows the storage's default.
+    pub(crate) quota: Option<u64>,
     pub(crate) storage: S,
     pub(crate) transport: T,
     pub(crate) timer: C,
@@ -82,12 +83,11 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let only_joins = self.setup.seat.is_some() && self.setup.cluster_size.is_none();
         let has_records = !loaded.records.is_empty();
         // Boxed, because this future is copied several times on its way to an executor, whose stack may be small.
-        let mut replica = Box::new(Replica::new(self.setup, loaded)?);
+        let replica = Box::new(Replica::new(self.setup, loaded)?);
         if has_records && cfg!(not(target_family = "wasm")) {
             // A poll that loads records uses no other port, so a native node can make it on a blocking thread.
             yield_now().await;
         }
-        replica.set_quota(self.quota);
         if only_joins {
             log_role(self.is_spare, &replica);
         }
@@ -104,6 +104,7 @@ impl<S: Storage, T: Transport, C: Timer> Driver<S, T, C> {
         let mut sources = Sources::default();
         node.handle(Input::Tick);
         loop {
+            node.update_quota(self.quota, storage.as_ref());
             let batch = node.end_turn();
             if let Some((batch, storage)) = batch.and_then(|batch| Some((batch, storage.take()?))) {
                 applying.set(apply(storage, batch).fuse());

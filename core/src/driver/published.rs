@@ -260,6 +260,18 @@ impl Published {
     pub(super) fn end_turn(&self, counters: Counters, cluster_id: Option<ClusterId>) {
         let mut state = self.state();
         (state.counters, state.cluster_id) = (counters, cluster_id);
+        // The npm package has neither logs nor metrics. Its hook prints each text once.
+        if cfg!(target_family = "wasm")
+            && let Some(warn) = state.warn
+        {
+            drop(state);
+            if counters.differing > 0 {
+                warn("decided entries differ between seats: see docs/operations/disks.md");
+            }
+            if counters.is_stalled {
+                warn("the disk is stalled");
+            }
+        }
     }
 
     pub(crate) fn cluster_id(&self) -> Option<ClusterId> {

@@ -15,10 +15,13 @@ use super::pending::{Pending, Reply};
 use super::published::Published;
 use super::survey::Gate;
 use crate::replica::{Input, Liveness, Output, Replica};
-use crate::storage::{Batch, StorageError};
+use crate::storage::{Batch, Storage, StorageError};
 use crate::timer::{Moment, Timer, earlier};
 use crate::transport::{Event, Transport};
 use crate::types::{Counters, Error, Status};
+
+/// How often the storage is asked for its default quota.
+const QUOTA_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An event from one of the driver's sources.
 pub(super) enum Ready {
@@ -53,6 +56,7 @@ pub(super) struct Running<'a, T, C> {
     persisting_since: Duration,
     /// The number of persisted batches, and their total duration.
     persisted: (u64, Duration),
+    quota_due: Duration,
     /// The last status line that was logged.
     logged: String,
 }
@@ -81,6 +85,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             liveness: Liveness::default(),
             persisting_since: Duration::ZERO,
             persisted: (0, Duration::ZERO),
+            quota_due: Duration::ZERO,
             logged: String::new(),
         }
     }
@@ -104,7 +109,16 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     }
 
     pub(super) fn wake_at(&self) -> Option<Duration> {
-        earlier(self.replica.wake_at(), earlier(self.pending.next_due(), self.survey_ends_at()))
+        let replica = if self.is_leaving { self.replica.stalls_at() } else { self.replica.wake_at() };
+        earlier(replica, earlier(self.pending.next_due(), self.survey_ends_at()))
+    }
+
+    /// `storage` is `None` during a batch.
+    pub(super) fn update_quota(&mut self, fixed: Option<u64>, storage: Option<&impl Storage>) {
+        if let Some(storage) = storage.filter(|_| self.timer.now() >= self.quota_due) {
+            self.quota_due = self.timer.now().saturating_add(QUOTA_INTERVAL);
+            self.replica.set_quota(fixed.unwrap_or_else(|| storage.default_quota().max(1)));
+        }
     }
 
     fn survey_ends_at(&self) -> Option<Duration> {
@@ -231,6 +245,10 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     pub(super) fn end_turn(&mut self) -> Option<Batch> {
         if self.survey_ends_at().is_some_and(|at| at <= self.timer.now()) {
             self.finish_survey();
+        }
+        // This is as safe as a crash: no reply that depends on the batch has been sent.
+        if self.is_leaving && self.replica.stalls_at().is_some_and(|at| at <= self.timer.now()) {
+            self.take(Ready::Applied(Err(StorageError::Failed("the disk is stalled".into()))));
         }
         let batch = self.carry_out_all();
         let mut timed_out = false;

@@ -58,7 +58,6 @@ use crate::storage::Loaded;
 use crate::timer::{Moment, earlier};
 use crate::transport::LinkId;
 use crate::types::{Counters, Epoch, Error, Lease, Round, Seat, StoreId};
-use crate::wire::Quota;
 
 use client::status::Published;
 use client::{Remote, Requests, Watches};
@@ -103,7 +102,7 @@ pub struct Replica {
     compaction: Compaction,
     status: Published,
     /// The known quotas, including this store's.
-    quotas: Vec<Quota>,
+    quotas: Vec<dispatch::KnownQuota>,
     /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
 }

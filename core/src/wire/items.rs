@@ -104,7 +104,7 @@ pub struct Terms {
 
 wire_struct!(Terms { epoch, quorum, suspend_after });
 
-/// The quota of a store, which is constant for one opening.
+/// The quota of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quota {
     /// The store and its opening.

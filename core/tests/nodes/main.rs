@@ -11,6 +11,7 @@ mod cancellation;
 mod cluster;
 mod compaction;
 mod contention;
+mod disks;
 mod fairness;
 #[cfg(not(target_family = "wasm"))]
 mod keys;

@@ -70,7 +70,7 @@ use paxoskv_core::Opening;
 /// On a disk with little free space, segments are shorter, the log is rewritten sooner, and batches may wait for that.
 ///
 /// Writes run on a dedicated thread. Dropping the store blocks until that thread exits, and releases the directory
-/// lock.
+/// lock. If a batch has taken 5 s, or closing takes 35 s, the thread is left behind and keeps the lock until it exits.
 ///
 /// ```no_run
 /// use paxoskv::storage::LogStorage;
@@ -84,7 +84,6 @@ pub struct LogStorage {
     worker: Worker,
     /// The current opening. `None` before the store is opened and after it fails.
     opening: Option<Opening>,
-    default_quota: u64,
 }
 
 impl LogStorage {
@@ -111,9 +110,7 @@ impl LogStorage {
     }
 
     fn lock(dir: &Path) -> Result<Self, StorageError> {
-        let worker = Worker::start(dir)?;
-        let default_quota = crate::limits::memory_quota().min(space::Space::of(dir).quota());
-        Ok(Self { worker, opening: None, default_quota })
+        Ok(Self { worker: Worker::start(dir)?, opening: None })
     }
 
     /// Atomically creates a store with these records, in a directory that has no store.
@@ -230,7 +227,7 @@ async fn yield_once() {
 
 impl paxoskv_core::Storage for LogStorage {
     fn default_quota(&self) -> u64 {
-        self.default_quota
+        crate::limits::memory_quota().min(self.worker.disk_quota())
     }
 
     async fn open(&mut self) -> Result<Loaded, StorageError> {

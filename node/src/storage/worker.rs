@@ -4,9 +4,10 @@
 //! are unknown until the store is reopened.
 
 use std::path::Path;
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc::RecvTimeoutError;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::channel::oneshot;
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
@@ -15,6 +16,16 @@ use paxoskv_core::storage::{Batch, Loaded, StorageError};
 use super::convert::convert;
 use super::disk::{Disk, Folder};
 use super::log::{Log, Plan};
+use super::space::Space;
+
+/// How often the disk's space is measured. Other programs may take or free some.
+const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long a batch may take before a drop stops waiting for it. The core calls no disk stalled sooner.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a drop waits for anything else, such as background work.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// How often an idle store that has space to free checks its background work.
 const TIDY_EVERY: Duration = Duration::from_millis(100);
@@ -27,11 +38,25 @@ pub(super) enum Job {
     Apply(Batch, Reply<()>),
 }
 
-/// A handle to the storage thread. Dropping it joins the thread.
+/// What the storage thread publishes. The lock is never held during I/O.
+#[derive(Debug)]
+struct Report {
+    /// The largest store that fits on the disk, in bytes.
+    disk_quota: u64,
+    /// When the batch in progress was started.
+    writing_since: Option<Instant>,
+}
+
+fn lock(report: &Mutex<Report>) -> MutexGuard<'_, Report> {
+    report.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A handle to the storage thread. Dropping it waits for the thread, unless the disk hangs.
 #[derive(Debug)]
 pub(super) struct Worker {
     jobs: Option<mpsc::Sender<Job>>,
-    thread: Option<JoinHandle<()>>,
+    thread: JoinHandle<()>,
+    report: Arc<Mutex<Report>>,
 }
 
 impl Worker {
@@ -42,11 +67,18 @@ impl Worker {
         convert(&folder, path)?;
         let store = Store::new(Arc::new(folder), Plan::default());
         let (jobs, inbox) = mpsc::channel();
+        let report =
+            Arc::new(Mutex::new(Report { disk_quota: Space::of(path).quota(), writing_since: None }));
+        let shared = Arc::clone(&report);
         let thread = thread::Builder::new()
             .name("paxoskv-storage".into())
-            .spawn(move || work(store, &inbox))
+            .spawn(move || work(store, &inbox, &shared))
             .map_err(|error| StorageError::Failed(format!("cannot start the storage thread: {error}")))?;
-        Ok(Self { jobs: Some(jobs), thread: Some(thread) })
+        Ok(Self { jobs: Some(jobs), thread, report })
+    }
+
+    pub(super) fn disk_quota(&self) -> u64 {
+        lock(&self.report).disk_quota
     }
 
     /// Queues a job. If the thread has exited, the reply channel is dropped, which cancels its receiver.
@@ -60,9 +92,14 @@ impl Worker {
 impl Drop for Worker {
     fn drop(&mut self) {
         drop(self.jobs.take());
-        // Joining ensures that the directory is unlocked when `drop` returns.
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join();
+        // The thread unlocks the directory as it finishes. A join could not time out.
+        let began = Instant::now();
+        while !self.thread.is_finished() {
+            let is_stalled = lock(&self.report).writing_since.is_some_and(|at| at.elapsed() >= BATCH_TIMEOUT);
+            if is_stalled || began.elapsed() >= CLOSE_TIMEOUT {
+                return tracing::warn!("the data directory stays locked until its disk responds");
+            }
+            thread::sleep(Duration::from_millis(1));
         }
     }
 }
@@ -120,21 +157,29 @@ impl Store {
     }
 }
 
-fn next_job(store: &mut Store, inbox: &mpsc::Receiver<Job>) -> Option<Job> {
-    while let Some(log) = store.log.as_mut().filter(|log| store.failed.is_none() && log.has_shrunk()) {
-        match inbox.recv_timeout(TIDY_EVERY) {
-            Err(mpsc::RecvTimeoutError::Timeout) => log.tidy(),
-            received => return received.ok(),
+fn work(mut store: Store, inbox: &mpsc::Receiver<Job>, report: &Mutex<Report>) {
+    let mut measured = Instant::now();
+    loop {
+        let untidy = store.log.as_mut().filter(|log| store.failed.is_none() && log.has_shrunk());
+        match inbox.recv_timeout(if untidy.is_some() { TIDY_EVERY } else { MEASURE_INTERVAL }) {
+            Ok(Job::Open(reply)) => drop(reply.send(store.open())),
+            Ok(Job::Apply(batch, reply)) => {
+                lock(report).writing_since = Some(Instant::now());
+                let result = store.apply(&batch);
+                lock(report).writing_since = None;
+                drop(reply.send(result));
+            }
+            Err(RecvTimeoutError::Timeout) => untidy.into_iter().for_each(Log::tidy),
+            Err(RecvTimeoutError::Disconnected) => return,
         }
-    }
-    inbox.recv().ok()
-}
-
-fn work(mut store: Store, inbox: &mpsc::Receiver<Job>) {
-    while let Some(job) = next_job(&mut store, inbox) {
-        match job {
-            Job::Open(reply) => drop(reply.send(store.open())),
-            Job::Apply(batch, reply) => drop(reply.send(store.apply(&batch))),
+        if measured.elapsed() >= MEASURE_INTERVAL {
+            let quota = store.disk.space().quota();
+            measured = Instant::now();
+            let known = &mut lock(report).disk_quota;
+            // Each change is announced to all seats, so small ones are ignored.
+            if quota.abs_diff(*known) > *known / 16 {
+                *known = quota;
+            }
         }
     }
 }

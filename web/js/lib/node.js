@@ -47,7 +47,7 @@ export class Node {
     // `firstSeatFounds` makes seat 1 a founder, so a joiner there has to wait for the cluster.
     if (plan.isJoiner && seat === 1) setup.spare = true;
     try {
-      if (seat) setup.quota ??= await unlessAborted(defaultQuota(plan), ...unwanted);
+      if (seat && !setup.quota) node.#disk.quota = await unlessAborted(defaultQuota(plan), ...unwanted);
       if (tabs || plan.links) await node.#startLinks(plan, unwanted);
       node.core = await settle(() => wasm.start(name, setup, entropy, node.#links, node.#disk, clock));
       // A page that is left has released the seat, and must not open its store.

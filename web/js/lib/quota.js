@@ -26,7 +26,7 @@ async function spaceIn(directory) {
   for (let depth = 0; depth < 64 && !fs.existsSync(existing); depth++) existing = builtin("path").dirname(existing);
   const { bavail, bsize } = fs.statfsSync(existing);
   let bytes = bavail * bsize;
-  for (const name of names) bytes += fs.statSync(`${existing}/${name}`).size;
+  for (const name of names) bytes += fs.statSync(`${existing}/${name}`, { throwIfNoEntry: false })?.size ?? 0;
   return bytes;
 }
 
@@ -40,7 +40,21 @@ async function fromDisk({ data, dials, usesSiteData }) {
 }
 
 /** @param {Plan} plan A limit that the runtime does not report is left out. */
-export async function defaultQuota(plan) {
+async function measure(plan) {
   const limits = await Promise.all([fromMemory(), fromDisk(plan)].map((limit) => limit.catch(() => 0)));
   return Math.ceil(Math.min(MEMORY / 16, ...limits.filter(Boolean)));
+}
+
+/**
+ * Resolves to a function that returns the last measurement and, for a data directory, starts the next.
+ *
+ * @param {Plan} plan
+ */
+export async function defaultQuota(plan) {
+  let bytes = await measure(plan);
+  return () => {
+    // Each change is announced to all seats, so small ones are ignored.
+    if (plan.data) measure(plan).then((next) => Math.abs(next - bytes) > bytes / 16 && (bytes = next));
+    return bytes;
+  };
 }

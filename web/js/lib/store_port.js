@@ -15,6 +15,8 @@ export class StorePort {
   failure;
   /** @type {Promise<void> | undefined} Set by `close`. Resolves when the store is closed. */
   closed;
+  /** Returns the default quota in bytes. It is set for a seat without a quota of its own. */
+  quota = () => 0;
 
   #create;
 

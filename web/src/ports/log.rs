@@ -35,6 +35,9 @@ extern "C" {
     /// the store has been opened again since, even if `entries` is empty.
     #[wasm_bindgen(method)]
     fn write(this: &Disk, entries: Array, replace: bool) -> Promise;
+    /// The default quota in bytes, as last measured.
+    #[wasm_bindgen(method)]
+    fn quota(this: &Disk) -> u32;
 
     type Failure;
 
@@ -99,6 +102,10 @@ impl Log {
 }
 
 impl Storage for Log {
+    fn default_quota(&self) -> u64 {
+        self.disk.quota().into()
+    }
+
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         let opening = Opening(done(self.disk.open()).await?.as_f64().unwrap_or_default() as u64);
         Ok(Loaded { opening, records: self.load().await? })

@@ -1,5 +1,7 @@
 //! Stalled disks, comparisons with other stores, and the report on both.
 
+use std::time::Duration;
+
 use crate::replica::client::{self, Request};
 use crate::replica::durability::digests;
 use crate::replica::{Replica, compat};
@@ -7,7 +9,7 @@ use crate::transport::{CloseReason, LinkId};
 use crate::types::{Entry, Error, Generation, Health, Value};
 use crate::wire::{Claim, Message, Op, Outcome};
 
-/// A seat in wasm has no log or metrics in which to report, so it only answers the comparisons of others.
+/// A seat in wasm has no address at which `paxoskv check` could request its report.
 const IS_NATIVE: bool = cfg!(not(target_family = "wasm"));
 
 /// The limit, in bytes, of the rows that wait for a stalled disk. Only a batch frees those of erased keys.
@@ -43,6 +45,11 @@ impl Replica {
         }
     }
 
+    /// When the batch in flight counts as stalled.
+    pub(crate) fn stalls_at(&self) -> Option<Duration> {
+        self.stall.deadline()
+    }
+
     /// The claim of a voter whose entries this seat can compare with its own.
     fn comparable(&self, link: LinkId) -> Option<Claim> {
         let claim = self.peers.hello(link)?.claim?;
@@ -52,9 +59,6 @@ impl Replica {
 
     /// Requests the pages of digests that are due.
     pub(super) fn compare_stores(&mut self) {
-        if !IS_NATIVE {
-            return;
-        }
         self.digests.forget_removed(self.membership.roster());
         for link in self.peers.electorate().voter_links() {
             if let Some(claim) = self.comparable(*link).filter(|_| !self.peers.abstains(*link)) {
@@ -76,10 +80,13 @@ impl Replica {
                 let page = digests::page(&self.cx, &self.registers.table, pass, after, upto, is_loaded);
                 self.cx.outbox.send(&[link], &Message::Digests { page });
             }
-            Message::Digests { page } if IS_NATIVE => {
+            Message::Digests { page } => {
                 let Some(claim) = self.comparable(link) else { return };
                 self.digests.pass(claim).handle_page(&self.cx, self.registers.records(), page);
-                self.compare_stores();
+                // Only a pass for `paxoskv check` continues at once.
+                if IS_NATIVE {
+                    self.compare_stores();
+                }
             }
             _ => {}
         }

@@ -33,6 +33,8 @@ mod seats;
 mod stopping;
 mod timers;
 
+pub(super) use quotas::KnownQuota;
+
 use super::Replica;
 use super::peers::NewLink;
 use super::reconfig::TransferHandler;

@@ -3,17 +3,28 @@
 use crate::replica::Replica;
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::wire::{Message, Quota};
+use crate::wire::{Claim, Message, Quota};
 
 /// Quotas are announced when they change, and again after this many heartbeats in case that was lost.
 const REPEAT: u64 = 8;
 
+/// What a seat knows of the quota of one opening of a store.
+#[derive(Clone, Copy)]
+pub(in crate::replica) struct KnownQuota {
+    claim: Claim,
+    /// The quota in force.
+    bytes: u64,
+    /// Applies while the store is not linked, so that a seat that a full disk has stopped does not block the others.
+    highest: u64,
+}
+
 impl Replica {
-    /// Sets the store's [quota](crate::Builder::quota) in bytes. Call it before the first input. A replica without one
-    /// still respects the quotas of other seats.
+    /// Sets or changes the store's [quota](crate::Builder::quota) in bytes. A replica without one still respects the
+    /// quotas of other seats.
     pub fn set_quota(&mut self, bytes: u64) {
-        self.quotas = self.cx.me.claim().map_or(Vec::new(), |claim| vec![Quota { claim, bytes }]);
-        self.review_quotas();
+        if let Some(claim) = self.cx.me.claim() {
+            self.merge_quotas(claim, &[Quota { claim, bytes }]);
+        }
     }
 
     pub(super) fn tick_quotas(&mut self) {
@@ -30,7 +41,8 @@ impl Replica {
         }
         if ticks.is_multiple_of(16 * REPEAT)
             && size.free() < size.quota / 16
-            && let Some(Quota { claim, bytes }) = self.quotas.iter().find(|quota| quota.bytes == size.quota)
+            && let Some(KnownQuota { claim, bytes, .. }) =
+                self.quotas.iter().find(|quota| quota.bytes == size.quota)
         {
             tracing::warn!(
                 "the store takes {} bytes, and the quota of {} is {bytes}",
@@ -47,7 +59,13 @@ impl Replica {
     /// Includes the quotas of other stores, which the peer needs if they are down.
     pub(super) fn send_quotas(&mut self, link: LinkId) {
         if !self.quotas.is_empty() && !self.cx.lacks_quotas(link) {
-            let (quotas, size) = (self.quotas.clone(), self.registers.records().size.used());
+            let (mut quotas, size) = (Vec::new(), self.registers.records().size.used());
+            for &KnownQuota { claim, bytes, highest } in &self.quotas {
+                quotas.push(Quota {
+                    claim,
+                    bytes: if claim.store == self.cx.me.store { bytes } else { highest },
+                });
+            }
             self.cx.outbox.send(&[link], &Message::Quotas { quotas, size });
         }
     }
@@ -56,12 +74,28 @@ impl Replica {
         let Some(sender) = self.cx.me.seat.and(self.peers.hello(link)).and_then(|hello| hello.claim) else {
             return;
         };
+        self.merge_quotas(sender, quotas);
+        if self.peers.electorate().voter(sender.seat) == Some(link) {
+            let size = &mut self.registers.table.records.size;
+            let is_behind = !self.catch_up.has_caught_up(sender.store, 1) || self.catch_up.missed() > 0;
+            size.expected =
+                if is_behind && theirs.saturating_sub(size.used()) > size.quota / 8 { theirs } else { 0 };
+        }
+    }
+
+    fn merge_quotas(&mut self, sender: Claim, quotas: &[Quota]) {
         let mut has_news = false;
-        for quota @ Quota { claim, .. } in quotas {
+        for &Quota { claim, bytes } in quotas {
+            let new = KnownQuota { claim, bytes, highest: bytes };
             match self.quotas.iter_mut().find(|known| known.claim.store == claim.store) {
-                Some(known) if known.claim.opening < claim.opening => *known = *quota,
-                None if *claim == sender || self.membership.holds(self.cx.rules, claim.seat, claim.store) => {
-                    self.quotas.push(*quota);
+                Some(known) if known.claim.opening < claim.opening => *known = new,
+                Some(known) if known.claim != claim => continue,
+                Some(known) if claim == sender && known.bytes != bytes => {
+                    (known.bytes, known.highest) = (bytes, known.highest.max(bytes));
+                }
+                Some(known) if known.highest < bytes => known.highest = bytes,
+                None if claim == sender || self.membership.holds(self.cx.rules, claim.seat, claim.store) => {
+                    self.quotas.push(new);
                 }
                 _ => continue,
             }
@@ -71,27 +105,23 @@ impl Replica {
             self.review_quotas();
             self.announce_quotas();
         }
-        if self.peers.electorate().voter(sender.seat) == Some(link) {
-            let size = &mut self.registers.table.records.size;
-            let is_behind = !self.catch_up.has_caught_up(sender.store, 1) || self.catch_up.missed() > 0;
-            size.expected =
-                if is_behind && theirs.saturating_sub(size.used()) > size.quota / 8 { theirs } else { 0 };
-        }
     }
 
     /// Applies the quotas of the roster's stores. Those of other linked stores are kept, since they may get a seat.
     pub(super) fn review_quotas(&mut self) {
         let (cx, peers, links, mut smallest) = (&self.cx, &self.peers, self.peers.seat_links(), u64::MAX);
-        self.quotas.retain(|Quota { claim, bytes }| {
-            let counts =
-                claim.store == cx.me.store || self.membership.holds(cx.rules, claim.seat, claim.store);
+        self.quotas.retain_mut(|KnownQuota { claim, bytes, highest }| {
+            let is_own = claim.store == cx.me.store;
+            let is_linked =
+                links.iter().any(|link| peers.hello(*link).is_some_and(|hello| hello.claim == Some(*claim)));
+            if !is_own && !is_linked {
+                *bytes = *highest;
+            }
+            let counts = is_own || self.membership.holds(cx.rules, claim.seat, claim.store);
             if counts {
                 smallest = smallest.min(*bytes);
             }
-            counts
-                || links
-                    .iter()
-                    .any(|link| peers.hello(*link).is_some_and(|hello| hello.claim == Some(*claim)))
+            counts || is_linked
         });
         let size = &mut self.registers.table.records.size;
         size.quota = smallest;

@@ -134,8 +134,8 @@ impl Pass {
         let is_expected = (page.pass, page.after) == (self.number, self.found.position);
         let Some(asked) = self.asked.take_if(|_| is_expected) else { return };
         let (seat, before) = (self.claim.seat, self.found.differing);
-        for theirs in page.items.into_iter().filter(|theirs| differs(records, theirs)) {
-            self.record(theirs.register.id);
+        for theirs in page.items.iter().filter(|theirs| differs(records, theirs)) {
+            self.record(&theirs.register.id);
         }
         if before == 0 && self.found.differing > 0 {
             error!(
@@ -154,13 +154,16 @@ impl Pass {
         self.not_before = if self.is_urgent { cx.now } else { cx.after(pause) };
     }
 
-    fn record(&mut self, id: KeyId) {
+    fn record(&mut self, id: &KeyId) {
         let Comparison { differing, keys, .. } = &mut self.found;
-        if !keys.contains(&id) {
+        // Only native seats report keys, and the list would enlarge the download.
+        if cfg!(target_family = "wasm") {
+            *differing += 1;
+        } else if !keys.contains(id) {
             *differing += 1;
             let bytes: usize = keys.iter().map(|id| id.bytes().len()).sum();
             if keys.len() < MAX_LISTED && bytes < MAX_LISTED_BYTES {
-                keys.push(id);
+                keys.push(id.clone());
             }
         }
     }

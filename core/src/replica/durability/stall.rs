@@ -45,13 +45,21 @@ impl Stall {
         }
     }
 
+    fn limit(&self) -> Duration {
+        STALLED_AFTER.saturating_add(self.allowance)
+    }
+
+    /// When the batch in progress counts as stalled.
+    pub(crate) fn deadline(&self) -> Option<Duration> {
+        self.batch.map(|(since, _)| since.saturating_add(self.limit()))
+    }
+
     pub(crate) fn tick(&mut self, now: Duration) {
-        let waited = self.batch.map_or(Duration::ZERO, |(since, _)| now.saturating_sub(since));
-        if !self.is_stalled && waited >= STALLED_AFTER.saturating_add(self.allowance) {
+        if !self.is_stalled && self.deadline().is_some_and(|at| at <= now) {
             self.is_stalled = true;
             error!(
                 "the disk is stalled: a write has not finished in {} s, and this seat cannot vote until it does",
-                waited.as_secs()
+                self.limit().as_secs()
             );
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use paxoskv::{NativeBuilder, NativeNode, Seat, Secret, Settings, data_folder, native};
 use tracing::{info, warn};
 
-use super::leave::{EXIT_TIMEOUT, STALLED_EXIT_TIMEOUT, exit_within, leave};
+use super::leave::{EXIT_TIMEOUT, STALLED_EXIT_TIMEOUT, exit_within, leave, leave_durably};
 use crate::cli::args::{NodeArgs, SeatArg, TransportArg};
 use crate::cli::failure::{Exit, Failure, IN_USE};
 use crate::cli::system::signals::Signals;
@@ -203,24 +203,24 @@ pub(super) async fn wait<T>(
     restart: impl Future<Output = T>,
 ) -> Result<Option<T>, Failure> {
     tokio::select! {
-            biased;
-            restart = restart => {
-                leave(std::slice::from_ref(node)).await;
-                Ok(Some(restart))
-            }
-            refused = node.cluster().refused() => {
-                leave(std::slice::from_ref(node)).await;
-                node.stopped().await.ok();
-                Err(refused.into())
-            }
-            stopped = node.stopped() => Ok(stopped.map(|()| None)?),
-            _ = signals.next() => {
-                info!("leaving");
-    exit_within(if node.cluster().counters().is_stalled { STALLED_EXIT_TIMEOUT } else { EXIT_TIMEOUT });
-                tokio::select! {
-                    () = leave(std::slice::from_ref(node)) => Ok(None),
-                    _ = signals.next() => Err(Failure::error("stopped without notifying peers; no data was lost")),
-                }
+        biased;
+        restart = restart => {
+            leave(std::slice::from_ref(node)).await;
+            Ok(Some(restart))
+        }
+        refused = node.cluster().refused() => {
+            leave(std::slice::from_ref(node)).await;
+            node.stopped().await.ok();
+            Err(refused.into())
+        }
+        stopped = node.stopped() => Ok(stopped.map(|()| None)?),
+        _ = signals.next() => {
+            info!("leaving");
+            exit_within(if node.cluster().counters().is_stalled { STALLED_EXIT_TIMEOUT } else { EXIT_TIMEOUT });
+            tokio::select! {
+                left = leave_durably(node) => left.map(|()| None),
+                _ = signals.next() => Err(Failure::error("stopped without notifying peers; no data was lost")),
             }
         }
+    }
 }

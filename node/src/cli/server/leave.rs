@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use paxoskv::NativeNode;
+use paxoskv::{Error, NativeNode};
 use tracing::warn;
 
 use crate::cli::failure::Failure;
@@ -10,6 +10,9 @@ use crate::cli::output::logs;
 
 /// The time limit for notifying the other nodes and stopping.
 pub(crate) const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The further time in which a node that is leaving finds its disk stalled.
+const STALL_TIMEOUT: Duration = Duration::from_millis(2500);
 
 /// When a process whose nodes have not stopped exits anyway. The systemd unit would kill it after 10 s.
 pub(super) const EXIT_TIMEOUT: Duration = Duration::from_secs(8);
@@ -25,14 +28,25 @@ pub(crate) async fn leave(nodes: &[NativeNode]) {
     }
 }
 
+/// Stops a node, and fails if its last write did not finish.
+pub(super) async fn leave_durably(node: &NativeNode) -> Result<(), Failure> {
+    leave(std::slice::from_ref(node)).await;
+    match tokio::time::timeout(STALL_TIMEOUT, node.stopped()).await {
+        Ok(Err(Error::Storage { .. })) => Err(abandoned_disk()),
+        _ => Ok(()),
+    }
+}
+
+fn abandoned_disk() -> Failure {
+    Failure::error("stopped without waiting for the disk; no acknowledged write was lost")
+}
+
 /// Ends the process with an error unless it exits in time. Closing a store waits for its disk, and so can block the
-/// runtime for ever.
+/// runtime.
 pub(crate) fn exit_within(limit: Duration) {
     let watchdog = std::thread::Builder::new().spawn(move || {
         std::thread::sleep(limit);
-        let status = logs::report(&Failure::error(
-            "stopped without waiting for the disk; no acknowledged write was lost",
-        ));
+        let status = logs::report(&abandoned_disk());
         logs::flush();
         std::process::exit(status);
     });

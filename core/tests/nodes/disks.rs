@@ -1,0 +1,86 @@
+//! Disks that change while a seat runs.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::time::Duration;
+
+use paxoskv_core::memory::MemoryStorage;
+use paxoskv_core::storage::{Batch, Loaded, Storage, StorageError};
+use paxoskv_core::{Cluster, Error};
+
+use crate::virtual_time::{Begun, World, test};
+
+struct Controls {
+    quota: Cell<u64>,
+    hangs: Cell<bool>,
+}
+
+struct Disk(MemoryStorage, Rc<Controls>);
+
+impl Storage for Disk {
+    async fn open(&mut self) -> Result<Loaded, StorageError> {
+        self.0.open().await
+    }
+
+    async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
+        if self.1.hangs.get() { std::future::pending().await } else { self.0.apply(batch).await }
+    }
+
+    fn default_quota(&self) -> u64 {
+        self.1.quota.get()
+    }
+}
+
+/// Returns three seats, and the disk and the driver of the last.
+fn start(world: &mut World) -> ([Cluster; 3], Rc<Controls>, Begun<Result<(), Error>>) {
+    let disk = Rc::new(Controls { quota: Cell::new(1 << 20), hangs: Cell::new(false) });
+    let last = Cluster::builder("test").seat(3).storage(Disk(MemoryStorage::new(), disk.clone()));
+    let last = last.transport(world.network.endpoint("seat 3")).timer(world.timer.clone()).entropy([3; 32]);
+    let (last, driver) = last.build().unwrap();
+    let (driver, seats) = (world.begin(driver), [world.seat(1), world.seat(2), last]);
+    world.pass(Duration::from_secs(3));
+    (seats, disk, driver)
+}
+
+#[test]
+fn the_quota_of_an_idle_cluster_follows_a_disk() {
+    let mut world = World::new();
+    let (seats, disk, _driver) = start(&mut world);
+    for (quota, expected) in [(10_000, Err("StoreFull")), (2 << 20, Ok(true))] {
+        disk.quota.set(quota);
+        world.pass(Duration::from_secs(2));
+        assert_eq!(seats.each_ref().map(|seat| seat.counters().quota_bytes), [quota; 3]);
+        let put = world.run(seats[0].put("key", &"x".repeat(20_000)));
+        assert_eq!(put.map(|chosen| chosen.won()).map_err(|error| error.code()), expected);
+    }
+}
+
+#[test]
+fn a_lowered_quota_ends_with_its_seat() {
+    let mut world = World::new();
+    let ([first, _second, last], disk, _driver) = start(&mut world);
+    disk.quota.set(1);
+    world.pass(Duration::from_secs(2));
+    assert_eq!(first.counters().quota_bytes, 1);
+    world.run(async move { last.leave().await });
+    world.pass(Duration::from_secs(1));
+    assert_eq!(first.counters().quota_bytes, 1 << 20);
+    assert!(world.run(first.put("key", &1)).unwrap().won());
+}
+
+#[test]
+fn leave_waits_only_until_the_disk_is_stalled() {
+    for (hung_for, waits) in [(1, true), (10, false)] {
+        let mut world = World::new();
+        let ([first, _second, last], disk, driver) = start(&mut world);
+        disk.hangs.set(true);
+        world.run(first.put("key", &1)).unwrap();
+        world.pass(Duration::from_secs(hung_for));
+        let left = world.begin(async move { last.leave().await });
+        world.pass(Duration::from_secs(1));
+        assert_eq!(left.is_done(), !waits);
+        world.pass(Duration::from_secs(5));
+        assert!(left.is_done());
+        assert!(matches!(driver.take(), Err(Error::Storage { .. })));
+    }
+}
