@@ -2,14 +2,8 @@
 #![cfg(not(target_family = "wasm"))] // it counts what the allocator gives
 #![allow(clippy::unwrap_used)] // a test that cannot go on has failed
 
-#[path = "support/fleet.rs"]
-mod fleet;
-#[path = "support/steady.rs"]
-mod steady;
 #[path = "support/stepped.rs"]
 mod stepped;
-#[path = "support/virtual_time.rs"]
-mod virtual_time;
 
 use std::sync::Mutex;
 use std::time::Duration;

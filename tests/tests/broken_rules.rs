@@ -113,6 +113,8 @@ const BY_STEPS: &[&str] = &[
     "compacted_keys_share_a_horizon",
     "horizons_need_version",
     "rows_outlast_their_lease",
+    "retire_unused_only",
+    "compactions_retire",
     "ttl_from_sending",
     "gone_sessions_stay_gone",
     "renew_while_waiting",

@@ -5,14 +5,14 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use paxoskv_core::Rules;
+use paxoskv_core::{Rule, Rules};
 use paxoskv_tests::by_tier;
 use paxoskv_tests::sim::paths::Taken;
 use paxoskv_tests::sim::stall::{self, Client, Scenario};
 use paxoskv_tests::sim::{self, plan};
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);
 
 #[test]
 fn no_schedule_breaks_a_promise() {
@@ -56,6 +56,12 @@ fn a_seed_is_the_same_run_every_time() {
 #[test]
 fn a_quarter_of_the_schedules_have_lasting_faults() {
     assert!((0..6_000).map(plan::nth).filter(|seed| plan::has_lasting_faults(*seed)).count() >= 1_500);
+}
+
+#[test]
+fn steady_load_reveals_records_that_stay() {
+    let growth = sim::run(plan::STEADY + 2, Rules::without(Rule::CompactionsRetire)).unwrap_err();
+    assert!(["$roster", "ended leases", "memory"].iter().all(|what| growth.contains(what)), "{growth}");
 }
 
 fn assert_within_bounds(scenarios: &[Scenario]) {

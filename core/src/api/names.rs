@@ -7,7 +7,9 @@ use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::call::Call;
-use crate::types::{Error, Lease};
+use crate::driver::Published;
+use crate::timer::Moment;
+use crate::types::{Error, Lease, NAMES_LAST, first_perishable};
 use crate::wire::{Op, Outcome};
 
 /// An observer that has used this many names fills pages of its own.
@@ -17,10 +19,14 @@ const FROM_SEATS: u32 = 512;
 pub(super) struct Names(Mutex<Supply>);
 
 struct Supply {
-    /// The next of this node's own names. They have the highest bit set, so they are above those from any seat.
+    /// The next of this node's own perishable names.
     own: u128,
+    /// The next of its names that never perish. They have the highest bit set, so they are above all others.
+    lasting: u128,
     /// The unused names from a seat.
     block: Range<u128>,
+    /// When they become too old to use.
+    expires: Moment,
     /// The number of names from seats that have been used.
     used: u32,
     /// The size of the next request. Only one request at a time is for more than one name.
@@ -30,8 +36,15 @@ struct Supply {
 impl Names {
     pub(super) fn new(random: [u8; 16], has_seat: bool) -> Self {
         // The low 32 bits are a counter. The random prefix keeps this node's names distinct from other nodes'.
-        let own = u128::from_be_bytes(random) & !u128::from(u32::MAX) | 1 << 127;
-        Self(Mutex::new(Supply { own, block: 0..0, used: if has_seat { FROM_SEATS } else { 0 }, count: 1 }))
+        let lasting = u128::from_be_bytes(random) & !u128::from(u32::MAX) | 1 << 127;
+        Self(Mutex::new(Supply {
+            own: first_perishable(random, true),
+            lasting,
+            block: 0..0,
+            expires: Moment::default(),
+            used: if has_seat { FROM_SEATS } else { 0 },
+            count: 1,
+        }))
     }
 
     fn supply(&self) -> MutexGuard<'_, Supply> {
@@ -46,17 +59,22 @@ impl Supply {
     }
 
     /// Returns a name, or else how many to request.
-    fn take(&mut self) -> Result<u128, u32> {
+    fn take(&mut self, published: &Published) -> Result<u128, u32> {
         if self.used >= FROM_SEATS {
             return Ok(self.take_own());
         }
         self.used += 1;
+        // A call that starts without a quorum may wait for longer than its name would last.
+        if published.lacks_quorum() || !published.moment().is_before(self.expires) {
+            self.block = 0..0;
+        }
         self.block.next().ok_or_else(|| std::mem::replace(&mut self.count, 1))
     }
 
     /// Returns the first name of a new block, and keeps the others.
-    fn refill(&mut self, first: u128, count: u32) -> u128 {
+    fn refill(&mut self, first: u128, count: u32, asked: Moment) -> u128 {
         if count > 1 {
+            self.expires = asked.after(NAMES_LAST / 2);
             self.block = first.saturating_add(1)..first.saturating_add(count.into());
         }
         self.count = self.used;
@@ -65,20 +83,35 @@ impl Supply {
 }
 
 impl Call {
-    /// Returns a name that no other lease has.
+    /// Returns a name that no other lease has. Its lease may end unless an entry has it soon.
     pub(super) async fn name_of_lease(&self) -> Result<[u8; 16], Error> {
         let names = &self.cluster.shared.names;
-        let taken = names.supply().take();
+        let now = self.cluster.shared.published.moment();
+        let taken = names.supply().take(&self.cluster.shared.published);
         let name = match taken {
             Ok(name) => name,
             // Boxed to keep the future of every put small.
             Err(count) => match Box::pin(self.run(Op::Names { count })).await {
-                Ok(Outcome::Names { first }) => names.supply().refill(u128::from_be_bytes(first), count),
+                Ok(Outcome::Names { first }) => names.supply().refill(u128::from_be_bytes(first), count, now),
                 Ok(_) | Err(Error::Unsupported { .. }) => names.supply().take_own(),
                 Err(error) => return Err(error),
             },
         };
         Ok(name.to_be_bytes())
+    }
+
+    /// Returns a name that can wait for its entry indefinitely. Stores keep its page until all leases on it have ended.
+    pub(super) fn lasting_name(&self) -> [u8; 16] {
+        let mut supply = self.cluster.shared.names.supply();
+        supply.lasting = supply.lasting.wrapping_add(1);
+        supply.lasting.wrapping_sub(1).to_be_bytes()
+    }
+
+    /// Moves to a new prefix. Ending a made-up session ID can make an issuer's next names look old, and so perish.
+    pub(super) fn change_names(&self) {
+        let own = first_perishable(self.cluster.random(), true);
+        let mut supply = self.cluster.shared.names.supply();
+        (supply.own, supply.used) = (own, FROM_SEATS);
     }
 
     /// Returns a new latch that sorts after `outer`, because the highest latch of an entry is taken for its claim's.
@@ -87,6 +120,6 @@ impl Call {
         if Some(&latch) > outer {
             return Ok(latch);
         }
-        Ok(Lease::Latch { nonce: self.cluster.shared.names.supply().take_own().to_be_bytes() })
+        Ok(Lease::Latch { nonce: self.lasting_name() })
     }
 }

@@ -175,6 +175,10 @@ impl Put {
         let value = self.value?;
         check_size("value", value.cbor().len(), call.cluster.shared.settings.max_value)?;
         let request = match &self.request {
+            // A clone can run at any later time.
+            Some(shared) if Arc::strong_count(shared) > 1 => {
+                *shared.get_or_init(|| RequestId(call.lasting_name()))
+            }
             Some(shared) => {
                 let name = call.name_of_lease().await?;
                 *shared.get_or_init(|| RequestId(name))

@@ -9,7 +9,7 @@ use super::found::Found;
 use crate::driver::Deadline;
 use crate::rules::Rules;
 use crate::timer::Moment;
-use crate::types::{Effect, Error, Incarnation, NodeId, SessionId, SessionInfo, TTLS, Value};
+use crate::types::{Effect, Error, SessionId, SessionInfo, TTLS, Value};
 use crate::wire::{Op, Outcome};
 
 /// The longest label, in bytes. Every renewal writes it again.
@@ -52,7 +52,7 @@ impl Renewal {
         }
         check_size("label", label.as_ref().map_or(0, |label| label.cbor().len()), MAX_LABEL)?;
         loop {
-            let id = new_id(call.name_of_lease().await?, purpose);
+            let id = SessionId::named(call.name_of_lease().await?, purpose == Purpose::Claim);
             let sent = call.cluster.shared.published.moment();
             let entry = id.state_entry(ttl, label.clone(), call.cluster.new_request());
             match call.run(Op::Put { id: id.state_key(), entry, within: None, turn: None }).await {
@@ -68,7 +68,7 @@ impl Renewal {
                         renewed => return renewed.map_err(|error| error.with_effect(Effect::None)),
                     }
                 }
-                Ok(Outcome::Value { .. }) | Err(Error::LeaseEnded) => {}
+                Ok(Outcome::Value { .. }) | Err(Error::LeaseEnded) => call.change_names(),
                 Ok(other) => return Err(unexpected(&other)),
                 // Nobody knows the session's ID, so it can only expire.
                 Err(error) => return Err(error.with_effect(Effect::None)),
@@ -175,12 +175,4 @@ impl Opened {
         known.insert(0, id);
         Ok(())
     }
-}
-
-/// TTL sessions are named like other leases, so that their ends share pages.
-fn new_id(name: [u8; 16], purpose: Purpose) -> SessionId {
-    let name = u128::from_be_bytes(name);
-    let node = NodeId((name & !u128::from(u32::MAX)).to_be_bytes());
-    let n = u64::from(name as u32) | if purpose == Purpose::Claim { SessionId::FOR_CLAIM } else { 0 };
-    SessionId { incarnation: Incarnation { node, boot: SessionId::TTL_BOOT }, n }
 }

@@ -278,6 +278,10 @@ impl Published {
         self.state().cluster_id
     }
 
+    pub(crate) fn lacks_quorum(&self) -> bool {
+        self.state().status.as_ref().is_some_and(|status| !status.quorum)
+    }
+
     pub(crate) fn counters(&self) -> Counters {
         self.state().counters
     }

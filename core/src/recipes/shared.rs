@@ -14,7 +14,7 @@ use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Chosen, Found, Listed, Put, Session, State};
 use crate::codec::{Reader, Writer};
-use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, Value};
+use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, NAMES_LAST, Value};
 use crate::wire::{Op, Turn, Version};
 
 /// A lock that has been requested in shared mode at least once.
@@ -57,6 +57,7 @@ impl Shareable<'_> {
     /// The gate and the place share one session. With two, a holder that was deposed at the gate would still hold its
     /// place through the other session, and would never be notified that it had lost the lock.
     pub(super) async fn with_others(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
+        let (now, mut has_waited) = (|| self.call.cluster.now(), false);
         loop {
             let session = self.tenure.open(self.call).await?;
             let Some(grant) = session.grant() else { continue };
@@ -64,7 +65,16 @@ impl Shareable<'_> {
             if otherwise != Otherwise::GiveUp {
                 put = put.in_turn(Turn::Last);
             }
-            let Some(gate) = put_unless_lost(&session, grant, put).await? else { continue };
+            // The put's latch can perish in the queue. That of a put with a clone cannot.
+            let (_clone, started) = (has_waited.then(|| put.clone()), now());
+            let gate = match put_unless_lost(&session, grant, put).await {
+                Ok(None) | Err(Error::LeaseEnded) if now().saturating_sub(started) > NAMES_LAST / 4 => {
+                    has_waited = true;
+                    None
+                }
+                gate => gate?,
+            };
+            let Some(gate) = gate else { continue };
             // Only shared requests make the gate erasable.
             let entry = gate.found().entry();
             match entry.is_erasable().then(|| Lease::own_latch(entry.request)) {

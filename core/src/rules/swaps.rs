@@ -41,6 +41,10 @@ super::group::group! { $ swaps:
     horizons_need_version: HorizonsNeedVersion,
     /// A store keeps the vacant row of a session's state or an intent until it has learned of the lease's end.
     rows_outlast_their_lease: RowsOutlastTheirLease,
+    /// A compaction retires no page with a lease that an entry has. That entry would vanish.
+    retire_unused_only: RetireUnusedOnly,
+    /// Compactions retire pages of ended leases and earlier rosters. Otherwise stores grow under steady load.
+    compactions_retire: CompactionsRetire,
     /// A missing receipt means a loss only once the revision after the swap's own is chosen.
     receipts_after_next: ReceiptsAfterNext,
     /// A seat can tell the first try of a swap from a retry and from a repeated frame.

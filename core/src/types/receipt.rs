@@ -148,7 +148,7 @@ impl FromStr for SwapId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{leases_on, page_of};
+    use crate::types::{Span, page_of};
 
     #[test]
     fn rejects_malformed_swap_id() {
@@ -163,8 +163,8 @@ mod tests {
     fn a_receipt_is_never_taken_for_a_page_of_ended_leases() {
         let id = SwapId::first([7; 16]);
         assert_eq!(SwapId::of_row(&id.plain_row(), &id.plain_receipt()), Some(id));
-        assert_eq!(leases_on(&id.row()), None);
-        assert_eq!(leases_on(&id.plain_row()), None);
+        assert_eq!(Span::of(&id.row()), None);
+        assert_eq!(Span::of(&id.plain_row()), None);
         assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &id.plain_receipt()), None);
     }
 }

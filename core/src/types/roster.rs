@@ -6,8 +6,8 @@ use crate::codec::{Hex, Malformed, Reader, Wire, Writer, decode, encode, wire_st
 use crate::sorted::Gather;
 
 use super::{
-    Bucket, ClusterId, Epoch, Generation, Key, KeyId, Seat, SeatState, SeatStatus, Status, StoreId, Value,
-    quorum,
+    Bucket, ClusterId, Epoch, Generation, Key, KeyId, Retired, Seat, SeatState, SeatStatus, Status, StoreId,
+    Value, quorum,
 };
 
 /// The assignment of a store to a seat.
@@ -75,9 +75,28 @@ impl Wire for NextRoster {
         match fields {
             3 => {}
             4 => roster.floor = Wire::read(r)?,
-            _ => return Err(r.malformed("a roster of 3 or 4 fields")),
+            5 => (roster.floor, _) = (Wire::read(r)?, Retired::read(r)?),
+            _ => return Err(r.malformed("a roster of 3 to 5 fields")),
         }
         Ok(roster)
+    }
+}
+
+/// A [`NextRoster`] with its fifth field, which needs protocol version 9.
+pub(crate) struct RetiringRoster {
+    pub(crate) cluster_size: u32,
+    pub(crate) seats: Vec<Seated>,
+    pub(crate) removed: Vec<Seated>,
+    pub(crate) floor: Generation,
+    pub(crate) retired: Retired,
+}
+
+wire_struct!(RetiringRoster { cluster_size, seats, removed, floor, retired });
+
+impl RetiringRoster {
+    /// Returns `None` for any other register or roster.
+    pub(crate) fn of(id: &KeyId, value: &Value) -> Option<Self> {
+        decode(id.is_in(ROSTER).then(|| value.cbor())?).ok()
     }
 }
 

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::key::SESSIONS;
-use super::{Bucket, Entry, Key, KeyId, Lease, RequestId, SessionId, Value};
+use super::{Bucket, Entry, Incarnation, Key, KeyId, Lease, NodeId, RequestId, SessionId, Value};
 use crate::codec::{Hex, Reader, decode, encode, wire_struct};
 
 /// The shortest and the longest TTL.
@@ -53,6 +53,14 @@ impl SessionId {
 
     /// Set in the number of a TTL session that was opened for a claim.
     pub(crate) const FOR_CLAIM: u64 = 1 << 32;
+
+    /// The TTL session with this name. Consecutive names share pages of ended leases.
+    pub(crate) fn named(name: [u8; 16], is_for_claim: bool) -> Self {
+        let name = u128::from_be_bytes(name);
+        let node = NodeId((name & !u128::from(u32::MAX)).to_be_bytes());
+        let n = u64::from(name as u32) | if is_for_claim { Self::FOR_CLAIM } else { 0 };
+        Self { incarnation: Incarnation { node, boot: Self::TTL_BOOT }, n }
+    }
 
     /// The latch of the claim for which this TTL session was opened, if any. It has the same name as the session.
     pub(crate) fn opener_latch(self) -> Option<Lease> {

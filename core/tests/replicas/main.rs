@@ -32,6 +32,7 @@ mod progress;
 mod quota;
 mod replacing;
 mod resizing;
+mod retiring;
 mod rules;
 mod scans;
 mod slow_links;

@@ -11,7 +11,7 @@ use paxoskv_tests::sim::paths::Taken;
 use paxoskv_tests::sim::{self, plan};
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: sim::Allocator = sim::Allocator::new(mimalloc::MiMalloc);
 
 /// The number of schedules between two lines of progress.
 const PROGRESS: u64 = 20_000;

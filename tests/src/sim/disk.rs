@@ -69,12 +69,18 @@ impl Disk {
 
     /// Whether the store has learned of the roster that follows `epoch`.
     pub fn is_sealed(&self, epoch: Epoch) -> bool {
-        self.sealed.contains(&epoch)
+        // The store may have skipped that roster.
+        self.sealed.contains(&epoch) || epoch < self.voted_in
     }
 
     /// The generation below which no key is vacant for this store.
     pub fn floor(&self) -> Generation {
-        self.floors.range(..self.voted_in).map(|(_, floor)| *floor).max().unwrap_or(Generation(0))
+        self.floor_in(self.voted_in)
+    }
+
+    /// The floor of an epoch, as far as this store knows.
+    pub fn floor_in(&self, epoch: Epoch) -> Generation {
+        self.floors.range(..epoch).map(|(_, floor)| *floor).max().unwrap_or(Generation(0))
     }
 
     /// The floor that this store will have when it next votes. Once sealed, it deletes vacant rows up to it.

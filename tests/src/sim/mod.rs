@@ -15,6 +15,7 @@
 //! | `world` | hosts, links, faults, clients, and the queue of events |
 //! | [`api`] | whole nodes, used through the public API, under transient and lasting faults |
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
+//! | `steady` | memory and stores of whole nodes under a load that never pauses |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
@@ -26,6 +27,7 @@ pub mod oracle;
 pub mod paths;
 pub mod plan;
 pub mod stall;
+mod steady;
 mod world;
 
 use std::panic::catch_unwind;
@@ -34,6 +36,9 @@ use paxoskv_core::{Rule, Rules};
 
 use plan::Plan;
 use world::World;
+
+/// Counts the heap of each thread. Schedules of [steady load](plan::STEADY) need it as the global allocator.
+pub type Allocator = alloc_metrics::MetricAlloc<mimalloc::MiMalloc>;
 
 /// What a run came to.
 #[derive(Clone, Debug)]
@@ -65,13 +70,14 @@ pub fn run(seed: u64, rules: Rules) -> Result<Report, String> {
 /// # Errors
 /// As [`run`].
 pub fn run_traced(seed: u64, rules: Rules, trace: bool) -> Result<Report, String> {
-    let plan = (!(plan::API..plan::SWAPS).contains(&seed)).then(|| Plan::new(seed));
+    let plan = (!(plan::API..plan::SWAPS).contains(&seed) && seed < plan::STEADY).then(|| Plan::new(seed));
     let result = catch_unwind(|| match plan.clone() {
         Some(plan) => {
             let mut world = World::new(plan, rules);
             world.trace = trace;
             world.run()
         }
+        None if seed >= plan::STEADY => rules.on_thread(|| steady::run(seed, trace)),
         None => rules.on_thread(|| api::run(seed, trace)),
     });
     let result = result.unwrap_or_else(|panic| {

@@ -31,6 +31,8 @@ impl Session {
     pub(crate) async fn open_part(&self, call: &Call, latch: Option<Lease>) -> Result<Self, Error> {
         let latch = match latch {
             Some(latch) => latch,
+            // No intent has the latch while the request waits.
+            None if !self.id.has_ttl() => Lease::Latch { nonce: call.lasting_name() },
             None => call.new_latch(self.parts.last().map(|outer| &outer.latch)).await?,
         };
         self.until_active(call).await?;

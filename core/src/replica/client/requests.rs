@@ -16,7 +16,7 @@ use crate::sorted::{Gather, Map, Table};
 use crate::transport::LinkId;
 use crate::types::{
     Bootstrap, Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, Lease, SESSIONS, SessionId,
-    Value,
+    Value, first_perishable,
 };
 use crate::wire::{Message, Op, Outcome, Version};
 
@@ -219,9 +219,9 @@ impl Requests {
         }
     }
 
-    /// Each start has a random prefix, so nothing is stored. Its highest bit is clear, and 32 bits follow it.
+    /// Each start has a random prefix, so nothing is stored.
     fn issue_names(&mut self, cx: &mut Context, count: u32) -> Outcome {
-        let first = self.next_name.unwrap_or_else(|| u128::from_be_bytes(cx.random.name()) >> 33 << 32);
+        let first = self.next_name.unwrap_or_else(|| first_perishable(cx.random.name(), false));
         self.next_name = Some(first.wrapping_add(count.into()));
         Outcome::Names { first: first.to_be_bytes() }
     }

@@ -8,7 +8,7 @@ use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register, SessionId};
+use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register, RetiringRoster, SessionId};
 use crate::wire::{Hello, Message, Op, Version};
 
 impl Replica {
@@ -99,7 +99,10 @@ impl Replica {
         self.catch_up.record_known(cx, &mut self.store, &register, stamp.map_or(0, |stamp| stamp.revision));
         let entry = records.learned(slot, generation).filter(|_| Bootstrap::decides_seats(id));
         let Some(entry) = entry.cloned() else { return };
-        let (membership, table) = (&mut self.membership, &mut self.registers.table);
+        if let Some(roster) = RetiringRoster::of(&register.id, &entry.value) {
+            self.retire(&roster.retired);
+        }
+        let (cx, membership, table) = (&mut self.cx, &mut self.membership, &mut self.registers.table);
         let before = membership.epoch();
         if bootstrap::apply_decision(cx, membership, &self.peers, table, &register, &entry) {
             table.records.resize(membership.seats());

@@ -1,11 +1,13 @@
 //! The expiry of rows, and the upgrade that the expiry of receipts needs.
 
 use crate::replica::Replica;
+use crate::types::Retired;
 
 impl Replica {
     pub(super) fn expire_rows(&mut self) {
+        let voted_in = self.store.voted_in();
         let (cx, retention, electorate) = (&mut self.cx, &mut self.store.retention, self.peers.electorate());
-        if !cx.has_swaps {
+        if cx.me.seat.is_none() {
             return;
         }
         let may_start = !cx.drops_receipts
@@ -14,14 +16,28 @@ impl Replica {
             // An older store that has just lost its seat may still be needed for the state transfer.
             && self.membership.previous().is_none()
             && retention.review(cx, &self.membership, &self.peers);
-        if retention.step(cx, &mut self.registers.table, may_start) {
+        if retention.step(cx, &mut self.registers.table, voted_in, may_start) {
             self.start_dropping_receipts();
         }
     }
 
+    pub(super) fn retire(&mut self, retired: &Retired) {
+        if !self.cx.drops_receipts {
+            self.start_dropping_receipts();
+        }
+        self.registers.learner(&mut self.cx).retire(retired);
+        retired
+            .pages
+            .iter()
+            .for_each(|page| self.sessions.check_ends(&self.cx, self.registers.records(), page));
+    }
+
     /// From now on this store neither opens with a release without horizons, nor links to a seat that runs one.
     pub(super) fn start_dropping_receipts(&mut self) {
-        tracing::info!("receipts of swaps now expire: this store cannot be downgraded");
+        if !self.cx.has_swaps {
+            self.enable_swaps();
+        }
+        tracing::info!("old records now expire: this store cannot be downgraded");
         self.cx.drops_receipts = true;
         self.store.enable_horizons(self.cx.rules);
         self.peers.review(&mut self.cx, &self.membership);

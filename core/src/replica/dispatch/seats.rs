@@ -12,7 +12,7 @@ use crate::replica::registers::{Query, Reply};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::replica::{Replica, compat};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Horizon, Register, is_page};
+use crate::types::{Bootstrap, Horizon, Register, RetiringRoster, Span, is_page};
 use crate::wire::{EndedLeases, Message};
 
 impl Replica {
@@ -131,6 +131,13 @@ impl Replica {
     fn handle_register(&mut self, from: Sender, slot: Slot, message: &Message) {
         if !self.is_current(from, message) {
             return;
+        }
+        if let Message::Accept { register, entry, .. } = message
+            && !self.cx.drops_receipts
+            && register.id.is_system()
+            && RetiringRoster::of(&register.id, &entry.value).is_some()
+        {
+            self.start_dropping_receipts();
         }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         if let Message::Prepare { register, .. }
@@ -353,7 +360,10 @@ impl Replica {
 
     fn handle_page(&mut self, link: LinkId, page: DecisionPage, ended: &[EndedLeases]) {
         if !self.cx.drops_receipts
-            && ended.iter().any(|row| Horizon::of_row(&row.page, &row.places).is_some())
+            && ended.iter().any(|row| {
+                Horizon::of_row(&row.page, &row.places).is_some()
+                    || Span::of(&row.page).is_some_and(|span| span.level > 0)
+            })
         {
             self.start_dropping_receipts();
         }

@@ -17,7 +17,7 @@ use crate::sorted::{Gather, Map, Set};
 use crate::storage::{Loaded, Record};
 use crate::types::{
     Bootstrap, ClusterId, Ended, Entry, Epoch, Error, Generation, KeyId, Lease, NextRoster, NodeId,
-    RequestId, Roster, SavedKey, Seat, Seated, Stamp, StoreId, Value, is_page, page_of,
+    RequestId, Roster, SavedKey, Seat, Seated, Span, Stamp, StoreId, Value, is_page, page_on,
 };
 
 /// The contents of one store, or the merged contents of several stores of one cluster.
@@ -121,14 +121,18 @@ impl Contents {
 
     /// Whether the end of a lease was accepted or learned.
     fn has_ended(&self, lease: &Lease) -> bool {
-        let (page, place) = page_of(lease);
-        let entry = |id| self.rows.get(id).and_then(|acceptor| acceptor.state.entry());
-        entry(&page).is_some_and(|entry| Ended::has(&entry.value, place)) || entry(&lease.end()).is_some()
+        let entry = |id: KeyId| self.rows.get(&id).and_then(|acceptor| acceptor.state.entry());
+        let has_bit = |(page, place)| entry(page).is_some_and(|entry| Ended::has(&entry.value, place));
+        (0..=Span::TOP).map(|level| page_on(level, lease)).any(has_bit) || entry(lease.end()).is_some()
     }
 
-    /// Returns the number of leases that are known to have ended.
+    /// Returns the number of ended leases that are recorded one by one, until a compaction retires their page.
     pub fn ended_leases(&self) -> usize {
-        self.rows.iter().filter(|(id, _)| is_page(id)).map(|(_, acceptor)| ended_on(acceptor).count()).sum()
+        self.rows
+            .iter()
+            .filter(|(id, _)| Span::of(id).is_some_and(|span| span.level == 0))
+            .map(|(_, acceptor)| ended_on(acceptor).count())
+            .sum()
     }
 
     /// Returns the number of keys whose entry was accepted but is not known to be chosen. Such an entry may never have

@@ -13,7 +13,7 @@ use crate::replica::registers::Table;
 use crate::replica::runtime::{Context, Timer};
 use crate::sorted::Gather;
 use crate::storage::Record;
-use crate::types::StoreId;
+use crate::types::{Epoch, NAMES_LAST, StoreId};
 
 /// The most rows that one step visits. Requests wait while it runs.
 const STEP: usize = 512;
@@ -35,6 +35,10 @@ pub(crate) struct Retention {
     /// The pass has yet to visit the change numbers after `visited`, up to `last`.
     visited: u64,
     last: u64,
+    /// Names that were issued before this change number are too old for a first entry.
+    perished: u64,
+    /// Its next value and when that applies, if the retention is shorter than [`NAMES_LAST`].
+    perishing: (u64, Duration),
 }
 
 /// Stored so that rows also expire at a seat that never runs for a whole retention time, such as a browser tab.
@@ -82,9 +86,15 @@ impl Retention {
             && holders(membership).all(|(_, store)| store == cx.me.store || capable.contains(&store))
     }
 
-    /// Visits some more rows. If this store `may_start` to drop receipts and one is due, it returns true, and repeats
+    /// Visits some more rows. If this store `may_start` to drop records and one is due, it returns true, and repeats
     /// the step next time.
-    pub(crate) fn step(&mut self, cx: &mut Context, table: &mut Table, may_start: bool) -> bool {
+    pub(crate) fn step(
+        &mut self,
+        cx: &mut Context,
+        table: &mut Table,
+        voted_in: Epoch,
+        may_start: bool,
+    ) -> bool {
         // A store that is short of space keeps receipts only until a proxy would have resent a request.
         let is_short = table.records.size.free() < table.records.size.quota / 4;
         let longest = if is_short { Duration::from_secs(120) } else { Duration::MAX };
@@ -99,6 +109,12 @@ impl Retention {
             (self.visited, self.last) = (0, stored.mark);
             (stored.mark, stored.marked_ms) = (table.journal.last_batched(), cx.unix_ms());
             (self.due, self.is_dirty) = (Some(cx.after(retention)), true);
+            if retention >= NAMES_LAST {
+                self.perished = self.last;
+            } else if cx.now >= self.perishing.1 {
+                (self.perished, self.perishing) = (self.perishing.0, (stored.mark, cx.after(NAMES_LAST)));
+            }
+            table.spent.clear();
         }
         let mut visited = self.last;
         let old =
@@ -109,7 +125,7 @@ impl Retention {
             cx.timers.set(cx.after(STEP_INTERVAL), Timer::Retention);
         }
         for row in rows {
-            if table.expire(cx, &row) && may_start {
+            if (table.expire(cx, &row) || table.retire(cx, &row, self.perished, voted_in)) && may_start {
                 return true;
             }
         }

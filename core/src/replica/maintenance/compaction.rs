@@ -14,10 +14,13 @@ use super::pause::{Pause, Step, max_pause};
 use crate::replica::peers::{Electorate, Membership};
 use crate::replica::registers::{Registers, Vacant};
 use crate::replica::runtime::Context;
-use crate::types::{Generation, NextRoster, SessionId};
+use crate::types::{Generation, NextRoster, Seat, SessionId};
 
 /// The delay between failed compactions doubles at most this many times.
 const MAX_DOUBLINGS: u32 = 3;
+
+/// How many vacant keys a spent page of ended leases counts as, towards `keep_names`.
+const KEYS_PER_PAGE: usize = 100;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -72,7 +75,7 @@ impl CompactionHandler<'_> {
             && pause.is_abandoned(self.cx)
             && !self.registers.has_attempt(&NextRoster::register(self.membership.epoch()))
         {
-            self.propose(Generation(0));
+            self.propose(None);
         }
     }
 
@@ -96,8 +99,10 @@ impl CompactionHandler<'_> {
         compaction.not_before = compaction.not_before.min(cx.after(delay));
         // The count may have begun before the last compaction.
         let raises_floor = vacant.floor > self.membership.roster().floor;
-        let is_worthwhile = raises_floor && (sweep.is_urgent || vacant.keys >= threshold.max(vacant.others))
+        let frees_keys = raises_floor && (sweep.is_urgent || vacant.keys >= threshold.max(vacant.others))
             || threshold == 0;
+        let spent = self.registers.table.spent.len().saturating_mul(KEYS_PER_PAGE);
+        let is_worthwhile = frees_keys || cx.drops_receipts && spent >= threshold;
         compaction.due_since = is_worthwhile.then(|| compaction.due_since.unwrap_or(cx.now));
         // Higher seats step in later, in case a lower one has a hung disk, too few links or an older release.
         let rank = electorate.voters().iter().filter(|(seat, _)| Some(*seat) < electorate.own()).count();
@@ -109,7 +114,11 @@ impl CompactionHandler<'_> {
         info!(names = vacant.keys, "starting a compaction");
         compaction.not_before = cx.after(delay);
         compaction.failures += 1; // Reset on success.
-        compaction.floor = vacant.floor;
+        // The first floor costs observers a round trip. But beside an empty seat, sessions need it to rise.
+        let roster = self.membership.roster();
+        let has_empty_seat = Seat::all(roster.cluster_size).any(|seat| roster.holder(seat).is_none());
+        let least = if has_empty_seat { roster.floor.next() } else { Generation(0) };
+        compaction.floor = if frees_keys { vacant.floor } else { least };
         compaction.coordinator.start(cx, Step::DrainToFreeze);
     }
 
@@ -123,15 +132,15 @@ impl CompactionHandler<'_> {
                 coordinator.request_freeze(self.cx, self.electorate, table.journal.flush_changes())
             }
             Verdict::Finished => {
-                self.propose(self.compaction.floor);
+                self.propose(Some(self.compaction.floor));
                 self.compaction.failures = 0;
             }
         }
     }
 
-    /// Proposes the same seats with a floor. With floor 0, the roster only ends the epoch.
-    fn propose(&mut self, floor: Generation) {
-        let next = self.membership.roster().same_seats(floor);
-        self.registers.propose(self.cx, &NextRoster::register(self.membership.epoch()), next.to_value());
+    /// Proposes the same seats with a floor. Without one, the roster only ends the epoch.
+    fn propose(&mut self, floor: Option<Generation>) {
+        let next = self.registers.table.next_roster(self.cx, self.membership.roster(), floor);
+        self.registers.propose(self.cx, &NextRoster::register(self.membership.epoch()), next);
     }
 }

@@ -4,7 +4,8 @@
 
 use crate::rules::Rules;
 use crate::types::{
-    Bootstrap, ClusterId, Entry, Epoch, Error, Generation, NextRoster, Register, Roster, Seat, StoreId,
+    Bootstrap, ClusterId, Entry, Epoch, Error, Generation, NextRoster, Register, RetiringRoster, Roster,
+    Seat, StoreId,
 };
 use crate::wire::{Claim, Hello};
 
@@ -266,13 +267,19 @@ impl Membership {
             // The decision is meaningless without the bootstrap, and arrives again with it.
         } else if let Some(epoch) = Bootstrap::ends_epoch(&register.id) {
             let next = NextRoster::read(&entry.value)?;
-            if epoch == self.roster.epoch {
+            let since =
+                RetiringRoster::of(&register.id, &entry.value).map_or(epoch, |next| next.retired.since);
+            if (since.min(epoch)..=epoch).contains(&self.roster.epoch) {
                 // These stores also held their seats in the old roster, which this node may not have learned. The
                 // removed stores come first, because a replacement did not hold its seat before.
                 let held = next.removed.iter().chain(&next.seats);
                 held.for_each(|held| self.roster.fill(held.seat, held.store));
                 if !rules.floor_never_falls() {
                     self.roster.floor = Generation(0);
+                }
+                if self.roster.epoch < epoch {
+                    self.roster = self.roster.then(&next);
+                    self.roster.epoch = epoch;
                 }
                 let next = self.roster.then(&next);
                 self.previous = Some(std::mem::replace(&mut self.roster, next));

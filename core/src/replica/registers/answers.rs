@@ -27,8 +27,13 @@ pub(super) fn answer_from_store(
     }
     loop {
         let generation = attempt.generation;
-        let known =
-            Known { generation, learned: record.held().learned(generation), won: attempt.won_in_force };
+        // A roster that was dropped or skipped differs from the one that covers it only in what it compacts.
+        let covering = || Some(record.id().is_system().then(|| records.covering_roster(record.id()))??.1);
+        let known = Known {
+            generation,
+            learned: record.held().learned(generation).or_else(covering),
+            won: attempt.won_in_force,
+        };
         if let Some(learned) = known.learned {
             attempt.swaps().for_each(|swap| swap.settle(generation, learned));
         }

@@ -7,7 +7,7 @@ use super::table::{KEYS_PER_BATCH, Table};
 use crate::replica::runtime::{Context, Event, Sender, Slot, own_session};
 use crate::sorted::Gather;
 use crate::types::{
-    Ballot, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, leases_on, page_of,
+    Ballot, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, Retired, Span, page_on,
 };
 use crate::wire::{EndedLeases, Message};
 
@@ -98,29 +98,49 @@ impl LearnerHandler<'_> {
             if self.cx.rules.catch_up_with_receipts() {
                 self.table.merge_receipt(self.cx, page, places);
             }
-            let (Some(leases), Some(theirs)) = (leases_on(page), Ended::read(places)) else { continue };
-            let mut ended = self.table.ended_on(page);
-            ended.add(&theirs);
-            let ended = ended.to_value();
-            if self.table.records.learned_once(page).is_some_and(|known| known.value == ended) {
+            let (Some(span), Some(mut ended)) = (Span::of(page), Ended::read(places)) else { continue };
+            let known = self.table.ended_on(page);
+            ended.add(&known);
+            if ended == known || self.table.records.is_retired(&span) {
                 continue;
             }
             if self.cx.counters.ended - ended_before >= KEYS_PER_BATCH as u64 {
                 return false;
             }
             let open_ends = open_ends.get_or_insert_with(|| self.open_ends());
-            let open_ends = open_ends.iter().filter(|lease| leases.contains(lease));
-            for lease in self.table.leases.among(&leases).chain(open_ends).cloned().gather() {
-                if Ended::has(&ended, page_of(&lease).1) {
-                    let end = self.table.records.open(&lease.end());
-                    self.learn(end, Generation(0), Entry::of_end());
-                    self.table.records.close(end);
-                }
+            let (leases, value) = (span.leases(), ended.to_value());
+            let has_ended =
+                |lease: &&Lease| leases.contains(lease) && Ended::has(&value, page_on(span.level, lease).1);
+            let mut affected = open_ends.iter().filter(has_ended).cloned().gather();
+            for place in ended.beyond(&known) {
+                self.table
+                    .leases
+                    .among(&span.leases_at(place))
+                    .for_each(|lease| affected.push(lease.clone()));
             }
-            self.table.write_page(page, ended);
+            for lease in affected {
+                let end = self.table.records.open(&lease.end());
+                self.learn(end, Generation(0), Entry::of_end());
+                self.table.records.close(end);
+            }
+            self.table.records.include_level(&span);
+            self.table.write_page(page, value);
             self.table.journal.write_soon(self.cx.now);
         }
         true
+    }
+
+    /// Applies the last field of a learned roster. This must share a batch with that roster.
+    pub(crate) fn retire(&mut self, retired: &Retired) {
+        let mut bits = Vec::new();
+        for span in retired.pages.iter().filter_map(Span::of) {
+            let ((page, place), mut ended) = (page_on(span.level + 1, &span.first), Ended::default());
+            ended.insert(place);
+            bits.push(EndedLeases { page, places: ended.to_value() });
+        }
+        while !self.merge_ended(&bits) {}
+        self.table.spent.clear();
+        self.table.drop_skipped_rosters(self.cx, retired.since);
     }
 
     /// The leases whose end registers have a record.

@@ -12,7 +12,7 @@ pub(crate) fn decisions(records: &Records, epoch: Epoch) -> Vec<SeatDecision> {
     first_decisions(records, epoch, usize::MAX)
 }
 
-/// The first `limit` of the [`decisions`]. Later ones are not read: compactions can add 50,000 rosters a year.
+/// The first `limit` of the [`decisions`]. Later ones are not read: older releases kept every roster.
 pub(crate) fn first_decisions(records: &Records, mut epoch: Epoch, limit: usize) -> Vec<SeatDecision> {
     let decision = |id: KeyId| {
         let entry = records.learned_once(&id)?.clone();
@@ -30,7 +30,13 @@ pub(crate) fn first_decisions(records: &Records, mut epoch: Epoch, limit: usize)
     while all.len() < limit {
         let seats = Seat::all(size).map(|seat| Bootstrap::seat_register(epoch, seat));
         all.extend(seats.filter_map(decision));
-        let Some(next) = decision(NextRoster::register(epoch)) else { break };
+        let Some(next) = decision(NextRoster::register(epoch)) else {
+            let Some((later, _)) = records.covering_roster(&NextRoster::register(epoch)) else { break };
+            // It comes first, because the seats that were filled in its epoch apply only after the jump.
+            all.extend(decision(NextRoster::register(later)));
+            epoch = later;
+            continue;
+        };
         size = NextRoster::read(&next.1.value).map_or(Seat::MAX, |next| next.size());
         all.push(next);
         epoch = epoch.next();

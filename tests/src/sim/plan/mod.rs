@@ -63,6 +63,12 @@ pub const HOT_KEYS: u64 = 1 << 55;
 /// From here on, TTL sessions are renewed and expire, with keys attached to them.
 pub const TTL_SESSIONS: u64 = 1 << 56;
 
+/// From here on, nothing may grow under minutes of steady load.
+pub const STEADY: u64 = 1 << 60;
+
+/// One run in this many is of that kind, which takes as long as a hundred others.
+const STEADY_EVERY: u64 = 2_000;
+
 /// The first seed of each kind, and its share of all runs.
 const KINDS: [(u64, u64); 18] = [
     (0, 2),
@@ -92,6 +98,9 @@ pub fn has_lasting_faults(seed: u64) -> bool {
 
 /// The seed of run `n` when all kinds take turns.
 pub fn nth(n: u64) -> u64 {
+    if (n + 1).is_multiple_of(STEADY_EVERY) {
+        return STEADY + n / STEADY_EVERY;
+    }
     let total: u64 = KINDS.iter().map(|(_, share)| share).sum();
     let turn =
         KINDS.iter().flat_map(|(first, share)| (0..*share).map(move |at| first + n / total * share + at));

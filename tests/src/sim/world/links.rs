@@ -199,7 +199,7 @@ impl World {
         }
     }
 
-    /// A floor may be proposed only once a quorum is durably frozen.
+    /// A higher floor may be proposed only once a quorum is durably frozen.
     fn check_floor(&self, disk: usize, message: &Message) -> Result<(), String> {
         let Message::Accept { register, entry, .. } = message else { return Ok(()) };
         let Some(epoch) = Bootstrap::ends_epoch(&register.id) else { return Ok(()) };
@@ -207,8 +207,9 @@ impl World {
             return Ok(());
         };
         let stores = self.disks.iter().filter(|other| other.cluster_id == self.disks[disk].cluster_id);
+        let is_higher = stores.clone().all(|other| other.floor_in(epoch) < next.floor);
         let frozen = stores.filter(|other| other.frozen.contains(&epoch)).count();
-        if 2 * frozen <= next.cluster_size as usize {
+        if is_higher && 2 * frozen <= next.cluster_size as usize {
             return Err(format!("{next:?} is proposed with {frozen} frozen stores"));
         }
         Ok(())

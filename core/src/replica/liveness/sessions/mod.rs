@@ -19,7 +19,7 @@ use crate::replica::runtime::{Context, Event, Liveness, Output, Timer, own_sessi
 use crate::sorted::{Gather, Map, Set};
 use crate::timer::Moment;
 use crate::transport::LinkId;
-use crate::types::{CallId, Epoch, Error, KeyId, Seat, Seats, SessionId, SessionState, leases_on};
+use crate::types::{CallId, Epoch, Error, KeyId, Seat, Seats, SessionId, SessionState, Span};
 use crate::wire::{Message, Terms};
 
 use demand::Demand;
@@ -394,7 +394,7 @@ impl Sessions {
 
     /// Marks the open sessions on a page of ended leases whose end has been learned.
     pub(crate) fn check_ends(&mut self, cx: &Context, records: &Records, page: &KeyId) {
-        let Some(leases) = leases_on(page) else { return };
+        let Some(leases) = Span::of(page).map(|span| span.leases()) else { return };
         let (Some(first), Some(last)) =
             (own_session(&cx.me, leases.start()), own_session(&cx.me, leases.end()))
         else {

@@ -20,6 +20,7 @@ mod marks;
 mod order;
 mod receipts;
 mod records;
+mod retiring;
 mod size;
 mod slab;
 
@@ -31,7 +32,7 @@ use crate::rules::Rules;
 use crate::sorted::Gather;
 use crate::storage::Record;
 use crate::types::{
-    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Receipt, SESSIONS, Value, is_page,
+    Ballot, Bootstrap, ENDS, Ended, Entry, Generation, KeyId, Lease, Receipt, SESSIONS, Span, Value, is_page,
     page_of,
 };
 
@@ -73,15 +74,24 @@ pub(crate) struct Table {
     pub(crate) records: Records,
     pub(crate) journal: Journal,
     pub(crate) leases: Leases,
+    /// The pages of ended leases that the next compaction can retire.
+    pub(crate) spent: Vec<KeyId>,
 }
 
 impl Table {
     pub(super) fn new(cluster: String, seats: u8) -> Self {
-        Self { cluster, records: Records::new(seats), journal: Journal::default(), leases: Leases::default() }
+        Self {
+            cluster,
+            records: Records::new(seats),
+            journal: Journal::default(),
+            leases: Leases::default(),
+            spent: Vec::new(),
+        }
     }
 
     /// Adds a row from disk.
     pub(crate) fn load(&mut self, id: KeyId, mut row: Row) {
+        Span::of(&id).inspect(|span| self.records.include_level(span));
         normalise_end(&id, &mut row.acceptor.state);
         self.records.load(&id, row.acceptor.into(), row.change);
     }
@@ -369,7 +379,7 @@ impl Table {
             record.dirty = Dirty::Clean;
             let is_discarded = record.last_change() == 0
                 && record.held.is_vacant_at(floor)
-                && (is_page(&record.id) || record.id.own_lease().is_some());
+                && (is_page(&record.id) || record.is_roster() || record.id.own_lease().is_some());
             has_discarded |= is_discarded;
             if is_discarded || record.is_end_learned() {
                 writes.removes.push(encode(&record.id));

@@ -118,7 +118,7 @@ impl Table {
     }
 
     /// Resets a record. The next batch deletes its row, unless it is used again before that.
-    fn discard(&mut self, cx: &Context, row: &KeyId) {
+    pub(super) fn discard(&mut self, cx: &Context, row: &KeyId) {
         let Some(slot) = self.records.find(row) else { return };
         let floor = self.records.floor_of(row);
         if let Some(record) = self.records.opened_mut(slot) {

@@ -14,8 +14,8 @@ use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
 use crate::sorted::{Gather, sort_by};
 use crate::types::{
-    Bootstrap, Bucket, ENDS, Ended, Entry, Generation, Key, KeyId, Lease, Register, SESSIONS, SavedKey, Seat,
-    SwapId, home_of, page_of,
+    Bootstrap, Bucket, ENDS, Entry, Generation, Key, KeyId, Lease, Register, SESSIONS, SavedKey, Seat,
+    SwapId, home_of,
 };
 use crate::wire::Version;
 
@@ -116,6 +116,8 @@ pub(crate) struct Records {
     seats: u8,
     /// While this store votes, no key is vacant in a generation below this.
     pub(super) floor: Generation,
+    /// How many levels of pages of ended leases are in use.
+    pub(super) levels: u32,
     /// Keys whose state may have changed since watchers were last notified.
     pub(super) changed: Vec<Slot>,
     pub(crate) size: Size,
@@ -135,6 +137,7 @@ impl Records {
             active: Marks::default(),
             seats,
             floor: Generation(0),
+            levels: 1,
             changed: Vec::new(),
             size: Size::EMPTY,
             cuts: Vec::new(),
@@ -380,7 +383,7 @@ impl Records {
         self.by_id(&register.id).is_some_and(|record| {
             record.held.knows(register.generation, revision)
                 || self.generation_of(record) > register.generation
-        })
+        }) || self.covering_roster(&register.id).is_some()
     }
 
     /// Whether a key has an accepted or learned entry.
@@ -392,12 +395,6 @@ impl Records {
     pub(crate) fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
         let record = self.by_id(id).filter(|record| !record.held.is_vacant_at(Generation(0)))?;
         Some(record.held.to_acceptor())
-    }
-
-    /// Whether this store has learned the end of a lease.
-    pub(crate) fn has_ended(&self, lease: &Lease) -> bool {
-        let (page, bit) = page_of(lease);
-        self.learned_once(&page).is_some_and(|entry| Ended::has(&entry.value, bit))
     }
 
     /// Whether one of an entry's leases is known to have ended.

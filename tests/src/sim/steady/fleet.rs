@@ -1,0 +1,129 @@
+//! Three seats, a spare and observers in virtual time, with stores whose rows can be counted.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::executor::LocalPool;
+use futures::future::{AbortHandle, abortable};
+use futures::task::LocalSpawnExt;
+use paxoskv_core::codec::Reader;
+use paxoskv_core::memory::Network;
+use paxoskv_core::replica::stored_acceptor;
+use paxoskv_core::storage::{Batch, Loaded, StorageError};
+use paxoskv_core::{Cluster, Opening, Settings, Storage, Timer};
+
+use crate::sim::clock::Clock;
+use crate::sim::dice::Dice;
+use crate::sim::disk::ended_page;
+
+pub(super) const SPARE: u8 = 4;
+
+pub(super) struct Fleet {
+    pub(super) clock: Clock,
+    pub(super) dice: Dice,
+    pub(super) network: Network,
+    pub(super) steps: u64,
+    pool: LocalPool,
+    settings: Settings,
+    nodes: BTreeMap<u8, (AbortHandle, Store)>,
+}
+
+impl Fleet {
+    pub(super) fn new(seed: u64) -> Self {
+        let (clock, mut dice) = (Clock::default(), Dice::new(seed));
+        let (network, delivery) = Network::with_timer(clock.clone());
+        network.delay(Duration::from_millis(dice.one_of([1, 2, 10])));
+        let keep_names_for = Duration::from_secs(dice.between(3, 5));
+        let settings = Settings { keep_names: 10, keep_names_for, ..Settings::default() };
+        let fleet =
+            Self { clock, dice, network, steps: 0, pool: LocalPool::new(), settings, nodes: BTreeMap::new() };
+        fleet.spawn(delivery);
+        fleet
+    }
+
+    pub(super) fn spawn(&self, task: impl Future + 'static) {
+        self.pool.spawner().spawn_local(task.map(drop)).unwrap_or_else(|_| unreachable!("the pool exists"));
+    }
+
+    pub(super) fn pass(&mut self, time: Duration) {
+        let end = self.clock.now() + time;
+        self.pool.run_until_stalled();
+        while self.clock.now() < end {
+            self.clock.advance(end);
+            self.pool.run_until_stalled();
+            self.steps += 1;
+        }
+    }
+
+    /// Starts a node with an empty store, in place of any other with that number.
+    pub(super) fn start(&mut self, node: u8) -> Cluster {
+        self.crash(node);
+        let store = Store::default();
+        let builder = Cluster::builder("simulated")
+            .storage(store.clone())
+            .transport(self.network.endpoint(&node.to_string()))
+            .timer(self.clock.clone())
+            .entropy(self.dice.bytes())
+            .settings(self.settings.clone())
+            .dial((1..SPARE).map(|seat| seat.to_string()));
+        let builder = match node {
+            ..SPARE => builder.seat(node),
+            SPARE => builder.seat(node).spare(),
+            _ => builder,
+        };
+        let (cluster, driver) = builder.build().unwrap_or_else(|error| panic!("node {node}: {error}"));
+        let (task, handle) = abortable(driver.map(move |end| assert_eq!(end, Ok(()), "node {node} stops")));
+        self.spawn(task);
+        self.nodes.insert(node, (handle, store));
+        cluster
+    }
+
+    pub(super) fn crash(&mut self, node: u8) {
+        self.nodes.remove(&node).inspect(|(driver, _)| driver.abort());
+        self.pool.run_until_stalled();
+    }
+
+    /// The bytes of each kind of row, in all stores together.
+    pub(super) fn stored(&self) -> BTreeMap<String, usize> {
+        let mut sizes = BTreeMap::new();
+        for (_, store) in self.nodes.values() {
+            for (kind, value) in store.0.borrow().values() {
+                *sizes.entry(kind.clone()).or_default() += value;
+            }
+        }
+        sizes
+    }
+}
+
+/// The kind and the size of each row, by key.
+type Rows = BTreeMap<Vec<u8>, (String, usize)>;
+
+/// A store that is never reopened.
+#[derive(Clone, Default)]
+struct Store(Rc<RefCell<Rows>>);
+
+impl Storage for Store {
+    async fn open(&mut self) -> Result<Loaded, StorageError> {
+        Ok(Loaded { opening: Opening(1), records: Vec::new() })
+    }
+
+    async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
+        let mut rows = self.0.borrow_mut();
+        for record in batch.puts {
+            let kind =
+                stored_acceptor(&record).map_or("metadata".into(), |(id, row)| match ended_page(&id, &row) {
+                    Some(page) if Reader::new(page.places.cbor()).bytes().is_ok() => {
+                        "pages of ended leases".into()
+                    }
+                    _ => format!("bucket '{}'", id.bucket()),
+                });
+            let size = record.key.len() + record.value.len();
+            rows.insert(record.key, (kind, size));
+        }
+        batch.removes.iter().for_each(|key| drop(rows.remove(key)));
+        Ok(())
+    }
+}
