@@ -114,6 +114,7 @@ const BY_STEPS: &[&str] = &[
     "horizons_need_version",
     "rows_outlast_their_lease",
     "retire_unused_only",
+    "retire_when_frozen",
     "compactions_retire",
     "ttl_from_sending",
     "gone_sessions_stay_gone",

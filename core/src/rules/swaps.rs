@@ -43,6 +43,8 @@ super::group::group! { $ swaps:
     rows_outlast_their_lease: RowsOutlastTheirLease,
     /// A compaction retires no page with a lease that an entry has. That entry would vanish.
     retire_unused_only: RetireUnusedOnly,
+    /// Pages are retired only with a frozen quorum. Otherwise the other seats can still give a lease an entry.
+    retire_when_frozen: RetireWhenFrozen,
     /// Compactions retire pages of ended leases and earlier rosters. Otherwise stores grow under steady load.
     compactions_retire: CompactionsRetire,
     /// A missing receipt means a loss only once the revision after the swap's own is chosen.

@@ -64,6 +64,26 @@ fn retired_leases_stay_ended_for_a_seat_that_was_away() {
 }
 
 #[test]
+fn a_seat_that_is_frozen_alone_ends_no_lease() {
+    let lease_survives = || {
+        let (mut world, perishable) = (World::with(settings(10)), |number| latch(b"pkv-issuer-1", number));
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Bind { .. }));
+        for number in [1, 2_000] {
+            run(&mut world, 1, Op::End { lease: perishable(number) });
+        }
+        world.pass(140);
+        world.arrives =
+            Some(|_, _, message| !matches!(message, Message::Bind { .. } | Message::Pause { .. }));
+        assert!(world.status(1).epoch.0 > 0);
+        let late = world.call(2, put(&key("late"), "", vec![perishable(2)]), None);
+        world.pass(10);
+        world.has_value(late)
+    };
+    assert!(lease_survives());
+    assert!(!Rules::without(Rule::RetireWhenFrozen).on_thread(lease_survives));
+}
+
+#[test]
 fn a_frozen_seat_and_a_new_spare_skip_dropped_rosters() {
     let mut world = World::with(settings(0));
     world.pass(40);

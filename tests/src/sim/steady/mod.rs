@@ -16,7 +16,7 @@ use paxoskv_core::{Cluster, Timer};
 
 use super::Report;
 use fleet::{Fleet, SPARE};
-use work::{KINDS, SECOND, VISITORS_KINDS, work};
+use work::{KINDS, SECOND, SKIPS_NAMES, VISITORS_KINDS, work};
 
 const OBSERVER: u8 = 5;
 const VISITOR: u8 = 6;
@@ -110,6 +110,11 @@ fn measure(fleet: &mut Fleet, away: Option<u8>) -> Period {
             (1..=VISITOR).for_each(|other| fleet.network.cut(&other.to_string(), &seat.to_string()));
         } else if second == PERIOD / 3 {
             fleet.network.heal();
+        }
+        // Seats issue few names, so their pages would otherwise take many periods to reach their usual number.
+        if fleet.clock.now() < 45 * SECOND {
+            visit(fleet, SKIPS_NAMES);
+            fleet.pass(SECOND / 4);
         }
         visit(fleet, second % VISITORS_KINDS);
         fleet.pass(SECOND);

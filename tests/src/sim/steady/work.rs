@@ -13,6 +13,9 @@ pub(super) const KINDS: u32 = 13;
 /// The others open sessions without a TTL, for which each start of a node keeps a page of ended leases for ever.
 pub(super) const VISITORS_KINDS: u32 = 11;
 
+/// The kind that only uses up names of leases.
+pub(super) const SKIPS_NAMES: u32 = 10;
+
 /// One round of a client. Each uses a new name, and leaves no live data, even if it is killed halfway.
 pub(super) async fn work(cluster: &Cluster, kind: u32, name: &str) -> Result<(), Error> {
     match kind {
@@ -40,7 +43,7 @@ pub(super) async fn work(cluster: &Cluster, kind: u32, name: &str) -> Result<(),
             cluster.lock(name).bound_to(&session).await?.release().await?;
             session.close().await?;
         }
-        10 => {
+        SKIPS_NAMES => {
             // Each takes a name before it fails, so that pages of ended leases pass quickly.
             for _ in 0..200 {
                 cluster.put(name, &1).erasable().bound_to_key_in("$invalid", name).await.ok();

@@ -99,8 +99,8 @@ impl Table {
             return next.to_value();
         }
         let (mut capacity, mut pages) = (Page::new(&cx.settings), Vec::new());
-        for page in &self.spent {
-            let is_unused = floor.and(Span::of(page)).is_some_and(|span| !self.is_in_use(cx, &span));
+        for page in self.spent.iter().filter(|_| floor.is_some() || !cx.rules.retire_when_frozen()) {
+            let is_unused = Span::of(page).is_some_and(|span| !self.is_in_use(cx, &span));
             if is_unused && capacity.add_bytes(page.bytes().len() + 8) {
                 pages.push(page.clone());
             }
