@@ -21,6 +21,9 @@ use crate::sim::disk::ended_page;
 
 pub(super) const SPARE: u8 = 4;
 
+/// The approximate bytes of a record in memory, which need not have a row.
+const RECORD: usize = 150;
+
 pub(super) struct Fleet {
     pub(super) clock: Clock,
     pub(super) dice: Dice,
@@ -28,7 +31,7 @@ pub(super) struct Fleet {
     pub(super) steps: u64,
     pool: LocalPool,
     settings: Settings,
-    nodes: BTreeMap<u8, (AbortHandle, Store)>,
+    nodes: BTreeMap<u8, (AbortHandle, Store, Cluster)>,
 }
 
 impl Fleet {
@@ -77,19 +80,21 @@ impl Fleet {
         let (cluster, driver) = builder.build().unwrap_or_else(|error| panic!("node {node}: {error}"));
         let (task, handle) = abortable(driver.map(move |end| assert_eq!(end, Ok(()), "node {node} stops")));
         self.spawn(task);
-        self.nodes.insert(node, (handle, store));
+        self.nodes.insert(node, (handle, store, cluster.clone()));
         cluster
     }
 
     pub(super) fn crash(&mut self, node: u8) {
-        self.nodes.remove(&node).inspect(|(driver, _)| driver.abort());
+        self.nodes.remove(&node).inspect(|(driver, ..)| driver.abort());
         self.pool.run_until_stalled();
     }
 
     /// The bytes of each kind of row, in all stores together.
     pub(super) fn stored(&self) -> BTreeMap<String, usize> {
         let mut sizes = BTreeMap::new();
-        for (_, store) in self.nodes.values() {
+        for (_, store, cluster) in self.nodes.values() {
+            *sizes.entry("records of the table".into()).or_default() +=
+                cluster.counters().keys as usize * RECORD;
             for (kind, value) in store.0.borrow().values() {
                 *sizes.entry(kind.clone()).or_default() += value;
             }

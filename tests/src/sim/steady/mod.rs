@@ -55,14 +55,19 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         ([Fault::Away, Fault::None, Fault::Down][(seed % 3) as usize], fleet.dice.one_of([1, 2, 3]));
     let nodes: Vec<Cluster> = (1..=OBSERVER).map(|node| fleet.start(node)).collect();
     fleet.pass(4 * SECOND);
+    // Tables keep their capacity, so this burst keeps them from doubling later. Their records are counted instead.
+    for key in 0..300 {
+        fleet.spawn(nodes[0].put(&key, &1).expires_in(SECOND).into_future());
+    }
+    fleet.pass(SECOND);
     for node in [seat % 3 + 1, SPARE, OBSERVER] {
         load(&fleet, &nodes[usize::from(node) - 1], node, &rounds);
     }
     if fault == Fault::Down {
         fleet.crash(seat);
     }
-    let (mut periods, mut answered) = (Vec::with_capacity(5), 0);
-    for _ in 0..5 {
+    let (mut periods, mut answered) = (Vec::with_capacity(10), 0);
+    while periods.len() < 5 || periods.len() < 10 && may_be_capacity(&periods[2], &periods[4]) {
         let mut period = measure(&mut fleet, (fault == Fault::Away).then_some(seat));
         period.least_heap -= base;
         assert!(period.least_heap > 0, "the global allocator must be `sim::Allocator`");
@@ -76,7 +81,8 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         answered += rounds.iter().sum::<u32>() as usize;
         periods.push(period);
     }
-    compare(&periods[2], &periods[4]).map_err(|what| format!("{what}\nplan: {fault:?} at seat {seat}"))?;
+    compare(&periods[(periods.len() - 1) / 2], &periods[periods.len() - 1])
+        .map_err(|what| format!("{what}\nplan: {fault:?} at seat {seat}"))?;
     let (steps, seconds, paths) = (fleet.steps, fleet.clock.now().as_secs(), super::paths::Taken::default());
     Ok(Report {
         digest: steps << 32 | answered as u64,
@@ -86,6 +92,11 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
         seconds,
         paths,
     })
+}
+
+/// Whether only the heap has grown. A leak grows again if the run gets twice as long, unlike a queue after a peak.
+fn may_be_capacity(early: &Period, late: &Period) -> bool {
+    compare(early, late).is_err_and(|growth| growth.starts_with("memory"))
 }
 
 fn compare(early: &Period, late: &Period) -> Result<(), String> {
