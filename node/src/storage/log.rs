@@ -92,8 +92,12 @@ struct Rewriting {
 }
 
 impl Rewriting {
+    fn hurry(&self) {
+        self.progress.is_urgent.store(true, Ordering::Relaxed);
+    }
+
     fn join(&mut self) {
-        self.progress.is_awaited.store(true, Ordering::Relaxed);
+        self.hurry();
         self.task.join();
     }
 }
@@ -204,6 +208,11 @@ impl Log {
         };
         self.closed.segments.push(self.active.place());
         self.extent.segments += self.active.used();
+        // A rewrite stops pausing once the log has grown by a quarter beside it.
+        self.rewriting
+            .iter()
+            .filter(|it| self.extent.segments > it.segments / 4 * 5)
+            .for_each(Rewriting::hurry);
         self.active = fresh;
         (self.closed_next, self.closed_live) = (self.next, self.live.bytes());
         self.rewrite_if_old();
@@ -278,7 +287,7 @@ impl Log {
     /// Replaces the closed files with a snapshot, in the background unless `inline`.
     fn rewrite(&mut self, inline: bool) {
         let (files, progress) =
-            (self.closed.clone(), Arc::new(Progress { is_awaited: inline.into(), ..Progress::default() }));
+            (self.closed.clone(), Arc::new(Progress { is_urgent: inline.into(), ..Progress::default() }));
         let (disk, its_files, shared) = (self.disk.clone(), files.clone(), progress.clone());
         let batches = self.extent.first..self.closed_next;
         let task = Task::start(inline, move || snapshot::rewrite(&*disk, &its_files, batches, &shared));

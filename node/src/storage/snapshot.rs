@@ -18,7 +18,9 @@ use super::tally::Tally;
 const FRAME: usize = 64 << 10;
 /// The number of bytes between syncs, which limits how long a concurrent batch waits.
 const PIECE: usize = 1 << 20;
-/// The longest pause between two steps of removing files.
+/// How long a rewrite works between pauses.
+const STEP: Duration = Duration::from_millis(1);
+/// The longest pause of a rewrite.
 const MAX_REST: Duration = Duration::from_millis(50);
 
 /// The state that a rewrite shares with its log.
@@ -26,8 +28,8 @@ const MAX_REST: Duration = Duration::from_millis(50);
 pub(super) struct Progress {
     /// Makes the rewrite fail.
     pub(super) is_stopped: AtomicBool,
-    /// Whether batches wait for the rewrite, so that pausing for them would only delay them.
-    pub(super) is_awaited: AtomicBool,
+    /// Whether batches wait for the rewrite or are outrunning it, so that it must not pause.
+    pub(super) is_urgent: AtomicBool,
     /// The length of the unfinished snapshot in bytes.
     pub(super) written: AtomicU64,
 }
@@ -41,7 +43,24 @@ impl Progress {
     }
 
     fn may_rest(&self) -> bool {
-        !self.is_stopped.load(Ordering::Relaxed) && !self.is_awaited.load(Ordering::Relaxed)
+        !self.is_stopped.load(Ordering::Relaxed) && !self.is_urgent.load(Ordering::Relaxed)
+    }
+}
+
+/// Leaves the CPU and the disk to batches for half of the time.
+struct Pacer<'a> {
+    progress: &'a Progress,
+    /// The end of the last pause.
+    since: Instant,
+}
+
+impl Pacer<'_> {
+    fn rest_if_due(&mut self) {
+        let worked = self.since.elapsed();
+        if worked >= STEP && self.progress.may_rest() {
+            std::thread::sleep(worked.min(MAX_REST));
+            self.since = Instant::now();
+        }
     }
 }
 
@@ -138,12 +157,13 @@ pub(super) fn rewrite(
     batches: Range<u64>,
     progress: &Progress,
 ) -> Result<u64, StorageError> {
-    let mut changes = Tally::new();
+    let (mut changes, mut pacer) = (Tally::new(), Pacer { progress, since: Instant::now() });
     let start = Extent { next: batches.start, ..Extent::default() };
     let indexed = read_log(disk, files, start, &mut |change| {
         if let Change::Put(key, _) | Change::Remove(key) = change {
             changes.add(key)?;
         }
+        pacer.rest_if_due();
         progress.check()
     })?;
     let last = files.segments.last().copied().max(files.snapshot);
@@ -156,6 +176,7 @@ pub(super) fn rewrite(
                 _ => {}
             }
             progress.written.store(snapshot.written, Ordering::Relaxed);
+            pacer.rest_if_due();
             progress.check()
         };
         let base = read_base(disk, files, &mut |change| copy(change, &mut |key| !changes.contains(key)))?;
@@ -171,20 +192,18 @@ pub(super) fn rewrite(
     let length = length?;
     let old = files.snapshot.map(|place| Name(Kind::Snapshot, place));
     let segments = files.segments.iter().map(|place| Name(Kind::Segment, *place));
-    old.into_iter().chain(segments).for_each(|name| remove_gradually(disk, name, progress));
+    old.into_iter().chain(segments).for_each(|name| remove_gradually(disk, name, &mut pacer));
     Ok(length)
 }
 
-/// Batches wait while the file system frees blocks, so this leaves the disk to them for half of the time.
-fn remove_gradually(disk: &dyn Disk, name: Name, progress: &Progress) {
-    let mut start = Instant::now();
-    while progress.may_rest() && disk.shorten(&name.to_string()).unwrap_or(false) {
-        std::thread::sleep(start.elapsed().min(MAX_REST));
-        start = Instant::now();
+/// Batches wait while the file system frees blocks, so this frees few at a time.
+fn remove_gradually(disk: &dyn Disk, name: Name, pacer: &mut Pacer<'_>) {
+    while pacer.progress.may_rest() && disk.shorten(&name.to_string()).unwrap_or(false) {
+        pacer.rest_if_due();
     }
     remove(disk, std::iter::once(name));
-    if progress.check().is_ok() && disk.sync_names().is_ok() && progress.may_rest() {
-        std::thread::sleep(start.elapsed().min(MAX_REST));
+    if pacer.progress.check().is_ok() && disk.sync_names().is_ok() {
+        pacer.rest_if_due();
     }
 }
 
