@@ -40,6 +40,9 @@ pub(super) trait Disk: Send + Sync + 'static {
     /// Opens a file for reading.
     fn read(&self, name: &str) -> io::Result<Box<dyn Read + Send>>;
 
+    /// Evicts a file from the page cache. All records are in memory anyway, and a cached log would double that.
+    fn evict(&self, _name: &str) {}
+
     /// Renames a file, replacing any file named `to`. Not durable until `sync_names`.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
@@ -195,6 +198,14 @@ impl Disk for Folder {
 
     fn read(&self, name: &str) -> io::Result<Box<dyn Read + Send>> {
         Ok(Box::new(File::open(self.path.join(name))?))
+    }
+
+    #[cfg(target_os = "linux")]
+    fn evict(&self, name: &str) {
+        use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+        if let Ok(file) = File::open(self.path.join(name)) {
+            let _ = posix_fadvise(&file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
+        }
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {

@@ -13,6 +13,9 @@ use super::names::{Files, Kind, Name, Place};
 /// The size of a read buffer in bytes.
 const BUFFER: usize = 64 << 10;
 
+/// The bytes of a snapshot that are read between evictions from the page cache.
+const MAX_CACHED: u64 = 16 << 20;
+
 /// The error for a store that cannot be used.
 pub(super) fn damaged(place: &str, why: &str) -> StorageError {
     StorageError::Failed(format!(
@@ -72,7 +75,11 @@ pub(super) fn read_log(
             let name = Name(Kind::Segment, *place).to_string();
             return Err(damaged(&disk.place(&name), "the segment before it is missing"));
         }
+        let before = extent.last;
         read_segment(disk, *place, &mut extent, visit)?;
+        // The last batch may be only in the cache, where `make_durable` has to find it.
+        let done = if extent.last == before { Some(*place) } else { before.map(|(place, _)| place) };
+        done.inspect(|place| disk.evict(&Name(Kind::Segment, *place).to_string()));
         previous = Some(*place);
     }
     Ok(extent)
@@ -160,6 +167,9 @@ fn read_snapshot(
         std::io::copy(&mut file.by_ref().take(start - at), &mut std::io::sink()).map_err(disk_failed)?;
         let frame = read_frame(&mut file, &header, start).map_err(disk_failed)?;
         let (body, end) = frame.ok_or_else(|| damage("a part of it is missing or corrupt"))?;
+        if at / MAX_CACHED < end / MAX_CACHED {
+            disk.evict(&name.to_string());
+        }
         at = end;
         let (_, changes) = read_body(&body).ok_or_else(|| damage("a part of it is not a list of records"))?;
         for change in changes {

@@ -117,6 +117,7 @@ impl<'a> Snapshot<'a> {
         written.map_err(|error| failed("write", &self.place, &error))?;
         self.written += self.pending.len() as u64;
         self.pending.clear();
+        self.disk.evict(&unfinished(&self.header.name.to_string()));
         Ok(())
     }
 }
