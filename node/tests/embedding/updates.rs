@@ -35,8 +35,9 @@ async fn each_option_ends_the_key_that_an_update_creates() {
 #[tokio::test(start_paused = true)]
 async fn a_counter_that_expires_during_an_update_expires_again() {
     let mut was_recreated = false;
-    for wait in (0..4_000).step_by(150) {
-        let mut cluster = TestCluster::new(3).await;
+    // The seed decides which seat learns of the expiry first. If the swap is proposed before that, the update fails.
+    for (seed, wait) in (0..5).flat_map(|seed| (0..4_000).step_by(150).map(move |wait| (seed, wait))) {
+        let mut cluster = TestCluster::with_seed(3, seed).await;
         let observer = cluster.add_observer();
         let (node, life) = (cluster.node(observer), Duration::from_secs(3));
         node.set("hits", &7).expires_in(life).await.unwrap();
@@ -49,7 +50,7 @@ async fn a_counter_that_expires_during_an_update_expires_again() {
         });
         was_recreated |= update.expires_in(life).await.is_ok() && seen == [Some(7), None];
         sleep(2 * life).await;
-        assert_eq!(node.get("hits").await, Ok(None), "after {wait} ms");
+        assert_eq!(node.get("hits").await, Ok(None), "seed {seed}, after {wait} ms");
     }
     assert!(was_recreated);
 }
