@@ -212,8 +212,10 @@ macro_rules! found {
         fn every_rule_is_here() {
             assert!(BY_MODEL.iter().all(|rule| BROKEN.iter().any(|(found, _)| found == rule)));
             let elsewhere = |name: &&str| !BY_MODEL.contains(name) && !BY_STEPS.contains(name);
-            let here = [$(stringify!($rule)),*];
-            let all: Vec<&str> = Rule::ALL.iter().map(|rule| rule.name()).filter(elsewhere).collect();
+            let mut here = [$(stringify!($rule)),*];
+            let mut all: Vec<&str> = Rule::ALL.iter().map(|rule| rule.name()).filter(elsewhere).collect();
+            here.sort_unstable();
+            all.sort_unstable();
             assert_eq!(here.as_slice(), all);
         }
     };
