@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::semantics::{Semantics, State, is_read};
-use super::{Leases, Operation};
+use super::{Kind, Leases, Operation};
 
 /// Judges the history of keys that have to be checked together.
 pub(super) fn judge(history: &[Operation], leases: &Leases) -> Result<(), String> {
@@ -60,7 +60,9 @@ impl Search<'_> {
             return false;
         }
         let placed = self.order.len();
-        for at in self.candidates(&left, state) {
+        let candidates =
+            if self.is_dead_end(&left, state) { Vec::new() } else { self.candidates(&left, state) };
+        for at in candidates {
             let Some(next) = self.semantics.apply(state, self.operations[at]) else { continue };
             // An unanswered put need not be placed as a loser, and may have to win many generations later.
             if self.operations[at].returned.is_none() && next == *state {
@@ -77,6 +79,11 @@ impl Search<'_> {
             self.furthest.clone_from(&self.order);
         }
         false
+    }
+
+    /// An operation that returns late would otherwise show a wrong turn only after all orders of the others.
+    fn is_dead_end(&self, left: &Left, state: &State) -> bool {
+        left.ready.iter().any(|at| self.semantics.is_too_late(state, self.operations[*at]))
     }
 
     /// Makes ready whatever was called before the first return. False if no answered operation is left.
@@ -99,6 +106,9 @@ impl Search<'_> {
         let (returned, mut others): (Vec<usize>, Vec<usize>) =
             left.ready.iter().partition(|at| all[**at].returned.is_some());
         others.retain(|at| returned.iter().any(|next| self.semantics.matters(state, all[*at], all[*next])));
+        // A put whose lease was reported as ended is the likeliest to have been erased unseen.
+        let is_reported = |entry| returned.iter().any(|at| all[*at].kind == Kind::Over(entry));
+        others.sort_by_key(|at| !matches!(all[*at].kind, Kind::Put(entry) if is_reported(entry)));
         [returned, others].concat()
     }
 }

@@ -33,6 +33,8 @@ impl Key {
     }
 
     fn end(&mut self, by: &Operation) {
+        // An entry that nobody has seen has used up a generation too.
+        self.unused += u64::from(self.current.is_some_and(|current| current.generation.is_none()));
         self.lapsed = self.current.take().filter(|current| current.generation.is_some());
         self.ended_until = by.returned.map_or(u64::MAX, |(at, _)| at);
     }
@@ -114,6 +116,20 @@ impl<'a> Semantics<'a> {
             }
             _ => one.key == other.key,
         }
+    }
+
+    /// Whether an operation has seen a version that is already past, so that no later state fits its answer.
+    pub(super) fn is_too_late(&self, state: &State, operation: &Operation) -> bool {
+        let (generation, revision) = match answer(operation) {
+            Some(Answer::Entry(entry, _)) if self.is_over(state, entry) => return true,
+            Some(Answer::Entry(_, generation)) => (generation, 0),
+            Some(Answer::Revised { generation, revision, .. }) => (generation, revision),
+            _ => return false,
+        };
+        state.keys.get(&operation.key).is_some_and(|key| match key.current {
+            Some(current) if current.generation == Some(generation) => current.revision > revision,
+            _ => key.unused > generation,
+        })
     }
 
     /// The state after an operation, if its answer is the right one.

@@ -241,3 +241,18 @@ fn many_concurrent_losers_do_not_blow_up_the_search() {
     history.push(op(Kind::Get, 10, 11, found(1, 0)));
     assert!(!can_follow_put(&history));
 }
+
+/// Any subset of the unanswered puts could come and go first, were it not for their generations.
+#[test]
+fn many_unanswered_puts_are_not_tried_in_every_combination() {
+    let at = |call, kind, answer: Option<Answer>| Operation {
+        key: 0,
+        kind,
+        call,
+        returned: answer.map(|answer| (call + 1, answer)),
+    };
+    let mut history: Vec<Operation> =
+        (1..=40).flat_map(|n| [Kind::Put(n), Kind::End(n)]).map(|kind| at(0, kind, None)).collect();
+    history.extend([at(10, Kind::Get, Some(Answer::Entry(40, 0))), at(20, Kind::Erase, Some(Answer::Ended))]);
+    assert_eq!(check_leased(&history, &(1..=40).map(|n| (n, vec![n])).collect()), Ok(()));
+}
