@@ -55,6 +55,7 @@ const BY_STEPS: &[&str] = &[
     "take_over_from_voter",
     "heartbeats_of_one_roster",
     "grace_from_take_over",
+    "compactions_await_suspicion",
     "fill_seats_by_epoch",
     "roster_needs_quorum",
     "spares_retry_each_epoch",

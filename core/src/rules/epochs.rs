@@ -40,6 +40,8 @@ super::group::group! { $ epochs:
     heartbeats_of_one_roster: HeartbeatsOfOneRoster,
     /// A seat measures missed heartbeats only from when it began to vote in its epoch.
     grace_from_take_over: GraceFromTakeOver,
+    /// A compaction gives the failure detector time to end the sessions of a silent node.
+    compactions_await_suspicion: CompactionsAwaitSuspicion,
     /// The decision about an empty seat holds for the epoch in which it was made.
     fill_seats_by_epoch: FillSeatsByEpoch,
     /// A seat accepts a roster only while a quorum of it is linked and has caught up.

@@ -234,3 +234,17 @@ fn a_replacement_that_lost_to_a_compaction_is_requested_again_at_once() {
         world.holder(1, 3) != lost
     });
 }
+
+#[test]
+fn a_dead_holder_loses_its_key_between_frequent_compactions() {
+    needs!(CompactionsAwaitSuspicion, |mut world| {
+        world.settings.session_grace = Duration::from_secs(3);
+        (world.settings.keep_names, world.settings.keep_names_for) = (0, Duration::from_secs(1));
+        let mut world = world.begin();
+        let session = Lease::Session { node: NodeId([4; 16]), boot: 1, n: 0 };
+        let call = world.call(1, put(&key("lock"), "held", vec![session]), None);
+        world.pass(15);
+        assert!(world.has_value(call) && world.status(1).epoch.0 > 3);
+        !world.knows(1, &key("lock"))
+    });
+}

@@ -105,9 +105,11 @@ impl Replica {
         self.backups.tick(cx, &mut self.registers.table.records);
         if cx.me.seat.is_some() {
             let (electorate, needed) = (self.peers.electorate(), self.seats_to_compact());
-            self.compaction
-                .handler(&mut self.cx, &mut self.registers, &self.membership, electorate)
-                .tick(&self.pause, needed);
+            self.compaction.handler(&mut self.cx, &mut self.registers, &self.membership, electorate).tick(
+                &self.pause,
+                needed,
+                self.detector.misses_an_owner,
+            );
         } else {
             self.send_echo(self.cx.settings.heartbeat);
         }

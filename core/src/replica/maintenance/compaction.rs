@@ -64,12 +64,12 @@ pub(crate) struct CompactionHandler<'a> {
 
 impl CompactionHandler<'_> {
     /// Continues the sweep for vacant keys. A seat that a failed coordinator has left frozen ends the epoch.
-    pub(crate) fn tick(&mut self, pause: &Pause, needed: usize) {
+    pub(crate) fn tick(&mut self, pause: &Pause, needed: usize, misses_an_owner: bool) {
         let may_vote = self.electorate.may_vote();
         // A store without a vote will have at least the latest floor by the time it gets one.
         let floor = if may_vote { self.registers.records().floor() } else { self.membership.roster().floor };
         if let Some(vacant) = self.registers.sweep.step(self.cx, &mut self.registers.table, floor) {
-            self.start_if_worthwhile(vacant, needed);
+            self.start_if_worthwhile(vacant, needed, misses_an_owner);
         }
         if may_vote
             && pause.is_abandoned(self.cx)
@@ -86,7 +86,7 @@ impl CompactionHandler<'_> {
             && self.registers.table.leases.owners().any(|owner| owner.boot != SessionId::TTL_BOOT)
     }
 
-    fn start_if_worthwhile(&mut self, vacant: Vacant, needed: usize) {
+    fn start_if_worthwhile(&mut self, vacant: Vacant, needed: usize, misses_an_owner: bool) {
         let is_possible = self.electorate.may_vote()
             && self.electorate.voters().len() + 1 >= needed
             && !self.registers.records().has_entry(&NextRoster::register(self.membership.epoch()))
@@ -106,7 +106,12 @@ impl CompactionHandler<'_> {
         compaction.due_since = is_worthwhile.then(|| compaction.due_since.unwrap_or(cx.now));
         // Higher seats step in later, in case a lower one has a hung disk, too few links or an older release.
         let rank = electorate.voters().iter().filter(|(seat, _)| Some(*seat) < electorate.own()).count();
-        let wait = interval.saturating_add(max_pause(cx).saturating_mul(4)).saturating_mul(rank as u32);
+        let mut wait = interval.saturating_add(max_pause(cx).saturating_mul(4)).saturating_mul(rank as u32);
+        // A new epoch restarts the grace, so frequent compactions would let a dead holder keep its locks.
+        if misses_an_owner && cx.rules.compactions_await_suspicion() {
+            wait = wait
+                .saturating_add(cx.settings.session_grace.saturating_add(max_pause(cx)).saturating_mul(2));
+        }
         let is_due = |since: Duration| cx.now >= since.saturating_add(wait).max(compaction.not_before);
         if !is_possible || !compaction.due_since.is_some_and(is_due) || compaction.coordinator.is_started() {
             return;

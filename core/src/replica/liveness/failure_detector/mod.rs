@@ -33,6 +33,8 @@ const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// One seat's suspicions, and its queries to confirm them.
 #[derive(Clone, Default)]
 pub(crate) struct FailureDetector {
+    /// Whether the last check found a node that has sessions, but no link to this seat.
+    pub(crate) misses_an_owner: bool,
     incarnations: Incarnations,
     queries: Map<Incarnation, SuspicionQuery>,
     by_number: Map<u64, Incarnation>,
@@ -179,9 +181,11 @@ impl FailureDetector {
         if cx.rules.suspicion_is_fresh() {
             obsolete.iter().for_each(|of| drop(self.drop_query(cx, of)));
         }
+        self.misses_an_owner = false;
         for owner in owners {
             self.check(cx, electorate, registers, watches, owner);
             let Some(silent) = self.incarnations.silent_for(cx, &owner) else { continue };
+            self.misses_an_owner = true;
             match cx.settings.session_grace.saturating_sub(silent) {
                 Duration::ZERO => self.resend_query(cx, electorate, owner),
                 left => next = next.min(left),
