@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use hashbrown::HashMap;
 use paxoskv_core::storage::StorageError;
 
-/// A table briefly needs its old memory too when it grows, so many small ones grow in turn.
+/// Resizing a hash table keeps both allocations alive. Sharding limits that overhead to one shard at a time.
 const SHARDS: usize = 256;
 
 type Fingerprint = [u32; 3];
