@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use paxoskv_core::codec::Reader;
+use paxoskv_core::codec::{Malformed, Reader};
 use paxoskv_core::paxos::{Acceptor, AcceptorState};
 use paxoskv_core::replica::{Contents, stored_acceptor, stored_epoch, stored_key};
 use paxoskv_core::storage::{Batch, Loaded, Record};
@@ -130,8 +130,12 @@ impl Disk {
             }
             self.records.insert(record.key, record.value);
         }
+        let replaced: Vec<_> = changed.iter().filter_map(|(id, row)| self.lowered_receipt(id, row)).collect();
         for (id, acceptor) in &changed {
             self.store_row(id, acceptor);
+        }
+        for page in replaced {
+            self.expired.extend(page.receipt().filter(|_| self.covers(&page.places).unwrap_or(false)));
         }
         for key in &batch.removes {
             self.records.remove(key);
@@ -147,6 +151,29 @@ impl Disk {
             }
         }
         changed
+    }
+
+    /// The receipt that `row` replaces with an older one. A store can drop one and learn the other in a single batch.
+    fn lowered_receipt(&self, id: &KeyId, row: &Acceptor) -> Option<EndedLeases> {
+        let new = ended_page(id, row)?.receipt()?;
+        ended_page(id, self.rows.get(id)?).filter(|old| old.receipt() > Some(new))
+    }
+
+    /// Whether the horizon of a receipt's key has reached its version. A receipt is `[writer, key, version]`.
+    fn covers(&self, receipt: &Value) -> Result<bool, Malformed> {
+        let version =
+            |reader: &mut Reader<'_>| reader.array_of(2).and_then(|()| Ok((reader.uint()?, reader.uint()?)));
+        let mut reader = Reader::new(receipt.cbor());
+        reader.array_of(3)?;
+        reader.bytes()?;
+        let start = reader.position();
+        reader.array_of(2)?;
+        reader.text()?;
+        reader.bytes()?;
+        let key = &receipt.cbor()[start..reader.position()];
+        let mut rows = self.rows.iter().filter(|(id, _)| id.key() == key);
+        let Some(horizon) = rows.find_map(|(id, row)| ended_page(id, row)) else { return Ok(false) };
+        Ok(version(&mut Reader::new(horizon.places.cbor()))? >= version(&mut reader)?)
     }
 
     fn store_row(&mut self, id: &KeyId, acceptor: &Acceptor) {
