@@ -92,6 +92,7 @@ const BY_STEPS: &[&str] = &[
     "hedges_are_limited",
     "recall_hedged_swaps",
     "retries_are_spread",
+    "sleep_lengthens_no_timeout",
     "retries_have_a_window",
     "voters_take_calls_back",
     "taken_calls_may_have_won",

@@ -27,6 +27,8 @@ super::group::group! { $ routing:
     leave_stranded_seats: LeaveStrandedSeats,
     /// Calls that have timed out together are not retried together again.
     retries_are_spread: RetriesAreSpread,
+    /// The timeout of a forwarded call grows only with the time for which this process has run.
+    sleep_lengthens_no_timeout: SleepLengthensNoTimeout,
     /// A node limits how many overdue calls it sends to seats at once.
     retries_have_a_window: RetriesHaveAWindow,
     /// A seat with a quorum executes the calls that it forwarded before it could vote, if others do not answer them.

@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use super::recall::Recall;
-use super::routing::is_hedgeable;
+use super::routing::{is_hedgeable, seat_timeout};
 use crate::replica::compat;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
 use crate::types::{Effect, Error, KeyId, SESSIONS};
 use crate::wire::{Op, Outcome};
+
+/// This many timeouts lengthen the next one even if they fall into pauses, as they do on a starved CPU.
+const ALWAYS_COUNTED: u32 = 3;
 
 /// A forwarded call that has no outcome yet.
 #[derive(Clone)]
@@ -37,6 +40,8 @@ pub(super) struct Call {
     /// When the latest request was sent.
     pub(super) since: Duration,
     pub(super) created: Duration,
+    /// How long this process has been paused since then.
+    pub(super) asleep: Duration,
     /// The number of slow seats that it has left.
     pub(super) hedges: usize,
     pub(super) recall: Recall,
@@ -70,6 +75,17 @@ impl Call {
         if self.link.is_some_and(|link| is_hedgeable(cx, &self.op, link, self.since)) {
             cx.probes.review(self.since);
         }
+    }
+
+    /// Lengthens the next timeout, unless this one has only expired because the process was paused. A device that often
+    /// sleeps would otherwise wait minutes before it repeats a lost request.
+    pub(super) fn record_timeout(&mut self, cx: &Context) {
+        let awake = cx.now.saturating_sub(self.created).saturating_sub(self.asleep);
+        let counts = self.timeouts < ALWAYS_COUNTED
+            || awake >= seat_timeout(&self.op, self.timeouts)
+            || !cx.rules.sleep_lengthens_no_timeout();
+        // A call that all seats have refused has no link, and its delay does not count as a timeout.
+        self.timeouts = self.timeouts.saturating_add((counts && self.link.is_some()).into());
     }
 
     /// Whether the latest request has spent little time in queues.

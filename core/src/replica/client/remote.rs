@@ -113,6 +113,7 @@ impl Remote {
                 is_void: false,
                 since: cx.now,
                 created: cx.now,
+                asleep: Duration::ZERO,
                 hedges: 0,
                 recall: Recall::default(),
             },
@@ -304,6 +305,12 @@ impl Remote {
         ids.into_iter().for_each(|id| self.send_to_next_seat(cx, electorate, id));
     }
 
+    /// Records a gap between two inputs. Up to a heartbeat of it is normal.
+    pub(crate) fn discount_pause(&mut self, cx: &Context, gap: Duration) {
+        let pause = gap.saturating_sub(cx.settings.heartbeat);
+        self.calls.iter_mut().for_each(|(_, call)| call.asleep = call.asleep.saturating_add(pause));
+    }
+
     /// Tries the next seat when [`Timer::TryAnotherSeat`] expires.
     pub(crate) fn ask_another(&mut self, cx: &mut Context, electorate: &Electorate, id: CallId) {
         if let Some(call) = self.calls.get_mut(&id) {
@@ -312,8 +319,7 @@ impl Remote {
             {
                 return cx.timers.set(at, Timer::TryAnotherSeat(id));
             }
-            // A call that all seats have refused has no link, and its delay does not count as a timeout.
-            call.timeouts = call.timeouts.saturating_add(call.link.is_some().into());
+            call.record_timeout(cx);
             self.send_to_next_seat(cx, electorate, id);
         }
     }

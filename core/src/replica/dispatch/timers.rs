@@ -25,6 +25,7 @@ impl Replica {
             self.detector.record_resumed(cx);
             self.expiry.resume(cx);
             self.peers.discount_pause(cx, cx.now.saturating_sub(previous));
+            self.remote.discount_pause(cx, cx.now.saturating_sub(previous));
             cx.pace.discount_pause(cx.now.saturating_sub(previous));
             self.stall.discount_pause(cx.now.saturating_sub(previous));
             cx.probes.record_resumed(cx.now);

@@ -372,6 +372,25 @@ fn a_burst_that_overflows_the_outbox_is_not_retried_as_a_burst() {
     assert!(!finishes(Rules::without(Rule::RetriesAreSpread)));
 }
 
+#[test]
+fn a_lost_request_is_soon_repeated_after_many_sleeps() {
+    let finishes = |rules: Rules| {
+        let mut world = World::new(rules, 1);
+        world.attested = true; // These links outlast a sleep.
+        world.begin(3);
+        world.loses_requests = true;
+        let call = world.call(4, get(&key("key")));
+        for _ in 0..20 {
+            world.now += 600 * SECOND;
+            world.pass(SECOND);
+        }
+        world.loses_requests = false;
+        world.finish(&[call], 40 * SECOND)
+    };
+    assert!(finishes(Rules::default()));
+    assert!(!finishes(Rules::without(Rule::SleepLengthensNoTimeout)));
+}
+
 /// Each new link repeats all queries, so the links must stop closing.
 #[test]
 fn a_burst_finishes_although_turns_outlast_the_peer_timeout() {

@@ -1,4 +1,4 @@
-//! Replicas whose links, disks and CPUs take time. Links are FIFO, lose nothing, and are redialled when they close.
+//! Replicas whose links, disks and CPUs take time. Links are FIFO, and are redialled when they close.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use paxoskv_core::replica::{Input, Output, Replica, Setup};
 use paxoskv_core::storage::Loaded;
 use paxoskv_core::transport::LinkId;
-use paxoskv_core::wire::{Op, Outcome, read_frame};
+use paxoskv_core::wire::{Message, Op, Outcome, read_frame};
 use paxoskv_core::{CallId, Moment, Opening, Rules, Seat, SessionId, SessionState, Settings};
 
 /// Times are in microseconds.
@@ -56,6 +56,8 @@ pub(super) struct World {
     pub(super) attested: bool,
     /// A seat whose writes never finish.
     pub(super) hung: Option<u8>,
+    /// Whether frames with an observer's request are lost.
+    pub(super) loses_requests: bool,
     /// Pairs of nodes that are not dialled, the lower one first.
     blocked: BTreeSet<(u8, u8)>,
     pub(super) now: u64,
@@ -234,6 +236,7 @@ impl World {
                     let took = if is_empty { 0 } else { self.jittered(delays.sync) };
                     self.post(name, now + took, Input::Persisted);
                 }
+                Output::Send { frame, .. } if self.loses_requests && has_request(&frame) => {}
                 Output::Send { link, frame } => {
                     self.send(name, link, now, Input::Frame { link, bytes: frame })
                 }
@@ -245,4 +248,8 @@ impl World {
             }
         }
     }
+}
+
+fn has_request(frame: &[u8]) -> bool {
+    read_frame(frame).unwrap().iter().any(|message| matches!(message, Message::Request { .. }))
 }
