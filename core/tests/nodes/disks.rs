@@ -12,7 +12,8 @@ use crate::virtual_time::{Begun, World, test};
 
 struct Controls {
     quota: Cell<u64>,
-    hangs: Cell<bool>,
+    /// The batches that succeed before the disk hangs.
+    batches_left: Cell<u32>,
 }
 
 struct Disk(MemoryStorage, Rc<Controls>);
@@ -23,7 +24,11 @@ impl Storage for Disk {
     }
 
     async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
-        if self.1.hangs.get() { std::future::pending().await } else { self.0.apply(batch).await }
+        let Some(left) = self.1.batches_left.get().checked_sub(1) else {
+            return std::future::pending().await;
+        };
+        self.1.batches_left.set(left);
+        self.0.apply(batch).await
     }
 
     fn default_quota(&self) -> u64 {
@@ -32,8 +37,8 @@ impl Storage for Disk {
 }
 
 /// Returns three seats, and the disk and the driver of the last.
-fn start(world: &mut World) -> ([Cluster; 3], Rc<Controls>, Begun<Result<(), Error>>) {
-    let disk = Rc::new(Controls { quota: Cell::new(1 << 20), hangs: Cell::new(false) });
+fn start(world: &mut World, batches: u32) -> ([Cluster; 3], Rc<Controls>, Begun<Result<(), Error>>) {
+    let disk = Rc::new(Controls { quota: Cell::new(1 << 20), batches_left: Cell::new(batches) });
     let last = Cluster::builder("test").seat(3).storage(Disk(MemoryStorage::new(), disk.clone()));
     let last = last.transport(world.network.endpoint("seat 3")).timer(world.timer.clone()).entropy([3; 32]);
     let (last, driver) = last.build().unwrap();
@@ -45,7 +50,7 @@ fn start(world: &mut World) -> ([Cluster; 3], Rc<Controls>, Begun<Result<(), Err
 #[test]
 fn the_quota_of_an_idle_cluster_follows_a_disk() {
     let mut world = World::new();
-    let (seats, disk, _driver) = start(&mut world);
+    let (seats, disk, _driver) = start(&mut world, u32::MAX);
     for (quota, expected) in [(10_000, Err("StoreFull")), (2 << 20, Ok(true))] {
         disk.quota.set(quota);
         world.pass(Duration::from_secs(2));
@@ -58,7 +63,7 @@ fn the_quota_of_an_idle_cluster_follows_a_disk() {
 #[test]
 fn a_lowered_quota_ends_with_its_seat() {
     let mut world = World::new();
-    let ([first, _second, last], disk, _driver) = start(&mut world);
+    let ([first, _second, last], disk, _driver) = start(&mut world, u32::MAX);
     disk.quota.set(1);
     world.pass(Duration::from_secs(2));
     assert_eq!(first.counters().quota_bytes, 1);
@@ -68,12 +73,27 @@ fn a_lowered_quota_ends_with_its_seat() {
     assert!(world.run(first.put("key", &1)).unwrap().won());
 }
 
+#[cfg(not(target_family = "wasm"))]
+#[test]
+fn a_disk_that_hangs_during_the_bootstrap_is_reported() {
+    for batches in 1..6 {
+        let mut world = World::new();
+        let ([first, _second, _last], disk, _driver) = start(&mut world, batches);
+        disk.batches_left.set(0);
+        world.run(first.put("key", &1)).unwrap();
+        world.pass(Duration::from_secs(10));
+        let last = world.run(first.status()).unwrap().seats[2];
+        let health = world.run(async move { first.health(false).await }).unwrap().unwrap();
+        assert_eq!(health.not_voting.contains(&last.seat), last.is_up(), "after {batches} batches");
+    }
+}
+
 #[test]
 fn leave_waits_only_until_the_disk_is_stalled() {
     for (hung_for, waits) in [(1, true), (10, false)] {
         let mut world = World::new();
-        let ([first, _second, last], disk, driver) = start(&mut world);
-        disk.hangs.set(true);
+        let ([first, _second, last], disk, driver) = start(&mut world, u32::MAX);
+        disk.batches_left.set(0);
         world.run(first.put("key", &1)).unwrap();
         world.pass(Duration::from_secs(hung_for));
         let left = world.begin(async move { last.leave().await });

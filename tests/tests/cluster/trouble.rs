@@ -34,15 +34,18 @@ fn hung_disks_are_reported_and_do_not_prevent_a_stop() {
         Process::start_by(&variables, &cluster.arguments(seat).list(), b"")
     });
     nodes.iter().for_each(|node| node.seats(true, 3));
+    // A seat logs its quorum before the bootstrap is on its disk. Its peers answer its reads only after that.
+    let get = |seat, path: &str| ask(&cluster.address(seat), &format!("GET {path}"), &[], b"");
+    (1..=3).for_each(|seat| _ = get(seat, "/v1/kv/key?timeout=60s").is(404));
     [2, 3].into_iter().for_each(|seat| fs::write(switch(seat), "").unwrap());
     let put = cluster.command(1, &["put", "key", "value", "--timeout", "60s"]);
     nodes[1..].iter().for_each(|node| _ = node.logs("the disk is stalled"));
-    let get = |seat, path: &str| ask(&cluster.address(seat), &format!("GET {path}"), &[], b"");
     for seat in 1..=3 {
         let url = format!("http://{}", cluster.address(seat));
-        until("no quorum", || (metric(&url, "quorum")? == 0).then_some(()));
+        let not_voting = || get(seat, "/v1/status").json()["not_voting"].take();
+        until("two seats that cannot vote", || (not_voting() == serde_json::json!([2, 3])).then_some(()));
+        assert_eq!(metric(&url, "quorum"), Some(0));
         assert_eq!(metric(&url, "disk_stalled"), Some((seat > 1).into()));
-        assert_eq!(get(seat, "/v1/status").json()["not_voting"], serde_json::json!([2, 3]));
         assert_eq!([get(seat, "/readyz").status, get(seat, "/healthz").status], [503, 200]);
     }
 

@@ -88,7 +88,11 @@ impl Peers {
     pub(crate) fn not_voting(&self, cx: &Context, membership: &Membership) -> Vec<Seat> {
         let abstains = |seat: &Seat| match cx.me.seat == Some(*seat) && membership.is_member(&cx.me) {
             true => !self.voting.votes,
-            false => self.electorate.voter(*seat).is_some_and(|link| self.abstains(link)),
+            // A holder whose disk hangs during the bootstrap never announces its cluster, so it is no voter.
+            false => {
+                membership.roster().holder(*seat).is_some()
+                    && self.electorate.claimant(*seat).is_some_and(|link| self.abstains(link))
+            }
         };
         self.electorate.seats().filter(abstains).collect()
     }
