@@ -15,8 +15,9 @@ use tracing::warn;
 #[cfg(feature = "disk")]
 use crate::storage::{Aside, LogStorage};
 
-/// How long to wait for libp2p's ports. Another process may have bound one meanwhile.
-const PORT_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to wait for libp2p's ports, which another process may have bound meanwhile. A closed QUIC connection keeps
+/// its port for up to nine round trips, and those take seconds on a slow link or a starved CPU.
+const PORT_TIMEOUT: Duration = Duration::from_secs(60);
 const PORT_PROBE_INTERVAL: Duration = Duration::from_millis(2);
 
 pub(crate) struct Resources {
