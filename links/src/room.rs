@@ -40,6 +40,54 @@ pub fn url(address: &str) -> String {
     [base.trim_end_matches('/'), PATH, query].concat()
 }
 
+/// What a connection does for its room. A full room still admits those that it needs for a quorum.
+///
+/// A peer states its role in the URL's query, which earlier relays ignore. The relay cannot verify it.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Role {
+    #[default]
+    Observer,
+    /// A node of a tab that claims a seat, or waits for one.
+    Spare,
+    /// A node of a tab that holds a seat.
+    Seat,
+}
+
+impl Role {
+    /// How many connections in this role a full room admits. A device has two, and leaves two dead ones behind when its
+    /// network changes. That is for three seats and two spares.
+    #[must_use]
+    pub const fn reserve(self) -> usize {
+        match self {
+            Self::Observer => 0,
+            Self::Spare => 8,
+            Self::Seat => 12,
+        }
+    }
+
+    fn parameter(self) -> Option<&'static str> {
+        match self {
+            Self::Observer => None,
+            Self::Spare => Some("paxoskv-role=spare"),
+            Self::Seat => Some("paxoskv-role=seat"),
+        }
+    }
+
+    /// Like [`url`], for a connection in this role.
+    #[must_use]
+    pub fn url(self, address: &str) -> String {
+        let Some(parameter) = self.parameter() else { return url(address) };
+        [url(address).as_str(), if address.contains('?') { "&" } else { "?" }, parameter].concat()
+    }
+
+    #[must_use]
+    pub fn from_query(query: &str) -> Self {
+        let is_stated = |role: &Self| query.split('&').any(|given| Some(given) == role.parameter());
+        [Self::Seat, Self::Spare].into_iter().find(is_stated).unwrap_or(Self::Observer)
+    }
+}
+
 /// A message from a peer to the relay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ToRelay<'a> {

@@ -39,7 +39,7 @@ pub(crate) struct RelayArgs {
     /// Limit on rooms
     #[arg(long, env = "PAXOSKV_MAX_ROOMS", value_name = "N", default_value_t = 1024, value_parser = count())]
     pub(crate) max_rooms: usize,
-    /// Limit on peers in one room; at most 1024
+    /// Limit on peers in one room, besides 20 places for seats; at most 1024
     #[arg(long, env = "PAXOSKV_MAX_PEERS", value_name = "N", default_value_t = 32,
           value_parser = count().range(1..=1024))]
     pub(crate) max_peers: usize,

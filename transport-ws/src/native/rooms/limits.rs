@@ -14,7 +14,7 @@ use crate::native::capacity::{ThrottledLog, lock};
 pub struct Limits {
     /// Rooms with at least one peer.
     pub rooms: usize,
-    /// Peers in one room.
+    /// Peers in one room, besides the reserve for seats.
     pub peers: usize,
     /// WebSockets, including those that have yet to join or are closing.
     pub connections: usize,

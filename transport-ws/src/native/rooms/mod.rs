@@ -22,7 +22,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use paxoskv_links::room::{PATH, Refusal, VERSION};
+use paxoskv_links::room::{PATH, Refusal, Role, VERSION};
 use tokio::sync::watch;
 
 use super::guard::Guard;
@@ -88,6 +88,7 @@ async fn accept(
         Err(reason) => return (StatusCode::UPGRADE_REQUIRED, reason).into_response(),
     };
     let client = relay.clients.address(connection.peer.ip(), request.headers());
+    let role = Role::from_query(request.uri().query().unwrap_or_default());
     let admitted = if relay.origins.as_ref().is_none_or(|guard| guard.lists_origin(request.headers())) {
         relay.clients.admit(client)
     } else {
@@ -100,7 +101,7 @@ async fn accept(
     tokio::spawn(async move {
         let Ok(socket) = upgraded.with_config(peer::config(&relay.limits)).await else { return };
         match admitted {
-            Ok(_admission) => peer::serve(&relay, socket, client).await,
+            Ok(_admission) => peer::serve(&relay, socket, client, role).await,
             Err(refused) => {
                 relay.log.record(client, &refused);
                 tokio::select! {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt, StreamExt};
-use paxoskv_links::room::{HEADER, PING_INTERVAL, Refusal, ToRelay, VERSION};
+use paxoskv_links::room::{HEADER, PING_INTERVAL, Refusal, Role, ToRelay, VERSION};
 use tokio::io::{self, AsyncWriteExt};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::error::{Error, ProtocolError};
@@ -31,11 +31,11 @@ pub(super) fn config(limits: &Limits) -> WebSocketConfig {
     config.max_write_buffer_size(2 * (config.write_buffer_size + limits.message))
 }
 
-pub(super) async fn serve(relay: &RoomRelay, mut socket: Socket, client: IpAddr) {
+pub(super) async fn serve(relay: &RoomRelay, mut socket: Socket, client: IpAddr, role: Role) {
     socket.get_mut().open();
     let mut is_stopping = relay.is_stopping.subscribe();
     let end = tokio::select! {
-        Err(end) = join_and_forward(relay, &mut socket, client) => end,
+        Err(end) = join_and_forward(relay, &mut socket, client, role) => end,
         _ = is_stopping.wait_for(|is_stopping| *is_stopping) => {
             Some(Refused::new(Refusal::Stopping, "the relay is stopping"))
         }
@@ -61,7 +61,12 @@ pub(super) async fn close(mut socket: Socket, end: End) {
     timeout(LINGER, closing).await.ok();
 }
 
-async fn join_and_forward(relay: &RoomRelay, socket: &mut Socket, client: IpAddr) -> Result<Infallible, End> {
+async fn join_and_forward(
+    relay: &RoomRelay,
+    socket: &mut Socket,
+    client: IpAddr,
+    role: Role,
+) -> Result<Infallible, End> {
     let (limits, now) = (&relay.limits, Instant::now());
     let (sink, stream) = socket.split();
     let (messages, bytes) = (Rate::new(limits.message_rate, now), Rate::new(limits.byte_rate, now));
@@ -69,7 +74,7 @@ async fn join_and_forward(relay: &RoomRelay, socket: &mut Socket, client: IpAddr
     let ToRelay::Join(room) = decode(&reader.next().await?)? else {
         return Err(malformed("the first message must join a room"));
     };
-    let member = relay.table.join(room)?;
+    let member = relay.table.join(room, role)?;
     tracing::debug!("{client} joined a room");
     tokio::select! {
         end = reader.forward(&member) => end,

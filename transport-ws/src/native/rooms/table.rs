@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Arc, Mutex};
 
-use paxoskv_links::room::{FromRelay, PeerId, Refusal, RoomId};
+use paxoskv_links::room::{FromRelay, PeerId, Refusal, Role, RoomId};
 use tokio::sync::{Notify, SetOnce};
 
 use super::limits::{Limits, Refused};
@@ -39,6 +39,7 @@ struct Room {
 
 #[derive(Default)]
 struct Peer {
+    role: Role,
     queue: VecDeque<Vec<u8>>,
     /// The bytes charged for `queue`.
     queued: usize,
@@ -123,19 +124,20 @@ impl Table {
         Self { limits, rooms: Mutex::default() }
     }
 
-    pub(super) fn join(&self, room_id: RoomId) -> Result<Member<'_>, Refused> {
+    pub(super) fn join(&self, room_id: RoomId, role: Role) -> Result<Member<'_>, Refused> {
         let (rooms, limits) = (&mut *lock(&self.rooms), &self.limits);
         if rooms.by_id.len() >= limits.rooms && !rooms.by_id.contains_key(&room_id) {
             let problem = "the relay has too many rooms; try again later";
             return Err(Refused::limit(Refusal::TooManyRooms, problem, "--max-rooms", limits.rooms));
         }
         let room = rooms.by_id.entry(room_id).or_default();
-        if room.peers.len() >= limits.peers || room.last_id == u32::MAX {
+        let has_reserve = room.peers.values().filter(|peer| peer.role == role).count() < role.reserve();
+        if (room.peers.len() >= limits.peers && !has_reserve) || room.last_id == u32::MAX {
             let problem = "the room is full; try again when a device has left";
             return Err(Refused::limit(Refusal::RoomFull, problem, "--max-peers", limits.peers));
         }
         room.last_id += 1;
-        let (id, mut peer) = (PeerId(room.last_id), Peer::default());
+        let (id, mut peer) = (PeerId(room.last_id), Peer { role, ..Peer::default() });
         let signals = Arc::clone(&peer.signals);
         rooms.queued +=
             peer.push(&FromRelay::Welcome { you: id, peers: room.peers.keys().copied().collect() });

@@ -4,7 +4,7 @@ use paxoskv_links::room::{FromRelay, MAX_PAYLOAD, PeerId, Refusal, ToRelay};
 use paxoskv_tests::http::ask;
 use tokio_tungstenite::tungstenite::Message;
 
-use super::harness::{FULL, Peer, Relay, assert_refused};
+use super::harness::{FULL, Peer, Relay, assert_refused, tcp};
 
 #[test]
 fn limits_rooms_and_frees_empty_ones() {
@@ -32,6 +32,18 @@ fn limits_peers_and_connections_until_one_leaves() {
         a.transfer(&mut b, 1);
         drop(b);
         relay.join_when_free(1);
+    }
+}
+
+#[test]
+fn a_full_room_has_a_limited_reserve_for_spares_and_seats() {
+    let (relay, mut peers) = (Relay::start("--max-peers 2"), Vec::new());
+    for (query, places) in
+        [("paxoskv-role=other", 2), ("a=b&paxoskv-role=seat", 12), ("paxoskv-role=spare", 8)]
+    {
+        let join = || Peer::over(tcp(&relay.at), &format!("{}?{query}", relay.url), &[]).join(1);
+        peers.extend((0..places).map(|_| join().unwrap()));
+        assert_refused(join(), Refusal::RoomFull, "--max-peers is 2");
     }
 }
 
