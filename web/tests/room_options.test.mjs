@@ -39,7 +39,6 @@ test("a foreign ticket's error says where it belongs", async () => {
     ["PAXOSKV:ABC", /paxoskv\/libp2p/],
     ["pass1.a.b", /paxoskv\/http/],
     [GOLDEN.replace("room1", "room2"), /newer release/],
-    [`https://localhost/#${GOLDEN}`, /only the part/],
   ]) {
     await isInvalid(join(alone({ ticket })), message);
   }

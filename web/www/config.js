@@ -1,5 +1,7 @@
 // The places of things, and the settings in the page's address.
 
+import { isRoomPage } from "./room_address.js";
+
 /**
  * The package: its smallest build, or the one that links to nodes where there are addresses. The path is right where this folder
  * is served beside `pkg`, and also where it is served as the root, since nothing is above the root.
@@ -9,7 +11,7 @@ export function packageFor({ ws }) {
   return new URL(`../pkg/${ws.length ? "ws/" : ""}paxoskv.js`, import.meta.url).href;
 }
 
-const isRoom = new URLSearchParams(location.search).has("room");
+const isRoom = isRoomPage();
 
 /** What runs the cluster that the page shows: this "tab", this "device" in a room, or the "node" that serves it. */
 export const HOST = document.body.dataset.backend === "node" ? "node" : isRoom ? "device" : "tab";

@@ -3,11 +3,13 @@
 // The ticket contains the secret, so it is only ever in the fragment, which browsers do not send. `relay=wss://HOST`
 // selects the relay of a new room, and `replace=manual` keeps observers from taking seats by themselves.
 
-const query = () => new URLSearchParams(location.search);
+// Chat applications may turn "#" into "%23", which moves the ticket into the query.
+const query = () => new URLSearchParams(location.search.replace(/%(25)*23room.*/i, ""));
 
+export const isRoomPage = () => query().has("room");
 export const isNewRoom = () => query().get("room") === "new";
 export const isManual = () => query().get("replace") === "manual";
-export const ticketInAddress = () => location.hash.slice(1);
+export const ticketInAddress = () => location.href;
 
 /** By default the page's own server, which has the page under `www/`. */
 export const relayAddress = () =>

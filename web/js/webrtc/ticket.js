@@ -1,6 +1,7 @@
 // Room tickets (`docs/internals/formats.md#room-tickets`).
 
 import { invalid } from "../common/errors.js";
+import { ticketsIn } from "./invitation.js";
 
 const PREFIX = "room1.";
 
@@ -40,24 +41,31 @@ export const newTicket = (options) =>
 function diagnose(text) {
   if (text.startsWith(PREFIX)) return "it is incomplete or damaged; copy it again";
   if (/^room\d+\./.test(text)) return "it was made by a newer release; update this application";
-  if (text.includes(PREFIX)) return `pass only the part of the link that starts with "${PREFIX}"`;
+  if (/^https?:/i.test(text)) return 'this link has no ticket; copy all of it, including the part after "#"';
   if (text.startsWith("pass1.")) return 'this is a pass for a native node; use it with "paxoskv/http"';
   if (/^paxoskv/i.test(text)) return 'this is a ticket for native nodes; use it with "paxoskv/libp2p"';
   return `expected the ticket of a room from createRoom, a string that starts with "${PREFIX}"`;
 }
 
-/** @param {string} text */
+/** @param {string} text It may continue beyond the ticket. */
 async function parse(text) {
-  const binary = atob(text.slice(PREFIX.length, MAX_TICKET).replaceAll("-", "+").replaceAll("_", "/"));
+  const base64 = text.slice(PREFIX.length, MAX_TICKET).padEnd(MAX_TICKET, "A");
+  const binary = atob(base64.replaceAll("-", "+").replaceAll("_", "/"));
   const body = Uint8Array.from(binary.slice(CHECKSUM), (character) => character.charCodeAt(0));
-  return ticketOf(body.slice(0, SECRET), JSON.parse(new TextDecoder().decode(body.slice(SECRET))));
+  const [array = ""] = new TextDecoder().decode(body.slice(SECRET)).match(/^\[("(\\.|[^"\\])*"|[^"\]])*]/) ?? [];
+  const ticket = await ticketOf(body.slice(0, SECRET), JSON.parse(array));
+  // Comparing the texts checks the prefix and the checksum.
+  return text.startsWith(ticket.text) ? [ticket] : [];
 }
 
-/** @param {unknown} given */
+/** @param {unknown} given A ticket, or a link or message that contains one. */
 export async function readTicket(given) {
   const text = typeof given === "string" ? given.trim() : "";
-  const ticket = await parse(text).catch(() => undefined);
-  // Comparing the texts checks the prefix and the checksum.
-  if (ticket?.text === text) return ticket;
-  throw invalid(`invalid ticket: ${diagnose(text)}`);
+  const found = ticketsIn(text);
+  const [ticket, ...others] = (await Promise.all(found.map((one) => parse(one).catch(() => [])))).flat();
+  // A short match may be part of a host name.
+  const likely = found.find((one) => one.length > SECRET || text.endsWith(one));
+  if (!ticket) throw invalid(`invalid ticket: ${diagnose(likely ?? text)}`);
+  if (others.some((other) => other.text !== ticket.text)) throw invalid("invalid ticket: it names several rooms");
+  return ticket;
 }

@@ -173,6 +173,9 @@ fn explains_bad_links_and_missing_servers() {
     device.click("#room-retry");
     device.shows("#own-seats", "This device has seat 1");
 
+    device.go(&format!("{page}%23{ticket})."));
+    device.shows("#own-seats", "This device has seat 1");
+
     for bad in [page, &link[..link.len() - 4], &format!("{page}#<img src=x>%")] {
         device.go(SITE);
         device.go(bad);
