@@ -11,6 +11,9 @@ pub struct WebRtcConfig {
     pub secret: Secret,
     /// STUN and TURN servers. Default: none, so devices on different networks usually stay relayed.
     pub ice_servers: Vec<IceServer>,
+    /// Whether data channels must use a TURN server, which hides this device's addresses from its peers. This is the
+    /// browser's `iceTransportPolicy: "relay"`. Default: `false`.
+    pub turn_only: bool,
     /// A text of at most 256 bytes that other nodes see in [`Peer::label`](crate::Peer::label). Default: empty.
     pub label: String,
     /// Whether this node has no seat. Two observers have no use for a link, and do not connect. Default: `false`.
@@ -30,6 +33,7 @@ impl WebRtcConfig {
         Self {
             secret,
             ice_servers: Vec::new(),
+            turn_only: false,
             label: String::new(),
             observer: false,
             group: None,

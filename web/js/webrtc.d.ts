@@ -14,6 +14,8 @@ export interface Signalling {
   subscribe(receive: (message: Uint8Array | ArrayBuffer) => void, id: string): () => void;
 }
 
+type IceServers = readonly { urls: string | string[]; username?: string; credential?: string }[];
+
 type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota";
 
 /** The ticket carries `sessionGrace`, `suspendAfter`, `maxKey` and `maxValue`, and `join` refuses other values. */
@@ -21,8 +23,13 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   /** The address of a `paxoskv relay`, such as `wss://relay.example.com`. In `join`, it overrides the ticket's. */
   relay?: string | undefined;
   signalling?: Signalling | undefined;
-  /** STUN and TURN servers. There are none by default, and they are not part of the ticket. */
-  iceServers?: readonly { urls: string | string[]; username?: string; credential?: string }[] | undefined;
+  /**
+   * STUN and TURN servers. There are none by default, and they are not part of the ticket. A function is called when
+   * data channels are opened, so it can renew passwords. If it fails or takes 10 s, its last result is used.
+   */
+  iceServers?: IceServers | (() => IceServers | Promise<IceServers>) | undefined;
+  /** With `"relay"`, data channels use only TURN, so peers do not learn this device's addresses. Default: `"all"`. */
+  iceTransportPolicy?: "all" | "relay" | undefined;
   /** How long a seat's device must be absent before this device takes the seat. Default: 30,000. `false`: never. */
   replaceAfter?: Milliseconds | false | undefined;
   /** How long a silent device keeps its sessions. Default: 5,000. */
@@ -105,6 +112,7 @@ export function createRoom(options: RoomOptions & ({ relay: string } | { signall
 /**
  * Joins a room. If a seat is free, it resolves once this device votes, so that a room of three can lose any device.
  * Once the relay is reached, it resolves anyway after 10 s, after 3 s if it finds no quorum, or at `timeout`.
+ * With a `timeout`, it waits for a relay that is down or full. `ticket` may be a whole link.
  */
 export function join(options: RoomOptions & { ticket: string }): Promise<Room>;
 export function join(ticket: string, options?: RoomOptions): Promise<Room>;

@@ -4,15 +4,17 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
-use js_sys::{Array, Function, TypeError, Uint8Array};
+use js_sys::{Array, Function, Promise, TypeError, Uint8Array};
 use paxoskv_core::codec::Writer;
 use paxoskv_core::{Error, Settings};
+use paxoskv_links::room::Role;
 use paxoskv_links::socket::{Inbox, SocketEvent, describe};
 use paxoskv_transport_webrtc::{
     IceServer, LinkSettings, Network, Peer, PeerId, Secret, Signal, Signalling, SignallingState, WebRtc,
     WebRtcConfig,
 };
 use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::JsFuture;
 
 use crate::answer::{Plain, bytes, object};
 use crate::ports::Clock;
@@ -33,8 +35,8 @@ extern "C" {
     fn queue_microtask(function: &Function);
 }
 
-/// Reads `setup.webrtc`: `secret`, either `relay` or `signalling`, and optionally `iceServers`, `label`, `group` and
-/// `onchange`.
+/// Reads `setup.webrtc`: `secret`, either `relay` or `signalling`, and optionally `iceServers`, `turnOnly`, `label`,
+/// `group`, and the functions `renewIceServers`, `role` and `onchange`.
 pub(crate) fn transport(
     setup: &Setup,
     settings: &Settings,
@@ -46,13 +48,14 @@ pub(crate) fn transport(
     }
     let secret = Secret::new(&Uint8Array::new(&options.get("secret")).to_vec());
     let mut config = WebRtcConfig::new(secret.map_err(|_| Error::invalid("the secret is empty"))?);
-    config.ice_servers = list(&options.get("iceServers")).iter().map(ice_server).collect();
+    config.ice_servers = ice_servers(&options.get("iceServers"));
+    config.turn_only = options.flag("turnOnly");
     config.label = options.get("label").as_string().unwrap_or_default();
     config.observer = setup.number("seat").is_none();
     config.group = options.number("group").map(|group| group as u32);
     config.link = LinkSettings::default().with_max_frame(settings.max_frame);
     let mut transport = match options.get("relay").as_string() {
-        Some(relay) => WebRtc::with_relay(&relay, config, clock.clone())?,
+        Some(relay) => WebRtc::with_relay_as(&relay, role(&options), config, clock.clone())?,
         None => {
             let bus = options.get("signalling").unchecked_into();
             let custom =
@@ -60,15 +63,35 @@ pub(crate) fn transport(
             WebRtc::with_signalling(custom, config, clock.clone())?
         }
     };
+    if let Ok(renew) = options.get("renewIceServers").dyn_into::<Function>() {
+        transport.ice_servers_from(move || {
+            let servers = JsFuture::from(Promise::resolve(&renew.call0(&JsValue::NULL).unwrap_or_default()));
+            async { ice_servers(&servers.await.unwrap_or_default()) }
+        });
+    }
     if let Ok(onchange) = options.get("onchange").dyn_into::<Function>() {
         transport.on_change(move |network| queue_microtask(&onchange.bind1(&JsValue::NULL, &bytes(network))));
     }
     Ok(Some(transport))
 }
 
+/// `role` returns `undefined` until the tab has read its store.
+fn role(options: &Setup) -> impl Fn() -> Option<Role> + use<> {
+    let role: Function = options.get("role").unchecked_into();
+    move || match role.call0(&JsValue::NULL).unwrap_or_else(|_| "".into()).as_string()?.as_str() {
+        "seat" => Some(Role::Seat),
+        "spare" => Some(Role::Spare),
+        _ => Some(Role::Observer),
+    }
+}
+
 /// Converts an array, a single item or `undefined` to an array.
 fn list(items: &JsValue) -> Array {
     if items.is_undefined() { Array::new() } else { Array::of1(items).flat(1) }
+}
+
+fn ice_servers(servers: &JsValue) -> Vec<IceServer> {
+    list(servers).iter().map(ice_server).collect()
 }
 
 fn ice_server(server: JsValue) -> IceServer {

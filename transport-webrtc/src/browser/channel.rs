@@ -14,11 +14,11 @@ use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
 use web_sys::{
     Event, MessageEvent, RtcConfiguration, RtcDataChannel, RtcDataChannelInit, RtcDataChannelState,
-    RtcDataChannelType, RtcIceCandidateInit, RtcIceServer, RtcPeerConnection, RtcPeerConnectionIceEvent,
-    RtcPeerConnectionState, RtcSdpType, RtcSessionDescriptionInit,
+    RtcDataChannelType, RtcIceCandidateInit, RtcIceServer, RtcIceTransportPolicy, RtcPeerConnection,
+    RtcPeerConnectionIceEvent, RtcPeerConnectionState, RtcSdpType, RtcSessionDescriptionInit,
 };
 
-use crate::config::IceServer;
+use crate::config::{IceServer, WebRtcConfig};
 
 /// The most packets that wait to be polled. Data channels have no receive back-pressure, so further ones are dropped.
 const WAITING: usize = 1024;
@@ -59,7 +59,7 @@ pub(super) struct Channel {
     listener: Closure<dyn FnMut(Event)>,
 }
 
-fn connect(servers: &[IceServer]) -> Result<RtcPeerConnection, JsValue> {
+fn connect(config: &WebRtcConfig, servers: &[IceServer]) -> Result<RtcPeerConnection, JsValue> {
     let convert = |IceServer { urls, username, credential }: &IceServer| {
         let server = RtcIceServer::new();
         server.set_urls(&urls.iter().map(JsValue::from).collect::<Array>());
@@ -69,15 +69,18 @@ fn connect(servers: &[IceServer]) -> Result<RtcPeerConnection, JsValue> {
     };
     let configuration = RtcConfiguration::new();
     configuration.set_ice_servers(&servers.iter().map(convert).collect::<Array>());
+    if config.turn_only {
+        configuration.set_ice_transport_policy(RtcIceTransportPolicy::Relay);
+    }
     RtcPeerConnection::new_with_configuration(&configuration)
 }
 
 /// Has the browser validate the servers, since a mistake would otherwise just leave all links relayed.
-pub(super) fn check(servers: &[IceServer]) -> Result<(), Error> {
+pub(super) fn check(config: &WebRtcConfig) -> Result<(), Error> {
     let class = Reflect::get(&js_sys::global(), &"RTCPeerConnection".into()).unwrap_or_default();
-    if !servers.is_empty() && class.is_function() {
+    if !config.ice_servers.is_empty() && class.is_function() {
         let invalid = |error| Error::invalid(format!("invalid ICE servers: {}", describe(&error)));
-        connect(servers).map_err(invalid)?.close();
+        connect(config, &config.ice_servers).map_err(invalid)?.close();
     }
     Ok(())
 }
@@ -109,8 +112,8 @@ fn translate(event: &Event, connection: &RtcPeerConnection) -> Option<ChannelEve
 
 impl Channel {
     /// Answers `offer`, or makes one. Returns `None` if the browser has no WebRTC, or too many connections.
-    pub(super) fn new(servers: &[IceServer], offer: Option<&str>) -> Option<Self> {
-        let connection = connect(servers).ok()?;
+    pub(super) fn new(config: &WebRtcConfig, servers: &[IceServer], offer: Option<&str>) -> Option<Self> {
+        let connection = connect(config, servers).ok()?;
         let options = RtcDataChannelInit::new();
         options.set_negotiated(true);
         options.set_id(0);

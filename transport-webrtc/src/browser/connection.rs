@@ -144,7 +144,7 @@ impl Connection {
         if shared.dials(self.peer) && self.link().is_some() {
             self.direct.maintain(&mut self.stream, shared);
         }
-        while let Some(packet) = self.direct.receive(&mut self.stream, shared.now, cx) {
+        while let Some(packet) = self.direct.receive(&mut self.stream, shared, cx) {
             self.receive(Route::Direct, &packet, shared);
         }
         if matches!(self.state, State::Pausing(at) if at <= shared.now) {
@@ -220,11 +220,7 @@ impl Connection {
                     channel.accept_answer(sdp);
                 }
             }
-            Record::Candidate(number, candidate) => {
-                if let Some(channel) = self.direct.channel(number) {
-                    channel.add_candidate(candidate);
-                }
-            }
+            Record::Candidate(number, candidate) => self.direct.add_candidate(number, candidate),
         }
     }
 }

@@ -16,8 +16,9 @@ use std::time::Duration;
 use paxoskv_core::transport::{CloseReason, Event, LinkId};
 use paxoskv_core::{Error, Timer, Transport};
 use paxoskv_links::random;
+use paxoskv_links::room::Role;
 
-use crate::config::WebRtcConfig;
+use crate::config::{IceServer, WebRtcConfig};
 use crate::network::{Network, Peer};
 use crate::protocol::wire::MAX_LABEL;
 use crate::signalling::{PeerId, Signal, Signalling, SignallingState};
@@ -35,8 +36,8 @@ pub struct WebRtc<C> {
     alarm: Alarm<C>,
     network: Network,
     on_change: Box<dyn FnMut(&Network)>,
-    /// Whether the signalling has ever accepted this node. A room that is full later may hold its own dead socket.
-    was_connected: bool,
+    /// Cleared once the signalling has accepted this node. A room that is full later may hold its own dead socket.
+    is_refusal_fatal: bool,
     flush_until: Option<Duration>,
     waker: Option<Waker>,
 }
@@ -54,7 +55,23 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
     ///
     /// Fails like [`with_signalling`](Self::with_signalling), or if the address is malformed or forbidden to this page.
     pub fn with_relay(address: &str, config: WebRtcConfig, timer: C) -> Result<Self, Error> {
-        Self::with_signalling(Relay::connect(address, &config, timer.clone())?, config, timer)
+        let role = if config.observer { Role::Observer } else { Role::Seat };
+        let relay = Relay::connect(address, &config, Box::new(move || Some(role)), timer.clone())?;
+        Self::with_signalling(relay, config, timer)
+    }
+
+    /// Like `with_relay`, for a node whose role changes. Refusals are left to the caller, who sees them in `Network`.
+    #[doc(hidden)]
+    pub fn with_relay_as(
+        address: &str,
+        role: impl Fn() -> Option<Role> + 'static,
+        config: WebRtcConfig,
+        timer: C,
+    ) -> Result<Self, Error> {
+        let relay = Relay::connect(address, &config, Box::new(role), timer.clone())?;
+        let mut transport = Self::with_signalling(relay, config, timer)?;
+        transport.is_refusal_fatal = false;
+        Ok(transport)
     }
 
     /// Creates a transport that finds its peers through the application's own signalling.
@@ -73,7 +90,7 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
         if config.secret.accepted().count() > 1 {
             return Err(Error::invalid("WebRTC links cannot accept a second secret: pass only one"));
         }
-        channel::check(&config.ice_servers)?;
+        channel::check(&config)?;
         let id = random().map_err(|error| Error::invalid(error.to_string()))?;
         let id = u64::from_be_bytes(id);
         let id = PeerId(config.group.map_or(id, |group| (u64::from(group) << 32) | (id >> 32)).max(1));
@@ -81,12 +98,21 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
         signalling.start(id);
         let (now, events) = (timer.now(), VecDeque::new());
         Ok(Self {
-            shared: Shared { id, config, signalling, now, events, last_link: 0, leaving: false },
+            shared: Shared {
+                id,
+                config,
+                signalling,
+                ice_source: None,
+                now,
+                events,
+                last_link: 0,
+                leaving: false,
+            },
             peers: Peers::default(),
             alarm: Alarm::new(timer),
             network: Network::default(),
             on_change: Box::new(|_| ()),
-            was_connected: false,
+            is_refusal_fatal: true,
             flush_until: None,
             waker: None,
         })
@@ -95,6 +121,15 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
     /// Sets the function that receives each new state of the connections. It runs inside the node's driver.
     pub fn on_change(&mut self, function: impl FnMut(&Network) + 'static) {
         self.on_change = Box::new(function);
+    }
+
+    /// Sets a function that supplies the ICE servers for each new data channel, so that TURN passwords can be renewed.
+    /// It replaces [`WebRtcConfig::ice_servers`]. The link is relayed while its result is pending.
+    pub fn ice_servers_from<F: Future<Output = Vec<IceServer>> + 'static>(
+        &mut self,
+        source: impl Fn() -> F + 'static,
+    ) {
+        self.shared.ice_source = Some(Box::new(move || Box::pin(source())));
     }
 
     /// Handles pending events and expired timers, then arms the next timer.
@@ -122,10 +157,10 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
     fn set_signalling(&mut self, state: SignallingState) {
         match &state {
             SignallingState::Connected => {
-                self.was_connected = true;
+                self.is_refusal_fatal = false;
                 self.peers.redial(self.shared.now);
             }
-            SignallingState::Refused(reason) if !self.was_connected => self.shared.refuse(reason),
+            SignallingState::Refused(reason) if self.is_refusal_fatal => self.shared.refuse(reason),
             _ => {}
         }
         if state != self.network.signalling {

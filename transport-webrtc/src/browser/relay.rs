@@ -8,7 +8,7 @@ use std::time::Duration;
 use paxoskv_core::{Error, Timer};
 use paxoskv_links::LinkSettings;
 use paxoskv_links::dialing::jittered;
-use paxoskv_links::room::{self, FromRelay, Refusal, RoomId, ToRelay};
+use paxoskv_links::room::{self, FromRelay, Refusal, Role, RoomId, ToRelay};
 use paxoskv_links::socket::{Forbidden, Inbox, Socket, SocketEvent};
 use paxoskv_sorted::Map;
 
@@ -20,12 +20,18 @@ use crate::signalling::{PeerId, Signal, Signalling, SignallingState};
 /// The silence after which the socket is replaced. After a change of network, it may never report an error.
 const TIMEOUT: Duration = Duration::from_secs(2 * room::PING_INTERVAL.as_secs() + 1);
 
-/// The highest `--max-peers`. `max_links` would be too few, since dead sockets and other observers are members too.
-const MAX_MEMBERS: usize = 1024;
+/// The size of a full room. `max_links` would be too few, since dead sockets and other observers are members too.
+const MAX_MEMBERS: usize = 1024 + Role::Spare.reserve() + Role::Seat.reserve();
+
+/// Returns this node's current role, or `None` while that is not known.
+pub(super) type RoleSource = Box<dyn Fn() -> Option<Role>>;
 
 pub(super) struct Relay<C> {
     address: String,
     room: RoomId,
+    role: RoleSource,
+    /// The role in the socket's URL. It is stated only once the room has been full, since a proxy may check the query.
+    stated: Role,
     settings: LinkSettings,
     alarm: Alarm<C>,
     inbox: Rc<RefCell<Inbox>>,
@@ -41,7 +47,12 @@ pub(super) struct Relay<C> {
 }
 
 impl<C: Timer + Clone + 'static> Relay<C> {
-    pub(super) fn connect(address: &str, config: &WebRtcConfig, timer: C) -> Result<Self, Error> {
+    pub(super) fn connect(
+        address: &str,
+        config: &WebRtcConfig,
+        role: RoleSource,
+        timer: C,
+    ) -> Result<Self, Error> {
         let invalid = |why: &str| Error::invalid(format!("cannot use the relay \"{address}\": {why}"));
         let host = address.strip_prefix("ws://").or_else(|| address.strip_prefix("wss://"));
         if host.is_none_or(|host| host.is_empty() || host.starts_with(['/', '?'])) {
@@ -50,6 +61,8 @@ impl<C: Timer + Clone + 'static> Relay<C> {
         let mut relay = Self {
             address: address.to_owned(),
             room: room_id(&config.secret),
+            role,
+            stated: Role::Observer,
             settings: config.link.clone(),
             alarm: Alarm::new(timer),
             inbox: Rc::default(),
@@ -64,7 +77,7 @@ impl<C: Timer + Clone + 'static> Relay<C> {
     }
 
     fn dial(&mut self) -> Result<(), Forbidden> {
-        self.socket = Some(Socket::dial(&room::url(&self.address), 0, &self.inbox)?);
+        self.socket = Some(Socket::dial(&self.stated.url(&self.address), 0, &self.inbox)?);
         // Opening takes several round trips, so every other attempt gets more time.
         self.due = self.alarm.now() + TIMEOUT * (1 + self.failures % 2);
         Ok(())
@@ -80,6 +93,7 @@ impl<C: Timer + Clone + 'static> Relay<C> {
 
     fn disconnect(&mut self, pause: Duration) {
         (self.socket, self.inbox) = (None, Rc::default());
+        self.stated = Role::Observer;
         self.members.clear();
         self.due = self.alarm.now() + pause;
     }
@@ -91,6 +105,18 @@ impl<C: Timer + Clone + 'static> Relay<C> {
             "cannot reach the relay at {}: {why}",
             self.address
         )))
+    }
+
+    /// Tries a full room again if this node may have a claim to its reserve.
+    fn room_is_full(&mut self, reason: &str) -> Option<Signal> {
+        let role = (self.role)();
+        if role.is_some_and(|role| role.reserve() <= self.stated.reserve()) {
+            return Some(self.closed(Refusal::RoomFull.code(), reason));
+        }
+        self.disconnect(if role.is_some() { Duration::ZERO } else { self.settings.backoff(self.failures) });
+        self.failures = self.failures.saturating_add(1);
+        self.stated = role.unwrap_or(Role::Observer);
+        None
     }
 
     fn closed(&mut self, code: u16, reason: &str) -> Signal {
@@ -162,6 +188,9 @@ impl<C: Timer + Clone + 'static> Signalling for Relay<C> {
                 }
                 Some(SocketEvent::Message(message)) => self.receive(&message),
                 Some(SocketEvent::Invalid(why)) => Some(self.unreachable(why)),
+                Some(SocketEvent::Closed { code, reason }) if code == Refusal::RoomFull.code() => {
+                    self.room_is_full(&reason)
+                }
                 Some(SocketEvent::Closed { code, reason }) => Some(self.closed(code, &reason)),
                 None if self.alarm.now() < self.due => {
                     self.inbox.borrow_mut().waker = Some(cx.waker().clone());

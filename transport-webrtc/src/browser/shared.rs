@@ -1,18 +1,23 @@
 //! The state that all connections of a transport use.
 
 use std::collections::VecDeque;
+use std::future::ready;
+use std::pin::Pin;
 use std::time::Duration;
 
 use paxoskv_core::transport::Event;
 
-use crate::config::WebRtcConfig;
+use crate::config::{IceServer, WebRtcConfig};
 use crate::protocol::wire::{Body, Envelope};
 use crate::signalling::{PeerId, Signalling};
+
+pub(super) type IceServers = Pin<Box<dyn Future<Output = Vec<IceServer>>>>;
 
 pub(super) struct Shared {
     pub(super) id: PeerId,
     pub(super) config: WebRtcConfig,
     pub(super) signalling: Box<dyn Signalling>,
+    pub(super) ice_source: Option<Box<dyn Fn() -> IceServers>>,
     /// The time of the current call.
     pub(super) now: Duration,
     /// Events for the core.
@@ -26,6 +31,13 @@ pub(super) struct Shared {
 impl Shared {
     pub(super) fn signal(&mut self, to: Option<PeerId>, body: Body<'_>) {
         self.signalling.send(to, Envelope { from: self.id, to, body }.encode());
+    }
+
+    pub(super) fn ice_servers(&self) -> IceServers {
+        match &self.ice_source {
+            Some(source) => source(),
+            None => Box::pin(ready(self.config.ice_servers.clone())),
+        }
     }
 
     pub(super) fn dials(&self, peer: PeerId) -> bool {

@@ -11,7 +11,7 @@ import { Cluster } from "./cluster.js";
 import { joinFreeSeat } from "./free_seat.js";
 import { endAbandoned } from "./held.js";
 import { warnAboutJoin } from "./join_warnings.js";
-import { load, loadOnce } from "./load.js";
+import { load, loadOnce, loadWithin } from "./load.js";
 import { findAdvice } from "./origin.js";
 import { OPTIONS, makePlan } from "./plan.js";
 import { leaveOut } from "./seats.js";
@@ -43,11 +43,11 @@ export function joinWith(imported, locate, loadMissingBuild) {
     const isFree = given?.seat === "free";
     const options = read("join", isFree ? { ...given, seat: [] } : given, OPTIONS);
     text(name, "name");
-    const loading = loadMissingBuild?.(imported, options) ?? loadImported();
+    const begin = () => loadMissingBuild?.(imported, options) ?? loadImported();
     const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
     return clock.within(options.timeout, late, async (timeout) => {
       const signals = [options.signal, timeout];
-      const wasm = await unlessAborted(loading, ...signals);
+      const wasm = await loadWithin(begin, options, timeout);
       const plan = makePlan(wasm, name, options, hasChosenSeat);
       warn(name, given ?? {}, plan);
       if (isFree) {

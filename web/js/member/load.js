@@ -1,7 +1,10 @@
 // Loads the WebAssembly.
 
+import { clock } from "../common/clock.js";
 import { ignore, refused } from "../common/errors.js";
 import { isWorkerd } from "../common/realms.js";
+import { anySignal } from "../common/signals.js";
+import { unlessAborted } from "../common/waiting.js";
 import { buildOf } from "./plan.js";
 
 /** The dev server of Vite before version 8 moves the package's modules, but not the file at `path` in the package. */
@@ -14,6 +17,21 @@ export function outsideViteDeps(url, path) {
 export function loadOnce(begin) {
   let loading;
   return () => (loading ??= begin().catch((error) => Promise.reject(((loading = undefined), error))));
+}
+
+/** Repeats a failed download if the caller has set a timeout. Once `late` is aborted, the last failure is the error. */
+export async function loadWithin(begin, { timeout = Infinity, signal = undefined }, late) {
+  for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
+    try {
+      return await unlessAborted(begin(), signal, late);
+    } catch (error) {
+      // Network errors and HTTP errors have this name.
+      if (timeout === Infinity || error?.cause?.name !== "TypeError") throw error;
+      await clock.sleep(pause, anySignal(signal, late));
+      signal?.throwIfAborted();
+      if (late.aborted) throw error;
+    }
+  }
 }
 
 /** workerd compiles only imported WebAssembly, so there is nothing to locate: `initSync` must have been called. */

@@ -1,16 +1,18 @@
 // Creates, joins and deletes rooms.
 
 import { clock } from "../common/clock.js";
-import { PaxosError, ignore, invalid, refused } from "../common/errors.js";
+import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
 import { start } from "../member/join.js";
-import { load, loadOnce } from "../member/load.js";
+import { load, loadOnce, loadWithin } from "../member/load.js";
 import { makePlan } from "../member/plan.js";
 import { arrive } from "./arrival.js";
+import { connect, failureOf } from "./connect.js";
 // @ts-expect-error The build generates this module.
 import * as wasm from "./glue.js";
+import { checkNoMissedInvitation, noteJoin } from "./invitation.js";
 import { Transports } from "./network.js";
 import { checkSecureContext, readOptions, withSessionTimes, withTicket } from "./options.js";
 import { ownLink } from "./own_link.js";
@@ -38,6 +40,7 @@ export async function createRoom(given) {
   if (!options.relay && !options.signalling) {
     throw invalid("options.relay: expected the address of a `paxoskv relay`, unless `signalling` is set");
   }
+  checkNoMissedInvitation();
   const ticket = await newTicket(withSessionTimes(options));
   try {
     return await enter(ticket, withTicket(options, ticket), true);
@@ -52,6 +55,7 @@ export async function join(first, second) {
   if (typeof first !== "string") warnAllIgnored(second, "join({ ticket }) takes all options in its first argument");
   const given = typeof first === "string" ? { ticket: first, ...second } : first;
   const { ticket: text, ...options } = readOptions("join", given);
+  noteJoin();
   const ticket = await readTicket(text);
   if (!ticket.settings.relay && !options.relay && !options.signalling) {
     throw invalid("options.signalling: required, because this room was created without a relay");
@@ -71,14 +75,17 @@ export async function deleteRoom(ticket) {
 function enter(ticket, options, mayBootstrap) {
   const transports = new Transports({ ...options, secret: ticket.secret });
   const room = { transports, replaceAfter: options.replaceAfter, mayBootstrap };
-  const late = () => new PaxosError("Timeout", "timed out while joining: check the relay, or increase options.timeout");
+  const late = () =>
+    failureOf(transports.view()) ??
+    new PaxosError("Timeout", "timed out while joining: check the relay, or increase options.timeout");
   return clock.within(options.timeout, late, async (/** @type {AbortSignal} */ timeout) => {
     const signals = [options.signal, timeout];
-    await unlessAborted(loadWasm(), ...signals);
+    await loadWithin(loadWasm, options, timeout);
     const plan = makePlan(wasm, ticket.name, { ...options, links: ownLink(), seat: [SLOT], spare: true });
     const setup = { ...plan.setup, webrtc: transports.setup() };
     const makeSpare = (/** @type {Tab} */ tab) => new Seating(tab, room);
     const tab = await unlessAborted(start({ ...plan, setup, makeSpare }, signals), ...signals);
+    transports.holdsSeat = () => Object(tab.spare).holdsSeat;
     transports.onchange = () => {
       tab.advice = adviceFor(transports.view());
       tab.changed();
@@ -86,7 +93,8 @@ function enter(ticket, options, mayBootstrap) {
     transports.onchange();
     const handle = new Room(tab, ticket.text, transports);
     try {
-      await connect(tab, transports, signals, () => !mayBootstrap || (tab.seat && transports.isSeatConnected));
+      const isReady = () => !mayBootstrap || (tab.seat && transports.isSeatConnected);
+      await connect(tab, transports, { signals, timeout: options.timeout }, isReady);
       // A seat answers a read only once its bootstrap is durable.
       if (mayBootstrap) await handle.get(0, { signal: anySignal(...signals) });
       else await arrive(tab, timeout, options.signal);
@@ -98,14 +106,4 @@ function enter(ticket, options, mayBootstrap) {
     room.mayBootstrap = false;
     return handle;
   });
-}
-
-/** @type {(tab: Tab, transports: Transports, signals: AbortSignal[], isReady: () => unknown) => Promise<void>} */
-async function connect(tab, transports, signals, isReady) {
-  const settled = () => {
-    const view = transports.view();
-    return (view.signalling === "connected" ? isReady() : view.signalling !== "connecting") && view;
-  };
-  const { signalling, reason } = await tab.changes.until(settled, tab.leaving, ...signals);
-  if (signalling !== "connected") throw refused(reason);
 }

@@ -3,6 +3,7 @@
 import { randomHex } from "../browser/channel.js";
 import { decode } from "../common/decode.js";
 import { ignore } from "../common/errors.js";
+import { iceSetup } from "./ice.js";
 
 /** @import { Network, Peer, Signalling, Status } from "../webrtc.js" */
 /** @typedef {Omit<Network, "peers"> & { refusal?: string, peers: { label: string, direct: boolean }[] }} Report */
@@ -20,6 +21,8 @@ const checked = (bus) => ({
 
 export class Transports {
   onchange = ignore;
+  /** @type {() => boolean | undefined} Whether a full relay must admit this tab, once that is known. */
+  holdsSeat = () => undefined;
   #id = randomHex(8);
   #shared;
   /** @type {Report} */
@@ -28,8 +31,9 @@ export class Transports {
   #seat;
 
   /** @param {{ secret: Uint8Array, relay?: string, signalling?: Signalling, iceServers?: RTCIceServer[] }} options */
-  constructor({ secret, relay, signalling, iceServers }) {
-    this.#shared = { secret, iceServers, ...(signalling ? { signalling: checked(signalling) } : { relay }) };
+  constructor({ secret, relay, signalling, ...options }) {
+    const way = signalling ? { signalling: checked(signalling) } : { relay, role: () => this.#role() };
+    this.#shared = { secret, ...iceSetup(options), ...way };
   }
 
   /** @param {number} [seat] Returns `setup.webrtc` for the node that claims this seat, or for the observer. */
@@ -43,6 +47,12 @@ export class Transports {
     // The nodes of one tab are linked in memory.
     const group = parseInt(this.#id.slice(0, 8), 16);
     return { ...this.#shared, group, label: `${this.#id}/${seat ?? ""}`, onchange };
+  }
+
+  #role() {
+    const holdsSeat = this.holdsSeat();
+    if (holdsSeat === undefined) return undefined;
+    return holdsSeat ? "seat" : this.#seat ? "spare" : "observer";
   }
 
   get isSeatConnected() {

@@ -2,11 +2,12 @@
 
 import { invalid, refused } from "../common/errors.js";
 import { read } from "../common/options.js";
+import { ICE_SERVERS, areIceServers } from "./ice.js";
 import { MAX_RELAY } from "./ticket.js";
 
 const NAMES =
   "relay signalling iceServers replaceAfter storage persist sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota timeout signal";
+  "maxValue quota iceTransportPolicy timeout signal";
 
 /** In milliseconds. They are longer than between servers, because wireless links stall. */
 const DEFAULTS = { replaceAfter: 30_000, peerTimeout: 4_000 };
@@ -23,9 +24,6 @@ const kind = (expected, isValid) => ({
 
 const isString = (/** @type {unknown} */ value) => typeof value === "string";
 
-/** @param {RTCIceServer | undefined} server */
-const isIceServer = (server) => [server?.urls, server?.username ?? "", server?.credential ?? ""].flat().every(isString);
-
 const KINDS = {
   relay: kind(
     "the address of a relay, such as wss://relay.example.com",
@@ -35,9 +33,10 @@ const KINDS = {
     [send, subscribe].every((method) => typeof method === "function"),
   ),
   iceServers: kind(
-    "an array of { urls, username?, credential? }",
-    (value) => Array.isArray(value) && value.every(isIceServer),
+    `${ICE_SERVERS}, or a function that returns one`,
+    (value) => typeof value === "function" || areIceServers(value),
   ),
+  iceTransportPolicy: kind('"all" or "relay"', (value) => value === "all" || value === "relay"),
   replaceAfter: kind(
     "a non-negative number of milliseconds, or false",
     (value) => value === false || (typeof value === "number" && value >= 0),

@@ -87,6 +87,12 @@ export class Seating {
     return this.first && ownSeat(this.first);
   }
 
+  /** Whether the store has a seat by its own roster. `undefined` while it is being read. */
+  get holdsSeat() {
+    if (this.newcomer || !this.hasStore) return this.nodes.some((node) => assignedSeat(node.status));
+    return this.nodes.length > 0 || undefined;
+  }
+
   /** Holds or seeks a seat until the tab leaves. A frozen tab passes the store to the device's other tabs. */
   async hold() {
     const tab = this.#tab;

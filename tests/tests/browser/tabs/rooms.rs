@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use paxoskv_browsers::{Browser, Kind, Process, Site, Tab, in_all_browsers};
-use paxoskv_tests::processes::program;
+use paxoskv_tests::processes::{free_port, program};
 use serde_json::{Value, json};
 
 in_all_browsers!(tabs_share_one_seat_until_the_room_is_deleted);
@@ -14,8 +14,12 @@ const SIGNALLING: &str = include_str!("../../../../web/examples/bundlers/room/si
 
 /// Starts a relay, and returns it with its address.
 pub(crate) fn relay(arguments: &[&str]) -> (Process, String) {
+    relay_at("127.0.0.1:0", arguments)
+}
+
+fn relay_at(address: &str, arguments: &[&str]) -> (Process, String) {
     let mut command = Command::new(program());
-    command.args(["relay", "--listen", "127.0.0.1:0"]).args(arguments);
+    command.args(["relay", "--listen", address]).args(arguments);
     Process::start(command, |line| line.strip_prefix("relay listening on ").map(String::from))
 }
 
@@ -129,6 +133,45 @@ fn relay_failures_are_reported_and_leave_no_data() {
     drop(running);
     tab.run("await until(cluster.networks(), ({ signalling }) => signalling === 'unreachable')");
     assert_eq!(tab.put("alone", json!(1))["won"], true);
+}
+
+#[test]
+fn a_seat_returns_to_a_room_that_is_full_of_waiting_tabs() {
+    let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&["--max-peers", "2"]));
+    let sites = [(); 2].map(|()| Site::new());
+    let [host, guests] = sites.each_ref().map(|site| open(&browser, site));
+    let ticket = create(&host, &address);
+    host.run("await cluster.leave()");
+    let wait = format!("rooms.join({ticket}, {{ timeout: 600_000 }})");
+    guests.run(&format!("[window.cluster] = await Promise.all([{wait}, {wait}])"));
+    fails(&guests, &format!("await rooms.join({ticket})"), "Refused", "the room is full");
+    join(&host, &ticket);
+    assert_eq!(guests.get("k")["value"], 1);
+}
+
+#[test]
+fn a_call_with_a_timeout_waits_for_a_relay_that_is_down_or_full() {
+    let (browser, site, at) =
+        (Browser::start(Kind::Chromium), Site::new(), format!("127.0.0.1:{}", free_port()));
+    let (running, address) = relay_at(&at, &["--max-rooms", "1"]);
+    let tab = open(&browser, &site);
+    let ticket = create(&tab, &address);
+    // Starts a call, and returns once one of its sockets has failed.
+    let start = |call: &str| {
+        tab.run(&format!(
+            "await new Promise((failed) => {{
+               window.WebSocket = class extends WebSocket {{ close() {{ super.close(); failed(); }} }};
+               window.pending = rooms.{call};
+             }})"
+        ))
+    };
+    start(&format!("createRoom({{ relay: '{address}', timeout: 600_000 }})"));
+    tab.run("await cluster.leave(); await (await pending).leave()");
+
+    drop(running);
+    start(&format!("join({ticket}, {{ timeout: 600_000 }})"));
+    let _relay = relay_at(&at, &[]);
+    assert_eq!(tab.run("return (await (await pending).get('k')).value"), 1);
 }
 
 #[test]
