@@ -12,13 +12,23 @@ use crate::processes::Process;
 /// Several bridges, and machines that are plugged into them. All of it goes when this is dropped.
 pub struct Network {
     name: String,
+    bridges: u8,
     machines: Vec<String>,
+}
+
+/// How a router's NAT chooses outer ports.
+#[derive(Clone, Copy)]
+pub enum Mapping {
+    /// One port for all destinations, as in most home routers.
+    KeepsPorts,
+    /// A new port for each destination. Hole punching fails between two such symmetric NATs.
+    RandomPorts,
 }
 
 /// What a router does that hides those behind it: what comes from outside unasked gets no answer at all.
 const HIDING: &str = "
     table ip hiding {
-        chain out { type nat hook postrouting priority 100; oifname OUTER masquerade; }
+        chain out { type nat hook postrouting priority 100; oifname OUTER masquerade FLAGS; }
         chain through {
             type filter hook forward priority 0; policy drop;
             ct state established,related accept; iifname INNER accept;
@@ -58,15 +68,23 @@ impl Network {
     pub fn new(bridges: u8) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
         let name = format!("pkv-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        let network = Self { name, machines: Vec::new() };
-        let hub = network.hub();
-        ip(&format!("netns add {hub}"));
-        for bridge in 1..=bridges {
-            // Browsers resolve each other's WebRTC candidates by multicast DNS.
-            ip(&format!("-n {hub} link add bridge{bridge} type bridge mcast_snooping 0"));
-            ip(&format!("-n {hub} link set bridge{bridge} up"));
+        let mut network = Self { name, bridges: 0, machines: Vec::new() };
+        ip(&format!("netns add {}", network.hub()));
+        for _ in 0..bridges {
+            network.bridge();
         }
         network
+    }
+
+    /// Adds a bridge, and returns its number.
+    #[track_caller]
+    pub fn bridge(&mut self) -> u8 {
+        self.bridges += 1;
+        let (hub, bridge) = (self.hub(), self.bridges);
+        // Browsers resolve each other's WebRTC candidates by multicast DNS.
+        ip(&format!("-n {hub} link add bridge{bridge} type bridge mcast_snooping 0"));
+        ip(&format!("-n {hub} link set bridge{bridge} up"));
+        bridge
     }
 
     fn hub(&self) -> String {
@@ -96,9 +114,17 @@ impl Network {
     /// A router between two bridges: it lets machines of the inner one out under its own address, and nobody in.
     #[track_caller]
     pub fn router(&mut self, outer: u8, inner: u8) -> u8 {
+        self.router_with(outer, inner, Mapping::KeepsPorts)
+    }
+
+    /// Like [`router`](Self::router), with a choice of NAT.
+    #[track_caller]
+    pub fn router_with(&mut self, outer: u8, inner: u8, mapping: Mapping) -> u8 {
         let number = self.machine(&[outer, inner]);
         let machine = &self.machines[usize::from(number) - 1];
         let rules = HIDING.replace("OUTER", &format!("eth{outer}")).replace("INNER", &format!("eth{inner}"));
+        let rules =
+            rules.replace("FLAGS", if matches!(mapping, Mapping::RandomPorts) { "fully-random" } else { "" });
         ip(&format!("netns exec {machine} sysctl -q net.ipv4.ip_forward=1"));
         run(&["netns", "exec", machine, "nft", &rules]);
         number

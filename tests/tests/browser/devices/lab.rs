@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::process::Command;
 
 use paxoskv_browsers::{self as browsers, Browser, Kind, Tab};
-use paxoskv_tests::network::Network;
+use paxoskv_tests::network::{Mapping, Network};
 use paxoskv_tests::processes::Process;
 use paxoskv_tests::tls::{Authority, Issued};
 
@@ -45,6 +45,17 @@ impl Lab {
         relay
     }
 
+    /// Starts a STUN and TURN server with further options. Dropping the result kills it.
+    pub(super) fn coturn(&self, options: &str) -> (browsers::Process, tempfile::TempDir) {
+        let files = tempfile::tempdir().unwrap();
+        let command = format!(
+            "turnserver -n -L {HOST} -E {HOST} {options} -r lab --no-tls --no-dtls --no-cli \
+             --log-file stdout --pidfile {0}/pid --db {0}/db",
+            files.path().display()
+        );
+        (serve(&self.network, &command.split(' ').collect::<Vec<_>>(), "Total General servers"), files)
+    }
+
     /// Cuts a device off from the others and from the relay, but not from the web server, until it is unblocked.
     pub(super) fn isolate(&self, device: &Device) {
         self.network.block_udp(device.machine);
@@ -53,19 +64,27 @@ impl Lab {
 
     /// Plugs in a new device, which shows the empty page.
     pub(crate) fn device(&mut self, kind: Kind) -> Device {
-        let (machine, browser) = self.browser(kind);
-        let device = Device { machine, tab: browser.open(SITE) };
-        device.prepare();
-        device
+        Device::new(self.browser(kind))
+    }
+
+    /// Like [`device`](Self::device), on a private network with a router of its own.
+    pub(super) fn device_behind_nat(&mut self, kind: Kind, mapping: Mapping) -> Device {
+        let bridge = self.network.bridge();
+        let router = self.network.router_with(1, bridge, mapping);
+        Device::new(self.browser_on(kind, bridge, router))
     }
 
     /// Plugs in a new machine, and starts a browser on it.
     pub(super) fn browser(&mut self, kind: Kind) -> (u8, Browser) {
-        let machine = self.network.machine(&[1]);
+        // Chromium gathers no candidates without a default route. The server forwards nothing.
+        self.browser_on(kind, 1, SERVER)
+    }
+
+    fn browser_on(&mut self, kind: Kind, bridge: u8, gateway: u8) -> (u8, Browser) {
+        let machine = self.network.machine(&[bridge]);
         // A link-local address appears a moment later, and Chromium aborts its requests when addresses change.
         self.network.disable_ipv6(machine);
-        // Chromium gathers no candidates without a default route. The server forwards nothing.
-        self.network.route(machine, 1, SERVER);
+        self.network.route(machine, bridge, gateway);
         (machine, Browser::in_namespace(kind, &self.network.on(machine)))
     }
 }
@@ -91,6 +110,12 @@ pub(crate) struct Device {
 }
 
 impl Device {
+    fn new((machine, browser): (u8, Browser)) -> Self {
+        let device = Self { machine, tab: browser.open(SITE) };
+        device.prepare();
+        device
+    }
+
     /// Defines the globals of `device.js` in a page that has just loaded.
     pub(super) fn prepare(&self) {
         self.run("await import('/device.js')");

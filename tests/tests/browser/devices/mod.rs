@@ -17,6 +17,7 @@ mod conformance;
 mod guide;
 mod history;
 pub(crate) mod lab;
+mod nat;
 mod page;
 mod paths;
 mod room;

@@ -3,7 +3,7 @@
 use paxoskv_browsers::Kind::{Chromium, Firefox};
 use serde_json::json;
 
-use super::lab::{HOST, Lab, RELAY, serve};
+use super::lab::{HOST, Lab, RELAY};
 use super::room::{MIB, Room, agree, exchange_large_values, long_grace};
 
 #[test]
@@ -80,14 +80,8 @@ fn traffic_moves_to_the_relay_when_udp_stops_and_back_when_it_returns() {
 
 #[test]
 fn a_configured_turn_server_links_devices_that_cannot_reach_each_other() {
-    let (mut lab, files) = (Lab::new(), tempfile::tempdir().unwrap());
-    let relay = lab.relay(&[]);
-    let command = format!(
-        "turnserver -n -L {HOST} -E {HOST} -a -u user:password -r lab --no-tls --no-dtls --no-cli \
-         --log-file stdout --pidfile {0}/pid --db {0}/db",
-        files.path().display()
-    );
-    let turn = serve(&lab.network, &command.split(' ').collect::<Vec<_>>(), "Total General servers");
+    let mut lab = Lab::new();
+    let (relay, turn) = (lab.relay(&[]), lab.coturn("-a -u user:password"));
     let devices = [Chromium, Firefox, Chromium].map(|kind| lab.device(kind));
     let all @ [a, ..] = devices.each_ref();
     for device in all {

@@ -1,6 +1,7 @@
 //! A room in the lab, and the checks that several tests make on it.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use paxoskv_browsers::{Call, Kind};
 use serde_json::{Value as Json, json};
@@ -17,8 +18,8 @@ pub(super) fn long_grace() -> Json {
 
 pub(super) struct Room {
     pub(super) ticket: Json,
-    /// The options of every device.
-    options: Json,
+    /// The options of every device, as a JavaScript expression.
+    options: String,
 }
 
 impl Room {
@@ -29,7 +30,7 @@ impl Room {
     }
 
     /// Like [`of`](Self::of), for existing devices. The two guests join at the same time.
-    pub(super) fn form(devices: &[Device; 3], relay: &str, options: Json) -> Self {
+    pub(super) fn form(devices: &[Device; 3], relay: &str, options: impl Display) -> Self {
         let room = Self::create(&devices[0], relay, options);
         on_all(&[&devices[1], &devices[2]], &room.joining());
         devices.iter().for_each(Device::votes);
@@ -39,12 +40,12 @@ impl Room {
     }
 
     #[track_caller]
-    pub(super) fn create(device: &Device, relay: &str, options: Json) -> Self {
+    pub(super) fn create(device: &Device, relay: &str, options: impl Display) -> Self {
         let ticket = device.run(&format!(
             "window.cluster = await (await import('/pkg/webrtc.js')).createRoom({{ relay: {relay:?}, ...{options} }});
              return cluster.ticket"
         ));
-        Self { ticket, options }
+        Self { ticket, options: options.to_string() }
     }
 
     /// The script that loads the package and joins.
