@@ -78,8 +78,8 @@ impl Meetings {
         let timeout = config.link.handshake_timeout * attempt.clamp(1, MAX_TIMEOUT_FACTOR) as u32;
         let deadline = now + timeout;
         let trusted_until = match (me < peer, attempt > highest) {
-            // Listeners of earlier releases forget an attempt when it times out.
-            (true, _) => deadline,
+            // Listeners of earlier releases forget an attempt after this time.
+            (true, _) => now + config.link.handshake_timeout,
             (false, true) => Duration::MAX,
             (false, false) => Duration::ZERO,
         };

@@ -18,7 +18,7 @@ fn config(secret: &str) -> WebRtcConfig {
 #[derive(Default)]
 struct Pair {
     sides: [Meetings; 2],
-    /// Whether the listener forgets an attempt that has timed out, like those of earlier releases.
+    /// Whether the listener forgets its attempt after 5 s, like those of earlier releases.
     is_forgetful: bool,
     has_wrong_secret: bool,
 }
@@ -33,7 +33,7 @@ impl Pair {
             if !outcomes[1].contains(&Ok(())) {
                 self.sides[0].dial(&configs[0], IDS[0], IDS[1], now);
             }
-            if self.is_forgetful && self.sides[1].pending(now) == 0 {
+            if self.is_forgetful && ms == 5000 {
                 self.sides[1].abandon(IDS[0]);
             }
             for (from, side) in self.sides.iter_mut().enumerate() {
@@ -68,7 +68,11 @@ fn late_repeat_of_the_first_step_is_not_a_wrong_secret() {
 
 #[test]
 fn dialler_retries_when_a_listener_has_restarted_the_attempt() {
-    let [dialler, listener] = Pair { is_forgetful: true, ..Pair::default() }.run(two_stalls);
+    let mut pair = Pair { is_forgetful: true, ..Pair::default() };
+    // This makes it the second attempt, for which only the dialler allows more time.
+    pair.sides[0].dial(&config("a"), IDS[0], IDS[1], Duration::ZERO);
+    pair.sides[0].abandon(IDS[1]);
+    let [dialler, listener] = pair.run(two_stalls);
     assert_eq!((dialler, listener), (vec![Ok(())], vec![Err(CloseCode::WrongSecret), Ok(())]));
 }
 
