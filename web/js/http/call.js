@@ -52,6 +52,16 @@ export const returnLane = (lane) => lanes.push(lane);
 export const hasTimeToRetry = (nodes, error, timeout, deadline) =>
   timeout !== undefined && isTransient(error) && !nodes.hasLeft && performance.now() + RETRY < deadline;
 
+/**
+ * Whether to look for a ready node after this error. While nodes are down, that would overrun the call's `timeout`.
+ *
+ * @param {unknown} error
+ * @param {number | undefined} timeout
+ * @returns {error is HttpError}
+ */
+export const needsCheck = (error, timeout) =>
+  isTransient(error) && (timeout === undefined || error.code !== "Closed" || error.outcomeUnknown);
+
 /** @type {(failures: number, deadline: number) => number} The pause before a retry, in milliseconds. */
 export const backoff = (failures, deadline) =>
   Math.max(RETRY, Math.min(RETRY * 2 ** failures, 1000, deadline - performance.now() - RETRY));

@@ -6,10 +6,10 @@ import { queuesOf, updateInTurn } from "../common/update.js";
 import { EXPECTED_VERSION, parseVersion } from "../common/versions.js";
 import { unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
-import { GRACE, PATIENCE, backoff, call, callOnce, hasTimeToRetry, returnLane, takeLane } from "./call.js";
+import { GRACE, PATIENCE, backoff, call, callOnce, hasTimeToRetry, needsCheck, returnLane, takeLane } from "./call.js";
 import { RETRY } from "./nodes.js";
 import { ignore } from "./options.js";
-import { HttpError, ignoreAbsent, invalid, isTransient, query, time } from "./request.js";
+import { HttpError, ignoreAbsent, invalid, query, time } from "./request.js";
 import { idOf } from "./session.js";
 import { POLL_PAUSE, waitOrPoll } from "./waiting.js";
 
@@ -79,7 +79,8 @@ export async function get(nodes, key, options) {
       found = nodes.codec.entry(await waitOrPoll("keys", share, signal, send));
     } catch (error) {
       const limit = Math.min(end, deadline);
-      const recovers = isTransient(error) && (await nodes.canRecover(error, limit - performance.now(), signal));
+      const recovers =
+        needsCheck(error, options.timeout) && (await nodes.canRecover(error, limit - performance.now(), signal));
       if (recovers) await sleep(RETRY, signal);
       else if (hasTimeToRetry(nodes, error, options.timeout, limit)) await sleep(backoff(failures++, limit), signal);
       else ignoreAbsent(error);

@@ -5,11 +5,11 @@ import { isBroken } from "../common/encode.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { sleep } from "../common/sleep.js";
 import { warn } from "../common/warn.js";
-import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry } from "./call.js";
+import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry, needsCheck } from "./call.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
 import { ignore, lacking, read } from "./options.js";
-import { HttpError, either, ignoreAbsent, invalid, isTransient, query, time } from "./request.js";
+import { HttpError, either, ignoreAbsent, invalid, query, time } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
 import { POLL_PAUSE, waitOrPoll } from "./waiting.js";
 import { afterWithdrawal, finish } from "./withdrawals.js";
@@ -113,7 +113,7 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
       // Each wait starts at the back of the queue, so they must grow to reach its front.
       if (isDoubtful) longest = outcomeUnknown ? DOUBTFUL_WAIT : Math.max(longest, 2 * (performance.now() - now));
       const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
-      const recovers = () => isTransient(error) && nodes.canRecover(error, left(), signal);
+      const recovers = () => needsCheck(error, timeout) && nodes.canRecover(error, left(), signal);
       const canContinue = left() > 0 && (code === "Taken" ? isClear : await recovers());
       mayHaveActed ||= outcomeUnknown && !canContinue;
       if (!canContinue && !((left() > 0 || !outcomeUnknown) && hasTimeToRetry(nodes, error, timeout, deadline))) {

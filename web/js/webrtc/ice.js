@@ -13,7 +13,10 @@ export const ICE_SERVERS = "an array of { urls, username?, credential? }";
 const isIceServer = (server) =>
   [server?.urls, server?.username ?? "", server?.credential ?? ""].flat().every((value) => typeof value === "string");
 
-/** @type {(value: unknown) => value is RTCIceServer[]} */
+/**
+ * @param {unknown} value
+ * @returns {value is RTCIceServer[]}
+ */
 export const areIceServers = (value) => Array.isArray(value) && value.every(isIceServer);
 
 /**

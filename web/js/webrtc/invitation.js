@@ -33,5 +33,5 @@ export const noteJoin = () => void handled.add(globalThis.location?.href);
 export function checkNoMissedInvitation() {
   const { href = "", hash } = globalThis.location ?? {};
   if (hash || handled.has(href) || !/#room\d+\./i.test(unescaped(href))) return;
-  throw invalid('this page\'s address is a damaged invitation: replace its "%23" with "#", or call join(location.href)');
+  throw invalid('this page\'s address is a damaged invitation: replace "%23" with "#", or call join(location.href)');
 }
