@@ -31,7 +31,7 @@
 //!
 //! ```text
 //! deprecated
-//! recipes
+//! recipes, room
 //! api
 //! driver
 //! replica
@@ -49,6 +49,7 @@
 //! |---|---|
 //! | `deprecated` | Aliases for names from earlier releases; any module may re-export its own |
 //! | [`recipes`] | Locks, elections, barriers and unique names |
+//! | `room` | Which devices of a room hold its seats (feature `rooms`) |
 //! | `api` | The [`Cluster`] handle and its calls |
 //! | `driver` | The future that connects the replica to I/O and performs group commit |
 //! | [`replica`] | One node's state machine, without I/O |
@@ -70,6 +71,9 @@ pub mod paxos;
 mod random;
 pub mod recipes;
 pub mod replica;
+#[cfg(feature = "rooms")]
+#[doc(hidden)]
+pub mod room;
 mod rules;
 mod settings;
 pub mod storage;

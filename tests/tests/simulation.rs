@@ -90,3 +90,14 @@ fn a_healthy_cluster_rarely_hedges() {
         &[Client::Embedded, Client::Observer, Client::OneShot].map(Scenario::healthy).concat(),
     );
 }
+
+#[test]
+fn rooms_follow_their_members() {
+    let seeds = match std::env::var("PAXOSKV_TEST_ROOM") {
+        Ok(seed) => seed.parse().map(|seed| seed..seed + 1).unwrap(),
+        Err(_) => 0..by_tier(400, 5_000),
+    };
+    let rosters: u64 =
+        seeds.clone().map(|seed| sim::rooms::run(seed).unwrap_or_else(|what| panic!("{what}"))).sum();
+    println!("rooms {seeds:?} went through {rosters} rosters");
+}

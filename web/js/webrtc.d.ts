@@ -18,7 +18,7 @@ type IceServers = readonly { urls: string | string[]; username?: string; credent
 
 type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota";
 
-/** The ticket carries `sessionGrace`, `suspendAfter`, `maxKey` and `maxValue`, and `join` refuses other values. */
+/** The ticket carries `sessionGrace`, `suspendAfter`, `maxKey`, `maxValue` and `shrink`: `join` refuses others. */
 export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   /** The address of a `paxoskv relay`, such as `wss://relay.example.com`. In `join`, it overrides the ticket's. */
   relay?: string | undefined;
@@ -30,8 +30,10 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   iceServers?: IceServers | (() => IceServers | Promise<IceServers>) | undefined;
   /** With `"relay"`, data channels use only TURN, so peers do not learn this device's addresses. Default: `"all"`. */
   iceTransportPolicy?: "all" | "relay" | undefined;
-  /** How long a seat's device must be absent before this device takes the seat. Default: 30,000. `false`: never. */
+  /** How long a seat's device must be absent before this device takes the seat. Default: 5,000. `false`: never. */
   replaceAfter?: Milliseconds | false | undefined;
+  /** Goes back to one seat when fewer than three devices remain. The room then depends on that device. */
+  shrink?: boolean | undefined;
   /** How long a silent device keeps its sessions. Default: 5,000. */
   sessionGrace?: Milliseconds | undefined;
   /** How long a device keeps its locks without reaching a quorum. Default: 60% of `sessionGrace`. */
@@ -40,6 +42,11 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   peerTimeout?: Milliseconds | undefined;
   /** Replaces IndexedDB. A device has one store per room, so the hook's `seat` is always 1. */
   storage?: StorageHook | undefined;
+}
+
+export interface GuestOptions extends RoomOptions {
+  /** With `false`, this tab takes no seat, keeps no copy and does not open the device's store. */
+  vote?: boolean | undefined;
 }
 
 /** Another tab that this one is linked to. Two observers are not linked. */
@@ -102,6 +109,13 @@ export interface Room extends Cluster {
    * tab, the call empties the seat for any observer.
    */
   replace(seat: number, options?: TimedOptions): Promise<void>;
+  /** Ends this member at once, and resolves when its seat has moved, or after 10 s without progress. */
+  leave(): Promise<void>;
+  /**
+   * Starts a new room, with a new ticket, from this device's copy of a room that has no quorum, and leaves the old one.
+   * The options default to the old room's, except `signalling`.
+   */
+  recover(options?: RoomOptions): Promise<Room>;
   /** Rejects with `InvalidArgument`: a room chooses its own size. */
   resize(seats: number, options?: TimedOptions): Promise<never>;
 }
@@ -114,8 +128,8 @@ export function createRoom(options: RoomOptions & ({ relay: string } | { signall
  * Once the relay is reached, it resolves anyway after 10 s, after 3 s if it finds no quorum, or at `timeout`.
  * With a `timeout`, it waits for a relay that is down or full. `ticket` may be a whole link.
  */
-export function join(options: RoomOptions & { ticket: string }): Promise<Room>;
-export function join(ticket: string, options?: RoomOptions): Promise<Room>;
+export function join(options: GuestOptions & { ticket: string }): Promise<Room>;
+export function join(ticket: string, options?: GuestOptions): Promise<Room>;
 
 /** Deletes this device's data of a room, including its seat. Rejects with `Refused` while a tab has the room open. */
 export function deleteRoom(ticket: string): Promise<void>;

@@ -30,6 +30,7 @@
 //! | `ports` | Transport, storage and timer, backed by JavaScript objects |
 //! | `native` | Links to native nodes (features `ws` and `libp2p`) |
 //! | `webrtc` | Links to other browsers (feature `webrtc`) |
+//! | `room` | The seating and recovery of a room (feature `webrtc`) |
 //! | `entries` | The format of a store's log entries |
 #![cfg_attr(feature = "library", allow(unreachable_pub, reason = "wasm-bindgen binds only public items"))]
 
@@ -51,6 +52,8 @@ mod node;
 mod owned;
 #[cfg(target_family = "wasm")]
 mod ports;
+#[cfg(all(target_family = "wasm", feature = "webrtc", not(feature = "library")))]
+mod room;
 #[cfg(target_family = "wasm")]
 mod setup;
 #[cfg(all(target_family = "wasm", not(feature = "library")))]
@@ -62,6 +65,8 @@ mod webrtc;
 pub use native::has_web_sockets;
 #[cfg(all(target_family = "wasm", feature = "libp2p", not(feature = "library")))]
 pub use native::read_ticket;
+#[cfg(all(target_family = "wasm", feature = "webrtc", not(feature = "library")))]
+pub use room::{Seating, restore};
 #[cfg(all(target_family = "wasm", not(feature = "library")))]
 pub use {
     call::{Call, Items},

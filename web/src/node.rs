@@ -34,7 +34,7 @@ fn warn_once(text: &str) {
 /// A node, as created by [`start`](crate::start()).
 #[wasm_bindgen]
 pub struct Node {
-    cluster: Cluster,
+    pub(crate) cluster: Cluster,
     driver: Option<LocalBoxFuture<'static, Result<(), Error>>>,
 }
 

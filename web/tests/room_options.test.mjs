@@ -1,4 +1,4 @@
-// Room tickets, options and the timing of replacements.
+// Room tickets and options.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,6 @@ import { clock } from "../pkg/lib/clock.js";
 import { join as joinTabs } from "../pkg/paxoskv.js";
 import { createRoom, deleteRoom, join } from "../pkg/webrtc.js";
 import { readTicket } from "../pkg/webrtc/ticket.js";
-import { Vacancies } from "../pkg/webrtc/vacancies.js";
 import { fakeStorage } from "./hooks/fakes.mjs";
 
 const GOLDEN = "room1.rp713wABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4fWyJ3czovLzEyNy4wLjAuMSIsNTAwMCwzMDAwLG51bGwsOTld";
@@ -38,7 +37,8 @@ test("a foreign ticket's error says where it belongs", async () => {
     [undefined, /from createRoom/],
     ["PAXOSKV:ABC", /paxoskv\/libp2p/],
     ["pass1.a.b", /paxoskv\/http/],
-    [GOLDEN.replace("room1", "room2"), /newer release/],
+    [GOLDEN.replace("room1", "room2"), /damaged/],
+    [GOLDEN.replace("room1", "room3"), /newer release/],
   ]) {
     await isInvalid(join(alone({ ticket })), message);
   }
@@ -54,6 +54,8 @@ test("bad options are named", async () => {
     [{ iceServers: ["stun:127.0.0.1"] }, /options.iceServers/],
     [{ replaceAfter: NaN }, /options.replaceAfter/],
     [{ suspendAfter: 5_000 }, /below sessionGrace/],
+    [{ shrink: 1 }, /options.shrink/],
+    [{ vote: false }, /not an option of createRoom/],
     [{ seat: 1 }, /not an option of createRoom/],
     [{ links() {} }, /not an option of createRoom/],
     [{ sessionGrace: Infinity }, /options.sessionGrace: must be finite/],
@@ -73,6 +75,7 @@ test("the ticket fixes the room's settings", async (t) => {
   const conflicting = join(created.ticket, alone({ sessionGrace: 50_000 })).then((room) => room.leave());
   await isInvalid(conflicting, /createRoom has set this to 60000/);
   await isInvalid(join(created.ticket, { storage: device.storage }), /created without a relay/);
+  await isInvalid(join(created.ticket, alone({ shrink: true })), /createRoom has set this to false/);
   const room = await join(created.ticket, device);
   t.after(() => room.leave());
   await assert.rejects(room.put("k", "x".repeat(200)), { code: "TooLarge" });
@@ -94,14 +97,4 @@ test("deleteRoom gives up, and releases its lock, if IndexedDB does not answer",
     await assert.rejects(deleteRoom(GOLDEN), { code: "Storage", message: /close this site's other tabs/ });
     await released;
   }
-});
-
-test("absence is not counted during sleep, without a quorum, or for a previous holder", () => {
-  const vacancies = new Vacancies();
-  const find = (now, store, quorum = true) =>
-    vacancies.find({ quorum, clusterSize: 3, seats: [{ seat: 1, state: "lost", store }] }, now, () => 1_000);
-  for (const step of [[0, "a"], [60_000, "a"], [61_000, "b"], [62_000, "b", false], [63_000, "b"]]) {
-    assert.equal(find(...step), undefined, String(step));
-  }
-  assert.deepEqual(find(64_000, "b"), { seat: 1, replaces: "b" });
 });

@@ -9,11 +9,13 @@ pub(super) const TITLE: &str = "Devices";
 const TEMPLATE: &str = include_str!("devices.template");
 
 /// Each row's timing and title.
-const ROWS: [(&str, &str); 5] = [
+const ROWS: [(&str, &str); 7] = [
     ("agreement", "third device joins, until all agree"),
     ("seats", "third device joins, until three seats vote"),
     ("killed", "lock failover, browser killed"),
     ("unplugged", "lock failover, network lost"),
+    ("left", "longest write while a seat's device calls `leave()`"),
+    ("closed", "longest write after a seat's tab closes"),
     ("put", "mean put latency"),
 ];
 

@@ -84,6 +84,19 @@ impl Cluster {
     }
 }
 
+/// The requests of a room's seating, which makes its own checks.
+#[cfg(feature = "rooms")]
+impl Cluster {
+    pub(crate) fn request(&self, op: Op, limit: Limit) -> BoxFuture<Outcome> {
+        Caller { limit, ..self.caller() }.begin().run_boxed(op)
+    }
+
+    pub(crate) fn roster_proposal(&self, epoch: crate::types::Epoch, next: &NextRoster) -> Op {
+        let entry = Entry { value: next.to_value(), leases: Vec::new(), request: RequestId(self.random()) };
+        Op::Put { id: NextRoster::register(epoch), entry, within: Some(Generation(0)), turn: None }
+    }
+}
+
 /// A membership change. Created by [`Cluster::replace`](crate::Cluster::replace),
 /// [`Cluster::replace_with`](crate::Cluster::replace_with) and [`Cluster::resize`](crate::Cluster::resize).
 ///

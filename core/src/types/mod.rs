@@ -18,6 +18,8 @@ mod revision;
 mod roster;
 mod saved;
 mod session;
+#[cfg(feature = "rooms")]
+mod standing;
 mod status;
 mod ttl;
 mod value;
@@ -42,6 +44,8 @@ pub use roster::{Bootstrap, NextRoster, Roster, Seated};
 pub(crate) use roster::{RetiringRoster, home_of};
 pub use saved::SavedKey;
 pub use session::{Grant, Loss, SessionState};
+#[cfg(feature = "rooms")]
+pub(crate) use standing::Standing;
 pub use status::{SeatState, SeatStatus, Status, Usage};
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};

@@ -14,6 +14,7 @@
 //! | [`disk`] | a disk and its decoded rows |
 //! | `world` | hosts, links, faults, clients, and the queue of events |
 //! | [`api`] | whole nodes, used through the public API, under transient and lasting faults |
+//! | [`rooms`] | the seating of devices that join, leave, reload and sleep |
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | `steady` | memory and stores of whole nodes under a load that never pauses |
 //! | [`paths`] | which rare paths were taken |
@@ -26,6 +27,7 @@ pub mod disk;
 pub mod oracle;
 pub mod paths;
 pub mod plan;
+pub mod rooms;
 pub mod stall;
 mod steady;
 mod world;

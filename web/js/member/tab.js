@@ -166,7 +166,8 @@ export class Tab {
     // A node without a seat gets its answer from a seat, which calls itself "self".
     const seen = (of) => (of.state === "self" && !asked.seat ? { ...of, state: "connected" } : of);
     const show = (of) => ({ ...of, state: isOwn(of) ? "self" : of.state, ...(this.seats?.stolen.has(of.seat) && { stolen: true }) });
-    return { ...status, seats: status.seats.map(seen).map(show) };
+    const isListed = ({ seat }) => seat <= (this.plan.lastSeat ?? Infinity);
+    return { ...status, seats: status.seats.filter(isListed).map(seen).map(show) };
   }
 
   /** The states of the cluster, from the node of this tab that knows them best. */

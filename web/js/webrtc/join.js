@@ -14,8 +14,9 @@ import { connect, failureOf } from "./connect.js";
 import * as wasm from "./glue.js";
 import { checkNoMissedInvitation, noteJoin } from "./invitation.js";
 import { Transports } from "./network.js";
-import { checkSecureContext, readOptions, withSessionTimes, withTicket } from "./options.js";
+import { checkSecureContext, readOptions, readRecovery, withSessionTimes, withTicket } from "./options.js";
 import { ownLink } from "./own_link.js";
+import { restoreInto } from "./recovery.js";
 import { Room, adviceFor } from "./room.js";
 import { Seating } from "./seating.js";
 import { SLOT, deleteDatabases } from "./store.js";
@@ -23,6 +24,9 @@ import { newTicket, readTicket } from "./ticket.js";
 
 /** @import { Tab } from "../member/tab.js" */
 /** @import { Ticket } from "./ticket.js" */
+
+/** Standbys wait for higher numbers, which statuses leave out. */
+const LAST_SEAT = 3;
 
 /** Bundlers find the file by these expressions: see `paxoskv.js`. */
 function locate() {
@@ -41,8 +45,27 @@ export async function createRoom(given) {
     throw invalid("options.relay: expected the address of a `paxoskv relay`, unless `signalling` is set");
   }
   checkNoMissedInvitation();
+  return create(options);
+}
+
+/** @type {(tab: Tab, inherited: Record<string, any>, given: unknown) => Promise<Room>} */
+async function recover(tab, inherited, given) {
+  const options = readRecovery(inherited, given);
+  const late = () => new PaxosError("Timeout", "timed out while recovering: increase options.timeout");
+  const room = await clock.within(options.timeout, late, (/** @type {AbortSignal} */ timeout) => {
+    const signal = anySignal(timeout, tab.leaving, options.signal);
+    return create({ ...options, signal }, (name) => restoreInto(tab, name, options.storage, signal));
+  });
+  tab.leave();
+  await tab.closed;
+  return room;
+}
+
+/** @type {(options: Record<string, any>, fillStore?: (name: string) => Promise<void>) => Promise<Room>} */
+async function create(options, fillStore) {
   const ticket = await newTicket(withSessionTimes(options));
   try {
+    await fillStore?.(ticket.name);
     return await enter(ticket, withTicket(options, ticket), true);
   } catch (error) {
     if (!options.storage) await deleteDatabases(ticket.name).catch(ignore);
@@ -74,24 +97,25 @@ export async function deleteRoom(ticket) {
 /** @type {(ticket: Ticket, options: Record<string, any>, mayBootstrap: boolean) => Promise<Room>} */
 function enter(ticket, options, mayBootstrap) {
   const transports = new Transports({ ...options, secret: ticket.secret });
-  const room = { transports, replaceAfter: options.replaceAfter, mayBootstrap };
+  const room = { transports, options, mayBootstrap };
   const late = () =>
     failureOf(transports.view()) ??
     new PaxosError("Timeout", "timed out while joining: check the relay, or increase options.timeout");
   return clock.within(options.timeout, late, async (/** @type {AbortSignal} */ timeout) => {
     const signals = [options.signal, timeout];
     await loadWithin(loadWasm, options, timeout);
-    const plan = makePlan(wasm, ticket.name, { ...options, links: ownLink(), seat: [SLOT], spare: true });
+    const place = options.vote === false ? { storage: undefined } : { seat: [SLOT], spare: true };
+    const plan = { ...makePlan(wasm, ticket.name, { ...options, links: ownLink(), ...place }), isSpare: true };
     const setup = { ...plan.setup, webrtc: transports.setup() };
     const makeSpare = (/** @type {Tab} */ tab) => new Seating(tab, room);
-    const tab = await unlessAborted(start({ ...plan, setup, makeSpare }, signals), ...signals);
+    const tab = await unlessAborted(start({ ...plan, setup, makeSpare, lastSeat: LAST_SEAT }, signals), ...signals);
     transports.holdsSeat = () => Object(tab.spare).holdsSeat;
     transports.onchange = () => {
       tab.advice = adviceFor(transports.view());
       tab.changed();
     };
     transports.onchange();
-    const handle = new Room(tab, ticket.text, transports);
+    const handle = new Room(tab, ticket.text, transports, (given) => recover(tab, options, given));
     try {
       const isReady = () => !mayBootstrap || (tab.seat && transports.isSeatConnected);
       await connect(tab, transports, { signals, timeout: options.timeout }, isReady);
@@ -99,7 +123,9 @@ function enter(ticket, options, mayBootstrap) {
       if (mayBootstrap) await handle.get(0, { signal: anySignal(...signals) });
       else await arrive(tab, timeout, options.signal);
     } catch (error) {
-      tab.leave();
+      // The device may already have been given a seat.
+      if (options.shrink && !mayBootstrap) handle.leave();
+      else tab.leave();
       return tab.fail(error);
     }
     // Nobody has seen the ticket yet, and from here on nothing can bootstrap a cluster with it.

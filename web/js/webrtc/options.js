@@ -10,7 +10,7 @@ const NAMES =
   "maxValue quota iceTransportPolicy timeout signal";
 
 /** In milliseconds. They are longer than between servers, because wireless links stall. */
-const DEFAULTS = { replaceAfter: 30_000, peerTimeout: 4_000 };
+const DEFAULTS = { replaceAfter: 5_000, peerTimeout: 4_000 };
 const SESSION_GRACE = 5_000;
 
 /** The times for which `read` would replace `Infinity` with the default. */
@@ -24,7 +24,11 @@ const kind = (expected, isValid) => ({
 
 const isString = (/** @type {unknown} */ value) => typeof value === "string";
 
+const FLAG = kind("true or false", (value) => typeof value === "boolean");
+
 const KINDS = {
+  shrink: FLAG,
+  vote: FLAG,
   relay: kind(
     "the address of a relay, such as wss://relay.example.com",
     (value) => isString(value) && /^wss?:\/\/[!-~]+$/.test(value) && value.length <= MAX_RELAY,
@@ -49,18 +53,30 @@ export function checkSecureContext() {
   }
 }
 
-/** @type {(method: "createRoom" | "join", given: unknown) => Record<string, any>} */
+/** @type {(method: "createRoom" | "join" | "recover", given: unknown) => Record<string, any>} */
 export function readOptions(method, given) {
   checkSecureContext();
-  const options = { ...DEFAULTS, ...read(method, given, method === "join" ? `ticket ${NAMES}` : NAMES, KINDS) };
+  const names = `${method === "join" ? "ticket vote " : ""}shrink ${NAMES}`;
+  const options = { ...DEFAULTS, ...read(method, given, names, KINDS) };
   const endless = FINITE.find((name) => Object(given)[name] === Infinity);
   if (endless) throw invalid(`options.${endless}: must be finite`);
   if (options.relay && options.signalling) throw invalid("options.signalling: cannot be used with `relay`");
   if (options.storage && options.persist) throw invalid("options.persist: cannot be used with `storage`");
-  if (!options.storage && !globalThis.indexedDB) {
+  if (options.vote !== false && !options.storage && !globalThis.indexedDB) {
     throw invalid("options.storage: required here, because there is no IndexedDB for this device's seat");
   }
   return { ...options, replaceAfter: options.replaceAfter === false ? Infinity : options.replaceAfter };
+}
+
+/** @type {(old: Record<string, any>, given: unknown) => Record<string, any>} The old room's are the defaults. */
+export function readRecovery(old, given) {
+  /** @type {Record<string, any>} */
+  const { relay, signalling, ...rest } = read("recover", given, `shrink ${NAMES}`, KINDS);
+  if (old.signalling && !relay && (signalling ?? old.signalling) === old.signalling) {
+    throw invalid("options.signalling: the new room needs a bus of its own");
+  }
+  const way = { signalling, relay: signalling ? relay : (relay ?? old.relay) };
+  return readOptions("recover", { ...old, signal: undefined, ...rest, ...way, bucket: undefined, vote: undefined });
 }
 
 /** @param {Record<string, any>} options A ticket states both times, so that a release may change the defaults. */
@@ -76,7 +92,7 @@ export function withSessionTimes(options) {
  * @type {(options: Record<string, any>, ticket: import("./ticket.js").Ticket) => Record<string, any>}
  */
 export function withTicket(options, { settings }) {
-  for (const [name, value] of Object.entries(settings)) {
+  for (const [name, value] of Object.entries({ shrink: false, ...settings })) {
     if (name !== "relay" && (options[name] ?? value) !== value) {
       throw invalid(`options.${name}: createRoom has set this to ${value ?? "the default"} for all devices; omit it`);
     }

@@ -10,7 +10,7 @@ import { isUp } from "../member/seats.js";
 import { Presence, broadcast } from "./presence.js";
 import { Registration } from "./registration.js";
 
-const START_AGAIN = "If they are gone for good, start again with createRoom and share the new ticket";
+const START_AGAIN = "If they are gone for good, call recover or start again with createRoom, and share the new ticket";
 
 /** @type {(network: import("../webrtc.js").Network) => string} What to do without a quorum. */
 export function adviceFor({ reason, peers }) {
@@ -24,19 +24,24 @@ export class Room extends Cluster {
   #transports;
   #registration;
   #presence;
+  #recover;
+  /** @type {Promise<Room> | undefined} */
+  #recovery;
 
   /**
    * @param {import("../member/tab.js").Tab} tab
    * @param {string} ticket
    * @param {import("./network.js").Transports} transports
+   * @param {(options: unknown) => Promise<Room>} recover
    */
-  constructor(tab, ticket, transports) {
+  constructor(tab, ticket, transports, recover) {
     super(tab);
     this.#tab = tab;
     this.#ticket = ticket;
     this.#transports = transports;
     this.#registration = new Registration(this, tab.leaving);
     this.#presence = new Presence(this, this.#registration);
+    this.#recover = recover;
   }
 
   get ticket() {
@@ -96,6 +101,19 @@ export class Room extends Cluster {
     if (isUp(holder)) throw invalid(`cannot replace seat ${seat}: its device is connected`);
     if (this.hasStore && !this.#seating.seat) await this.#seating.take(holder, signal);
     else if (holder.store) await super.replace(seat, { signal });
+  }
+
+  /** @param {unknown} [options] */
+  leave(options) {
+    this.#seating.handsOver = true;
+    return super.leave(options);
+  }
+
+  /** @param {unknown} options */
+  async recover(options) {
+    // A second click must not start a second room.
+    this.#recovery ??= this.#recover(options).finally(() => (this.#recovery = undefined));
+    return this.#recovery.catch(this.#tab.fail);
   }
 
   async resize() {

@@ -30,22 +30,23 @@ function storageFailed(cause) {
   throw new PaxosError("Storage", `storage failed: ${messageOf(cause)}`, cause);
 }
 
-/** @type {(tab: Tab) => StorageHook} */
+/** @type {(tab: Pick<Tab, "plan" | "retry">) => StorageHook} */
 export function deviceStore({ plan: { storage, wasm }, retry }) {
   const hook = storage ? checkedStorage(storage, wasm.checksum) : inIndexedDb(wasm.checksum, { retry });
   return (context) => hook({ ...context, seat: SLOT });
 }
 
-/** @param {Tab} tab The next node that opens the store gives it a new ID. */
+/** @param {Tab} tab The next node that opens the store gives it a new ID. Resolves to the old entries. */
 export async function emptyStore(tab) {
   let store;
   try {
     store = await deviceStore(tab)({ cluster: tab.plan.name, seat: SLOT, fail: ignore });
     await store.open();
-    await store.read();
+    const entries = [...(await store.read())];
     await store.write([], true);
+    return entries;
   } catch (error) {
-    storageFailed(error);
+    return storageFailed(error);
   } finally {
     await store?.close?.();
   }
@@ -83,6 +84,12 @@ export async function withStore(name, signal, work) {
     channel.close();
     lock?.release();
   }
+}
+
+/** @param {Tab} tab Whether another tab of this device waits for its turn. */
+export async function isStoreAwaited({ plan }) {
+  const locks = plan.storage ? undefined : await navigator.locks.query().catch(() => undefined);
+  return locks?.pending?.some(({ name }) => name === `paxoskv/${plan.name}/seat/${SLOT}`) ?? false;
 }
 
 /** @type {<T>(request: Promise<T>) => Promise<T>} */

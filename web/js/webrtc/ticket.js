@@ -5,6 +5,9 @@ import { ticketsIn } from "./invitation.js";
 
 const PREFIX = "room1.";
 
+/** Marks a room that shrinks, which keeps out the releases that cannot follow it. */
+const SHRINKING = "room2.";
+
 /** Lengths in bytes. */
 const CHECKSUM = 4;
 const SECRET = 32;
@@ -26,20 +29,22 @@ async function hash(bytes, length) {
 /** @type {(secret: Uint8Array, values: unknown[]) => Promise<Ticket>} */
 async function ticketOf(secret, values) {
   const settings = Object.fromEntries(SETTINGS.map((name, at) => [name, values[at] ?? undefined]));
+  if (values[SETTINGS.length]) settings.shrink = true;
   const body = [...secret, ...utf8(JSON.stringify(Object.values(settings)))];
   const base64 = btoa(String.fromCharCode(...(await hash(body, CHECKSUM)), ...body));
-  const text = PREFIX + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  const prefix = settings.shrink ? SHRINKING : PREFIX;
+  const text = prefix + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
   const id = await hash([...utf8("paxoskv room name"), ...secret], 12);
   return { text, name: `room-${id.map((byte) => byte.toString(16).padStart(2, "0")).join("")}`, secret, settings };
 }
 
 /** @param {Record<string, unknown>} options */
 export const newTicket = (options) =>
-  ticketOf(crypto.getRandomValues(new Uint8Array(SECRET)), SETTINGS.map((name) => options[name]));
+  ticketOf(crypto.getRandomValues(new Uint8Array(SECRET)), [...SETTINGS, "shrink"].map((name) => options[name]));
 
 /** @param {string} text Never quoted, because it may contain a secret. */
 function diagnose(text) {
-  if (text.startsWith(PREFIX)) return "it is incomplete or damaged; copy it again";
+  if (text.startsWith(PREFIX) || text.startsWith(SHRINKING)) return "it is incomplete or damaged; copy it again";
   if (/^room\d+\./.test(text)) return "it was made by a newer release; update this application";
   if (/^https?:/i.test(text)) return 'this link has no ticket; copy all of it, including the part after "#"';
   if (text.startsWith("pass1.")) return 'this is a pass for a native node; use it with "paxoskv/http"';

@@ -123,4 +123,5 @@ pub(super) const SLOW_DEVICES: &[&str] = &[
     "devices::paths::linked_devices_outlive_the_relay_and_a_new_one_joins_after_its_restart",
     "devices::seats::the_rest_continue_without_the_creator_and_start_again_without_a_majority",
     "devices::timings::joining_and_failover_work_with_the_default_options",
+    "devices::turnover::twelve_devices_come_and_go",
 ];

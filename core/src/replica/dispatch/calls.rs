@@ -25,6 +25,10 @@ impl Replica {
 
     /// A call of this node's own handle.
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
+        #[cfg(feature = "rooms")]
+        if self.report_standing(call, &op) {
+            return;
+        }
         let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };
         if is_local {

@@ -191,7 +191,9 @@ impl Replica {
     /// The seat for which a peer may send this message, if any.
     fn authorised_seat(&self, link: LinkId, message: &Message) -> Option<Seat> {
         let held = self.peers.held_seat(&self.cx, &self.membership, link);
-        if held.is_some() && held != self.cx.me.seat {
+        // When a room's only seat moves, its previous holder is the only source of decisions.
+        let is_decision = || matches!(message, Message::Chosen { .. } | Message::Stale { .. });
+        if held.is_some() && (held != self.cx.me.seat || cfg!(feature = "rooms") && is_decision()) {
             return held;
         }
         // Until there is a roster, a store speaks for the seat that it claims, but only about the bootstrap.
@@ -220,6 +222,10 @@ impl Replica {
             && self.peers.held_seat(cx, membership, link).is_some()
             && !bootstrap::is_far_behind(membership, peer)
         {
+            #[cfg(feature = "rooms")]
+            if !self.peers.abstains(link) {
+                self.catch_up.record_voter(cx, &mut self.store, claim.store, learned);
+            }
             self.catch_up.pull_if_behind(cx, &self.store, link, claim, learned);
         }
     }

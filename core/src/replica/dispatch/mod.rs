@@ -15,6 +15,7 @@
 //! | `maintenance` | Pauses, backups and compactions |
 //! | `progress` | The checks after each input, and what is published |
 //! | `quotas` | The quotas that seats announce |
+//! | `standing` | The report on which a room's seating relies |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
@@ -31,6 +32,8 @@ mod progress;
 mod quotas;
 mod retention;
 mod seats;
+#[cfg(feature = "rooms")]
+mod standing;
 mod stopping;
 mod timers;
 

@@ -35,8 +35,12 @@ impl Peers {
         let is_free =
             |seat: Seat| seat.get() > roster.cluster_size || next.removed.iter().any(|of| of.seat == seat);
         let is_holder = |of: &Seated| roster.holder(of.seat) == Some(of.store);
+        // A device has one store, so a room can shrink to it only by moving that store to seat 1.
+        let may_move = cfg!(feature = "rooms") && next.cluster_size == 1;
         let may_join = |of: &Seated| {
-            is_free(of.seat) && !roster.has_removed(of.store) && !roster.has_elsewhere(of.seat, of.store)
+            is_free(of.seat)
+                && !roster.has_removed(of.store)
+                && (may_move || !roster.has_elsewhere(of.seat, of.store))
         };
         let is_present = |of: &&Seated| {
             let claims = |claim: Claim| claim.store == of.store;

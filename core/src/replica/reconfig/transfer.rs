@@ -219,9 +219,21 @@ impl StateTransfer {
         }
         // Each holder in the previous roster counts, even if it never started to vote under it. Otherwise two
         // reconfigurations in a row could leave no sealed quorum, and no seat would ever vote again.
+        #[cfg(feature = "rooms")]
+        let own = as_held_in(previous, own);
         let stores = known.into_iter().map(|(claim, _)| claim).chain([&own]);
         let sealed: Seats = stores.filter(|claim| holds(previous, claim)).map(|claim| claim.seat).collect();
         sealed.count() >= previous.quorum()
+    }
+}
+
+/// A store that has moved to another seat counts once, for the seat in which it voted.
+#[cfg(feature = "rooms")]
+fn as_held_in(roster: &Roster, claim: Claim) -> Claim {
+    let mut seats = crate::types::Seat::all(roster.cluster_size);
+    Claim {
+        seat: seats.find(|seat| roster.holder(*seat) == Some(claim.store)).unwrap_or(claim.seat),
+        ..claim
     }
 }
 
@@ -309,15 +321,17 @@ mod tests {
         Seat::new(n).unwrap()
     }
 
-    /// The membership of the store in seat 1, after the holder of seat 3 has been removed.
-    fn sealed() -> Membership {
+    /// The membership of the store in seat 1, after the holder of seat 3 has been removed. If it `has_moved`, it held
+    /// seat 3, and now has the only seat.
+    fn sealed(has_moved: bool) -> Membership {
         let mut membership = Membership::new(Some("test".into()), Some(3));
         let learn = |membership: &mut Membership, id, value| {
             let register = Register { id, generation: Generation(0) };
             let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
             membership.apply(Rules::default(), &register, &entry).unwrap();
         };
-        let seats = |n| (1..=n).map(|n| Seated { seat: seat(n), store: StoreId([n; 16]) }).collect();
+        let store = |n| StoreId([if has_moved { 4 - n } else { n }; 16]);
+        let seats = |n| (1..=n).map(|n| Seated { seat: seat(n), store: store(n) }).collect();
         let bootstrap = Bootstrap { cluster: "test".into(), cluster_size: 3, seats: seats(3) };
         learn(&mut membership, Bootstrap::register(), Value::from_wire(&bootstrap));
         let next = NextRoster {
@@ -326,6 +340,12 @@ mod tests {
             removed: vec![Seated { seat: seat(3), store: StoreId([3; 16]) }],
             floor: Generation(0),
         };
+        let moved = vec![Seated { seat: seat(1), store: store(3) }];
+        let next = if has_moved {
+            NextRoster { cluster_size: 1, seats: moved, removed: seats(2), ..next }
+        } else {
+            next
+        };
         learn(&mut membership, NextRoster::register(Epoch(0)), next.to_value());
         membership
     }
@@ -333,7 +353,11 @@ mod tests {
     /// Whether the store may vote, before and after its seal is durable. If `has_peer_state`, seat 2 has sent its
     /// state.
     fn may_vote(rules: Rules, has_peer_state: bool) -> [bool; 2] {
-        let (mut cx, membership, catch_up) = (Context::for_tests(), sealed(), CatchUp::default());
+        may_vote_in(sealed(false), rules, has_peer_state)
+    }
+
+    fn may_vote_in(membership: Membership, rules: Rules, has_peer_state: bool) -> [bool; 2] {
+        let (mut cx, catch_up) = (Context::for_tests(), CatchUp::default());
         cx.rules = rules;
         let mut transfer = StateTransfer::new(Epoch(1));
         if has_peer_state {
@@ -344,6 +368,14 @@ mod tests {
         let before = transfer.is_complete(&cx, &membership, &catch_up);
         transfer.persisted(&cx, Epoch(1), false);
         [before, transfer.is_complete(&cx, &membership, &catch_up)]
+    }
+
+    #[test]
+    #[cfg(feature = "rooms")]
+    fn a_store_that_has_moved_counts_itself_once() {
+        assert_eq!(may_vote_in(sealed(true), Rules::default(), true), [false, true]);
+        assert_eq!(may_vote_in(sealed(true), Rules::default(), false), [false, false]);
+        assert_eq!(may_vote_in(sealed(true), Rules::without(Rule::TakeOverFromQuorum), false), [true, true]);
     }
 
     #[test]

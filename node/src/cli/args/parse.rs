@@ -90,7 +90,7 @@ pub(super) fn ticket(text: &str) -> Result<GivenTicket, String> {
     };
     // Mail programs and terminals wrap long lines, and `$(cat FILE)` keeps a byte order mark.
     let read: String = read.trim_start_matches(BYTE_ORDER_MARK).split_whitespace().collect();
-    if read.starts_with("room1.") {
+    if read.starts_with("room1.") || read.starts_with("room2.") {
         return Err("this is the ticket of a room, which only browsers can join, with paxoskv/webrtc".into());
     }
     let ticket = read.parse().map_err(|e: paxoskv::ticket::BadTicket| e.to_string())?;

@@ -23,3 +23,4 @@ mod paths;
 mod room;
 mod seats;
 mod timings;
+mod turnover;

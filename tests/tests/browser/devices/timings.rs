@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::lab::{Device, Lab, RELAY};
 use super::room::Room;
+use super::turnover::replace_all_devices;
 
 /// How long the benchmark lets new browsers finish their own start-up work.
 const SETTLE: Duration = Duration::from_secs(5);
@@ -26,10 +27,16 @@ fn joining_and_failover_work_with_the_default_options() {
     let mut timings = Vec::new();
     for round in 0..rounds {
         for is_relayed in [false, true] {
-            let measured = measure(round, is_relayed, settle);
+            let mut measured = measure(round, is_relayed, settle).to_vec();
+            // This has a test of its own, and a round has six departures of each kind.
+            if file.is_some() && round == 0 {
+                measured.extend(replace_all_devices(is_relayed));
+            }
             println!("round {round}, relayed: {is_relayed}, {measured:.1?}");
             timings.extend(
-                measured.map(|(name, ms)| json!({ "name": name, "is_relayed": is_relayed, "ms": ms })),
+                measured
+                    .into_iter()
+                    .map(|(name, ms)| json!({ "name": name, "is_relayed": is_relayed, "ms": ms })),
             );
         }
     }

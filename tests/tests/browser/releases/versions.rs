@@ -4,6 +4,7 @@ use paxoskv_browsers::{Browser, Kind, Site, Tab, in_all_browsers};
 use serde_json::{Value as Json, json};
 
 use crate::support::entries::expect;
+use crate::tabs::rooms::relay;
 
 in_all_browsers!(
     a_lite_tab_without_swaps_blocks_new_mutable_keys,
@@ -209,4 +210,34 @@ fn a_tab_without_swaps_cannot_break_a_ttl_lock(kind: Kind) {
     );
     seats.run_with("await cluster.renewSession(given); await cluster.endSession(given)", id);
     assert_eq!(seats.run("return cluster.lock('door', Boolean)"), true);
+}
+
+/// Each origin is a device.
+#[test]
+fn seats_move_between_devices_of_two_releases() {
+    let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
+    let sites = [(); 4].map(|()| Site::new());
+    let [old, a, b, c] = sites.each_ref().map(|site| browser.tab(site));
+    let call = |package: &str, call: &str| {
+        format!("return (window.cluster = await (await import('/{package}/webrtc.js')).{call}).ticket")
+    };
+    let ticket = old.run(&call("before", &format!("createRoom({{ relay: '{address}' }})")));
+    old.put("k", json!(1));
+    for tab in [&a, &b, &c] {
+        tab.run(&call("pkg", &format!("join({ticket})")));
+    }
+    a.run("await cluster.leave()");
+    c.sits(2);
+    old.run("await cluster.leave()");
+    a.run(&call("pkg", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
+    a.sits(1);
+    b.close();
+    old.run(&call("before", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
+    old.sits(3);
+    c.close();
+    assert_eq!(old.put("k", json!(2))["value"], 1);
+    assert_eq!(a.put("later", json!(2))["won"], true);
+
+    let shrinking = a.run(&call("pkg", &format!("createRoom({{ relay: '{address}', shrink: true }})")));
+    assert!(old.throws(&call("before", &format!("join({shrinking})"))).message.contains("newer release"));
 }

@@ -114,9 +114,25 @@ fn the_rest_start_again_with_the_keys_of_the_last_seat() {
         tab.run("await cluster.leave(); await rooms.deleteRoom(cluster.ticket)");
     }
     c.up(1);
-    fails(&c, "await cluster.set('k', 2, { timeout: 500 })", "NoQuorum", "start again with createRoom");
-    join(&b, &c.run_with("return (await startAgain(cluster, given)).ticket", json!(address)));
+    fails(&c, "await cluster.set('other', 2, { timeout: 500 })", "NoQuorum", "start again with createRoom");
+    join(&b, &c.run("return (await startAgain(cluster)).ticket"));
     assert_eq!(b.run("return (await cluster.update('k', (k) => k + 10)).value"), 11);
+}
+
+#[test]
+fn a_seat_moves_only_when_the_last_tab_of_its_device_leaves() {
+    let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
+    let sites = [(); 2].map(|()| Site::new());
+    let [first, second, guest] = [0, 0, 1].map(|site| open(&browser, &sites[site]));
+    let create = "return (window.cluster = await rooms.createRoom({ relay: given, shrink: true })).ticket";
+    let ticket = first.run_with(create, json!(address));
+    join(&second, &ticket);
+    join(&guest, &ticket);
+    first.run("await cluster.leave()");
+    second.sits(1);
+    second.run("await cluster.put('k', 1); await cluster.leave()");
+    guest.sits(1);
+    assert_eq!(guest.get("k")["value"], 1);
 }
 
 #[test]

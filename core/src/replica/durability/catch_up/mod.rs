@@ -33,6 +33,9 @@ pub(crate) struct CatchUp {
     /// This seat's own change number at its last early pull.
     pulled_at: u64,
     loaded_until: Duration,
+    /// Until this store has a copy: for each voter, a change number by which it had all of the cluster's data.
+    #[cfg(feature = "rooms")]
+    complete_at: Map<StoreId, u64>,
 }
 
 /// How much a store had learned at some moment.
@@ -229,7 +232,26 @@ impl CatchUp {
             cx.outbox.send(&[link], &Message::Pull { after: pull.upto });
         } else {
             self.caught_up.insert(pull.store, pull.upto);
+            #[cfg(feature = "rooms")]
+            self.check_copy(cx, store);
             self.pulls.remove(&link);
+        }
+    }
+}
+
+#[cfg(feature = "rooms")]
+impl CatchUp {
+    /// Records the ping of a seat that votes. Any other may itself have only a part of the data.
+    pub(crate) fn record_voter(&mut self, cx: &Context, store: &mut Store, voter: StoreId, learned: u64) {
+        if !store.has_copy() && learned > 0 {
+            self.complete_at.entry(voter).or_insert(learned);
+            self.check_copy(cx, store);
+        }
+    }
+
+    fn check_copy(&self, cx: &Context, store: &mut Store) {
+        if self.complete_at.iter().any(|(voter, learned)| self.has_caught_up(*voter, *learned)) {
+            store.record_copy(cx.now);
         }
     }
 }

@@ -256,6 +256,20 @@ impl Store {
         self.lazy_since.get_or_insert(now);
     }
 
+    /// Whether this store has had all of the cluster's data at some time. Only a spare starts without it.
+    #[cfg(feature = "rooms")]
+    pub(crate) fn has_copy(&self) -> bool {
+        self.meta.cluster_size > 0 || self.voted_in > Epoch(0) || self.seen(self.meta.store) > 0
+    }
+
+    /// Marks a spare's first complete catch-up as progress with its own store, which older releases ignore.
+    #[cfg(feature = "rooms")]
+    pub(crate) fn record_copy(&mut self, now: Duration) {
+        if !self.has_copy() {
+            self.see(now, self.meta.store, 1);
+        }
+    }
+
     /// When the oldest change that is waiting for a lazy write was made.
     pub(crate) fn lazy_since(&self, journal: &Journal) -> Option<Duration> {
         [self.lazy_since, journal.lazy_since()].into_iter().flatten().min()

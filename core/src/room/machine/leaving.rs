@@ -1,0 +1,90 @@
+//! The decisions of a device that leaves.
+
+use super::{Action, Decision, Machine, Node};
+use crate::room::{Millis, seats};
+use crate::types::{NextRoster, Standing, Status, StoreId};
+
+/// How long a device waits for one that may not exist, such as a successor among the observers.
+const GRACE: Millis = 3_000;
+
+/// How long a hand-over may make no progress, and how long it may take. The store then keeps what it has.
+const STALLED: Millis = 10_000;
+const LONGEST: Millis = 60_000;
+
+fn finish_if(is_done: bool) -> Option<Decision> {
+    is_done.then_some(Decision::Act(Action::Finish))
+}
+
+impl Machine {
+    pub(super) fn is_out_of_time(&mut self, own: &Standing) -> bool {
+        let copied = own.status.seats.iter().filter_map(|of| of.copied).sum();
+        if copied > std::mem::replace(&mut self.departure.copied, copied) {
+            self.departure.progress_at = self.host.now;
+        }
+        self.has_waited(STALLED) || self.host.now >= self.departure.started_at + LONGEST
+    }
+
+    fn has_waited(&self, time: Millis) -> bool {
+        self.host.now >= self.departure.progress_at + time
+    }
+
+    fn has_changed_within(&self, time: Millis) -> bool {
+        self.changed_at.is_some_and(|at| self.host.now < at + time)
+    }
+
+    /// For a store that holds a seat.
+    pub(super) fn hand_over(&mut self, own: &Standing) -> Option<Decision> {
+        let (status, shrink) = (&own.status, self.policy.shrink);
+        if !own.is_settled && self.has_changed_within(STALLED) {
+            return None;
+        }
+        if !status.quorum {
+            // After a reload, the links may not be up yet.
+            let is_new = self.present_since.is_some_and(|since| self.host.now < since + GRACE);
+            return finish_if(!(shrink && is_new));
+        }
+        let has_standby = seats::standbys(status).next().is_some();
+        let heir = seats::standbys(status).find(|of| of.has_copied()).and_then(|of| of.store);
+        // A dead device stays listed until its link times out, so a successor must have answered since `leave()`.
+        let alive = |store: Option<StoreId>| store.filter(|store| own.is_responsive(*store));
+        let next = match (status.cluster_size, heir) {
+            (1, _) if !shrink && seats::can_grow(status) => seats::grown(status)?,
+            // The guest copies the last writes, so that it can recover them.
+            (1, Some(_)) if !shrink => return finish_if(self.has_waited(2 * self.policy.heartbeat)),
+            // Only the store in seat 1 can take over without restarting.
+            (2.., _) if shrink && self.host.is_offline => {
+                seats::shrunk(status, alive(status.seats.first()?.store)?)?
+            }
+            (_, Some(_)) if self.host.is_offline => return None,
+            (_, Some(_)) => NextRoster::exchanged(status, own.store, alive(heir)?),
+            (2.., None) if shrink && (!has_standby || self.has_waited(GRACE)) => {
+                seats::shrunk(status, alive(seats::senior(status, Some(own.store)))?)?
+            }
+            _ => return finish_if(!has_standby && !self.expects_standby(status)),
+        };
+        self.propose(status, Some(next))
+    }
+
+    fn expects_standby(&self, status: &Status) -> bool {
+        // Each of the other seats' devices has an observer too.
+        let has_guests = status.observers as usize >= status.up();
+        if status.cluster_size > 1 {
+            return has_guests && self.policy.replace_after.is_some() && !self.has_waited(GRACE);
+        }
+        // If the room has just shrunk, the other devices are emptying their stores and connecting again.
+        let is_recent = self.has_changed_within(if has_guests { STALLED } else { GRACE });
+        self.policy.shrink && (is_recent || has_guests && !self.has_waited(GRACE))
+    }
+
+    /// For a store without a seat. A room that shrinks may be about to depend on it, so the device stops its node,
+    /// which no acceptor counts from then on, and checks through an observer that no roster has seated it.
+    pub(super) fn withdraw(&mut self, own: &Standing, remote: Option<&Status>) -> Option<Decision> {
+        if self.node != Node::Observer {
+            let is_candidate = self.node == Node::Linked && own.status.up() > 0;
+            let checks = self.policy.shrink && is_candidate && !self.host.is_offline;
+            return Some(Decision::Act(if checks { Action::Observe } else { Action::Finish }));
+        }
+        let unlisted = remote.filter(|status| status.quorum && seats::standby(status, own.store).is_none());
+        finish_if(self.departure.is_released).or_else(|| self.propose(unlisted?, None))
+    }
+}

@@ -1,0 +1,22 @@
+//! Which devices of a room hold its seats (`docs/internals/protocol.md#seats-in-a-room`). This is not a stable API.
+//!
+//! A device has one store, on which its *host* runs at most one node. The host is `web/js/webrtc/seating.js`, or the
+//! simulation. It calls [`Seating::step`] in a loop, and performs each [`Action`] before the next step.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `seating` | Sends the machine's requests to nodes, and feeds it the replies |
+//! | `machine` | The decisions, as a state machine without I/O or a clock |
+//! | `absence` | For how long a seat's device has been away |
+//! | `seats` | Questions about a status |
+
+mod absence;
+mod machine;
+mod seating;
+mod seats;
+
+pub use machine::{Action, Host, Policy, Summary};
+pub use seating::Seating;
+
+/// A duration, or a reading of the host's steady clock.
+pub type Millis = u64;

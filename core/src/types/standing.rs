@@ -1,0 +1,40 @@
+//! What a node knows about its own store.
+
+use super::{Bucket, Key, KeyId, Seat, Status, StoreId};
+use crate::codec::{encode, wire_struct};
+
+/// A store's place in its cluster. A [`Status`] does not say which store is the node's own.
+#[derive(Clone, Debug)]
+pub(crate) struct Standing {
+    pub(crate) status: Status,
+    pub(crate) store: StoreId,
+    /// The seat for which the node runs.
+    pub(crate) seat: Seat,
+    /// Whether a roster has removed the store.
+    pub(crate) is_removed: bool,
+    /// Whether a quorum is known to vote under the latest roster.
+    pub(crate) is_settled: bool,
+    /// Whether the store has had all of the cluster's data at some time.
+    pub(crate) has_copy: bool,
+    /// The seats and standbys, by their numbers in `status`, that have answered a recent ping: one bit for each.
+    pub(crate) responsive: u32,
+}
+
+wire_struct!(Standing { status, store, seat, is_removed, is_settled, has_copy, responsive });
+
+impl Standing {
+    pub(crate) const BUCKET: &str = "$standing";
+
+    /// The key at which a node reports this to its own handle. It is never decided. A ping is recent if it was
+    /// sent in the last `within` milliseconds.
+    pub(crate) fn key(within: u64) -> KeyId {
+        KeyId::new(Bucket::system(Self::BUCKET), Key::from_canonical(encode(&within)))
+    }
+
+    pub(crate) fn is_responsive(&self, store: StoreId) -> bool {
+        self.status
+            .seats
+            .iter()
+            .any(|of| of.store == Some(store) && self.responsive >> of.seat.get() & 1 == 1)
+    }
+}

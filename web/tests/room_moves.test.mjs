@@ -1,0 +1,112 @@
+// Rooms that follow their members. `tests/src/sim/rooms` has the races.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+
+import { fakeStorage } from "./hooks/fakes.mjs";
+import { seated, until, world } from "./rooms/world.mjs";
+
+const SUITE = { concurrency: true, timeout: 240_000 };
+
+/** Only a hand-over can move a seat within a test. */
+const WILLING = { replaceAfter: 600_000 };
+
+const count = async ({ room }) => (await room.update("count", (value = 0) => value + 1, { timeout: 60_000 })).value;
+const ownBus = () => ({ signalling: { send() {}, subscribe: () => () => {} } });
+
+describe("leave()", SUITE, () => {
+  test("hands the seat to the device that came first", async (t) => {
+    const { open, fill } = world(t, WILLING);
+    const [a, b, c] = await fill(3);
+    const [d, e] = [await open(), await open()];
+    assert.equal((await a.room.status()).seats.length, 3);
+    await count(a);
+    const leaving = a.room.leave();
+    await assert.rejects(count(a), { code: "Closed" });
+    await leaving;
+    await b.room.leave();
+    await seated([c, d, e]);
+    assert.deepEqual([d.room.seat, e.room.seat, await count(e)], [1, 2, 2]);
+    assert.equal((await open(a)).room.seat, undefined);
+  });
+
+  test("of visitors without a vote changes nothing", async (t) => {
+    const { open } = world(t, WILLING);
+    const host = await open();
+    const visit = (storage) => open({ options: { vote: false, storage } });
+    const visitors = [await visit(undefined), await visit(assert.fail)];
+    for (const visitor of visitors) await count(visitor);
+    assert.equal((await host.room.status()).seats.length, 1);
+    for (const { room } of visitors) await room.leave();
+    assert.equal(await count(host), 3);
+  });
+});
+
+describe("a room that shrinks", SUITE, () => {
+  test("stays with the host when two visitors leave at once", async (t) => {
+    const [host, ...visitors] = await world(t, { ...WILLING, shrink: true }).fill(3);
+    await count(visitors[0]);
+    await Promise.all(visitors.map(({ room }) => room.leave()));
+    assert.equal(await count(host), 2);
+  });
+
+  test("passes from the creator to the last guest, keeps its lock, and grows again", async (t) => {
+    const { open, fill } = world(t, { ...WILLING, shrink: true, sessionGrace: 120_000 });
+    const [a, b, c] = await fill(3);
+    await c.room.lock("l", async ({ signal }) => {
+      for (const device of [a, b]) await count(device).then(() => device.room.leave());
+      assert.deepEqual([await count(c), signal.aborted], [3, false]);
+    });
+    await seated([c, await open(a), await open(b)]);
+    assert.equal(await count(a), 4);
+  });
+});
+
+describe("recover()", SUITE, () => {
+  test("works on a device whose store was emptied when the room shrank", async (t) => {
+    const { open } = world(t, { ...WILLING, shrink: true });
+    const [host, visitor] = [await open(), await open()];
+    const storage = fakeStorage(({ write }) => ({
+      write(entries, replace) {
+        if (replace && guest.room) host.side = "apart";
+        return write(entries, replace);
+      },
+    }));
+    const guest = { storage };
+    await count(host);
+    await seated([host, visitor, await open(guest)]);
+    await visitor.room.leave();
+    await until(() => host.side);
+    const room = await guest.room.recover(ownBus());
+    t.after(() => room.leave());
+    assert.equal(await count({ room }), 2);
+  });
+
+  test("starts a new room from a guest's copy, also after a reload", async (t) => {
+    const { open } = world(t, { maxValue: 100 });
+    const host = await open();
+    await count(host);
+    await host.room.createBucket("b");
+    await host.room.put("k", 1, { bucket: "b" });
+    await host.room.put("attached", 1, { session: await host.room.openSession({ ttl: 600_000 }) });
+    const guest = await open();
+    const token = await guest.room.lock("l", ({ fencingToken }) => fencingToken);
+    await assert.rejects(guest.room.recover(ownBus()), { code: "InvalidArgument", message: /has a quorum/ });
+    await host.room.leave();
+    await guest.room.leave();
+    const [{ room: old }, late] = await Promise.all([open(guest), open()]);
+    await assert.rejects(late.room.recover(ownBus()), { code: "Refused", message: /no complete copy/ });
+    await assert.rejects(old.recover(), { message: /bus of its own/ });
+    const sameStore = (context) => guest.storage({ ...context, cluster: old.name });
+    await assert.rejects(old.recover({ ...ownBus(), storage: sameStore }), { message: /needs an empty store/ });
+
+    const room = await old.recover({ ...ownBus(), storage: fakeStorage() });
+    t.after(() => room.leave());
+    assert.notEqual(room.ticket, old.ticket);
+    assert.equal((await old.closed).code, "Closed");
+    assert.deepEqual([await count({ room }), (await room.get("k", { bucket: "b" })).value], [2, 1]);
+    assert.equal(await room.get("attached"), undefined);
+    assert.ok((await room.lock("l", ({ fencingToken }) => fencingToken)) > token + 2 ** 50);
+    await assert.rejects(room.put("large", "x".repeat(200)), { code: "TooLarge" });
+  });
+});
