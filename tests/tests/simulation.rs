@@ -91,6 +91,7 @@ fn a_healthy_cluster_rarely_hedges() {
     );
 }
 
+/// `PAXOSKV_TEST_ROOM` replays one seed.
 #[test]
 fn rooms_follow_their_members() {
     let seeds = match std::env::var("PAXOSKV_TEST_ROOM") {
