@@ -28,19 +28,19 @@ impl Machine {
         self.host.now >= self.departure.progress_at + time
     }
 
-    fn has_changed_within(&self, time: Millis) -> bool {
-        self.changed_at.is_some_and(|at| self.host.now < at + time)
+    fn is_within(&self, time: Millis, of: Option<Millis>) -> bool {
+        of.is_some_and(|at| self.host.now < at + time)
     }
 
     /// For a store that holds a seat.
     pub(super) fn hand_over(&mut self, own: &Standing) -> Option<Decision> {
         let (status, shrink) = (&own.status, self.policy.shrink);
-        if !own.is_settled && self.has_changed_within(STALLED) {
+        if !own.is_settled && self.is_within(STALLED, self.changed_at) {
             return None;
         }
         if !status.quorum {
             // After a reload, the links may not be up yet.
-            let is_new = self.present_since.is_some_and(|since| self.host.now < since + GRACE);
+            let is_new = self.is_within(GRACE, self.started_at);
             return finish_if(!(shrink && is_new));
         }
         let has_standby = seats::standbys(status).next().is_some();
@@ -71,8 +71,9 @@ impl Machine {
         if status.cluster_size > 1 {
             return has_guests && self.policy.replace_after.is_some() && !self.has_waited(GRACE);
         }
-        // If the room has just shrunk, the other devices are emptying their stores and connecting again.
-        let is_recent = self.has_changed_within(if has_guests { STALLED } else { GRACE });
+        // If the room has just shrunk or this tab has reloaded, the other devices have yet to connect again.
+        let is_recent =
+            self.is_within(if has_guests { STALLED } else { GRACE }, self.changed_at.max(self.started_at));
         self.policy.shrink && (is_recent || has_guests && !self.has_waited(GRACE))
     }
 

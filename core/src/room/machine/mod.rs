@@ -146,6 +146,8 @@ pub(super) struct Machine {
     full_at: Option<Millis>,
     /// When the store last learned a roster.
     changed_at: Option<Millis>,
+    /// When the linked node was started. Its links take a while.
+    started_at: Option<Millis>,
     departure: Departure,
 }
 
@@ -238,6 +240,7 @@ impl Machine {
             Action::Observe => Node::Observer,
             _ => Node::None,
         };
+        self.started_at = Some(self.host.now);
         (self.asking, self.deciding, self.remote) = Default::default();
         Decision::Act(action)
     }

@@ -49,6 +49,8 @@ enum Event {
     /// A device dies, and another calls `leave()` before anybody has noticed.
     KillAndLeave,
     Reload,
+    /// A device calls `leave()` before its links are up again.
+    ReloadAndLeave,
     Sleep,
 }
 
@@ -124,7 +126,9 @@ impl Room {
     }
 
     async fn play(mut self, is_chaotic: bool) -> Result<u64, String> {
-        use Event::{Close, Join, Kill, KillAndLeave, Leave, LeaveTogether, Reload, Sleep, Visit};
+        use Event::{
+            Close, Join, Kill, KillAndLeave, Leave, LeaveTogether, Reload, ReloadAndLeave, Sleep, Visit,
+        };
         self.settle(EVENTUALLY).await?;
         (0..self.world.between(0, 4)).for_each(|_| self.join());
         let mut status = self.settle(EVENTUALLY).await?;
@@ -179,6 +183,10 @@ impl Room {
         async move {
             match (event, tab) {
                 (Event::Close | Event::Reload, tab) => drop(tab),
+                (Event::ReloadAndLeave, tab) => {
+                    drop(tab);
+                    world.sleep(100).then(|()| device.open(false).leave()).await;
+                }
                 (Event::Kill, Some(tab)) => tab.kill(),
                 (_, Some(tab)) => world.sleep(world.between(0, 100)).then(|()| tab.leave()).await,
                 (_, None) => {
@@ -232,7 +240,7 @@ impl Room {
         let fewest = if shrink { 1 } else { 2 };
         let event = match event {
             Event::Join if present >= MAX_PRESENT => Event::Leave,
-            Event::Leave if present <= fewest => Event::Join,
+            Event::Leave | Event::ReloadAndLeave if present <= fewest => Event::Join,
             Event::LeaveTogether | Event::KillAndLeave if present < if shrink { 3 } else { 5 } => Event::Join,
             Event::Visit if !shrink && present < 3 => Event::Join,
             Event::Close | Event::Kill if present < 3 => Event::Join,

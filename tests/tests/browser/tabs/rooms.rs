@@ -130,7 +130,8 @@ fn a_seat_moves_only_when_the_last_tab_of_its_device_leaves() {
     join(&guest, &ticket);
     first.run("await cluster.leave()");
     second.sits(1);
-    second.run("await cluster.put('k', 1); await cluster.leave()");
+    guest.put("k", json!(1));
+    second.run("await cluster.leave()");
     guest.sits(1);
     assert_eq!(guest.get("k")["value"], 1);
 }
