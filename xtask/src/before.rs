@@ -56,14 +56,15 @@ pub fn package_folder(commit: &str) -> PathBuf {
 ///
 /// As for [`program`].
 pub fn package(commit: &str) -> Result<(), String> {
-    if package_folder(commit).join("paxoskv_bg.wasm").exists() {
+    let entry = if commit == PREVIOUS { "webrtc" } else { "" };
+    if package_folder(commit).join(entry).join("paxoskv_bg.wasm").exists() {
         return Ok(());
     }
-    package_from(&check_out(commit)?, &package_folder(commit))
+    package_from(&check_out(commit)?, &package_folder(commit), entry)
 }
 
-/// Builds the entry for tabs from a copy of the project.
-pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> {
+/// Builds the entry for tabs from a copy of the project. The same WebAssembly serves `entry`, unless that is empty.
+pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String> {
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
     let made = package.with_file_name("made");
@@ -73,9 +74,11 @@ pub(crate) fn package_from(source: &Path, package: &Path) -> Result<(), String> 
     // These packages serve a few short tests, so optimising their own crates would take longer than it saves.
     let unoptimised =
         ["core", "web"].map(|name| format!("--config=profile.web.package.paxoskv-{name}.opt-level=0"));
-    web::compile_in(source, &["--no-default-features", &unoptimised[0], &unoptimised[1]], &[], &made)?;
+    let arguments = ["--no-default-features", "--features", entry, &unoptimised[0], &unoptimised[1]];
+    web::compile_in(source, &arguments, &[], &made)?;
     web::copy_all(&source.join("web/js"), package)?;
-    web::lay_out_glue(&made, package)
+    web::lay_out_glue(&made, package)?;
+    web::lay_out_glue(&made, &package.join(entry))
 }
 
 /// All releases write the same output file, so a build that Cargo skips could yield that of another release.

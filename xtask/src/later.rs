@@ -45,7 +45,7 @@ pub fn package() -> Result<(), String> {
         copy(file, &source)?;
     }
     fs::write(&listed, files.join("\n")).map_err(|error| format!("{}: {error}", listed.display()))?;
-    before::package_from(&source, &package_folder())
+    before::package_from(&source, &package_folder(), "")
 }
 
 /// A file of the project, as the later release has it.

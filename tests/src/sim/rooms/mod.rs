@@ -133,21 +133,13 @@ impl Room {
         (0..self.world.between(0, 4)).for_each(|_| self.join());
         let mut status = self.settle(EVENTUALLY).await?;
         for _ in 0..EVENTS {
-            let events = [
-                Join,
-                Join,
-                Join,
-                Leave,
-                Leave,
-                LeaveTogether,
-                Visit,
-                Close,
-                Kill,
-                KillAndLeave,
-                Reload,
-                Sleep,
-            ];
-            let event = self.world.dice.borrow_mut().one_of(events);
+            let event = match self.world.between(0, 12) {
+                0..3 => Join,
+                3..7 => {
+                    self.world.dice.borrow_mut().one_of([LeaveTogether, Visit, KillAndLeave, ReloadAndLeave])
+                }
+                _ => self.world.dice.borrow_mut().one_of([Leave, Leave, Close, Kill, Reload, Sleep]),
+            };
             if is_chaotic {
                 self.disturb(event).await;
             } else {
