@@ -1,6 +1,7 @@
 // A seat's store in a Durable Object's SQLite database. docs/internals/formats.md describes the tables.
 // As with any `storage` hook, the entries carry their own checksums.
 
+import { concat } from "../common/decode.js";
 import { damaged, takenOver } from "../storage/seal.js";
 import { lengthOf, unshared } from "../storage/sealed_log.js";
 
@@ -8,6 +9,9 @@ const FORMAT = 1;
 
 /** The bytes of an entry in one row, at most. Cloudflare limits rows to 2 MB. */
 const PIECE = 1 << 20;
+
+/** Batches share a row of up to this many bytes. Cloudflare bills each row that is inserted, updated or deleted. */
+const SHARED_ROW = 16 << 10;
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS paxoskv_store (format INTEGER, opening INTEGER, pieces INTEGER);
@@ -73,6 +77,8 @@ export class SqliteStore {
     const { sql } = this.#storage;
     return this.#commit(() => {
       const before = this.#countPieces();
+      this.#length = (replace ? 0 : this.#length) + lengthOf(entries);
+      if (!replace && this.#extendRow(before, entries)) return;
       let count = replace ? 0 : before;
       if (replace) sql.exec("DELETE FROM paxoskv_log");
       for (const entry of entries) {
@@ -82,8 +88,23 @@ export class SqliteStore {
         }
       }
       if (count !== before) sql.exec("UPDATE paxoskv_store SET pieces = ?", count);
-      this.#length = (replace ? 0 : this.#length) + lengthOf(entries);
     });
+  }
+
+  /**
+   * Appends entries to a row if they fit, which leaves the count of rows unchanged.
+   *
+   * @type {(number: number, entries: Uint8Array[]) => boolean}
+   */
+  #extendRow(number, entries) {
+    if (entries.length === 0) return true;
+    const { sql } = this.#storage;
+    const longest = SHARED_ROW - lengthOf(entries);
+    const [row] = sql.exec("SELECT bytes FROM paxoskv_log WHERE number = ? AND length(bytes) <= ?", number, longest);
+    if (!row) return false;
+    const bytes = concat([new Uint8Array(row.bytes), ...entries]);
+    sql.exec("UPDATE paxoskv_log SET bytes = ? WHERE number = ?", bytes, number);
+    return true;
   }
 
   /**

@@ -36,6 +36,10 @@ const KEY_ID: u8 = 0x82;
 /// The first byte of an encoded store ID: the CBOR header of a 16-byte string.
 const STORE_ID: u8 = 0x50;
 
+/// The extra delay of a write of catch-up cursors alone. They then join the next renewal of a lock with a TTL of 10 s.
+/// Durable Objects pay for each write.
+const CURSOR_DELAY: Duration = Duration::from_secs(if cfg!(target_family = "wasm") { 5 } else { 0 });
+
 /// The store's identity: the record under the key `"meta"`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meta {
@@ -74,7 +78,7 @@ pub(crate) struct Store {
     /// For each other store, the change number up to which this one has pulled its decisions.
     seen: Map<StoreId, u64>,
     dirty_seen: Vec<StoreId>,
-    /// When the oldest unwritten change to `seen` was made. It joins the next write, or causes one after `lazy_write`.
+    /// [`CURSOR_DELAY`] after the oldest unwritten change to `seen`, which joins any earlier write.
     lazy_since: Option<Duration>,
     pub(crate) upgrade: Upgrade,
     pub(crate) retention: Retention,
@@ -253,7 +257,7 @@ impl Store {
         if !self.dirty_seen.contains(&store) {
             self.dirty_seen.push(store);
         }
-        self.lazy_since.get_or_insert(now);
+        self.lazy_since.get_or_insert(now + CURSOR_DELAY);
     }
 
     /// Whether this store has had all of the cluster's data at some time. Only a spare starts without it.
@@ -267,10 +271,11 @@ impl Store {
     pub(crate) fn record_copy(&mut self, now: Duration) {
         if !self.has_copy() {
             self.see(now, self.meta.store, 1);
+            self.lazy_since = Some(now); // Recovery needs this mark, so it does not wait like a cursor.
         }
     }
 
-    /// When the oldest change that is waiting for a lazy write was made.
+    /// The time from which `lazy_write` counts, if a change is waiting for a lazy write.
     pub(crate) fn lazy_since(&self, journal: &Journal) -> Option<Duration> {
         [self.lazy_since, journal.lazy_since()].into_iter().flatten().min()
     }
