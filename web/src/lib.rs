@@ -23,6 +23,7 @@
 //! | `library` | The API for Rust applications |
 //! | `start`, `setup` | Node construction and options |
 //! | `node` | Operations on a node |
+//! | `backup` | Backups of Durable Objects (the `ws` build only) |
 //! | `claim` | Requests for locks, leaderships and names |
 //! | `owned` | Handles for sessions, holdings and received messages |
 //! | `call` | Cancellable futures and streams for JavaScript |
@@ -36,6 +37,8 @@
 
 #[cfg(target_family = "wasm")]
 mod answer;
+#[cfg(all(target_family = "wasm", feature = "ws", not(any(feature = "libp2p", feature = "library"))))]
+mod backup;
 #[cfg(target_family = "wasm")]
 mod call;
 #[cfg(all(target_family = "wasm", not(feature = "library")))]
