@@ -27,6 +27,11 @@ export class Seat<Env = unknown> extends DurableObject<Env> {
   /** Stops voting and cancels the alarm. `erase` also deletes all of the object's storage. */
   stop(options?: { erase?: boolean | undefined }): Promise<void>;
   status(): Promise<SeatReport>;
+  /**
+   * Streams a consistent snapshot of all keys, as a file for `paxoskv restore`. Resolves once a quorum has agreed on
+   * the snapshot. `timeout` limits that wait, in milliseconds.
+   */
+  backup(options?: { timeout?: number | undefined }): Promise<ReadableStream<Uint8Array>>;
   /** The seat's own handle, for the methods of a subclass. Get it for each use, because a restart replaces it. */
   protected cluster(): Promise<Cluster>;
   /** Accepts links from other members, and responds to any other request with 403. */

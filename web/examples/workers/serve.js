@@ -1,7 +1,7 @@
 // The HTTP routes of both examples. Each needs the header `Authorization: Bearer API_TOKEN`.
 //
-//   GET /keys/KEY     PUT /keys/KEY
-//   GET /seats/N      PUT /seats/N[?bootstrap]      DELETE /seats/N[?erase]
+//   GET /keys/KEY              PUT /keys/KEY
+//   GET /seats/N[?backup]      PUT /seats/N[?bootstrap]      DELETE /seats/N[?erase]
 
 import { PaxosError } from "paxoskv/workerd";
 
@@ -53,5 +53,6 @@ async function serveSeat({ method, url }, seat, env) {
   if (method === "PUT") await object.start(seat, { bootstrap: flags.has("bootstrap") });
   else if (method === "DELETE") await object.stop({ erase: flags.has("erase") });
   else if (method !== "GET") return failure(405, "use GET, PUT or DELETE");
+  else if (flags.has("backup")) return new Response(await object.backup({ timeout: 20_000 }));
   return Response.json(await object.status());
 }

@@ -8,7 +8,7 @@ import { start } from "../member/join.js";
 import { warnAboutJoin } from "../member/join_warnings.js";
 import { SIZE, makePlan, seatsUpTo } from "../member/plan.js";
 import { newInstance } from "./instance.js";
-import { ObjectLinks, nameOf } from "./links.js";
+import { ObjectLinks } from "./links.js";
 
 /** In bytes. Rewriting the log takes about thirteen times as much of Cloudflare's 128 MB, which objects may share. */
 export const QUOTA = 8 << 20;
@@ -37,8 +37,8 @@ export async function startMember(name, options, voter) {
     // An observer may dial more objects than the cluster has seats.
     if (!voter) delete all.clusterSize;
     all.links = (/** @type {import("./links.js").Node} */ node) => {
-      links = new ObjectLinks(node);
-      for (const seat of dialled) links.dial(options.objects, nameOf(seat), report);
+      links = new ObjectLinks(node, options, voter?.seat);
+      for (const seat of dialled) links.dial(seat, report);
     };
   }
   if (voter) {

@@ -9,6 +9,15 @@ const SHARED =
 /** The largest `maxValue`, in bytes. A frame then stays well below Cloudflare's 32 MiB for a WebSocket message. */
 const MAX_VALUE = 16 << 20;
 
+/** Cloudflare adds regions, so their names are not listed here. */
+const KINDS = {
+  locationHint: {
+    expected: 'a region such as "weur", or an array with one for each object',
+    read: (/** @type {unknown} */ hint) =>
+      [hint].flat().every((region) => typeof region === "string" && region) ? hint : undefined,
+  },
+};
+
 const USE_SEAT = "use the class Seat, which stores its votes in a Durable Object";
 
 /** Options of the other entry points, and what to do instead. */
@@ -32,7 +41,8 @@ function readShared(method, given, names) {
   if ("objects" in given && (objects || !(given.ws || given.links)) && typeof objects?.idFromName !== "function") {
     throw invalid("options.objects: expected the binding of a Durable Object class that extends Seat");
   }
-  const options = read(method, { ...given, objects: undefined }, `${SHARED} ${names}`);
+  const options = read(method, { ...given, objects: undefined }, `${SHARED} locationHint ${names}`, KINDS);
+  if (options.locationHint && !objects) throw invalid("options.locationHint: needs `objects`");
   if (objects && (options.ws || options.links || options.secret)) {
     throw invalid("options.objects: cannot be used with `ws`, `links` or `secret`; the binding grants access");
   }

@@ -4,17 +4,19 @@
 
 import { DurableObject } from "cloudflare:workers";
 
+import { clock } from "../common/clock.js";
 import { closed, ignore, invalid } from "../common/errors.js";
-import { seatNumber } from "../common/options.js";
+import { read, seatNumber } from "../common/options.js";
 import { removals } from "../member/calls.js";
 import { isMoved, ownSeat } from "../member/spare.js";
+import { streamBackup } from "./backup.js";
 import { forbidden, nameOf } from "./links.js";
 import { QUOTA, quotaOf, startMember } from "./member.js";
 import { readFlag, readSeatOptions } from "./options.js";
 import { SqliteStore } from "./sqlite.js";
 
-/** The alarm's period in milliseconds, which bounds a seat's absence after a restart. Eviction takes at least 70 s. */
-const ALARM = 10_000;
+/** In milliseconds: the alarm's period, and how late it may be. Their sum is below the 70 s that eviction takes. */
+const [ALARM, LATEST] = [9_000, 60_000];
 
 /** The key of the object's `Role`. It is lost together with the votes, so an emptied object does not start itself. */
 const ROLE = "paxoskv/role/1";
@@ -38,13 +40,15 @@ export class Seat extends DurableObject {
   #options;
   /** @type {import("./member.js").Member | undefined} */
   #member;
-  /** @type {Error | undefined} Why the node is not running. Only the alarm and `start` try again. */
+  /** @type {Error | undefined} Why the node is not running. Only `#maintain` and `start` try again. */
   #failure;
   /** @type {string | undefined} */
   #lastWarning;
   /** Stays set until the node restarts, because a log grows back after compaction. */
   #isLarge = false;
   #queue = Promise.resolve();
+  /** Stands in for an alarm that is late or lost, while the object is in memory. */
+  #onTimer = () => this.#inTurn((role) => this.#maintain(role));
 
   /**
    * @param {import("cloudflare:workers").ObjectState} ctx
@@ -62,6 +66,7 @@ export class Seat extends DurableObject {
       const bootstrap = readFlag("start", options, "bootstrap");
       const role = { seat: seatNumber(seat, "seat"), running: true };
       if (old && old.seat !== seat) throw invalid(`seat: this object has the store of seat ${old.seat}; use another`);
+      if (old?.running) await this.#restoreAlarm();
       if (!old || (bootstrap && !this.#member?.tab.status.quorum)) await this.#leave();
       await this.#run(role, bootstrap);
       if (this.#failure) throw this.#failure;
@@ -86,6 +91,12 @@ export class Seat extends DurableObject {
     });
   }
 
+  /** @param {{ timeout?: number }} [options] */
+  async backup(options) {
+    const { timeout } = read("backup", options, "timeout");
+    return streamBackup((await this.#running()).tab, timeout);
+  }
+
   async cluster() {
     return (await this.#running()).cluster;
   }
@@ -105,13 +116,30 @@ export class Seat extends DurableObject {
 
   alarm() {
     return this.#inTurn(async (role) => {
-      if (!role?.running) return this.#leave();
       // This comes first, because the runtime retries a failed alarm only a few times.
-      await this.ctx.storage.setAlarm(Date.now() + ALARM);
-      if (this.#member && isMoved(this.#member.tab.node)) await this.#leave();
-      await this.#run(role);
-      this.#warn(role, this.#report(role).reason);
+      if (role?.running) await this.ctx.storage.setAlarm(Date.now() + ALARM);
+      await this.#maintain(role);
     });
+  }
+
+  /** @param {Role | undefined} role */
+  async #maintain(role) {
+    if (!role?.running) return this.#leave();
+    this.#setTimer();
+    if (this.#member && isMoved(this.#member.tab.node)) await this.#leave();
+    await this.#resume(role);
+    this.#warn(role, this.#report(role).reason);
+  }
+
+  /** An alarm that is on time postpones the timer. */
+  #setTimer() {
+    clock.set(this.#onTimer, performance.now() + ALARM + 1_000);
+  }
+
+  /** Leaves a pending alarm alone, because frequent requests would postpone it for ever. */
+  async #restoreAlarm() {
+    const due = await this.ctx.storage.getAlarm();
+    if (due === null || due + LATEST < Date.now()) await this.ctx.storage.setAlarm(Date.now() + ALARM);
   }
 
   /**
@@ -136,7 +164,21 @@ export class Seat extends DurableObject {
 
   /** @param {Role | undefined} role */
   async #wake(role) {
-    if (role?.running && !this.#failure) await this.#run(role);
+    if (role?.running && !this.#member && !this.#failure) await this.#resume(role);
+  }
+
+  /**
+   * Runs a seat that was started earlier. `start` wakes no other object, since that would decide where it is created.
+   *
+   * @param {Role} role
+   */
+  async #resume(role) {
+    await this.#restoreAlarm();
+    const before = this.#member;
+    await this.#run(role);
+    if (before || !this.#member) return;
+    const { links, tab } = this.#member;
+    for (let above = role.seat + 1; above <= tab.status.clusterSize; above++) links?.wake(above);
   }
 
   /**
@@ -147,6 +189,7 @@ export class Seat extends DurableObject {
    */
   async #run(role, bootstrap = false) {
     if (this.#member) return;
+    this.#setTimer();
     try {
       const options = readSeatOptions(this.#options);
       checkObject(this.ctx, options.objects, role.seat);
@@ -174,6 +217,7 @@ export class Seat extends DurableObject {
   /** @param {Role | undefined} role */
   async #stop(role) {
     if (role) await this.ctx.storage.put(ROLE, { ...role, running: false });
+    clock.clear(this.#onTimer);
     await this.ctx.storage.deleteAlarm();
     await this.#leave();
   }

@@ -73,6 +73,12 @@ for (const settings of [{}, { date: "2025-01-01", flags: ["nodejs_compat"] }]) {
       await runtime.start();
       await checkKept(runtime, keys);
     }
+    await runtime.request("PUT", "/keys/saved", "v");
+    const backup = (headers) => fetch(`${runtime.url}/seats/2?backup`, { headers });
+    assert.equal((await backup({})).status, 401);
+    const nodes = await Nodes.start([]);
+    await nodes.restore(Buffer.from(await (await backup({ Authorization: `Bearer ${TOKEN}` })).arrayBuffer()));
+    assert.equal(await nodes.cli("get", "saved"), "v");
   });
 }
 

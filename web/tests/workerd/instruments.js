@@ -20,6 +20,21 @@ export function stackUsed() {
   return (256 << 10) - Math.min(...buffers.map((buffer) => new Uint8Array(buffer).findIndex(Boolean)));
 }
 
+/** The name and location hint of each stub that the package has asked for. */
+export const stubs = [];
+/** By an object's name, the properties of the error with which the package's calls to it fail. */
+export const faults = new Map();
+
+/** workerd ignores location hints, and never reports an object as overloaded. */
+export const watched = (objects) => ({
+  idFromName: (name) => objects.idFromName(name),
+  get(id, options) {
+    stubs.push([id.name, options?.locationHint]);
+    const fault = faults.get(id.name);
+    return fault ? { linkToken: () => Promise.reject(Object.assign(new Error(), fault)) } : objects.get(id, options);
+  },
+});
+
 export const realNow = Date.now;
 let frozen;
 

@@ -165,6 +165,13 @@ export class Nodes {
     return kill(this.#children[seat]);
   }
 
+  /** Restores the bytes of a backup, and starts the new cluster's only seat. */
+  async restore(backup) {
+    writeFileSync(`${this.#directory}/backup`, backup);
+    await run(PROGRAM, ["restore", "backup", "--data=1"], { cwd: this.#directory });
+    this.start(1);
+  }
+
   /** Runs the CLI at seat 1, and resolves to its output. */
   async cli(...command) {
     const options = ["--at", this.#addresses[0], "--secret-file=secret"];

@@ -28,7 +28,7 @@ test("a forwarded request cannot become a link", async () => {
 test("the alarm restarts a seat without a request, and is set again", async () => {
   const { probe, nodes } = await thirdVote();
   const { alarm } = await probe.seat(3, "inspect");
-  assert(alarm < Date.now() + 70_000, "the alarm must be set for before the earliest eviction");
+  assert(alarm + 60_000 < Date.now() + 70_000, "even a late alarm must come before the earliest eviction");
   await Promise.all([probe.kill(), nodes.kill(2)]);
   await probe.start();
   assert.equal(await nodes.cli("put", "k", "v"), "v");

@@ -88,6 +88,17 @@ test("a damaged or newer store is refused", async () => {
   }
 });
 
+test("a small batch writes one row, and an empty one none", async () => {
+  const probe = await new Probe({ objects: true }).start();
+  await probe.seat(1, "writeEntries", [[1]]);
+  await probe.seat(1, "rowsWritten");
+  await probe.seat(1, "writeEntries", [[0], [255]], [], [[2]]);
+  assert.equal(await probe.seat(1, "rowsWritten"), 3, "the opening and two batches");
+  await probe.seat(1, "writeEntries", [Array(16 << 10).fill(7)], [[3]]);
+  const rows = await probe.seat(1, "sql", "SELECT hex(substr(bytes, 1, 5)) AS hex FROM paxoskv_log");
+  assert.deepEqual(rows.map(({ hex }) => hex), ["0100FF02", "0707070707", "03"]);
+});
+
 test("golden: format 1", async () => {
   const probe = await alone();
   const { keys } = await probe.seat(1, "inspect");

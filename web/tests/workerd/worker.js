@@ -9,9 +9,9 @@ import { SqliteStore } from "../../pkg/workerd/sqlite.js";
 import * as ws from "../../pkg/ws/paxoskv.js";
 import module from "../../pkg/ws/paxoskv_bg.wasm";
 import { check, fill } from "../releases/data.js";
-import { memorySizes, realNow, stackUsed, tick } from "./instruments.js";
+import { faults, memorySizes, realNow, stackUsed, stubs, tick, watched } from "./instruments.js";
 
-const optionsOf = ({ OPTIONS, SEATS }) => (OPTIONS.objects ? { ...OPTIONS, objects: SEATS } : OPTIONS);
+const optionsOf = ({ OPTIONS, SEATS }) => (OPTIONS.objects ? { ...OPTIONS, objects: watched(SEATS) } : OPTIONS);
 const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time));
 const large = (seed) => new Uint8Array(3_000_000).map((_, at) => (at + seed) % 251);
 
@@ -42,6 +42,44 @@ export class Vote extends Seat {
     this.ctx.abort("reset");
   }
 
+  /** With `NO_ALARMS`, every alarm is lost. */
+  alarm() {
+    return this.env.NO_ALARMS ? undefined : super.alarm();
+  }
+
+  loseAlarm() {
+    return this.ctx.storage.deleteAlarm();
+  }
+
+  /** Resolves to whether `status` sets an alarm that was due this many milliseconds ago. */
+  async resetsAlarm(overdue) {
+    let isSet = false;
+    Object.assign(this.ctx.storage, { getAlarm: () => Date.now() - overdue, setAlarm: () => (isSet = true) });
+    await this.status();
+    return isSet;
+  }
+
+  /** The rows that SQL statements have written since the first call, as Cloudflare bills them. */
+  rowsWritten() {
+    if (this.rows !== undefined) return this.rows;
+    const { sql } = this.ctx.storage;
+    const exec = sql.exec.bind(sql);
+    sql.exec = (...query) => {
+      const cursor = exec(...query);
+      this.rows += cursor.rowsWritten;
+      return cursor;
+    };
+    return (this.rows = 0);
+  }
+
+  async setMany(count, length, letter) {
+    await Promise.all(Array.from({ length: count }, (_, at) => this.call("set", `k${at}`, letter.repeat(length))));
+  }
+
+  stopAfter(time) {
+    return sleep(time).then(() => this.stop());
+  }
+
   holdSync() {
     const { storage } = this.ctx;
     const [sync, held] = [storage.sync.bind(storage), new Promise((release) => (this.release = release))];
@@ -52,10 +90,10 @@ export class Vote extends Seat {
     this.release();
   }
 
-  async writeEntries(entries) {
+  async writeEntries(...batches) {
     const store = new SqliteStore(this.ctx.storage);
     await store.open();
-    await store.write(entries.map((bytes) => Uint8Array.from(bytes)), false);
+    for (const entries of batches) await store.write(entries.map((bytes) => Uint8Array.from(bytes)), false);
   }
 
   checkStorage() {
@@ -65,7 +103,7 @@ export class Vote extends Seat {
   /** The checks need both ends in one object, so it dials itself through its binding. */
   checkLinks() {
     const listen = (node) => void (this.listener = new ObjectLinks(node));
-    const dial = (node) => void new ObjectLinks(node).dial(this.env.SEATS, "seat-1", () => {});
+    const dial = (node) => void new ObjectLinks(node, { objects: this.env.SEATS }).dial(1, () => {});
     return checkLinks(() => [listen, dial]);
   }
 
@@ -102,6 +140,8 @@ const ACTIONS = {
   fill: joined(fill),
   check: joined(check),
   stackUsed,
+  stubs: () => stubs.splice(0),
+  fault: (_, name, error) => void faults.set(name, error),
   collect: () => (gc(), memorySizes()),
 
   async joinMany(_, count, leaves) {
@@ -151,6 +191,14 @@ const ACTIONS = {
     }
   },
 
+  /** Reads a backup only after another call to the seat. */
+  async backup({ SEATS }, options, method = "status", ...args) {
+    const stream = await SEATS.getByName("seat-1").backup(options);
+    await SEATS.getByName("seat-1")[method](...args);
+    return new Response(stream);
+  },
+  cancelBackup: async ({ SEATS }) => (await SEATS.getByName("seat-1").backup()).cancel(),
+
   /** What a Worker that forwards public requests lets a stranger do. */
   forward: async ({ SEATS }, url, headers) => (await SEATS.getByName("seat-1").fetch(url, { headers })).status,
 
@@ -166,7 +214,8 @@ export default {
     const args = await request.json();
     if (env.FROZEN) tick();
     try {
-      return Response.json((await ACTIONS[new URL(request.url).pathname.slice(1)](env, ...args)) ?? null);
+      const result = await ACTIONS[new URL(request.url).pathname.slice(1)](env, ...args);
+      return result instanceof Response ? result : Response.json(result ?? null);
     } catch (error) {
       return new Response(`${error instanceof PaxosError ? error.code : "other"}: ${error.message}`, { status: 500 });
     }

@@ -31,6 +31,22 @@ fn storage() {
 }
 
 #[test]
+fn platform() {
+    run("platform");
+}
+
+#[test]
+fn backup() {
+    run("backup");
+}
+
+#[test]
+#[ignore = "waits for up to 120 s"]
+fn timers() {
+    run("timers");
+}
+
+#[test]
 fn examples() {
     run("examples");
 }
