@@ -160,9 +160,9 @@ export class Tab {
     while (!over.aborted) {
       const turn = new AbortController();
       const arrived = this.on(({ mail }) => mail === mailbox, turn.signal);
-      if (mailbox.length === 0) await Promise.race([arrived, aborted(over, turn.signal)]);
+      if (!mailbox.length) await Promise.race([arrived, aborted(over, turn.signal)]);
       turn.abort();
-      if (mailbox.length === 0) continue;
+      if (!mailbox.length) continue;
       const { id, from, data } = mailbox.shift();
       this.say({ took: id });
       const answer = async (value, options) => {
@@ -176,15 +176,18 @@ export class Tab {
   /** Resolves to the answer, or to nothing where nobody has received the message. `lost` resolves when its address is no more. */
   async send(to, data, asks, lost) {
     const [id, turn] = [crypto.randomUUID(), new AbortController()];
-    const closed = { isClosed: true };
     let took = false;
     this.on((message) => void (took ||= message.took === id), turn.signal);
     const answered = this.on(({ re, ...answer }) => re === id && answer, turn.signal);
     this.say({ to, id, from: this.id, data, asks });
     try {
-      let answer = await Promise.race([answered, lost(turn.signal).then(() => undefined)]);
+      let answer = await Promise.race([answered, lost(turn.signal).then(() => {})]);
       // An answer may be on its way. Or its tab has the message still: it says so, or is gone, or nobody knows.
-      const gone = async () => (await this.gone(tabOf(to), turn.signal), await sleep(200, turn.signal), closed);
+      const gone = async () => {
+        await this.gone(tabOf(to), turn.signal);
+        await sleep(200, turn.signal);
+        return { isClosed: true };
+      };
       if (!answer) answer = await Promise.race([answered, gone(), sleep(1_000, turn.signal)]);
       if (answer?.error) throw new PaxosError(...answer.error);
       if (!answer || took && answer.isClosed) {
