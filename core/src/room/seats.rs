@@ -44,9 +44,13 @@ pub(super) fn grown(status: &Status) -> Option<NextRoster> {
     is_ready.then(|| NextRoster::resized(status, SEATS))
 }
 
-/// The store that has held its seat longest, among those that are up and not `leaving`.
-pub(super) fn senior(status: &Status, leaving: Option<StoreId>) -> Option<StoreId> {
-    roster(status).iter().filter(|of| of.is_up() && of.store != leaving).min_by_key(|of| of.since)?.store
+/// The store that has held its seat longest, among those that are up and `eligible`.
+pub(super) fn senior(status: &Status, eligible: &dyn Fn(StoreId) -> bool) -> Option<StoreId> {
+    roster(status)
+        .iter()
+        .filter(|of| of.is_up() && of.store.is_some_and(eligible))
+        .min_by_key(|of| of.since)?
+        .store
 }
 
 /// The roster whose only seat is that of `store`. `None` if seat 1 is empty, because it may be filled at any time.

@@ -44,9 +44,12 @@ impl Machine {
             return finish_if(!(shrink && is_new));
         }
         let has_standby = seats::standbys(status).next().is_some();
-        let heir = seats::standbys(status).find(|of| of.has_copied()).and_then(|of| of.store);
         // A dead device stays listed until its link times out, so a successor must have answered since `leave()`.
         let alive = |store: Option<StoreId>| store.filter(|store| own.is_responsive(*store));
+        let is_patient = !self.has_waited(GRACE);
+        let eligible = |store| store != own.store && (is_patient || own.is_responsive(store));
+        let heir = seats::standbys(status)
+            .find_map(|of| of.store.filter(|store| of.has_copied() && eligible(*store)));
         let next = match (status.cluster_size, heir) {
             (1, _) if !shrink && seats::can_grow(status) => seats::grown(status)?,
             // The guest copies the last writes, so that it can recover them.
@@ -57,8 +60,8 @@ impl Machine {
             }
             (_, Some(_)) if self.host.is_offline => return None,
             (_, Some(_)) => NextRoster::exchanged(status, own.store, alive(heir)?),
-            (2.., None) if shrink && (!has_standby || self.has_waited(GRACE)) => {
-                seats::shrunk(status, alive(seats::senior(status, Some(own.store)))?)?
+            (2.., None) if shrink && !(has_standby && is_patient) => {
+                seats::shrunk(status, alive(seats::senior(status, &eligible))?)?
             }
             _ => return finish_if(!has_standby && !self.expects_standby(status)),
         };

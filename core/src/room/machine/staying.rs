@@ -24,7 +24,7 @@ impl Machine {
             && !self.host.is_offline
             && self.absence.excess(self.policy.replace_after).is_some()
             && seats::standbys(status).next().is_none()
-            && seats::senior(status, None) == Some(own.store);
+            && seats::senior(status, &|_| true) == Some(own.store);
         let next = if shrinks { seats::shrunk(status, own.store) } else { seats::grown(status) };
         self.propose(status, Some(next?))
     }
