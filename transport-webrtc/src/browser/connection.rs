@@ -20,6 +20,8 @@ use crate::signalling::PeerId;
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The same with an open data channel, whose other end may be a frozen page.
 const FROZEN_TIMEOUT: Duration = Duration::from_secs(3600);
+/// The time that a peer has to answer just after it has left the signalling. The stream's probes cause the polls.
+const SUSPECT_TIMEOUT: Duration = Duration::from_millis(400);
 /// The bytes allowed for records other than frames, whatever the limits on frames are.
 const CONTROL: usize = 64 << 10;
 
@@ -43,6 +45,8 @@ pub(super) struct Connection {
     state: State,
     /// Consecutive short-lived links.
     failures: u32,
+    /// Until when [`SUSPECT_TIMEOUT`] applies.
+    suspect_until: Duration,
     stream: Stream,
     direct: Direct,
 }
@@ -50,7 +54,15 @@ pub(super) struct Connection {
 impl Connection {
     pub(super) fn new(peer: PeerId, stream: Stream, shared: &Shared) -> Self {
         let state = if shared.dials(peer) { State::Pausing(shared.now) } else { State::Waiting };
-        Self { peer, label: String::new(), state, failures: 0, stream, direct: Direct::default() }
+        Self {
+            peer,
+            label: String::new(),
+            state,
+            failures: 0,
+            suspect_until: Duration::ZERO,
+            stream,
+            direct: Direct::default(),
+        }
     }
 
     pub(super) fn link(&self) -> Option<LinkId> {
@@ -85,6 +97,11 @@ impl Connection {
     /// When to call [`poll`](Self::poll) again, at the latest.
     pub(super) fn due(&self) -> Duration {
         self.stream.due().min(if let State::Pausing(at) = self.state { at } else { self.expires_at() })
+    }
+
+    /// The peer has left the signalling. That is often the only sign of a closed tab, whose goodbye can get lost.
+    pub(super) fn suspect(&mut self, now: Duration) {
+        self.suspect_until = now + SILENCE;
     }
 
     pub(super) fn redial(&mut self) {
@@ -147,6 +164,10 @@ impl Connection {
         while let Some(packet) = self.direct.receive(&mut self.stream, shared, cx) {
             self.receive(Route::Direct, &packet, shared);
         }
+        let is_suspect = shared.now < self.suspect_until && self.link().is_some();
+        if is_suspect && self.stream.is_overdue(SUSPECT_TIMEOUT, shared.now) {
+            self.close(CloseReason::Faulty("the peer does not answer".into()), shared);
+        }
         if matches!(self.state, State::Pausing(at) if at <= shared.now) {
             self.state = State::Waiting;
             if !shared.leaving {
@@ -160,6 +181,9 @@ impl Connection {
     pub(super) fn receive(&mut self, route: Route, packet: &[u8], shared: &mut Shared) -> bool {
         if self.stream.receive(route, packet, shared.now).is_none() {
             return false;
+        }
+        if route == Route::Relayed {
+            self.suspect_until = Duration::ZERO;
         }
         if let Err(why) = self.read(shared)
             && !matches!(self.state, State::Ending(_))

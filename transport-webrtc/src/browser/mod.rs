@@ -142,6 +142,11 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
                 Signal::State(state) => self.set_signalling(state),
             }
         }
+        while let Some(peer) = self.shared.signalling.take_departed() {
+            if let Some(connection) = self.peers.connections.get_mut(&peer) {
+                connection.suspect(self.shared.now);
+            }
+        }
         let due = self.peers.poll(&mut self.shared, cx);
         self.report_peers();
         let flush_until = self.flush_until.filter(|until| *until > self.shared.now);

@@ -42,6 +42,8 @@ pub(super) struct Relay<C> {
     failures: u32,
     /// The room's other connections, each with the sender named in its last message.
     members: Map<room::PeerId, Option<PeerId>>,
+    /// The nodes whose connections have closed during this poll.
+    departed: Vec<PeerId>,
     /// The last broadcast. Each newcomer gets it, to learn this node's ID.
     greeting: Vec<u8>,
 }
@@ -70,6 +72,7 @@ impl<C: Timer + Clone + 'static> Relay<C> {
             due: Duration::ZERO,
             failures: 0,
             members: Map::new(),
+            departed: Vec::new(),
             greeting: Vec::new(),
         };
         relay.dial().map_err(|Forbidden(why)| invalid(&why))?;
@@ -160,7 +163,7 @@ impl<C: Timer + Clone + 'static> Relay<C> {
                 self.post(ToRelay::Pong);
             }
             Some(FromRelay::Joined(member)) => self.add(member),
-            Some(FromRelay::Left(member)) => _ = self.members.remove(&member),
+            Some(FromRelay::Left(member)) => self.departed.extend(self.members.remove(&member).flatten()),
             None => return Some(self.unreachable("the server is not a PaxosKV relay")),
         }
         None
@@ -176,6 +179,11 @@ impl<C: Timer + Clone + 'static> Signalling for Relay<C> {
         if to.is_none() {
             self.greeting = message;
         }
+    }
+
+    fn take_departed(&mut self) -> Option<PeerId> {
+        let is_back = |peer: &PeerId| self.members.values().any(|id| *id == Some(*peer));
+        std::iter::from_fn(|| self.departed.pop()).find(|peer| !is_back(peer))
     }
 
     fn poll_signal(&mut self, cx: &mut Context<'_>) -> Poll<Signal> {

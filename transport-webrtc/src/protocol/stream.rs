@@ -148,6 +148,11 @@ impl Stream {
         self.path(Route::Direct).heard_at.max(self.path(Route::Relayed).heard_at)
     }
 
+    /// Whether the peer has owed an acknowledgement, and been silent, for `time` beyond two round trips.
+    pub(crate) fn is_overdue(&self, time: Duration, now: Duration) -> bool {
+        !self.outgoing.is_empty() && self.progress_at.max(self.heard_at()) + time + 2 * self.round_trip <= now
+    }
+
     /// How long the peer has been answering through the signalling, but not through the open data channel.
     pub(crate) fn bypassed_for(&self) -> Duration {
         self.bypassed_at.map_or(Duration::ZERO, |at| self.path(Route::Relayed).heard_at.saturating_sub(at))
