@@ -56,14 +56,26 @@ pub fn package_folder(commit: &str) -> PathBuf {
 ///
 /// As for [`program`].
 pub fn package(commit: &str) -> Result<(), String> {
-    let entry = if commit == PREVIOUS { "webrtc" } else { "" };
-    if package_folder(commit).join(entry).join("paxoskv_bg.wasm").exists() {
+    if package_folder(commit).join("paxoskv_bg.wasm").exists() {
         return Ok(());
     }
-    package_from(&check_out(commit)?, &package_folder(commit), entry)
+    package_from(&check_out(commit)?, &package_folder(commit), "")
 }
 
-/// Builds the entry for tabs from a copy of the project. The same WebAssembly serves `entry`, unless that is empty.
+/// Where the previous release's package with `paxoskv/webrtc` is once it has been built.
+pub fn rooms_folder() -> PathBuf {
+    folder().join(PREVIOUS).join("rooms")
+}
+
+/// Builds that package, unless it exists.
+pub(crate) fn rooms() -> Result<(), String> {
+    if rooms_folder().join("webrtc/paxoskv_bg.wasm").exists() {
+        return Ok(());
+    }
+    package_from(&check_out(PREVIOUS)?, &rooms_folder(), "webrtc")
+}
+
+/// Builds one entry from a copy of the project. That for tabs has the empty name.
 pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result<(), String> {
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
@@ -77,7 +89,6 @@ pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result
     let arguments = ["--no-default-features", "--features", entry, &unoptimised[0], &unoptimised[1]];
     web::compile_in(source, &arguments, &[], &made)?;
     web::copy_all(&source.join("web/js"), package)?;
-    web::lay_out_glue(&made, package)?;
     web::lay_out_glue(&made, &package.join(entry))
 }
 

@@ -50,6 +50,7 @@ impl Site {
             ("before", before::package_folder(before::PREVIOUS)),
             ("before-swaps", before::package_folder(before::BEFORE_SWAPS)),
             ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
+            ("previous-rooms", before::rooms_folder()),
             ("later", later::package_folder()),
         ] {
             let page = bare.replace("/pkg/", &format!("/{name}/"));

@@ -32,6 +32,8 @@ pub enum Build {
     PackageBeforeSwaps,
     /// The last npm package without the lock queue.
     BeforeQueue,
+    /// The previous release's `paxoskv/webrtc`.
+    PreviousRooms,
     /// The fuzz targets.
     Fuzz,
 }
@@ -51,6 +53,7 @@ impl Build {
             Self::WasmTests => wasm::build(),
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
+            Self::PreviousRooms => before::rooms(),
             Self::RustTabs => rust_tabs::build(),
             Self::Consumer => consumer::build(),
             Self::Fuzz => fuzz::build(None).map(drop),
@@ -72,7 +75,13 @@ impl Build {
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
     &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::Consumer, Build::BeforeSwaps, Build::Fuzz],
-    &[Build::Package, Build::OtherPackages, Build::PackageBeforeSwaps, Build::BeforeQueue],
+    &[
+        Build::Package,
+        Build::OtherPackages,
+        Build::PackageBeforeSwaps,
+        Build::BeforeQueue,
+        Build::PreviousRooms,
+    ],
 ];
 
 /// The builds of one test run, each with its result once it has finished.

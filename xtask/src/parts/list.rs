@@ -149,6 +149,10 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(BEFORE_QUEUE)])
         .after(&[Build::Package, Build::BeforeQueue])
         .long(),
+    Part::new("browser/previous-rooms", Binaries::One(BROWSER), native::previous_rooms)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
+        .after(&[Build::Package, Build::PreviousRooms])
+        .long(),
     Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)
         .needs(&[Wasm, BINDGEN, Tools(BROWSERS), PAGES])
         .after(&[Build::Package])

@@ -55,6 +55,8 @@ const VERSIONS: &str = "versions::";
 const BEFORE_QUEUE: &str = "without_the_queue";
 /// Filter for the browser tests that need the last package without swaps.
 const BEFORE_SWAPS: &str = "without_swaps";
+/// Filter for the browser test that needs the previous release's rooms.
+const PREVIOUS_ROOMS: &str = "devices_of_two_releases";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
 
@@ -213,7 +215,13 @@ pub(super) fn versions(binaries: &[Binary]) -> Result<(), String> {
         BEFORE_QUEUE,
         "--skip",
         BEFORE_SWAPS,
+        "--skip",
+        PREVIOUS_ROOMS,
     ]))
+}
+
+pub(super) fn previous_rooms(binaries: &[Binary]) -> Result<(), String> {
+    run(test(binaries, BROWSER)?.arg(PREVIOUS_ROOMS))
 }
 
 pub(super) fn rust_tabs(binaries: &[Binary]) -> Result<(), String> {

@@ -221,7 +221,7 @@ fn seats_move_between_devices_of_two_releases() {
     let call = |package: &str, call: &str| {
         format!("return (window.cluster = await (await import('/{package}/webrtc.js')).{call}).ticket")
     };
-    let ticket = old.run(&call("before", &format!("createRoom({{ relay: '{address}' }})")));
+    let ticket = old.run(&call("previous-rooms", &format!("createRoom({{ relay: '{address}' }})")));
     old.put("k", json!(1));
     for tab in [&a, &b, &c] {
         tab.run(&call("pkg", &format!("join({ticket})")));
@@ -232,12 +232,14 @@ fn seats_move_between_devices_of_two_releases() {
     a.run(&call("pkg", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
     a.sits(1);
     b.close();
-    old.run(&call("before", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
+    old.run(&call("previous-rooms", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
     old.sits(3);
     c.close();
     assert_eq!(old.put("k", json!(2))["value"], 1);
     assert_eq!(a.put("later", json!(2))["won"], true);
 
     let shrinking = a.run(&call("pkg", &format!("createRoom({{ relay: '{address}', shrink: true }})")));
-    assert!(old.throws(&call("before", &format!("join({shrinking})"))).message.contains("newer release"));
+    assert!(
+        old.throws(&call("previous-rooms", &format!("join({shrinking})"))).message.contains("newer release")
+    );
 }
