@@ -19,6 +19,14 @@ const SEEDS: u64 = 20_000;
 /// Rules that the model check finds missing at once, and this only after long, if at all.
 const BY_MODEL: &[&str] = &["flags_from_knowers", "win_must_be_in_force"];
 
+/// Those that the simulation of rooms finds.
+const BY_ROOMS: &[&str] = &[
+    "stores_move_to_the_only_seat",
+    "moved_stores_count",
+    "learn_from_predecessor",
+    "successors_must_answer",
+];
+
 /// And those that tests of the core show, which do one step after the other: in `core/tests`, and beside the
 /// machines in `core/src/replica`. The simulation finds them only by luck.
 const BY_STEPS: &[&str] = &[
@@ -218,6 +226,16 @@ fn whole_nodes_show_bugs_of_locks_and_progress() {
     }
 }
 
+#[test]
+fn rooms_stop_without_their_rules() {
+    for rule in BY_ROOMS {
+        let rules = sim::broken(rule).unwrap_or_else(|why| panic!("{why}"));
+        // These rooms shrink, and are orderly.
+        let seed = (1..2_000).step_by(4).find(|seed| rules.on_thread(|| sim::rooms::run(*seed)).is_err());
+        assert!(seed.is_some_and(|seed| sim::rooms::run(seed).is_ok()), "{rule}: {seed:?}");
+    }
+}
+
 macro_rules! found {
     ($($rule:ident),* $(,)?) => {
         $(#[test]
@@ -229,7 +247,7 @@ macro_rules! found {
         #[test]
         fn every_rule_is_here() {
             assert!(BY_MODEL.iter().all(|rule| BROKEN.iter().any(|(found, _)| found == rule)));
-            let elsewhere = |name: &&str| !BY_MODEL.contains(name) && !BY_STEPS.contains(name);
+            let elsewhere = |name: &&str| ![BY_MODEL, BY_STEPS, BY_ROOMS].concat().contains(name);
             let mut here = [$(stringify!($rule)),*];
             let mut all: Vec<&str> = Rule::ALL.iter().map(|rule| rule.name()).filter(elsewhere).collect();
             here.sort_unstable();

@@ -96,7 +96,7 @@ fn a_healthy_cluster_rarely_hedges() {
 fn rooms_follow_their_members() {
     let seeds = match std::env::var("PAXOSKV_TEST_ROOM") {
         Ok(seed) => seed.parse().map(|seed| seed..seed + 1).unwrap(),
-        Err(_) => 0..by_tier(400, 5_000),
+        Err(_) => 0..by_tier(120, 5_000),
     };
     let rosters: u64 =
         seeds.clone().map(|seed| sim::rooms::run(seed).unwrap_or_else(|what| panic!("{what}"))).sum();

@@ -109,7 +109,7 @@ export interface Room extends Cluster {
    * tab, the call empties the seat for any observer.
    */
   replace(seat: number, options?: TimedOptions): Promise<void>;
-  /** Ends this member at once, and resolves when its seat has moved, or after 10 s without progress. */
+  /** Ends this member at once, and resolves when its seat has moved, or after 10 to 30 s without progress. */
   leave(): Promise<void>;
   /**
    * Starts a new room, with a new ticket, from this device's copy of a room that has no quorum, and leaves the old one.

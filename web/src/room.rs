@@ -51,6 +51,7 @@ impl Seating {
             is_leaving: host.flag("isLeaving"),
             is_offline: host.flag("isOffline"),
             is_urged: host.flag("isUrged"),
+            wants_copy: host.flag("wantsCopy"),
         };
         Call::new(async move { Ok((seating.step(host, node.as_ref()).await?, seating.summary())) })
     }

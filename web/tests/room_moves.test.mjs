@@ -63,6 +63,18 @@ describe("a room that shrinks", SUITE, () => {
 });
 
 describe("recover()", SUITE, () => {
+  test("copies from the last seat on a device that is no standby", async (t) => {
+    const { open, fill } = world(t);
+    const [[a, b, c], d] = [await fill(3), await open()];
+    await a.room.leave();
+    await count(c);
+    await until(() => c.room.get("count", { local: true }));
+    await b.room.leave();
+    const room = await d.room.recover({ ...ownBus(), storage: fakeStorage() });
+    t.after(() => room.leave());
+    assert.equal(await count({ room }), 2);
+  });
+
   test("works on a device whose store was emptied when the room shrank", async (t) => {
     const { open } = world(t, { ...WILLING, shrink: true });
     const [host, visitor] = [await open(), await open()];

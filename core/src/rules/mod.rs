@@ -7,6 +7,7 @@ mod epochs;
 mod group;
 mod leases;
 mod paxos;
+mod rooms;
 mod routing;
 mod swaps;
 mod switch;
@@ -14,10 +15,11 @@ mod switch;
 use epochs::epochs;
 use leases::leases;
 use paxos::paxos;
+use rooms::rooms;
 use routing::routing;
 use swaps::swaps;
 #[cfg_attr(not(feature = "broken-rules"), allow(unreachable_pub))]
 pub use switch::Rules;
 use switch::rules;
 
-paxos! { [epochs leases swaps routing rules] }
+paxos! { [epochs leases swaps routing rooms rules] }

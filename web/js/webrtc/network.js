@@ -59,6 +59,11 @@ export class Transports {
     return this.#seat?.signalling === "connected";
   }
 
+  /** The observer's report stays as it was when the tab began to leave. */
+  get isOffline() {
+    return (this.#seat ?? this.#observer).signalling === "unreachable";
+  }
+
   seatEnded() {
     this.#seat = undefined;
   }

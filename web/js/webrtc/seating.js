@@ -9,7 +9,7 @@ import { firstAborted, onAbort } from "../common/waiting.js";
 import { settle } from "../member/calls.js";
 import { isUp } from "../member/seats.js";
 import { ownSeat } from "../member/spare.js";
-import { isStoreAwaited, withStore } from "./store.js";
+import { deferDeletion, isStoreAwaited, withStore } from "./store.js";
 import { StoreNode } from "./store_node.js";
 
 /** @import { Tab } from "../member/tab.js" */
@@ -25,6 +25,8 @@ export class Seating {
   summary = {};
   /** Whether `join` waits for `summary.hasArrived`. */
   isJoining = false;
+  /** Whether `recover` waits for `summary.hasCopy`. */
+  wantsCopy = false;
   /** Whether the seat moves to another device when the tab leaves. A page that is hidden may be reloading. */
   handsOver = false;
 
@@ -82,6 +84,7 @@ export class Seating {
     let awake = new AbortController();
     onFreeze((/** @type {boolean} */ isFrozen) => isFrozen && awake.abort(), over.signal);
     onHide(() => over.abort(), over.signal);
+    deferDeletion(tab, over.signal);
     onAbort([tab.leaving], async () => {
       this.#isLeaving = this.handsOver && this.hasStore && !(await isStoreAwaited(tab));
       if (this.#isLeaving) tab.changed();
@@ -185,8 +188,9 @@ export class Seating {
     return {
       now: performance.now(),
       isJoining: this.isJoining,
+      wantsCopy: this.wantsCopy,
       isLeaving: this.#isLeaving,
-      isOffline: this.#room.transports.view().signalling === "unreachable",
+      isOffline: this.#room.transports.isOffline,
       isUrged: [...this.#requests].some(({ store }) => store === this.summary.absent),
     };
   }

@@ -2,7 +2,7 @@
 
 import { Channel } from "../browser/channel.js";
 import { result } from "../browser/database.js";
-import { acquire } from "../browser/web_locks.js";
+import { acquire, post } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore, messageOf, refused } from "../common/errors.js";
 import { anySignal } from "../common/signals.js";
@@ -21,8 +21,9 @@ export const SLOT = 1;
 const PINGS = 10;
 const PING_INTERVAL = 1_000;
 
-/** How long a deletion waits for tabs that are leaving, and for each request, in milliseconds. */
+/** How long a deletion waits for tabs that are leaving, for a hand-over, and for each request, in milliseconds. */
 const LEAVING = 2_000;
+const HANDING_OVER = 70_000;
 const DELETING = 15_000;
 
 /** @type {(cause: unknown) => never} */
@@ -86,10 +87,21 @@ export async function withStore(name, signal, work) {
   }
 }
 
-/** @param {Tab} tab Whether another tab of this device waits for its turn. */
+/** @param {Tab} tab Whether another tab of this device waits for its turn, and neither hangs nor leaves too. */
 export async function isStoreAwaited({ plan }) {
   const locks = plan.storage ? undefined : await navigator.locks.query().catch(() => undefined);
-  return locks?.pending?.some(({ name }) => name === `paxoskv/${plan.name}/seat/${SLOT}`) ?? false;
+  if (!locks?.pending?.some(({ name }) => name === `paxoskv/${plan.name}/seat/${SLOT}`)) return false;
+  const pinged = new AbortController();
+  const listen = (/** @type {unknown} */ message) => message === "ping" && pinged.abort();
+  const channel = new Channel(`paxoskv/${plan.name}/store`, listen);
+  await clock.sleep(3 * PING_INTERVAL, pinged.signal);
+  channel.close();
+  return pinged.signal.aborted;
+}
+
+/** @type {(tab: Tab, until: AbortSignal) => void} A successor needs the store after its tab has begun to leave. */
+export function deferDeletion({ plan }, until) {
+  if (!plan.storage) post(`paxoskv/${plan.name}/seating`, until);
 }
 
 /** @type {<T>(request: Promise<T>) => Promise<T>} */
@@ -104,7 +116,9 @@ export async function deleteDatabases(name) {
   // Every member shares this lock: see `lock_ways.js`.
   const exclude = (/** @type {AbortSignal} */ signal) => acquire(`paxoskv/${name}/locks/cluster`, { signal });
   const lock = await clock.within(LEAVING, inUse, exclude);
+  const outwait = (/** @type {AbortSignal} */ signal) => acquire(`paxoskv/${name}/seating`, { signal });
   try {
+    (await clock.within(HANDING_OVER, inUse, outwait)).release();
     const listed = (await unlessBlocked(indexedDB.databases())).map((database) => database.name);
     // A tab that has just left may still be creating the store. It is not listed yet, but a deletion waits for it.
     for (const found of new Set([`paxoskv/${name}/${SLOT}`, ...listed])) {

@@ -193,7 +193,8 @@ impl Replica {
         let held = self.peers.held_seat(&self.cx, &self.membership, link);
         // When a room's only seat moves, its previous holder is the only source of decisions.
         let is_decision = || matches!(message, Message::Chosen { .. } | Message::Stale { .. });
-        if held.is_some() && (held != self.cx.me.seat || cfg!(feature = "rooms") && is_decision()) {
+        let may_inherit = cfg!(feature = "rooms") && self.cx.rules.learn_from_predecessor();
+        if held.is_some() && (held != self.cx.me.seat || may_inherit && is_decision()) {
             return held;
         }
         // Until there is a roster, a store speaks for the seat that it claims, but only about the bootstrap.

@@ -36,7 +36,8 @@ impl Replica {
         let (cx, mut responsive) = (&mut self.cx, 0);
         for link in self.peers.seat_links().into_iter().filter(|_| within > 0) {
             let store = self.peers.hello(link).and_then(|hello| Some(hello.claim?.store));
-            if !cx.outbox.has_arrived(link, cx.now.saturating_sub(Duration::from_millis(within))) {
+            let since = cx.now.saturating_sub(Duration::from_millis(within));
+            if !cx.outbox.has_arrived(link, since) && cx.rules.successors_must_answer() {
                 cx.outbox.send(&[link], &Message::Ping { number: millis(cx.now), learned: 0 });
             } else if let Some(of) = status.seats.iter().find(|of| of.store == store) {
                 responsive |= 1 << of.seat.get();

@@ -220,7 +220,7 @@ impl StateTransfer {
         // Each holder in the previous roster counts, even if it never started to vote under it. Otherwise two
         // reconfigurations in a row could leave no sealed quorum, and no seat would ever vote again.
         #[cfg(feature = "rooms")]
-        let own = as_held_in(previous, own);
+        let own = if cx.rules.moved_stores_count() { as_held_in(previous, own) } else { own };
         let stores = known.into_iter().map(|(claim, _)| claim).chain([&own]);
         let sealed: Seats = stores.filter(|claim| holds(previous, claim)).map(|claim| claim.seat).collect();
         sealed.count() >= previous.quorum()
@@ -376,6 +376,7 @@ mod tests {
         assert_eq!(may_vote_in(sealed(true), Rules::default(), true), [false, true]);
         assert_eq!(may_vote_in(sealed(true), Rules::default(), false), [false, false]);
         assert_eq!(may_vote_in(sealed(true), Rules::without(Rule::TakeOverFromQuorum), false), [true, true]);
+        assert_eq!(may_vote_in(sealed(true), Rules::without(Rule::MovedStoresCount), true), [false, false]);
     }
 
     #[test]

@@ -7,9 +7,15 @@ use crate::types::{NextRoster, Standing, Status, StoreId};
 /// How long a device waits for one that may not exist, such as a successor among the observers.
 const GRACE: Millis = 3_000;
 
+/// How long it waits for one whose link has just closed, because either of them has slept or is reloading.
+const RECONNECT: Millis = 6_000;
+
 /// How long a hand-over may make no progress, and how long it may take. The store then keeps what it has.
 const STALLED: Millis = 10_000;
 const LONGEST: Millis = 60_000;
+
+/// Replaces [`STALLED`] once a room that shrinks has one seat, because giving up would stop it.
+const STALLED_ALONE: Millis = 30_000;
 
 fn finish_if(is_done: bool) -> Option<Decision> {
     is_done.then_some(Decision::Act(Action::Finish))
@@ -21,7 +27,12 @@ impl Machine {
         if copied > std::mem::replace(&mut self.departure.copied, copied) {
             self.departure.progress_at = self.host.now;
         }
-        self.has_waited(STALLED) || self.host.now >= self.departure.started_at + LONGEST
+        self.has_waited(self.stall_limit(own)) || self.host.now >= self.departure.started_at + LONGEST
+    }
+
+    fn stall_limit(&self, own: &Standing) -> Millis {
+        let is_needed = self.policy.shrink && own.status.cluster_size == 1 && self.given.is_some();
+        if is_needed { STALLED_ALONE } else { STALLED }
     }
 
     fn has_waited(&self, time: Millis) -> bool {
@@ -35,12 +46,12 @@ impl Machine {
     /// For a store that holds a seat.
     pub(super) fn hand_over(&mut self, own: &Standing) -> Option<Decision> {
         let (status, shrink) = (&own.status, self.policy.shrink);
-        if !own.is_settled && self.is_within(STALLED, self.changed_at) {
+        if !own.is_settled && self.is_within(self.stall_limit(own), self.changed_at) {
             return None;
         }
         if !status.quorum {
             // After a reload, the links may not be up yet.
-            let is_new = self.is_within(GRACE, self.started_at);
+            let is_new = self.is_within(GRACE, self.started_at) || self.is_within(RECONNECT, self.linked_at);
             return finish_if(!(shrink && is_new));
         }
         let has_standby = seats::standbys(status).next().is_some();
@@ -75,9 +86,12 @@ impl Machine {
             return has_guests && self.policy.replace_after.is_some() && !self.has_waited(GRACE);
         }
         // If the room has just shrunk or this tab has reloaded, the other devices have yet to connect again.
+        let (after_change, after_start) =
+            if has_guests { (STALLED_ALONE, STALLED) } else { (STALLED, GRACE) };
         let is_recent =
-            self.is_within(if has_guests { STALLED } else { GRACE }, self.changed_at.max(self.started_at));
-        self.policy.shrink && (is_recent || has_guests && !self.has_waited(GRACE))
+            self.is_within(after_change, self.changed_at) || self.is_within(after_start, self.started_at);
+        let may_return = self.is_within(RECONNECT, self.linked_at);
+        self.policy.shrink && (is_recent || may_return || has_guests && !self.has_waited(GRACE))
     }
 
     /// For a store without a seat. A room that shrinks may be about to depend on it, so the device stops its node,

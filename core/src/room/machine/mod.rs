@@ -9,6 +9,8 @@
 
 mod leaving;
 mod staying;
+#[cfg(test)]
+mod tests;
 
 use super::absence::Absence;
 use super::{Millis, seats};
@@ -49,6 +51,8 @@ pub struct Host {
     pub is_offline: bool,
     /// Whether the application has asked to replace [`Summary::absent`] now.
     pub is_urged: bool,
+    /// Whether the application is waiting for [`Summary::has_copy`], to recover a room without a quorum.
+    pub wants_copy: bool,
 }
 
 /// What the host does next. It first stops its node, unless it is to wait. A node may also end by itself: if that is
@@ -148,6 +152,8 @@ pub(super) struct Machine {
     changed_at: Option<Millis>,
     /// When the linked node was started. Its links take a while.
     started_at: Option<Millis>,
+    /// When that node last had a link to another store.
+    linked_at: Option<Millis>,
     departure: Departure,
 }
 
@@ -209,6 +215,10 @@ impl Machine {
         if self.present_since.is_none() || host.now > self.host.now + MAX_GAP {
             (self.present_since, self.remote) = (Some(host.now), None);
             self.absence.restart();
+            let slept = host.now.saturating_sub(self.host.now + IDLE);
+            self.departure.started_at += slept;
+            self.departure.progress_at += slept;
+            self.linked_at = self.linked_at.map(|at| at + slept);
         }
         if !self.host.is_leaving {
             (self.departure.started_at, self.departure.progress_at) = (host.now, host.now);
@@ -229,6 +239,9 @@ impl Machine {
         }
         if self.own.as_ref().is_some_and(|own| own.status.epoch < report.status.epoch) {
             (self.changed_at, self.departure.progress_at) = (Some(self.host.now), self.host.now);
+        }
+        if report.status.up() > 1 || seats::standbys(&report.status).next().is_some() {
+            self.linked_at = Some(self.host.now);
         }
         self.own = Some(report);
     }

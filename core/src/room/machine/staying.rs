@@ -42,7 +42,8 @@ impl Machine {
             self.absence.restart();
         }
         if !status.quorum || self.host.is_offline {
-            return None;
+            let starts = self.host.wants_copy && running.is_none();
+            return next_in_line(status).filter(|_| starts).map(|seat| Decision::Act(Action::Start(seat)));
         }
         let rank = seats::rank(status, own.store).min(STANDBYS);
         let excess = self.absence.excess(self.policy.replace_after);

@@ -1,20 +1,21 @@
 //! Rooms whose devices join, leave, reload and sleep: the product's [seating](paxoskv_core::room) over whole nodes.
 //!
-//! One device without a vote increments a counter throughout, which must stay exact. A seed is of one of two kinds:
+//! Two devices without a vote increment a counter throughout, which must stay exact. A seed is of one of two kinds:
 //!
 //! * **Orderly.** Events come one at a time, and only such as the room promises to survive. After each, it must have
-//!   all the seats that it can have. A reload must not move a seat, and a `leave()` must not pause writes for long.
+//!   all the seats that it can have. A reload must not move a seat, and a departure must not pause writes for long.
 //! * **Chaotic.** Any event comes at any time. The room must work again once all devices have returned.
 
 mod device;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::executor::LocalPool;
-use futures::future::{RemoteHandle, join_all};
+use futures::future::{RemoteHandle, join, join_all, select_all};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::Network;
 use paxoskv_core::room::{Millis, Policy};
@@ -27,7 +28,7 @@ use device::{Device, Tab, World};
 const EVENTS: usize = 10;
 const MAX_PRESENT: usize = 6;
 
-/// The longest write during a `leave()` or after a tab has closed.
+/// The longest write during a `leave()` or after a tab has closed, with or without a goodbye.
 const MAX_PAUSE: Millis = 2_000;
 
 /// The time in which a seat must have moved, after which the next device may go.
@@ -42,6 +43,8 @@ enum Event {
     Leave,
     /// Two devices call `leave()` at about the same time.
     LeaveTogether,
+    /// A device calls `leave()` as soon as that of another has resolved.
+    LeaveInTurn,
     /// Two devices join, and leave while the room may be growing.
     Visit,
     Close,
@@ -51,8 +54,22 @@ enum Event {
     Reload,
     /// A device calls `leave()` before its links are up again.
     ReloadAndLeave,
+    /// A device calls `leave()` while another reloads.
+    LeaveDuringReload,
     Sleep,
+    /// A device calls `leave()` as it wakes, as after a `confirm()`.
+    SleepAndLeave,
 }
+
+const RACES: [Event; 7] = [
+    Event::LeaveTogether,
+    Event::LeaveInTurn,
+    Event::Visit,
+    Event::KillAndLeave,
+    Event::ReloadAndLeave,
+    Event::LeaveDuringReload,
+    Event::SleepAndLeave,
+];
 
 /// Runs one sequence, and returns the number of rosters that it took.
 ///
@@ -84,7 +101,8 @@ fn spawn<T>(world: &World, task: impl Future<Output = T> + 'static) -> RemoteHan
 
 #[derive(Default)]
 struct Counter {
-    value: Cell<u64>,
+    started: Cell<u64>,
+    results: RefCell<BTreeSet<u64>>,
     longest_write: Cell<Millis>,
 }
 
@@ -92,14 +110,17 @@ impl Counter {
     /// Returns only if the counter is wrong.
     async fn count(self: Rc<Self>, world: Rc<World>, cluster: Cluster) -> String {
         loop {
-            let (start, expected) = (world.now(), self.value.get() + 1);
-            let written = cluster.update("count", |count: Option<u64>| count.unwrap_or(0) + 1).await;
-            match written.and_then(|chosen| chosen.value::<u64>()) {
-                Ok(value) if value == expected => self.value.set(value),
-                other => return format!("increment {expected} returned {other:?}"),
+            let (start, number) = (world.now(), self.started.get() + 1);
+            self.started.set(number);
+            let update = cluster.update("count", |count: Option<u64>| count.unwrap_or(0) + 1);
+            // New keys make every seat a home seat.
+            let (written, put) = join(update.into_future(), cluster.put(&number, &0).into_future()).await;
+            match put.and(written).and_then(|chosen| chosen.value::<u64>()) {
+                Ok(value) if value <= self.started.get() && self.results.borrow_mut().insert(value) => {}
+                other => return format!("increment {number} returned {other:?}"),
             }
             self.longest_write.set(self.longest_write.get().max(world.now() - start));
-            world.sleep(world.between(0, 500)).await;
+            world.sleep(world.between(0, 1_500)).await;
         }
     }
 }
@@ -111,7 +132,7 @@ struct Room {
     /// Departures and sleeps of a chaotic run. Each resolves to a device that is away.
     pending: Vec<RemoteHandle<Option<Rc<Device>>>>,
     devices: usize,
-    writer: Tab,
+    writers: [Tab; 2],
     counter: Rc<Counter>,
     counting: RemoteHandle<String>,
 }
@@ -119,25 +140,24 @@ struct Room {
 impl Room {
     fn new(world: &Rc<World>) -> Self {
         let present = vec![Device::new(world, 1, true).open(true)];
-        let (writer, counter) = (Device::new(world, 0, false).open(false), Rc::<Counter>::default());
-        let counting = spawn(world, counter.clone().count(world.clone(), writer.observer.cluster.clone()));
+        let writers = [(); 2].map(|()| Device::new(world, 0, false).open(false));
+        let counter = Rc::<Counter>::default();
+        let count =
+            |tab: &Tab| counter.clone().count(world.clone(), tab.observer.cluster.clone()).boxed_local();
+        let counting = spawn(world, select_all(writers.each_ref().map(count)).map(|(wrong, ..)| wrong));
         let (away, pending) = Default::default();
-        Self { world: world.clone(), present, away, pending, devices: 1, writer, counter, counting }
+        Self { world: world.clone(), present, away, pending, devices: 1, writers, counter, counting }
     }
 
     async fn play(mut self, is_chaotic: bool) -> Result<u64, String> {
-        use Event::{
-            Close, Join, Kill, KillAndLeave, Leave, LeaveTogether, Reload, ReloadAndLeave, Sleep, Visit,
-        };
+        use Event::{Close, Join, Kill, Leave, Reload, Sleep};
         self.settle(EVENTUALLY).await?;
         (0..self.world.between(0, 4)).for_each(|_| self.join());
         let mut status = self.settle(EVENTUALLY).await?;
         for _ in 0..EVENTS {
             let event = match self.world.between(0, 12) {
                 0..3 => Join,
-                3..7 => {
-                    self.world.dice.borrow_mut().one_of([LeaveTogether, Visit, KillAndLeave, ReloadAndLeave])
-                }
+                3..7 => self.world.dice.borrow_mut().one_of(RACES),
                 _ => self.world.dice.borrow_mut().one_of([Leave, Leave, Close, Kill, Reload, Sleep]),
             };
             if is_chaotic {
@@ -170,7 +190,7 @@ impl Room {
         let index = if event == Event::Visit { last } else { self.world.between(0, last as u64) as usize };
         let (world, device) = (self.world.clone(), self.present[index].device.clone());
         world.log(format_args!("{event:?} {}", device.number));
-        device.set_asleep(event == Event::Sleep);
+        device.set_asleep(matches!(event, Event::Sleep | Event::SleepAndLeave));
         let tab = (event != Event::Sleep).then(|| self.present.remove(index));
         async move {
             match (event, tab) {
@@ -178,6 +198,11 @@ impl Room {
                 (Event::ReloadAndLeave, tab) => {
                     drop(tab);
                     world.sleep(100).then(|()| device.open(false).leave()).await;
+                }
+                (Event::SleepAndLeave, Some(tab)) => {
+                    world.sleep(world.between(500, 14_000)).await;
+                    device.set_asleep(false);
+                    tab.leave().await;
                 }
                 (Event::Kill, Some(tab)) => tab.kill(),
                 (_, Some(tab)) => world.sleep(world.between(0, 100)).then(|()| tab.leave()).await,
@@ -200,22 +225,31 @@ impl Room {
             Event::Join => return self.join(),
             Event::Visit | Event::LeaveTogether => join_all([self.start(event), self.start(event)]).await,
             Event::KillAndLeave => vec![self.start(Event::Kill).await, self.start(Event::Leave).await],
+            Event::LeaveDuringReload => {
+                let reloading = self.start(Event::Reload).await;
+                vec![join(self.start(Event::Leave), self.reopen(reloading)).await.0]
+            }
+            Event::Reload => {
+                let reloading = self.start(event).await;
+                return self.reopen(reloading).await;
+            }
+            Event::LeaveInTurn => vec![self.start(event).await, self.start(event).await],
             _ => vec![self.start(event).await],
         };
-        for device in gone.into_iter().flatten() {
-            if event == Event::Reload {
-                self.world.sleep(self.world.between(100, 3_500)).await;
-                self.present.push(device.open(false));
-            } else {
-                self.away.push(device);
-            }
-        }
+        self.away.extend(gone.into_iter().flatten());
+    }
+
+    async fn reopen(&mut self, device: Option<Rc<Device>>) {
+        self.world.sleep(self.world.between(100, 3_500)).await;
+        self.present.extend(device.map(|device| device.open(false)));
     }
 
     async fn disturb(&mut self, event: Event) {
         match event {
             _ if self.present.is_empty() => self.join(),
-            Event::KillAndLeave if self.present.len() < 2 => self.join(),
+            Event::KillAndLeave | Event::LeaveInTurn | Event::LeaveDuringReload if self.present.len() < 2 => {
+                self.join()
+            }
             Event::Leave | Event::LeaveTogether | Event::Visit | Event::Sleep => {
                 let started = self.start(event);
                 self.pending.push(spawn(&self.world, started));
@@ -232,8 +266,13 @@ impl Room {
         let fewest = if shrink { 1 } else { 2 };
         let event = match event {
             Event::Join if present >= MAX_PRESENT => Event::Leave,
-            Event::Leave | Event::ReloadAndLeave if present <= fewest => Event::Join,
+            Event::Leave | Event::ReloadAndLeave | Event::SleepAndLeave | Event::LeaveDuringReload
+                if present <= fewest =>
+            {
+                Event::Join
+            }
             Event::LeaveTogether | Event::KillAndLeave if present < if shrink { 3 } else { 5 } => Event::Join,
+            Event::LeaveInTurn if present < fewest + 2 => Event::Join,
             Event::Visit if !shrink && present < 3 => Event::Join,
             Event::Close | Event::Kill if present < 3 => Event::Join,
             event => event,
@@ -243,7 +282,9 @@ impl Room {
         let is_departure = matches!(event, Event::Leave | Event::Close);
         let after = self.settle(if is_departure { MAX_REPAIR } else { EVENTUALLY }).await?;
         match self.counter.longest_write.get() {
-            pause if is_departure && pause > MAX_PAUSE => Err(format!("writes paused for {pause} ms")),
+            pause if (is_departure || event == Event::Kill) && pause > MAX_PAUSE => {
+                Err(format!("writes paused for {pause} ms"))
+            }
             _ if event == Event::Reload && after.epoch != before.epoch => Err("a reload moved a seat".into()),
             _ => Ok(after),
         }
@@ -256,8 +297,8 @@ impl Room {
             if let Some(wrong) = (&mut self.counting).now_or_never() {
                 return Err(wrong);
             }
-            let count = self.counter.value.get();
-            match self.writer.observer.cluster.status().timeout(Duration::from_secs(5)).await {
+            let count = self.counter.results.borrow().len();
+            match self.writers[0].observer.cluster.status().timeout(Duration::from_secs(5)).await {
                 Ok(status) if self.is_complete(&status) => {
                     if count > *settled_at.get_or_insert(count) {
                         return Ok(status);

@@ -42,6 +42,26 @@ fn a_page_counts_as_seen_once_all_its_registers_are_known() {
     assert!(catch_up.pulls.is_empty());
 }
 
+#[test]
+#[cfg(feature = "rooms")]
+fn a_copy_is_complete_only_at_a_number_that_a_voter_has_reported() {
+    let (mut cx, mut catch_up) = (Context::for_tests(), CatchUp::default());
+    let (mut store, registers) = (Store::observer(&mut Random::new([1; 32], 0)), registers());
+    let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
+    // The source is itself catching up at first, and then votes.
+    for (after, upto, reported, has_copy) in
+        [(0, 3, None, false), (3, 5, Some(7), false), (5, 7, Some(9), true)]
+    {
+        if let Some(learned) = reported {
+            catch_up.record_voter(&cx, &mut store, STORE, learned);
+        }
+        catch_up.pull_if_behind(&mut cx, &store, LINK, claim, upto);
+        let page = DecisionPage { after, upto, more: false, items: vec![], revisions: vec![] };
+        catch_up.handle_page(&mut cx, &mut store, registers.records(), LINK, page);
+        assert_eq!((store.seen(STORE), store.has_copy()), (upto, has_copy));
+    }
+}
+
 /// A seat that learns entries and loses unwritten ones in crashes, and another seat that catches up with it.
 struct World {
     cx: Context,
