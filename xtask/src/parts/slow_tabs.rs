@@ -28,6 +28,14 @@ pub(super) const SLOW: &[&str] = &[
     "tabs::queue::firefox::a_request_that_stood_still_for_too_long_is_made_anew",
     "tabs::queue::firefox::a_tab_that_comes_late_hears_of_a_release",
     "tabs::queue::requests_that_are_over_take_no_memory",
+    "tabs::rooms::a_hand_over_waits_for_the_relay",
+    // CI runs rooms like these in Node.js and in the simulation.
+    "tabs::room_departures::a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it",
+    "tabs::room_departures::a_tab_without_a_goodbye_is_noticed_before_any_timeout",
+    "tabs::room_departures::the_guest_goes_on_without_the_creator",
+    "tabs::room_departures::the_host_goes_on_after_two_visitors",
+    "tabs::room_departures::the_only_seat_moves_after_an_awkward_leave",
+    "tabs::room_departures::three_of_five_go_on_without_the_first_two",
     // CI runs these in Chromium.
     "api::mutable::firefox::among_tabs",
     "api::mutable::firefox::in_lite",

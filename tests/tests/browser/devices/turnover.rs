@@ -1,6 +1,7 @@
 //! A room whose devices all go, one at a time. `cargo xtask bench devices` reports its pauses.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use paxoskv_browsers::Kind::{Chromium, Firefox};
 use paxoskv_browsers::{Browser, Tab};
@@ -21,7 +22,7 @@ const WORK: &str = "
       while (isWorking) {
         const writes = [cluster.update('count', (count = 0) => count + 1), cluster.put(crypto.randomUUID(), 1)];
         counts.push((await Promise.all(writes.map((write) => timed(write))))[0].value);
-        await new Promise((later) => setTimeout(later, 200));
+        await new Promise((later) => setTimeout(later, 500));
       }
     })()";
 
@@ -64,14 +65,25 @@ fn settle(members: &VecDeque<Member>) {
     let script = "const numbers = (all) => all.map(({ value }) => value).sort((one, other) => one - other);
         await until(cluster.presence.watch(), (all) => numbers(all).join() === given.join());
         const isUp = ({ state }) => state === 'self' || state === 'connected';
-        await eventually(async () => (await cluster.status()).seats.filter(isUp).length === 3)";
-    for member in members {
-        member.tab.run_with(script, json!(numbers));
+        while ((await cluster.status()).seats.filter(isUp).length < 3) {
+          await new Promise((later) => setTimeout(later, 200));
+        }";
+    // A seat that has gone without a goodbye is reported as up at first.
+    for _ in 0..600 {
+        for member in members {
+            member.tab.run_with(script, json!(numbers));
+        }
+        if members.iter().filter_map(|member| member.tab.seat()).count() == 3 {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(100));
     }
+    panic!("devices {numbers:?} do not have three seats");
 }
 
-/// Returns the longest write at each departure, by its kind, in milliseconds.
-pub(super) fn replace_all_devices(is_relayed: bool) -> Vec<(&'static str, f64)> {
+/// Returns the longest write at each departure, by its kind, in milliseconds. Before each, the newest browser has
+/// `start_up` for its own work.
+pub(super) fn replace_all_devices(is_relayed: bool, start_up: Duration) -> Vec<(&'static str, f64)> {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);
     let creator = Member::enter(&mut lab, 0, is_relayed, &format!("createRoom({{ relay: {RELAY:?} }})"));
@@ -84,6 +96,7 @@ pub(super) fn replace_all_devices(is_relayed: bool) -> Vec<(&'static str, f64)> 
             continue;
         }
         settle(&members);
+        std::thread::sleep(start_up);
         let oldest = members.pop_front().unwrap();
         counts.extend(oldest.stop());
         let (seat, how) = (oldest.tab.seat(), ["left", "closed"][number % 2]);
@@ -110,5 +123,5 @@ pub(super) fn replace_all_devices(is_relayed: bool) -> Vec<(&'static str, f64)> 
 
 #[test]
 fn twelve_devices_come_and_go() {
-    replace_all_devices(false);
+    replace_all_devices(false, Duration::ZERO);
 }

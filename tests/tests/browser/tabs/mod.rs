@@ -5,6 +5,7 @@ mod crash;
 pub(crate) mod hanging;
 mod many;
 mod queue;
+mod room_departures;
 pub(crate) mod rooms;
 mod rust_tabs;
 mod web_locks;

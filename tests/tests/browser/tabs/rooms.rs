@@ -137,6 +137,21 @@ fn a_seat_moves_only_when_the_last_tab_of_its_device_leaves() {
 }
 
 #[test]
+fn a_hand_over_waits_for_the_relay() {
+    let (browser, at) = (Browser::start(Kind::Chromium), format!("127.0.0.1:{}", free_port()));
+    let (sites, (running, address)) = ([(); 2].map(|()| Site::new()), relay_at(&at, &[]));
+    let [host, guest] = sites.each_ref().map(|site| open(&browser, site));
+    let create = "return (window.cluster = await rooms.createRoom({ relay: given, shrink: true })).ticket";
+    join(&guest, &host.run_with(create, json!(address)));
+    drop(running);
+    host.run(
+        "await until(cluster.networks(), ({ signalling }) => signalling === 'unreachable'); cluster.leave()",
+    );
+    let _relay = relay_at(&at, &[]);
+    guest.sits(1);
+}
+
+#[test]
 fn relay_failures_are_reported_and_leave_no_data() {
     let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
     let (running, address) = relay(&["--max-rooms", "1", "--max-peers", "2"]);

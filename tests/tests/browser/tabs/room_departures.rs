@@ -1,0 +1,111 @@
+//! Ordinary departures from a room with the default times. Each origin is a device, in Chromium and Firefox by turns.
+
+use paxoskv_browsers::{Browser, Kind, Site, Tab};
+use serde_json::json;
+
+use super::rooms::relay;
+
+/// Lets the first device create a room and the others join it, with these options. The counter is then `N`.
+fn in_room<const N: usize>(creator: &str, guests: &str, play: impl FnOnce([Tab; N])) {
+    let (browsers, (_relay, address)) = ([Kind::Chromium, Kind::Firefox].map(Browser::start), relay(&[]));
+    let sites = [(); N].map(|()| Site::new());
+    let tabs = std::array::from_fn(|device| browsers[device % 2].tab(&sites[device]));
+    let mut call = format!("createRoom({{ relay: '{address}', {creator} }})");
+    for tab in &tabs {
+        let script =
+            format!("return (window.cluster = await (await import('/pkg/webrtc.js')).{call}).ticket");
+        call = format!("join({}, {{ {guests} }})", tab.run(&script));
+        count(tab);
+    }
+    play(tabs);
+}
+
+#[track_caller]
+fn count(tab: &Tab) -> u64 {
+    tab.run("return (await cluster.update('count', (count = 0) => count + 1)).value").as_u64().unwrap()
+}
+
+fn leave(tab: Tab) {
+    tab.run("await cluster.leave()");
+    tab.close();
+}
+
+#[test]
+fn three_of_five_go_on_without_the_first_two() {
+    for depart in [leave, Tab::close] {
+        in_room("", "", |[a, b, c, d, e]| {
+            for (device, successor) in [(a, &d), (b, &e)] {
+                let start = std::time::Instant::now();
+                depart(device);
+                successor.gets_a_seat();
+                println!("the seat moved in {:.1?}", start.elapsed());
+            }
+            assert_eq!([&c, &d, &e].map(count), [6, 7, 8]);
+        });
+    }
+}
+
+#[test]
+fn the_host_goes_on_after_two_visitors() {
+    for (creator, guests, depart) in [("", "vote: false", Tab::close as fn(Tab)), ("shrink: true", "", leave)]
+    {
+        in_room(creator, guests, |[host, first, second]| {
+            depart(first);
+            depart(second);
+            assert_eq!(count(&host), 4);
+        });
+    }
+}
+
+#[test]
+fn the_guest_goes_on_without_the_creator() {
+    in_room("shrink: true", "", |[creator, guest]| {
+        leave(creator);
+        assert_eq!(count(&guest), 3);
+    });
+    in_room("", "", |[creator, guest]| {
+        leave(creator);
+        guest.run("window.cluster = await cluster.recover()");
+        assert_eq!(count(&guest), 3);
+        assert_eq!(guest.run("return Array.fromAsync(cluster.keys(), ({ key }) => key)"), json!(["count"]));
+    });
+}
+
+#[test]
+fn a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it() {
+    for depart in [leave, Tab::close] {
+        in_room("shrink: true", "", |[a, b, c]| {
+            a.up(3);
+            depart(a);
+            b.sits(1);
+            leave(b);
+            assert_eq!(count(&c), 4);
+        });
+    }
+}
+
+#[test]
+fn the_only_seat_moves_after_an_awkward_leave() {
+    for script in [
+        "for (const end = Date.now() + 8000; Date.now() < end; ); await cluster.leave()",
+        "cluster.leave(); await rooms.deleteRoom(cluster.ticket)",
+        "const second = await rooms.join(cluster.ticket); await Promise.all([cluster.leave(), second.leave()])",
+    ] {
+        in_room("shrink: true", "", |[creator, guest]| {
+            creator.run(&format!("const rooms = await import('/pkg/webrtc.js'); {script}"));
+            creator.close();
+            assert_eq!(count(&guest), 3, "{script}");
+        });
+    }
+}
+
+#[test]
+fn a_tab_without_a_goodbye_is_noticed_before_any_timeout() {
+    in_room("", "peerTimeout: 60_000", |[a, b, c]| {
+        b.up(3);
+        a.run("await new Promise((held) => cluster.lock('door', () => new Promise(held)))");
+        a.run("RTCDataChannel.prototype.send = WebSocket.prototype.send = () => {}");
+        a.close();
+        assert_eq!(c.run("return cluster.lock('door', () => cluster.network.peers.length)"), 1);
+    });
+}
