@@ -46,7 +46,8 @@ fn a_page_counts_as_seen_once_all_its_registers_are_known() {
 #[cfg(feature = "rooms")]
 fn a_copy_is_complete_only_at_a_number_that_a_voter_has_reported() {
     let (mut cx, mut catch_up) = (Context::for_tests(), CatchUp::default());
-    let (mut store, registers) = (Store::observer(&mut Random::new([1; 32], 0)), registers());
+    let (mut store, registers) =
+        (Store::observer(&mut Random::new([1; 32], 0)), Registers::new("test".into(), 3));
     let claim = Claim { seat: Seat::new(2).unwrap(), store: STORE, opening: Opening(1) };
     // The source is itself catching up at first, and then votes.
     for (after, upto, reported, has_copy) in
