@@ -42,7 +42,10 @@ impl Machine {
             self.absence.restart();
         }
         if !status.quorum || self.host.is_offline {
-            let starts = self.host.wants_copy && running.is_none();
+            // The seats refuse a spare whose seat has gone to another store, and this status may be that spare's.
+            let is_displaced =
+                seats::roster(status).iter().any(|of| Some(of.seat) == running && of.store.is_some());
+            let starts = is_displaced || self.host.wants_copy && running.is_none();
             return next_in_line(status).filter(|_| starts).map(|seat| Decision::Act(Action::Start(seat)));
         }
         let rank = seats::rank(status, own.store).min(STANDBYS);

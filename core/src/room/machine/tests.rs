@@ -1,4 +1,4 @@
-//! Departures without the relay, which the simulation lacks.
+//! Cases that the simulation rarely reaches, or never, because it has no relay.
 
 use super::*;
 use crate::types::{SeatState, SeatStatus};
@@ -49,6 +49,16 @@ fn leave(
 fn proposed((time, decision): (Millis, Decision)) -> (Millis, Vec<u8>) {
     let Decision::Decide { next: Some(next), .. } = decision else { panic!("no proposal at {time}") };
     (time, next.seats.iter().map(|of| of.store.0[0]).collect())
+}
+
+#[test]
+fn a_spare_whose_seat_was_taken_stands_by_even_without_a_quorum() {
+    let (mut machine, mut own) = (machine(), Standing { store: store(9), ..standing(3, 3) });
+    own.status.quorum = false;
+    assert!(matches!(machine.step(Host::default(), Some(own.clone())), Decision::Ask));
+    machine.answered(Some(own.status.clone()));
+    let decision = machine.step(Host::default(), Some(own));
+    assert!(matches!(decision, Decision::Act(Action::Start(seat)) if seat.get() == 4));
 }
 
 #[test]

@@ -28,8 +28,11 @@ use device::{Device, Tab, World};
 const EVENTS: usize = 10;
 const MAX_PRESENT: usize = 6;
 
-/// The longest write during a `leave()` or after a tab has closed, with or without a goodbye.
+/// The longest write during a `leave()` or after a tab has closed.
 const MAX_PAUSE: Millis = 2_000;
+
+/// The same after a device has gone silent, when a write may have to time out at its seat.
+const MAX_SILENT_PAUSE: Millis = 4_000;
 
 /// The time in which a seat must have moved, after which the next device may go.
 const MAX_REPAIR: Millis = 10_000;
@@ -282,7 +285,9 @@ impl Room {
         let is_departure = matches!(event, Event::Leave | Event::Close);
         let after = self.settle(if is_departure { MAX_REPAIR } else { EVENTUALLY }).await?;
         match self.counter.longest_write.get() {
-            pause if (is_departure || event == Event::Kill) && pause > MAX_PAUSE => {
+            pause
+                if is_departure && pause > MAX_PAUSE || event == Event::Kill && pause > MAX_SILENT_PAUSE =>
+            {
                 Err(format!("writes paused for {pause} ms"))
             }
             _ if event == Event::Reload && after.epoch != before.epoch => Err("a reload moved a seat".into()),

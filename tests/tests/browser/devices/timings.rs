@@ -30,7 +30,7 @@ fn joining_and_failover_work_with_the_default_options() {
             let mut measured = measure(round, is_relayed, settle).to_vec();
             // This has a test of its own, and a round has six departures of each kind.
             if file.is_some() && round == 0 {
-                measured.extend(replace_all_devices(is_relayed, settle));
+                measured.extend(replace_all_devices(is_relayed));
             }
             println!("round {round}, relayed: {is_relayed}, {measured:.1?}");
             timings.extend(

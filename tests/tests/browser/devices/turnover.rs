@@ -81,9 +81,8 @@ fn settle(members: &VecDeque<Member>) {
     panic!("devices {numbers:?} do not have three seats");
 }
 
-/// Returns the longest write at each departure, by its kind, in milliseconds. Before each, the newest browser has
-/// `start_up` for its own work.
-pub(super) fn replace_all_devices(is_relayed: bool, start_up: Duration) -> Vec<(&'static str, f64)> {
+/// Returns the longest write at each departure, by its kind, in milliseconds.
+pub(super) fn replace_all_devices(is_relayed: bool) -> Vec<(&'static str, f64)> {
     let mut lab = Lab::new();
     let _relay = lab.relay(&[]);
     let creator = Member::enter(&mut lab, 0, is_relayed, &format!("createRoom({{ relay: {RELAY:?} }})"));
@@ -96,7 +95,6 @@ pub(super) fn replace_all_devices(is_relayed: bool, start_up: Duration) -> Vec<(
             continue;
         }
         settle(&members);
-        std::thread::sleep(start_up);
         let oldest = members.pop_front().unwrap();
         counts.extend(oldest.stop());
         let (seat, how) = (oldest.tab.seat(), ["left", "closed"][number % 2]);
@@ -123,5 +121,5 @@ pub(super) fn replace_all_devices(is_relayed: bool, start_up: Duration) -> Vec<(
 
 #[test]
 fn twelve_devices_come_and_go() {
-    replace_all_devices(false, Duration::ZERO);
+    replace_all_devices(false);
 }
