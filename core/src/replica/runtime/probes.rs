@@ -65,7 +65,8 @@ const BACKLOG_GRACE: Micros = 64_000;
 /// The shortest time for which a seat stays slow. It limits how often requests are moved.
 const HOLD: Micros = 250_000;
 
-/// How long a seat must keep reporting its isolation to count as stranded.
+/// How long a seat must keep reporting its isolation to count as stranded, or two round trips if that is longer: on
+/// slow links, mere jitter causes seconds of reports.
 const STRANDED_AFTER: Micros = 1_000_000;
 
 /// A delay of this node, or of a whole quorum, that shows overload. No seat is then judged for four times as long, up
@@ -197,10 +198,11 @@ impl Probes {
 
     /// Whether a seat answers but has lastingly no quorum. Even a slow seat is a better choice.
     pub(crate) fn is_stranded(&self, link: LinkId) -> bool {
-        let is_lasting = |(first, last)| last >= first + STRANDED_AFTER;
-        self.seats
-            .iter()
-            .any(|seat| seat.link == link && (seat.is_outside || seat.isolated.is_some_and(is_lasting)))
+        let is_lasting = |seat: &Probed| {
+            let least = STRANDED_AFTER.max(2 * seat.round_trip.unwrap_or(0));
+            seat.isolated.is_some_and(|(first, last)| last >= first + least)
+        };
+        self.seats.iter().any(|seat| seat.link == link && (seat.is_outside || is_lasting(seat)))
             && self.rules.leave_stranded_seats()
     }
 

@@ -253,14 +253,14 @@ fn a_slow_cluster_links_and_bootstraps() {
 
 #[test]
 fn attested_links_outwait_a_round_trip_of_ten_peer_timeouts() {
-    let succeeds = |rules| {
-        let mut world = World::new(rules, 0);
+    let succeeds = |rules, seed| {
+        let mut world = World::new(rules, seed);
         (world.attested, world.delays.one_way) = (true, 10 * SECOND);
         world.begin(3);
         world.run(4, put(&key("key"), "first", Vec::new()), 20)
     };
-    assert!(succeeds(Rules::default()));
-    assert!(!succeeds(Rules::without(Rule::LinkTimeoutsGrow)));
+    (0..4).for_each(|seed| assert!(succeeds(Rules::default(), seed), "seed {seed}"));
+    assert!(!succeeds(Rules::without(Rule::LinkTimeoutsGrow), 0));
 }
 
 #[test]
