@@ -88,18 +88,3 @@ test("a faulty iceServers function is reported, and the room works without it", 
   await until(() => warnings.calls.some((call) => /iceServers failed.*an array/.test(call.arguments[0])));
   await assert.rejects(opens(createRoom(alone({ iceTransportPolicy: "none" }))), /"all" or "relay"/);
 });
-
-test("signalling that stalls in each direction in turn is not taken for a wrong secret", async (t) => {
-  let start;
-  const { open } = world(t, {}, (receive, message) => {
-    if (message[21] !== 1) return setImmediate(receive, message);
-    const [elapsed, isDialler] = [Date.now() - (start ??= Date.now()), message[22] % 2 === 0];
-    const end = isDialler ? (elapsed < 2_900 ? 0 : 6_500) : 3_500;
-    // Messages keep their order.
-    setTimeout(receive, Math.max(0, end + elapsed / 100 - elapsed), message);
-  });
-  await open();
-  const { room } = await open();
-  assert.equal((await room.put("k", 1)).won, true);
-  assert.equal(room.network.reason, undefined);
-});

@@ -154,6 +154,33 @@ async fn handshake_is_abandoned_when_a_paused_peer_answers() {
     }
 }
 
+#[wasm_bindgen_test]
+fn late_repeat_of_the_first_step_is_not_a_wrong_secret() {
+    let poll = |node: &mut Node| node.poll(&mut Context::from_waker(Waker::noop()));
+    let (bus, config) = (Rc::<Bus>::default(), setup());
+    bus.is_down.set(true);
+    let mut nodes = [bus.node(&config), bus.node(&config)];
+    let (mut first, mut has_stalled) = (Vec::new(), false);
+    for _ in 0..40 {
+        nodes.iter_mut().for_each(poll);
+        for message in bus.log.take() {
+            match is_handshake(&message).then(|| message[22]) {
+                Some(0) => first.clone_from(&message),
+                Some(2) if !has_stalled => {
+                    nodes.iter().for_each(|node| node.clock.skip(6));
+                    nodes.iter_mut().for_each(poll);
+                    bus.deliver(&first);
+                    has_stalled = true;
+                }
+                _ => {}
+            }
+            bus.deliver(&message);
+        }
+        nodes.iter().for_each(|node| node.clock.skip(1));
+    }
+    assert!(has_stalled && nodes.iter().all(|node| node.is_linked() && node.refusals.is_empty()));
+}
+
 fn assert_links_over_slow_signalling(handshake_timeout: u64, turns: usize) {
     let (bus, mut config) = (Rc::<Bus>::default(), setup());
     config.link.handshake_timeout = Duration::from_secs(handshake_timeout);

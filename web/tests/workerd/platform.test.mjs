@@ -58,7 +58,8 @@ test("an overloaded object is not retried, while other failures are", async () =
 });
 
 test("seats and observers pass their location hints", async () => {
-  const probe = await new Probe({ objects: true, locationHint: "weur" }).start();
+  // A link that timed out would cause further calls.
+  const probe = await new Probe({ objects: true, locationHint: "weur", peerTimeout: 60_000 }).start();
   const hints = async () => Object.fromEntries(await probe.do("stubs"));
   for (const seat of [1, 2]) await probe.seat(seat, "start", seat, { bootstrap: true });
   await put(probe, "k");

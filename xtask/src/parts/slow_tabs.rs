@@ -36,6 +36,7 @@ pub(super) const SLOW: &[&str] = &[
     "tabs::room_departures::the_host_goes_on_after_two_visitors",
     "tabs::room_departures::the_only_seat_moves_after_an_awkward_leave",
     "tabs::room_departures::three_of_five_go_on_without_the_first_two",
+    "tabs::rooms::a_seat_returns_to_a_room_that_is_full_of_waiting_tabs",
     // CI runs these in Chromium.
     "api::mutable::firefox::among_tabs",
     "api::mutable::firefox::in_lite",

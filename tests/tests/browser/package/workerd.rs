@@ -36,6 +36,7 @@ fn platform() {
 }
 
 #[test]
+#[ignore = "takes long, and `examples` restores a backup too"]
 fn backup() {
     run("backup");
 }
