@@ -29,6 +29,7 @@ pub(super) const SLOW: &[&str] = &[
     "tabs::queue::firefox::a_tab_that_comes_late_hears_of_a_release",
     "tabs::queue::requests_that_are_over_take_no_memory",
     "tabs::rooms::a_hand_over_waits_for_the_relay",
+    "tabs::rooms::a_seat_returns_to_a_room_that_is_full_of_waiting_tabs",
     // CI runs rooms like these in Node.js and in the simulation.
     "tabs::room_departures::a_device_can_leave_as_soon_as_the_room_has_shrunk_to_it",
     "tabs::room_departures::a_tab_without_a_goodbye_is_noticed_before_any_timeout",
@@ -36,7 +37,6 @@ pub(super) const SLOW: &[&str] = &[
     "tabs::room_departures::the_host_goes_on_after_two_visitors",
     "tabs::room_departures::the_only_seat_moves_after_an_awkward_leave",
     "tabs::room_departures::three_of_five_go_on_without_the_first_two",
-    "tabs::rooms::a_seat_returns_to_a_room_that_is_full_of_waiting_tabs",
     // CI runs these in Chromium.
     "api::mutable::firefox::among_tabs",
     "api::mutable::firefox::in_lite",
