@@ -19,8 +19,8 @@ export const HOST = document.body.dataset.backend === "node" ? "node" : isRoom ?
 /** What the page calls itself as the holder of keys and locks. */
 export const SELF = HOST === "device" ? "device" : "tab";
 
-/** The bucket of the tabs' names. */
-export const TABS_BUCKET = "page.tabs";
+/** The bucket of the buzzer's key. */
+export const BUZZER_BUCKET = "page.buzzer";
 
 /** The bucket of the puts that are only timed. */
 export const LATENCY_BUCKET = "page.latency";

@@ -2,7 +2,7 @@
 
 import { SELF } from "./config.js";
 import { $, code, each, el, isUsable, duration, replay, setText, setUsable, strong, svg } from "./dom.js";
-import { hue } from "./peers_panel.js";
+import { hue } from "./names.js";
 import { log, showError } from "./timeline.js";
 import { identity, parse, show, version, versionLabel } from "./value.js";
 

@@ -1,5 +1,6 @@
 // The page with tabs or devices as its back end. It joins the cluster that its address names, and attaches the panels.
 
+import { Buzzer } from "./buzzer.js";
 import { ChangeSeats } from "./change_seats.js";
 import { HOST, keepSecret, options, packageFor, SELF, settings } from "./config.js";
 import { $, each, setText, strong } from "./dom.js";
@@ -7,7 +8,8 @@ import { offerToPersist, showStorage, showVotes } from "./durable.js";
 import { Keys } from "./keys.js";
 import { Latency } from "./latency.js";
 import { LocksPanel } from "./locks_panel.js";
-import { hue, Peers } from "./peers_panel.js";
+import { hue } from "./names.js";
+import { Peers } from "./peers.js";
 import { newRoomLink } from "./room_address.js";
 import { RoomPanel } from "./room_panel.js";
 import { adviceForNodes, adviceForTabs, drawSeats, named, ownSeats, pulse } from "./seats.js";
@@ -17,6 +19,7 @@ import { Watch } from "./watch.js";
 
 const asked = settings();
 const room = HOST === "device" ? new RoomPanel(draw) : null;
+const buzzer = new Buzzer();
 const latency = new Latency();
 const watch = new Watch();
 const locks = new LocksPanel();
@@ -60,24 +63,27 @@ async function start() {
   document.body.dataset.state = "joining";
   draw();
   try {
-    const entry = await load();
+    // Only rooms have `presence`, but its module works among tabs too.
+    const [entry, { Presence }] = await Promise.all([packageFor(asked), "../pkg/webrtc/presence.js"].map(load));
     await before?.leave();
     const joined = await (room ? room.enter(entry, signal) : entry.join(asked.name, options(asked)));
     if (signal.aborted) return void joined.leave();
     cluster = joined;
     document.body.dataset.state = "joined";
-    cluster.closed.then((reason) => signal.aborted || fail("Cluster membership", reason));
+    cluster.closed.then((reason) => signal.aborted || room?.isLeaving || fail("Cluster membership", reason));
     log("cluster", `This ${SELF} joined `, room ? "the room" : strong(asked.name));
-    peers = new Peers(cluster, signal, () => {
-      draw();
-      keys.redraw();
-    });
+    peers = new Peers(cluster.presence ?? new Presence(cluster));
     changeSeats.attach(cluster);
     latency.attach(cluster, signal);
     watch.attach(cluster, signal);
     locks.attach(cluster, peers, signal);
     keys.attach(cluster, peers, signal);
-    reportFailure(signal, `Register this ${SELF}’s name`, peers.run());
+    const showPeers = () => {
+      draw();
+      keys.redraw();
+    };
+    reportFailure(signal, "Read who is here", peers.follow(signal, showPeers));
+    reportFailure(signal, "Watch the buzzer", buzzer.follow(cluster, signal));
     reportFailure(
       signal,
       "Read cluster status",
@@ -99,9 +105,9 @@ function fail(doing, reason) {
   room?.fail(reason);
 }
 
-async function load() {
+async function load(module) {
   try {
-    return await import(packageFor(asked));
+    return await import(module);
   } catch (error) {
     throw Object.assign(new Error(error.message), { code: "Package" });
   }
@@ -142,6 +148,7 @@ function draw() {
     peers?.withoutSeat() ?? [],
     asked.ws.length ? "a node" : `another ${SELF}`,
   );
+  buzzer.show(peers);
   changeSeats.show(status);
   room?.show(status);
   const joined = document.body.dataset.state === "joined";

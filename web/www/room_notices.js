@@ -1,6 +1,6 @@
 // What the page says about the state of a room, and what to do about it.
 
-import { isUp, ownSeats } from "./seats.js";
+import { isSyncing, isUp, ownSeats } from "./seats.js";
 
 /**
  * @typedef {object} Notice
@@ -8,6 +8,7 @@ import { isUp, ownSeats } from "./seats.js";
  * @property {string} text
  * @property {"warning" | "error"} [tone] An error comes with the offer of a new room.
  * @property {number} [seatToTake] An absent device's seat, which this observer can take.
+ * @property {boolean} [canRecover] Whether to offer a new room from this device's copy.
  */
 
 /** @typedef {import("../js/webrtc.js").Network} Network */
@@ -18,6 +19,9 @@ const TABS = "Tabs of one browser count as one device.";
 /** @type {Notice} */
 export const CONNECTING = { title: "Connecting …", text: "Looking for the room’s devices." };
 
+/** @type {Notice} */
+export const LEAVING = { title: "Leaving …", text: "Keep this page open while it hands over to another device." };
+
 /**
  * @param {import("./status.js").Status} status
  * @param {import("../js/webrtc.js").Room} room
@@ -26,16 +30,19 @@ export const CONNECTING = { title: "Connecting …", text: "Looking for the room
 export function roomNotice(status, { network, hasStore }) {
   const { seats, quorum, clusterSize } = status;
   const [own] = ownSeats(status);
-  if (!quorum) return noMajority(status);
+  if (isSyncing(status)) {
+    return { tone: "warning", title: "Seats are moving", text: "Requests wait until the new seats have the data." };
+  }
+  if (!quorum) return { ...noMajority(status), canRecover: hasStore };
   if (!hasStore) {
     return { title: "This room is open in another tab", text: `${TABS} This one can do everything except vote.` };
   }
   if (clusterSize === 1) {
     const hasGuest = !own || seats.some(({ state }) => state === "waiting");
-    const limit = `The room works already, but only while ${own ? "this" : "the first"} device is in it.`;
+    const limit = `The room works already, but depends on ${own ? "this" : "one other"} device.`;
     return {
       title: hasGuest ? "Invite one more device" : "Invite two more devices",
-      text: `${limit} With three, any one can leave. ${TABS}`,
+      text: `${limit} With three, any one can fail. ${TABS}`,
     };
   }
   const away = seats.slice(0, clusterSize).find((seat) => !isUp(seat));
@@ -50,8 +57,8 @@ export function roomNotice(status, { network, hasStore }) {
     };
   }
   return own
-    ? { title: "The room is ready", text: "Put a key on one device, and all agree on its value." }
-    : { title: "This device observes", text: "All seats are taken. It can do everything except vote." };
+    ? { title: "The room is ready", text: "Everybody presses, and the devices agree on one winner." }
+    : { title: "The room is ready", text: "This device plays like the others. Three of them do the voting." };
 }
 
 /**
@@ -59,7 +66,7 @@ export function roomNotice(status, { network, hasStore }) {
  * @returns {Notice}
  */
 function noMajority({ seats, clusterSize }) {
-  const restart = "If they are gone for good, start a new room, which will be empty, and invite the others again.";
+  const restart = "If they are gone for good, continue in a new room or start an empty one, and invite again.";
   if (!seats.some(isUp)) {
     const text = "No device with a seat answers. Open the room on those devices, and keep their screens on.";
     return { tone: "error", title: "Nobody is here", text: `${text} ${restart}` };

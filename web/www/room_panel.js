@@ -3,7 +3,7 @@
 import { $, each, el, isUsable, setText, setUsable } from "./dom.js";
 import { showInvitation } from "./invitation.js";
 import * as address from "./room_address.js";
-import { CONNECTING, failureNotice, relayNotice, roomNotice } from "./room_notices.js";
+import { CONNECTING, LEAVING, failureNotice, relayNotice, roomNotice } from "./room_notices.js";
 import { ownSeats } from "./seats.js";
 import { showError } from "./timeline.js";
 
@@ -13,10 +13,15 @@ const GRACE = 3000;
 /** The timeout for taking a seat, in milliseconds. */
 const REPLACE_TIMEOUT = 60_000;
 
+/** The history state of a page that reloads into a room that it has recovered. */
+const RECOVERED = "recovered";
+
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ ($(id));
 
 export class RoomPanel {
+  /** Whether the user is ending the membership, which is then no failure. */
+  isLeaving = false;
   /** @type {import("../js/webrtc.js").Room | undefined} */
   #room;
   /** @type {number | undefined} */
@@ -30,6 +35,8 @@ export class RoomPanel {
     this.#redraw = redraw;
     adaptPage();
     element("take-seat").addEventListener("click", () => this.#takeSeat());
+    element("leave-room").addEventListener("click", () => this.#leave());
+    element("recover").addEventListener("click", () => this.#recover());
     this.#notify(CONNECTING);
   }
 
@@ -38,16 +45,19 @@ export class RoomPanel {
    * @param {AbortSignal} signal Aborted when the page leaves the room.
    */
   async enter({ createRoom, join }, signal) {
+    this.isLeaving = false;
     const isNew = address.isNewRoom();
+    const invites = isNew || history.state === RECOVERED;
     const options = { persist: false, replaceAfter: address.isManual() ? /** @type {const} */ (false) : undefined };
     const room = await (isNew
-      ? createRoom({ ...options, relay: address.relayAddress() })
+      ? createRoom({ ...options, relay: address.relayAddress(), shrink: true })
       : join({ ...options, ticket: address.ticketInAddress() }));
     if (signal.aborted) return room;
     const link = address.invitationLink(room.ticket);
     history.replaceState(null, "", link);
     showInvitation(link);
-    element("invitation").toggleAttribute("open", isNew);
+    element("invitation").toggleAttribute("open", invites);
+    if (invites) element("invite-code").scrollIntoView({ block: "nearest" });
     this.#room = room;
     signal.addEventListener("abort", () => (this.#room = undefined));
     each(room.networks(), signal, this.#redraw).catch((error) => showError("Read the connections", error));
@@ -77,7 +87,7 @@ export class RoomPanel {
 
   /** @param {import("./status.js").Status} status */
   show(status) {
-    if (!this.#room) return;
+    if (!this.#room || this.isLeaving) return;
     const notice = roomNotice(status, this.#room);
     this.#grace = notice.tone && (this.#grace ?? AbortSignal.timeout(GRACE));
     if (this.#grace && !this.#grace.aborted) this.#grace.addEventListener("abort", this.#redraw);
@@ -95,16 +105,39 @@ export class RoomPanel {
   }
 
   /** @param {import("./room_notices.js").Notice} notice */
-  #notify({ title, text, tone, seatToTake }) {
+  #notify({ title, text, tone, seatToTake, canRecover }) {
     this.#seatToTake = seatToTake;
     element("room-notice").dataset.tone = tone ?? "";
     setText($("room-title"), title);
     setText($("room-text"), text);
     setText($("take-seat"), seatToTake ? `Take seat ${seatToTake}` : "");
     element("take-seat").hidden = !seatToTake;
+    element("recover").hidden = !canRecover;
     element("new-room").hidden = tone !== "error";
     element("room-retry").hidden = true;
     element("room").role = null;
+  }
+
+  /** Navigating away at once would leave no time to hand the seat over. */
+  async #leave() {
+    this.isLeaving = true;
+    this.#notify(LEAVING);
+    await this.#room?.leave();
+    location.assign(address.tabsLink());
+  }
+
+  async #recover() {
+    if (!this.#room || this.isLeaving) return;
+    this.isLeaving = true;
+    try {
+      const { ticket } = await this.#room.recover();
+      history.replaceState(RECOVERED, "", address.invitationLink(ticket));
+      location.reload();
+    } catch (error) {
+      this.isLeaving = false;
+      showError("Continue in a new room", error);
+      element("problems-panel").scrollIntoView({ block: "nearest" });
+    }
   }
 
   async #takeSeat() {
@@ -130,7 +163,6 @@ function adaptPage() {
   }
   element("invite-local").hidden = !address.isLocal();
   element("new-room").setAttribute("href", address.newRoomLink());
-  element("leave-room").setAttribute("href", address.tabsLink());
   element("room-retry").addEventListener("click", () => location.reload());
   // Another room's link differs only in its fragment, so the browser does not load the page again.
   addEventListener("hashchange", () => location.reload());

@@ -2,7 +2,7 @@
 
 import { HOST, SELF } from "./config.js";
 import { $, el, replay, setText, svg } from "./dom.js";
-import { hue } from "./peers_panel.js";
+import { hue } from "./names.js";
 
 const CENTRE = { x: 160, y: 152 };
 const RADIUS = 116;
@@ -31,11 +31,18 @@ export function isUp({ state }) {
   return state === "self" || state === "connected";
 }
 
-/** Whether there is a quorum: "yes", "no", or "degraded" if there is one but a seat is down. */
+/** Whether enough seats are connected, but cannot vote yet, as during a state transfer. */
+export function isSyncing({ seats, quorum, clusterSize }) {
+  return !quorum && seats.filter(isUp).length > clusterSize / 2;
+}
+
+/** Whether there is a quorum: "yes", "no", or "degraded" if a seat is down or syncing. */
 export function health({ seats, quorum, clusterSize }) {
-  if (!quorum) return "no";
+  if (!quorum) return isSyncing({ seats, quorum, clusterSize }) ? "degraded" : "no";
   return seats.filter(isUp).length < clusterSize ? "degraded" : "yes";
 }
+
+export const quorumWord = (status) => (status.quorum ? "quorum" : isSyncing(status) ? "syncing" : "no quorum");
 
 /** The numbers of the seats that this tab has. */
 export function ownSeats({ seats }) {
@@ -84,7 +91,7 @@ function drawParliament({ seats, quorum, clusterSize }, nameOf, unnamed) {
     { class: `rostrum ${health({ seats, quorum, clusterSize })}`, transform: `translate(${CENTRE.x} ${CENTRE.y})` },
     svg("circle", { r: 40 }),
     svg("text", { class: "up", dy: "0.1em" }, `${up}/${clusterSize}`),
-    svg("text", { class: "word", dy: "1.75em" }, quorum ? "quorum" : "no quorum"),
+    svg("text", { class: "word", dy: "1.75em" }, quorumWord({ seats, quorum, clusterSize })),
   );
   $("parliament").replaceChildren(...spokes, ...chairs, rostrum);
 }

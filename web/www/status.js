@@ -2,7 +2,7 @@
 
 import { HOST } from "./config.js";
 import { $, setText, strong } from "./dom.js";
-import { health, isUp } from "./seats.js";
+import { health, isSyncing, isUp, quorumWord } from "./seats.js";
 import { log } from "./timeline.js";
 
 /** @typedef {{ clusterSize: number, quorum: boolean, seats: { seat: number, state: string }[] }} Status */
@@ -17,7 +17,7 @@ const count = ({ seats, clusterSize }) => `${seats.filter(isUp).length} of ${clu
 export function showQuorum(status) {
   const isKnown = typeof status !== "string";
   $("quorum")?.setAttribute("data-quorum", isKnown ? health(status) : "unknown");
-  setText($("quorum-text"), isKnown ? `${status.quorum ? "quorum" : "no quorum"}: ${count(status)}` : status);
+  setText($("quorum-text"), isKnown ? `${quorumWord(status)}: ${count(status)}` : status);
 }
 
 /**
@@ -31,6 +31,7 @@ export function logChanges(before, now) {
     const became = isUp(seat) ? " is taken" : seat.state === "lost" ? " is not responding" : " is free";
     log(seat.state === "lost" ? LOSS : "cluster", "Seat ", strong(String(seat.seat)), became);
   }
-  if (before.quorum === now.quorum) return;
+  if (quorumWord(before) === quorumWord(now)) return;
+  if (isSyncing(now)) return log("cluster", "The seats are connected, and sync before they vote");
   log(now.quorum ? "cluster" : LOSS, `There is ${now.quorum ? "a" : "no"} quorum: ${count(now)} seats`);
 }

@@ -31,6 +31,7 @@ fn file(name: &str) -> Option<&'static str> {
 fn index() -> Option<String> {
     let page = file("www/index.html")?
         .replace(r#"data-backend="tabs""#, r#"data-backend="node""#)
+        .replace(r#"<link rel="stylesheet" href="buzzer.css" />"#, "")
         .replace("main.js", "page.js")
         .replace("style.css", "page.css")
         .replace("icon.svg", "paxoskv-page/www/icon.svg");
