@@ -94,7 +94,7 @@ export class Buzzer {
     element("buzz").style.setProperty("--hue", String(hue(winner)));
     let text = winner ? `${winner} wins round ${round}` : `Round ${round}: ${isReady ? "press first!" : "deciding …"}`;
     if (!isConnected) text = "Connecting …";
-    if (!this.#hasQuorum) text = "Paused: no majority";
+    if (!this.#hasQuorum) text = "Waiting for the others";
     setText($("winner"), text);
   }
 }

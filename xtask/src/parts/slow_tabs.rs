@@ -126,6 +126,7 @@ pub(super) const SLOW_DEVICES: &[&str] = &[
     "devices::nat::renewed_turn_passwords_link_devices_behind_symmetric_nats",
     "devices::nat::stun_links_devices_behind_home_routers",
     "devices::nat::the_relay_policy_uses_turn_even_on_one_network",
+    "devices::page::a_device_that_has_slept_is_listed_again",
     "devices::page::an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority",
     "devices::page::explains_bad_links_and_missing_servers",
     "devices::paths::a_configured_turn_server_links_devices_that_cannot_reach_each_other",

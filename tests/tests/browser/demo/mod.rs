@@ -1,4 +1,5 @@
 //! The demo page, with each of its back ends.
 
+pub(crate) mod buzzer;
 mod node_page;
 pub(crate) mod page;

@@ -10,6 +10,7 @@ use tempfile::TempDir;
 
 use super::lab::{Lab, SERVER};
 use super::page::{address, scan, use_phone};
+use crate::demo::buzzer::{assert_one_winner, text};
 use crate::demo::page::cell;
 
 const GUIDE: &str = include_str!("../../../../docs/start/devices.md");
@@ -54,22 +55,58 @@ fn three_devices_use_the_demo_page_and_then_their_own() {
     let devices = [Kind::Chromium, Kind::Firefox, Kind::Chromium].map(|kind| lab.device(kind));
     let tabs = devices.each_ref().map(|device| &**device);
     create_a_room(tabs, &page);
+    buzz(tabs);
     agree(tabs);
 
     let name = between("<!-- web/www/", " -->");
     fs::write(www.path().join(name), between("```html\n", "```")).unwrap();
-    let mut link = format!("{page}{name}");
-    for tab in tabs {
+    play_own_page(tabs, format!("{page}{name}"));
+}
+
+fn play_own_page(tabs @ [first, second, third]: [&Tab; 3], mut link: String) {
+    for (tab, name) in tabs.into_iter().zip(["A", "B", "C"]) {
         tab.go(&link);
-        tab.shows("#count", "0");
+        tab.shows("#winner", "Ready");
+        tab.run(
+            "window.uncaught = []; onerror = onunhandledrejection = (e) => uncaught.push(`${e.reason ?? e}`)",
+        );
+        tab.fill("#name", name);
         link = address(tab);
     }
+    third.run("window.pressLate = buzz.onclick");
+    choose(second, "#buzz", "Buzz");
     for tab in tabs {
-        choose(tab, "#add", "Add one");
+        tab.shows("#players", "A, B, C");
+        tab.shows("#winner", "B wins");
     }
+    choose(first, "#next", "Next round");
+    third.shows("#winner", "Ready");
+    assert_eq!(third.run("return (await pressLate()).won"), false);
+    for (tab, rest) in [(first, "B, C"), (second, "C")] {
+        choose(tab, "#leave", "Leave");
+        tab.shows("body", "You have left");
+        third.shows("#players", rest);
+        assert_eq!(tab.run("return uncaught"), json!([]));
+    }
+    third.click("#buzz");
+    third.shows("#winner", "C wins");
+}
+
+fn buzz(tabs @ [_, _, guest]: [&Tab; 3]) {
     for tab in tabs {
-        see(tab, "#count", "3");
+        tab.shows("#players-count", "3");
+        tab.shows("#winner", "Round 1: press first!");
+        see(tab, "#buzz", "Buzz");
+        assert!(!text(tab, "#timeline").contains("no quorum: 3 of 3"));
     }
+    use_phone(guest, "light");
+    let fits =
+        "return scrollY + document.querySelector('#buzzer').getBoundingClientRect().bottom < innerHeight";
+    assert_eq!(guest.run(fits), true, "the buzzer is on a phone's first screen");
+    for tab in tabs {
+        tab.click("#buzz");
+    }
+    assert_one_winner(&tabs, 1);
 }
 
 fn create_a_room(tabs @ [first, second, third]: [&Tab; 3], page: &str) {
@@ -102,15 +139,11 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
     second.click("#put");
     see(second, "#result", "Already set: anna");
 
-    // The title names the seat's store and epoch, which a replacement would change.
-    let own_seat = || {
-        second.shows("#quorum-text", "quorum: 3 of 3");
-        second.shows("#seats [data-state=self][title^=Store] .how", "this device");
-        second.run("const seat = document.querySelector('#seats [data-state=self]'); return seat.title")
-    };
-    let before = own_seat();
+    // After a slow reload, the room has shrunk and grows again.
     second.reload();
-    assert_eq!(own_seat(), before);
+    second.shows("#seats [data-state=self][title^=Store] .how", "this device");
+    second.shows("#quorum-text", "quorum: 3 of 3");
+    second.shows(&cell("leader", ".shown"), "anna");
 
     let granted = ["This device holds printer", "This device is the leader"];
     for (tab, [lock, election]) in [(first, granted), (second, ["Waiting", "Campaigning"])] {
@@ -122,7 +155,13 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
     first.go("about:blank");
     second.shows("#lock-state", granted[0]);
     second.shows("#election-state", granted[1]);
-    see(second, "#quorum-text", "quorum: 2 of 3");
-    let name = second.run("return document.querySelector('#me').textContent");
-    third.shows("#election-leader", name.as_str().unwrap());
+    third.shows("#election-leader", &text(second, "#me"));
+    see(second, "#quorum-text", "quorum: 1 of 1");
+
+    choose(second, "#leave-room", "Leave the room");
+    second.shows("#cluster-name", "demo");
+    third.shows("#players-count", "1");
+    third.shows("#next-round[aria-disabled=false]", "");
+    third.click("#next-round");
+    third.shows("#winner", "Round 2");
 }

@@ -6,6 +6,7 @@ use paxoskv_browsers::{Kind, Tab};
 use serde_json::{Value as Json, json};
 
 use super::lab::{HOST, Lab, RELAY, SERVER, SITE};
+use crate::demo::buzzer::assert_one_winner;
 use crate::demo::page::{cell, put};
 
 /// Loads a library of `web/package.json` into the page.
@@ -89,7 +90,7 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
         device.shows("#room-title", "The room is ready");
     }
     observer.go(&link);
-    observer.shows("#room-title", "This device observes");
+    observer.shows("#room-text", "This device plays like the others");
     observer.shows("#seats [data-seat='1'] .how", "relayed");
     first.shows("#advice", "Connections: 2 direct, 1 relayed");
     assert_eq!(first.run(r"return document.body.innerText.match(/.*this tab.*/i)"), Json::Null);
@@ -108,11 +109,12 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     observer.shows("#lock-state", "This device holds printer");
     observer.shows(&cell("early", ".shown"), "<b>text</b>");
 
-    third.click("#leave-room");
+    third.go(SITE);
     observer.shows("#room-title", "No majority");
     observer.shows("#lock-state", "Lost the lock");
     assert_accessible(&observer);
-    observer.click("#new-room");
+    assert!(is_visible(&observer, "#new-room"));
+    observer.click("#recover");
     observer.shows("#room-title", "Invite two more devices");
     third.go(&link);
     third.shows("#room-title", "No majority");
@@ -121,8 +123,26 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     // A script fails if its page unloads, so wait at the other device first.
     observer.shows("#room-title", "Invite one more device");
     third.shows("#room-title", "Invite one more device");
-    put(&third, "early", "again");
-    observer.shows(&cell("early", ".shown"), "again");
+    third.shows(&cell("early", ".shown"), "<b>text</b>");
+    put(&third, "late", "again");
+    observer.shows(&cell("late", ".shown"), "again");
+}
+
+#[test]
+fn a_device_that_has_slept_is_listed_again() {
+    let mut lab = Lab::new();
+    let _relay = lab.relay(&[]);
+    let [host, phone] = [Kind::Chromium; 2].map(|kind| lab.device(kind));
+    phone.go(&invite(&host, &format!("{SITE}www/?relay={RELAY}")));
+    host.shows("#players-count", "2");
+    phone.freeze(true);
+    host.shows("#players-count", "1");
+    host.click("#buzz");
+    phone.freeze(false);
+    for device in [&host, &phone] {
+        device.shows("#players-count", "2");
+    }
+    assert_one_winner(&[&host, &phone], 1);
 }
 
 #[test]
