@@ -132,6 +132,7 @@ pub(super) const SLOW_DEVICES: &[&str] = &[
     "devices::paths::a_configured_turn_server_links_devices_that_cannot_reach_each_other",
     "devices::paths::linked_devices_outlive_the_relay_and_a_new_one_joins_after_its_restart",
     "devices::seats::the_rest_continue_without_the_creator_and_start_again_without_a_majority",
+    "devices::sleep::presence_and_streams_outlast_a_freeze_and_a_prompt",
     "devices::timings::joining_and_failover_work_with_the_default_options",
     "devices::turnover::twelve_devices_come_and_go",
 ];

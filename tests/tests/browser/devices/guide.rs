@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 use paxoskv_browsers::{Kind, Process, Tab};
 use paxoskv_tests::processes::program;
@@ -9,11 +10,14 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::lab::{Lab, SERVER};
-use super::page::{address, scan, use_phone};
+use super::page::{address, own_seat, scan, use_phone};
 use crate::demo::buzzer::{assert_one_winner, text};
 use crate::demo::page::cell;
 
 const GUIDE: &str = include_str!("../../../../docs/start/devices.md");
+
+/// How long a room keeps an absent device's seat by default.
+const REPLACE_AFTER: Duration = Duration::from_secs(5);
 
 fn between(start: &str, end: &str) -> &'static str {
     GUIDE.split_once(start).unwrap().1.split_once(end).unwrap().0
@@ -139,10 +143,13 @@ fn agree(tabs @ [first, second, third]: [&Tab; 3]) {
     second.click("#put");
     see(second, "#result", "Already set: anna");
 
-    // After a slow reload, the room has shrunk and grows again.
+    let (before, start) = (own_seat(second), Instant::now());
     second.reload();
-    second.shows("#seats [data-state=self][title^=Store] .how", "this device");
-    second.shows("#quorum-text", "quorum: 3 of 3");
+    let after = own_seat(second);
+    // A slower reload may cost the seat. `page.rs` checks this without a time limit, in a room whose seats stay.
+    if start.elapsed() < REPLACE_AFTER {
+        assert_eq!(after, before);
+    }
     second.shows(&cell("leader", ".shown"), "anna");
 
     let granted = ["This device holds printer", "This device is the leader"];

@@ -22,5 +22,6 @@ mod page;
 mod paths;
 mod room;
 mod seats;
+mod sleep;
 mod timings;
 mod turnover;

@@ -20,6 +20,13 @@ pub(super) fn address(tab: &Tab) -> String {
     tab.run("return location.href").as_str().unwrap().to_owned()
 }
 
+/// The store and epoch of the device's seat in a full room. A replacement changes them.
+pub(super) fn own_seat(tab: &Tab) -> Json {
+    tab.shows("#quorum-text", "quorum: 3 of 3");
+    tab.shows("#seats [data-state=self][title^=Store] .how", "this device");
+    tab.run("return document.querySelector('#seats [data-state=self]').title")
+}
+
 /// Makes Chromium's screen that of a small phone.
 pub(super) fn use_phone(tab: &Tab, scheme: &str) {
     let screen = json!({ "width": 360, "height": 740, "deviceScaleFactor": 2, "mobile": false });
@@ -89,6 +96,9 @@ fn an_observer_replaces_a_device_and_the_rest_start_again_without_a_majority() {
     for device in [&first, &second, &third] {
         device.shows("#room-title", "The room is ready");
     }
+    let before = own_seat(&third);
+    third.reload();
+    assert_eq!(own_seat(&third), before);
     observer.go(&link);
     observer.shows("#room-text", "This device plays like the others");
     observer.shows("#seats [data-seat='1'] .how", "relayed");
