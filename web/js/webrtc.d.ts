@@ -98,7 +98,7 @@ export interface Room extends Cluster {
   /**
    * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
    * `messages`. Resolves to the number that confirmed it within `timeout`. It needs a quorum, and delivers as `send`
-   * does: at most once, and in any order unless each call is awaited.
+   * does: at most once, and in any order unless each call is awaited. Unread messages wait in the mailbox.
    */
   broadcast(value: unknown, options?: TimedOptions): Promise<number>;
   readonly network: Network;

@@ -28,6 +28,7 @@ export class RoomPanel {
   #seatToTake;
   /** @type {AbortSignal | undefined} Set while seats are missing, and aborted once that has lasted for `GRACE`. */
   #grace;
+  #hadQuorum = true;
   #redraw;
 
   /** @param {() => void} redraw Called when the connections have changed. */
@@ -56,7 +57,8 @@ export class RoomPanel {
     const link = address.invitationLink(room.ticket);
     history.replaceState(null, "", link);
     showInvitation(link);
-    element("invitation").toggleAttribute("open", invites);
+    const isBesideBuzzer = element("room").offsetTop === element("buzzer").offsetTop;
+    element("invitation").toggleAttribute("open", invites || isBesideBuzzer);
     if (invites) element("invite-code").scrollIntoView({ block: "nearest" });
     this.#room = room;
     signal.addEventListener("abort", () => (this.#room = undefined));
@@ -89,6 +91,9 @@ export class RoomPanel {
   show(status) {
     if (!this.#room || this.isLeaving) return;
     const notice = roomNotice(status, this.#room);
+    // When the room shrinks after an absence, the gap must not look like a lost majority.
+    if (this.#hadQuorum && !status.quorum) this.#grace = undefined;
+    this.#hadQuorum = status.quorum;
     this.#grace = notice.tone && (this.#grace ?? AbortSignal.timeout(GRACE));
     if (this.#grace && !this.#grace.aborted) this.#grace.addEventListener("abort", this.#redraw);
     else this.#notify(notice);
@@ -164,6 +169,10 @@ function adaptPage() {
   element("invite-local").hidden = !address.isLocal();
   element("new-room").setAttribute("href", address.newRoomLink());
   element("room-retry").addEventListener("click", () => location.reload());
+  element("to-buzzer").addEventListener("click", () => {
+    element("buzz").focus();
+    scrollTo(0, 0);
+  });
   // Another room's link differs only in its fragment, so the browser does not load the page again.
   addEventListener("hashchange", () => location.reload());
   // Following this link would replace the ticket.
