@@ -30,7 +30,7 @@ pub trait Signalling {
     /// Polls for the next message or change of state.
     fn poll_signal(&mut self, cx: &mut Context<'_>) -> Poll<Signal>;
 
-    /// Returns a node that has disconnected from the bus, if the bus can tell.
+    /// Returns a seat that has disconnected from the bus, if the bus can tell.
     #[doc(hidden)]
     fn take_departed(&mut self) -> Option<PeerId> {
         None

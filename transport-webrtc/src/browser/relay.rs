@@ -14,7 +14,7 @@ use paxoskv_sorted::Map;
 
 use super::alarm::Alarm;
 use crate::config::WebRtcConfig;
-use crate::protocol::wire::{Envelope, room_id};
+use crate::protocol::wire::{Body, Envelope, room_id};
 use crate::signalling::{PeerId, Signal, Signalling, SignallingState};
 
 /// The silence after which the socket is replaced. After a change of network, it may never report an error.
@@ -42,7 +42,9 @@ pub(super) struct Relay<C> {
     failures: u32,
     /// The room's other connections, each with the sender named in its last message.
     members: Map<room::PeerId, Option<PeerId>>,
-    /// The nodes whose connections have closed during this poll.
+    /// Those of them that are no observers. Closing an observer's link would only restart its sessions' grace period.
+    seats: Map<room::PeerId, PeerId>,
+    /// The seats whose connections have closed during this poll.
     departed: Vec<PeerId>,
     /// The last broadcast. Each newcomer gets it, to learn this node's ID.
     greeting: Vec<u8>,
@@ -72,6 +74,7 @@ impl<C: Timer + Clone + 'static> Relay<C> {
             due: Duration::ZERO,
             failures: 0,
             members: Map::new(),
+            seats: Map::new(),
             departed: Vec::new(),
             greeting: Vec::new(),
         };
@@ -98,6 +101,7 @@ impl<C: Timer + Clone + 'static> Relay<C> {
         (self.socket, self.inbox) = (None, Rc::default());
         self.stated = Role::Observer;
         self.members.clear();
+        self.seats.clear();
         self.due = self.alarm.now() + pause;
     }
 
@@ -154,7 +158,11 @@ impl<C: Timer + Clone + 'static> Relay<C> {
                 return Some(Signal::State(SignallingState::Connected));
             }
             Some(FromRelay::Received(member, payload)) => {
-                *self.members.get_mut(&member)? = Some(Envelope::decode(payload)?.from);
+                let Envelope { from, body, .. } = Envelope::decode(payload)?;
+                *self.members.get_mut(&member)? = Some(from);
+                if matches!(body, Body::Hello { observer: false }) {
+                    self.seats.insert(member, from);
+                }
                 return Some(Signal::Message(payload.to_vec()));
             }
             Some(FromRelay::Ping) => {
@@ -163,7 +171,10 @@ impl<C: Timer + Clone + 'static> Relay<C> {
                 self.post(ToRelay::Pong);
             }
             Some(FromRelay::Joined(member)) => self.add(member),
-            Some(FromRelay::Left(member)) => self.departed.extend(self.members.remove(&member).flatten()),
+            Some(FromRelay::Left(member)) => {
+                self.members.remove(&member);
+                self.departed.extend(self.seats.remove(&member));
+            }
             None => return Some(self.unreachable("the server is not a PaxosKV relay")),
         }
         None

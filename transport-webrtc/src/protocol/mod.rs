@@ -19,7 +19,7 @@
 //! * The channel fails, does not open in 20 to 80 s, or is bypassed for 5 s: the dialler offers a new one within 30 s.
 //! * The relay's socket closes, or is silent for 11 s: the node reconnects. Streams continue where they stopped.
 //! * The core closes a link after `peer_timeout`: the stream and channel stay, so Open needs no signalling.
-//! * A peer leaves the relay and then does not answer for 400 ms: its link is closed in the same way.
+//! * A seat leaves the relay and then does not answer for 400 ms: its link is closed in the same way.
 //! * A peer is silent for 30 s, or an hour if its channel is open: the connection is dropped until the peer returns.
 //! * Connections have reached `max_links`: an authenticated newcomer displaces a silent peer whose link is closed.
 //!
