@@ -14,7 +14,7 @@ const ROWS: [(&str, &str); 7] = [
     ("seats", "third device joins, until three seats vote"),
     ("killed", "lock failover, browser killed"),
     ("unplugged", "lock failover, network lost"),
-    ("left", "longest write while a seat's device calls `leave()`"),
+    ("left", "longest write during a seat's `leave()`"),
     ("closed", "longest write after a seat's tab closes"),
     ("put", "mean put latency"),
 ];
