@@ -11,7 +11,7 @@ import { RETRY } from "./nodes.js";
 import { ignore, lacking, read } from "./options.js";
 import { HttpError, either, ignoreAbsent, invalid, isTransient, query, time } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
-import { POLL_PAUSE, waitOrPoll } from "./waiting.js";
+import { POLL_PAUSE, Place, waitOrPoll } from "./waiting.js";
 import { afterWithdrawal, finish } from "./withdrawals.js";
 
 /**
@@ -77,10 +77,11 @@ async function releaseUnanswered(nodes, claim, session) {
  *
  * @param {Nodes} nodes
  * @param {Claim} claim
+ * @param {Place} place
  * @param {LockOptions} options
  * @returns {Promise<{ token: number, session: string, ttl_ms: number }>}
  */
-async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailable, wait, timeout, signal }) {
+async function request(nodes, claim, place, { ttl, session, by, mode, steal, ifAvailable, wait, timeout, signal }) {
   const started = performance.now();
   const deadline = started + (timeout ?? Infinity);
   const end = started + (ifAvailable ? 0 : (wait ?? (timeout === undefined ? WAIT : Infinity)));
@@ -104,7 +105,7 @@ async function request(nodes, claim, { ttl, session, by, mode, steal, ifAvailabl
   for (let [isDoubtful, longest, now] = [false, Infinity, started]; ; now = performance.now()) {
     try {
       const share = Math.round(Math.min(left(now), longest, LONGEST_KEPT_ALIVE));
-      return await waitOrPoll(claim.kind, share < QUEUES ? 0 : share, signal, send);
+      return await waitOrPoll(claim.kind, share < QUEUES ? 0 : share, signal, send, place);
     } catch (error) {
       claim.isUnanswered ||= signal?.aborted || !(error instanceof HttpError) || error.outcomeUnknown;
       if (signal?.aborted || !(error instanceof HttpError) || error.code === "LeaseEnded") throw error;
@@ -136,9 +137,10 @@ async function acquire(nodes, claim, options) {
   let signal = through instanceof Session ? through.signal : undefined;
   claimsOf.get(idOf(through))?.add(claim);
   const id = options.session === undefined ? undefined : idOf(through);
-  const granted = request(nodes, claim, { ...options, session: id, signal: either(options.signal, signal) });
+  const place = new Place();
+  const granted = request(nodes, claim, place, { ...options, session: id, signal: either(options.signal, signal) });
   granted.catch(() => finish(nodes, claim, String(id)));
-  const { token, session, ttl_ms: ttl } = await granted;
+  const { token, session, ttl_ms: ttl } = await granted.finally(() => place.leave());
   const isOwn = session !== id?.toLowerCase();
   if (isOwn && id) signal = ignore("session", "the node is too old, so the lock has a session of its own");
   /** @type {Renewals | undefined} */

@@ -2,6 +2,7 @@
 //
 // Over HTTP/1.1, all tabs of a browser share six connections to a host. If waiting requests held them all, no write,
 // renewal or release could be sent. So a request needs a slot to wait, and calls without one poll.
+// A poll never gets a lock that has a queue, so those calls also take turns in one further slot.
 
 import { after } from "../common/sleep.js";
 import { unlessAborted } from "../common/waiting.js";
@@ -15,11 +16,43 @@ export const POLL_PAUSE = 500;
 /** The longest that one poll delays the next, in milliseconds. */
 const TURN = 1000;
 
+/** The length of a call's first wait in the shared slot, and the growth of each further one, in milliseconds. */
+const SHARE = 10_000;
+
 /** @type {Set<string>} The slots that this page holds. */
 const held = new Set();
 
 /** @type {Promise<unknown>} */
 let lastTurn = Promise.resolve();
+
+/** @type {Promise<unknown>} */
+let lastPlace = Promise.resolve();
+
+/** One call's place in the line for the shared slot. Its waits grow until one reaches the front of the node's queue. */
+export class Place {
+  #waits = 0;
+  /** @type {{ isFirst: boolean, leave?: (value?: unknown) => void } | undefined} */
+  #entry;
+
+  enter() {
+    if (this.#entry) return;
+    const entry = { isFirst: false };
+    this.#entry = entry;
+    const left = new Promise((leave) => Object.assign(entry, { leave }));
+    const hold = () => ((entry.isFirst = true), left);
+    lastPlace = lastPlace.then(() => navigator.locks.request("waiting in paxoskv/http: shared", hold)).catch(hold);
+  }
+
+  /** Returns how long the call may wait now, in milliseconds. It must leave afterwards. */
+  use() {
+    return this.#entry?.isFirst ? SHARE * ++this.#waits : 0;
+  }
+
+  leave() {
+    this.#entry?.leave?.();
+    this.#entry = undefined;
+  }
+}
 
 /**
  * Holds a slot until `done`, unless it is taken. Without Web Locks, only this page's requests count.
@@ -50,20 +83,28 @@ const within = (promise, milliseconds) =>
   });
 
 /**
- * Calls `send` with the time for which its request may wait at the node: `wait`, or 0 for a poll.
+ * Calls `send` with the time for which its request may wait at the node: up to `wait`, or 0 for a poll.
  *
  * @template T
  * @param {keyof typeof SLOTS} kind
  * @param {number} wait In milliseconds.
  * @param {AbortSignal | undefined} signal
  * @param {(wait: number) => Promise<T>} send
+ * @param {Place} [place] The caller leaves it after its last attempt.
  */
-export async function waitOrPoll(kind, wait, signal, send) {
+export async function waitOrPoll(kind, wait, signal, send, place) {
   if (wait === 0 || !globalThis.location) return send(wait);
   let finish = () => {};
   const done = new Promise((resolve) => (finish = () => resolve(undefined)));
   try {
-    for (const slot of SLOTS[kind]) if (await take(slot, done)) return await send(wait);
+    for (const slot of SLOTS[kind]) {
+      if (!(await take(slot, done))) continue;
+      place?.leave();
+      return await send(wait);
+    }
+    const share = place?.use();
+    if (share) return await send(Math.min(wait, share)).finally(() => place?.leave());
+    place?.enter();
     // Polls take turns, or renewals would queue behind them. Also, simultaneous campaigns wait for their winner.
     const previous = lastTurn;
     lastTurn = previous.then(() => within(done, TURN));

@@ -1,6 +1,6 @@
 //! `paxoskv/http` under a browser's cache and connection limit.
 
-use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_tests::processes::{Cluster, run, write_secret};
 use serde_json::json;
 use tempfile::TempDir;
@@ -72,6 +72,26 @@ fn waiting_calls_leave_room_without_web_locks(kind: Kind) {
     waiting_calls_leave_room(kind, 1, 6, "delete Navigator.prototype.locks");
 }
 
+/// Requests a lock whose queue is never empty, while other calls have both slots. The rivals use another host.
+fn passes_endless_rivals(tab: &Tab, cluster: &Cluster) {
+    tab.run_with(
+        "const stop = new AbortController(), { signal } = stop, url = `http://${given}/v1/locks/busy`;
+         const parked = [1, 2].map(() => client.lock('door', { signal }, () => {}));
+         let rivals;
+         await new Promise((granted) => (rivals = [1, 2, 3].map(async () => {
+             while (!signal.aborted) {
+                 const { session } = await (await fetch(`${url}?wait=60s`, { method: 'POST' })).json();
+                 granted(await new Promise((go) => setTimeout(go, 100)));
+                 await fetch(`${url}?session=${session}`, { method: 'DELETE' });
+             }
+         })));
+         await Promise.all([1, 2].map(() => client.lock('busy', () => {})));
+         stop.abort();
+         await Promise.all([...rivals, Promise.allSettled(parked)]);",
+        json!(cluster.address(2).to_string()),
+    );
+}
+
 /// Each of `tabs` tabs runs `prelude`, and then waits `calls` times for each of a lock, a leadership and a value.
 fn waiting_calls_leave_room(kind: Kind, tabs: usize, calls: usize, prelude: &str) {
     let (browser, site) = (Browser::start(kind), Site::new());
@@ -89,6 +109,7 @@ fn waiting_calls_leave_room(kind: Kind, tabs: usize, calls: usize, prelude: &str
          await client.lock('door', { session: holder }, (held) => held.detach());
          await client.election('chair').campaign(0, { session: holder });",
     );
+    passes_endless_rivals(&tabs[0], &cluster);
     for tab in &tabs {
         tab.run_with(
             "window.waiting = Array.from({ length: given }, () => Promise.all([
