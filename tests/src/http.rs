@@ -4,16 +4,18 @@
 //! proxy. Every function panics if the connection fails, or the server is silent for a minute.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
+use std::convert::Infallible;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use futures::channel::mpsc;
 use futures::future::{BoxFuture, Fuse, FusedFuture, pending};
 use futures::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
-use futures::{FutureExt, TryStreamExt};
-use http_body_util::{BodyExt, Full};
-use hyper::body::{Bytes, Incoming};
+use futures::{FutureExt, StreamExt, TryStreamExt};
+use http_body_util::{BodyExt, Full, StreamBody};
+use hyper::body::{Bytes, Frame, Incoming};
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::{HeaderMap, Request, Response};
+use hyper::{HeaderMap, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use serde_json::Value as Json;
 use tokio::net::TcpStream;
@@ -68,6 +70,20 @@ pub fn send(address: &str, request: &str, headers: &[(&str, &str)], body: &[u8])
     Connection::to(address).send(request, &[headers, &[("connection", "close")]].concat(), body)
 }
 
+/// Like [`ask`], but calls `meanwhile` between the server's `100 Continue` and sending the body.
+pub fn ask_with_pause(address: &str, request: &str, body: &[u8], meanwhile: impl FnOnce()) -> Answer {
+    let ((frames, stream), (report, mut interim)) = (mpsc::unbounded(), mpsc::unbounded());
+    let headers = [("expect", "100-continue"), ("content-length", &body.len().to_string())];
+    let mut message = head(address, request, &headers).body(StreamBody::new(stream)).expect(request);
+    hyper::ext::on_informational(&mut message, move |head| report.unbounded_send(head.status()).unwrap());
+    let (mut sender, mut driver) = connect(address);
+    let response = sender.send_request(message).boxed();
+    assert_eq!(drive(&mut driver, request, interim.next()), Some(StatusCode::CONTINUE));
+    meanwhile();
+    frames.unbounded_send(Ok(Frame::data(Bytes::copy_from_slice(body)))).expect(request);
+    read(&mut driver, request, response)
+}
+
 /// Opens a stream of server-sent events.
 pub fn watch(address: &str, request: &str, headers: &[(&str, &str)]) -> Streaming {
     send(address, request, headers, b"").response()
@@ -89,18 +105,14 @@ pub struct Connection {
 impl Connection {
     /// Connects. The address is also the `host` of requests that name none.
     pub fn to(address: &str) -> Self {
-        let (sender, driver) = block_on(address, async {
-            handshake(TokioIo::new(TcpStream::connect(address).await.expect(address))).await.expect(address)
-        });
-        Self { address: address.to_owned(), sender, driver: driver.boxed().fuse() }
+        let (sender, driver) = connect(address);
+        Self { address: address.to_owned(), sender, driver }
     }
 
     /// Sends a request and reads the response.
     pub fn ask(&mut self, request: &str, headers: &[(&str, &str)], body: &[u8]) -> Answer {
         let response = self.start(request, headers, body);
-        let (mut answer, mut body) = split(drive(&mut self.driver, request, response).expect(request));
-        drive(&mut self.driver, request, body.read_to_end(&mut answer.body)).expect(request);
-        answer
+        read(&mut self.driver, request, response)
     }
 
     /// Sends the connection's last request, as far as the socket takes it without waiting.
@@ -113,12 +125,7 @@ impl Connection {
     }
 
     fn start(&mut self, request: &str, headers: &[(&str, &str)], body: &[u8]) -> ResponseFuture {
-        let (method, path) = request.split_once(' ').expect(request);
-        let mut builder = Request::builder().method(method).uri(path);
-        if headers.iter().all(|(name, _)| *name != "host") {
-            builder = builder.header("host", &self.address);
-        }
-        let builder = headers.iter().fold(builder, |builder, (name, value)| builder.header(*name, *value));
+        let builder = head(&self.address, request, headers);
         // If the connection has failed, the response reports it.
         drive(&mut self.driver, request, self.sender.ready()).ok();
         let response = self.sender.send_request(builder.body(body.to_vec().into()).expect(request)).boxed();
@@ -182,6 +189,31 @@ impl Streaming {
         }
         panic!("{}: the stream has ended: {:?}", self.request, self.head);
     }
+}
+
+fn connect<B>(address: &str) -> (SendRequest<B>, Driver)
+where
+    B: hyper::body::Body<Data = Bytes, Error = Infallible> + Send + 'static,
+{
+    let (sender, driver) = block_on(address, async {
+        handshake(TokioIo::new(TcpStream::connect(address).await.expect(address))).await.expect(address)
+    });
+    (sender, driver.boxed().fuse())
+}
+
+fn head(address: &str, request: &str, headers: &[(&str, &str)]) -> hyper::http::request::Builder {
+    let (method, path) = request.split_once(' ').expect(request);
+    let mut builder = Request::builder().method(method).uri(path);
+    if headers.iter().all(|(name, _)| *name != "host") {
+        builder = builder.header("host", address);
+    }
+    headers.iter().fold(builder, |builder, (name, value)| builder.header(*name, *value))
+}
+
+fn read(driver: &mut Driver, request: &str, response: ResponseFuture) -> Answer {
+    let (mut answer, mut body) = split(drive(driver, request, response).expect(request));
+    drive(driver, request, body.read_to_end(&mut answer.body)).expect(request);
+    answer
 }
 
 fn split(response: Response<Incoming>) -> (Answer, Body) {

@@ -13,6 +13,7 @@ use paxoskv_transport_ws::{WsConfig, WsTransport, serve};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
+use tokio_tungstenite::{WebSocketStream, client_async, tungstenite};
 
 /// What the pauses of [`quick`] grow to.
 pub const LONGEST_PAUSE: Duration = Duration::from_millis(100);
@@ -97,20 +98,10 @@ pub async fn link(dialer: &mut Node, listener: &mut Node) -> (LinkId, LinkId) {
     (dialer.up().await, listener.up().await)
 }
 
-/// A raw connection to a node, after an upgrade request with these further header lines; what it answered.
-pub async fn upgraded(at: SocketAddr, host: &str, headers: &str) -> (TcpStream, String) {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    let mut tcp = raw(at).await;
-    let request = format!(
-        "GET /ws HTTP/1.1\r\nHost: {host}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
-         Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n{headers}\r\n"
-    );
-    tcp.write_all(request.as_bytes()).await.unwrap();
-    let mut answer = Vec::new();
-    while !answer.ends_with(b"\r\n\r\n") {
-        answer.push(timeout(PATIENCE, tcp.read_u8()).await.expect("an answer").unwrap());
-    }
-    (tcp, String::from_utf8(answer).unwrap())
+/// Opens a WebSocket to a node, without starting the link's handshake.
+pub async fn upgraded(at: SocketAddr) -> tungstenite::Result<WebSocketStream<TcpStream>> {
+    let upgrade = client_async("ws://127.0.0.1/ws", raw(at).await);
+    Ok(timeout(PATIENCE, upgrade).await.expect("an answer")?.0)
 }
 
 pub async fn raw(at: SocketAddr) -> TcpStream {

@@ -13,7 +13,6 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::tungstenite::protocol::Role;
 
 /// The node still serves members.
 async fn still_serves(b: &mut Node, config: WsConfig) {
@@ -32,8 +31,7 @@ async fn cut_off(mut tcp: TcpStream) {
 }
 
 async fn client(at: std::net::SocketAddr) -> WebSocketStream<TcpStream> {
-    let (tcp, _) = upgraded(at, "127.0.0.1", "").await;
-    WebSocketStream::from_raw_socket(tcp, Role::Client, None).await
+    upgraded(at).await.unwrap()
 }
 
 /// The code with which the node closes; none if it just goes.
@@ -82,7 +80,7 @@ async fn garbage_instead_of_websocket_frames() {
     let config = WsConfig { secret: secret("a secret"), ..quick() };
     let mut b = Node::listening(config.clone()).await;
     for seed in 0..40 {
-        let (mut tcp, _) = upgraded(b.at, "127.0.0.1", "").await;
+        let mut tcp = client(b.at).await.into_inner();
         let _ = tcp.write_all(&noise(seed, 3000)).await;
         let _ = tcp.shutdown().await;
         cut_off(tcp).await;
@@ -93,7 +91,7 @@ async fn garbage_instead_of_websocket_frames() {
 #[tokio::test]
 async fn a_frame_that_claims_to_be_huge_is_refused_by_its_head() {
     let mut b = Node::listening(quick()).await;
-    let (mut tcp, _) = upgraded(b.at, "127.0.0.1", "").await;
+    let mut tcp = client(b.at).await.into_inner();
     let mut head = vec![0x82, 0xff];
     head.extend_from_slice(&(1_u64 << 62).to_be_bytes());
     head.extend_from_slice(b"mask");

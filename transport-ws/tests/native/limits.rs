@@ -125,12 +125,10 @@ async fn there_are_only_so_many_handshakes_at_a_time_and_each_ends() {
     let mut b = Node::listening(config).await;
     let mut silent = Vec::new();
     for _ in 0..3 {
-        let (tcp, answer) = upgraded(b.at, "127.0.0.1", "").await;
-        assert_says(&answer, "101 Switching Protocols");
-        silent.push(tcp);
+        silent.push(upgraded(b.at).await.unwrap());
     }
-    let (_, answer) = upgraded(b.at, "127.0.0.1", "").await;
-    assert_says(&answer, "503 Service Unavailable");
+    let refused = upgraded(b.at).await.unwrap_err();
+    assert_says(&refused.to_string(), "503 Service Unavailable");
     // A node that retries comes in once the silent ones were cut off.
     let mut a = Node::dialing(quick());
     link(&mut a, &mut b).await;
@@ -170,9 +168,7 @@ async fn an_unauthenticated_peer_cannot_send_much() {
     // Pings are part of no handshake, and each is answered: only their bytes count.
     let patient = limited(|link| link.handshake_timeout = PATIENCE * 10);
     let b = Node::listening(patient).await;
-    let (tcp, _) = upgraded(b.at, "127.0.0.1", "").await;
-    let role = tokio_tungstenite::tungstenite::protocol::Role::Client;
-    let mut socket = tokio_tungstenite::WebSocketStream::from_raw_socket(tcp, role, None).await;
+    let mut socket = upgraded(b.at).await.unwrap();
     for _ in 0..200 {
         let _ = socket.send(Message::Ping(Bytes::from(vec![0; 125]))).await;
     }
@@ -184,7 +180,6 @@ async fn an_unauthenticated_peer_cannot_send_much() {
 async fn a_stalled_handshake_gives_way_before_its_timeout() {
     let config = limited(|link| (link.max_handshakes, link.handshake_timeout) = (1, PATIENCE * 10));
     let mut b = Node::listening(config).await;
-    let (_stalled, answer) = upgraded(b.at, "127.0.0.1", "").await;
-    assert_says(&answer, "101 Switching Protocols");
+    let _stalled = upgraded(b.at).await.unwrap();
     link(&mut Node::dialing(quick()), &mut b).await;
 }

@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 
-use paxoskv_tests::http::{Answer, ask, send, watch};
+use paxoskv_tests::http::{Answer, ask, ask_with_pause, send, watch};
 use paxoskv_tests::processes::{Cluster, Signal, run, until, write_secret};
 use serde_json::{Value as Json, json};
 
@@ -90,20 +90,14 @@ fn a_key_is_put_once_and_read_in_three_forms() {
 fn a_node_that_leaves_answers_what_it_was_asked_before() {
     let cluster = Cluster::up(&[]);
     let address = cluster.address(1);
-    let mut stream = BufReader::new(TcpStream::connect(&address).unwrap());
-    let head = format!("host: {address}\r\nexpect: 100-continue\r\ncontent-length: 4\r\n\r\n");
-    write!(stream.get_mut(), "PUT /v1/kv/late HTTP/1.1\r\n{head}").unwrap();
-    let mut line = String::new();
-    stream.read_line(&mut line).unwrap();
-    assert!(line.contains("100 Continue"), "{line}");
-    cluster.node(1).signal(Signal::SIGTERM);
-    until("it turns others away", || {
-        let health = ask(&address, "GET /healthz", NONE, b"");
-        (health.status == 503 && health.json()["code"] == "Closed").then_some(())
-    });
-    stream.get_mut().write_all(b"1234").unwrap();
-    let answer: Vec<String> = stream.lines().map_while(Result::ok).collect();
-    assert!(answer.iter().any(|line| line.contains("200 OK")), "{answer:?}");
+    let leave = || {
+        cluster.node(1).signal(Signal::SIGTERM);
+        until("it turns others away", || {
+            let health = ask(&address, "GET /healthz", NONE, b"");
+            (health.status == 503 && health.json()["code"] == "Closed").then_some(())
+        });
+    };
+    ask_with_pause(&address, "PUT /v1/kv/late", b"1234", leave).is(200);
     assert_eq!(cluster.run(2, &["get", "late"]).done().line(), "1234");
 }
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
-import { connect as connectTls } from "node:tls";
+import { get } from "node:https";
 
 import { connect, given, issue, next, until, urls } from "./setup.mjs";
 
@@ -12,16 +12,17 @@ const LARGE = "\x01".repeat(1_000_000);
 
 /** Sends an HTTP/1.1 request, and reads only the start of the response. */
 async function stall(path, headers, status) {
-  const socket = connectTls(new URL(urls[0]).port, "127.0.0.1").on("error", () => {});
-  socket.write([`GET ${path} HTTP/1.1`, "host: localhost", ...headers, "\r\n"].join("\r\n"));
-  await once(socket, "readable");
-  assert.equal(String(socket.read(12)), `HTTP/1.1 ${status}`);
+  const request = get(urls[0] + path, { agent: false, headers: { connection: "keep-alive", ...headers } });
+  const [response] = await Promise.race([once(request, "response"), once(request, "upgrade")]);
+  assert.equal(response.statusCode, status);
+  const { socket } = response;
+  for (const stream of [request, response, socket]) stream.on("error", () => {});
   return socket;
 }
 
 /** Each opens a watch of the key `k`, and returns its connection. */
 const openers = {
-  http1: (pass) => stall("/v1/watch/k", [`authorization: Bearer ${pass}`], 200),
+  http1: (pass) => stall("/v1/watch/k", { authorization: `Bearer ${pass}` }, 200),
   async http2(pass) {
     const connection = connectHttp2(urls[0], { settings: { initialWindowSize: 0 } }).on("error", () => {});
     const stream = connection.request({ ":path": "/v1/watch/k", authorization: `Bearer ${pass}` });
@@ -29,9 +30,9 @@ const openers = {
     return connection;
   },
   async socket(pass) {
-    const upgrade = ["connection: upgrade", "upgrade: websocket", "sec-websocket-version: 13"];
-    const key = "sec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==";
-    const socket = await stall("/v1/watches", [...upgrade, key, `authorization: Bearer ${pass}`], 101);
+    const upgrade = { connection: "upgrade", upgrade: "websocket", "sec-websocket-version": "13" };
+    const key = { "sec-websocket-key": "AAAAAAAAAAAAAAAAAAAAAA==" };
+    const socket = await stall("/v1/watches", { ...upgrade, ...key, authorization: `Bearer ${pass}` }, 101);
     const command = Buffer.from('{"watch":1,"key":"k"}');
     // A text frame with a mask of zeros.
     socket.write(Buffer.from([0x81, 0x80 + command.length, 0, 0, 0, 0, ...command]));
