@@ -34,6 +34,8 @@ pub async fn serve(listener: TcpListener, folder: &Path) -> io::Result<Infallibl
                 continue;
             }
         };
+        // Otherwise a file waits for the delayed acknowledgement of its headers.
+        stream.set_nodelay(true).ok();
         let files = files.clone();
         let answer = service_fn(move |request| answer(files.clone(), request, to_page));
         tokio::spawn(async move {

@@ -104,7 +104,8 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
     let program = program.display().to_string();
     let map = match kind {
         Kind::Chromium => {
-            let mut all = vec!["--headless=new", "--disable-dev-shm-usage", "--disable-gpu"];
+            // A kiosk draws no tab strip or toolbar, which take a sixth of the CPU time of opening a page.
+            let mut all = vec!["--headless=new", "--kiosk", "--disable-gpu"];
             // The address bar would load pages of its own.
             all.push("--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup");
             if nix::unistd::geteuid().is_root() {
@@ -127,6 +128,17 @@ fn capabilities(kind: Kind, program: &Path, arguments: &[&str]) -> Capabilities 
                 // Nobody looks at it, and it draws without a graphics card.
                 "layout.frame_rate": 10,
                 "browser.newtab.preload": false,
+                // Empty tabs share a process, instead of starting one that ends with their first navigation.
+                "dom.ipc.processCount": 1,
+                "dom.ipc.keepProcessesAlive.web": 1,
+                // Services that work at start-up or for each page, and that no page can notice.
+                "browser.pagethumbnails.capturing_disabled": true,
+                "browser.translations.enable": false,
+                "extensions.blocklist.enabled": false,
+                "extensions.webcompat.enable_interventions": false,
+                "extensions.webcompat.enable_shims": false,
+                "places.history.enabled": false,
+                "reader.parse-on-load.enabled": false,
             });
             json!({ "moz:firefoxOptions": { "binary": program, "args": all, "prefs": preferences } })
         }

@@ -2,11 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
-use std::sync::Mutex;
+use std::process::Command;
+use std::sync::{LazyLock, Mutex};
 
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use xtask::{before, later};
+
+const BARE: &str = include_str!("bare.html");
+
+/// The bare pages of this release, each with the package's directory that it imports from.
+const ENTRIES: [(&str, &str); 3] = [("index.html", ""), ("ws.html", "ws/"), ("libp2p.html", "libp2p/")];
 
 /// The addresses of all sites so far. None is used twice, since a browser may still have its data.
 static SERVED: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
@@ -36,15 +42,39 @@ impl Site {
     /// Serves at an address of this machine.
     #[track_caller]
     pub fn at(address: IpAddr) -> Self {
+        Self::serve(address, Self::files())
+    }
+
+    /// Like [`new`](Self::new), but the bare pages load one bundle instead of some 70 modules, which saves a fifth of
+    /// a tab's CPU time. Modules that a test imports from `/pkg` share no classes or state with the bundle.
+    #[track_caller]
+    pub fn bundled() -> Self {
+        static BUNDLES: LazyLock<[Vec<u8>; 3]> = LazyLock::new(|| ENTRIES.map(|(_, entry)| bundle(entry)));
+        let (folder, package) = (Self::files(), xtask::web::folder().join("pkg"));
+        for ((page, entry), bundle) in ENTRIES.iter().zip(&*BUNDLES) {
+            let directory = folder.path().join("bundled").join(entry);
+            std::fs::create_dir(&directory).unwrap();
+            std::fs::write(directory.join("paxoskv.js"), bundle).unwrap();
+            for file in [package.join(entry).join("paxoskv_bg.wasm"), package.join("lib/clock_worker.js")] {
+                std::os::unix::fs::symlink(&file, directory.join(file.file_name().unwrap())).unwrap();
+            }
+            let html = BARE.replace("/pkg/", &format!("/bundled/{entry}"));
+            std::fs::write(folder.path().join(page), html).unwrap();
+        }
+        // The entry for tabs loads these bindings on demand.
+        std::fs::copy(package.join("ws/glue.js"), folder.path().join("bundled/ws/glue.js")).unwrap();
+        Self::of(folder)
+    }
+
+    #[track_caller]
+    fn files() -> TempDir {
         let package = xtask::web::folder().join("pkg");
         assert!(package.join("paxoskv.js").exists(), "there is no package: `cargo xtask web` builds it");
         let folder = TempDir::new().unwrap();
-        let bare = include_str!("bare.html");
-        std::fs::write(folder.path().join("index.html"), bare).unwrap();
         std::fs::write(folder.path().join("worker.js"), include_str!("worker.js")).unwrap();
-        for entry in ["ws", "libp2p"] {
-            let page = bare.replace("/pkg/", &format!("/pkg/{entry}/"));
-            std::fs::write(folder.path().join(format!("{entry}.html")), page).unwrap();
+        for (page, entry) in ENTRIES {
+            std::fs::write(folder.path().join(page), BARE.replace("/pkg/", &format!("/pkg/{entry}")))
+                .unwrap();
         }
         for (name, release) in [
             ("before", before::package_folder(before::PREVIOUS)),
@@ -52,7 +82,7 @@ impl Site {
             ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
             ("later", later::package_folder()),
         ] {
-            let page = bare.replace("/pkg/", &format!("/{name}/"));
+            let page = BARE.replace("/pkg/", &format!("/{name}/"));
             std::fs::write(folder.path().join(format!("{name}.html")), page).unwrap();
             std::os::unix::fs::symlink(release, folder.path().join(name)).unwrap();
         }
@@ -70,7 +100,7 @@ impl Site {
         std::os::unix::fs::symlink(xtask::web::folder().join("www"), folder.path().join("www")).unwrap();
         let rust = xtask::run::root().join(xtask::rust_tabs::CLIENT);
         std::os::unix::fs::symlink(rust, folder.path().join("rust")).unwrap();
-        Self::serve(address, folder)
+        folder
     }
 
     /// Serves a folder on loopback.
@@ -140,6 +170,15 @@ impl Site {
     pub fn origin(&self) -> String {
         format!("http://{}", self.address)
     }
+}
+
+fn bundle(entry: &str) -> Vec<u8> {
+    let web = xtask::web::folder();
+    let mut esbuild = Command::new(web.join("node_modules/.bin/esbuild"));
+    esbuild.arg(web.join("pkg").join(entry).join("paxoskv.js")).args(["--bundle", "--format=esm"]);
+    let output = esbuild.output().expect("`cargo xtask web` installs esbuild");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
 }
 
 impl Default for Site {

@@ -8,7 +8,7 @@ use crate::support::entries::{expect, native_cluster, ws_tabs};
 in_all_browsers!(in_lite, among_tabs, over_websocket);
 
 fn in_lite(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = crate::lite::basics::tabs(&browser, &site);
     check_all(&tabs);
     expect(
@@ -22,7 +22,7 @@ fn in_lite(kind: Kind) {
 }
 
 fn among_tabs(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = browser.tabs::<3>(&site);
     // The first call of a new cluster must wait for its seats, not report that they lack swaps.
     for (count, tab) in (1..).zip(&tabs) {
@@ -47,7 +47,7 @@ fn among_tabs(kind: Kind) {
 }
 
 fn over_websocket(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = native_cluster(&site);
     check_all(&ws_tabs(&browser, &site, &cluster));
     assert_eq!(cluster.json(1, &["get", "counter"])["value"], 60);

@@ -38,7 +38,7 @@ fn loses_locks(tab: &Tab, options: serde_json::Value, what: &str) {
 }
 
 fn members_lose_what_they_held(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let native = Cluster::up(&["--allow-origin", &site.origin()]);
     let ws = json!({ "ws": format!("ws://{}", native.address(1)), "sessionGrace": 60_000 });
     for (url, name, options) in [
@@ -65,7 +65,7 @@ fn members_lose_what_they_held(kind: Kind) {
 
 /// With a time to live of an hour, neither a renewal nor the expiry is due during the test.
 fn an_http_client_loses_its_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let native = Cluster::up(&["--allow-origin", &site.origin()]);
     let tab = browser.tab(&site);
     tab.run(CLOCK);
@@ -78,7 +78,7 @@ fn an_http_client_loses_its_lock(kind: Kind) {
 
 /// Its locks are Web Locks of one machine, and no clock ends them. So nobody else can have been granted one.
 fn lite_keeps_its_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tab = browser.tab(&site);
     tab.run(CLOCK);
     let seen = tab.run(

@@ -31,13 +31,13 @@ fn acquire(tab: &Tab, name: &str) {
 }
 
 fn among_tabs(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = crate::tabs::basics::cluster(&browser, &site);
     check_all(one, &two);
 }
 
 fn over_websocket(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = native_cluster(&site);
     let [one, two] = ws_tabs(&browser, &site, &cluster);
     check_all(one, &two);
@@ -45,7 +45,7 @@ fn over_websocket(kind: Kind) {
 
 /// With the default timing, which costs the tab its ordinary lock.
 fn a_busy_tab_keeps_its_ttl_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = Cluster::up(&["--allow-origin", &site.origin()]);
     let [one, two] = [(); 2].map(|()| browser.open(&site.ws_url()));
     for tab in [&one, &two] {
@@ -206,7 +206,7 @@ fn a_lock_outlives_its_tab(one: Tab, two: &Tab) {
 /// Only Chromium can be told to freeze a page.
 #[test]
 fn a_frozen_tab_keeps_its_ttl_locks() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [other, _two, _three, holder] = crate::tabs::basics::cluster(&browser, &site);
     holder.run("window.session = await cluster.openSession({ ttl: 600_000 })");
     hold(&holder, "own", "{ ttl: 600_000 }");
@@ -226,7 +226,7 @@ fn a_frozen_tab_keeps_its_ttl_locks() {
 
 #[test]
 fn a_queued_waiter_keeps_its_session_when_the_lock_is_stolen() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = crate::tabs::basics::cluster(&browser, &site);
     hold(&one, "door", "{}");
     let waiting =

@@ -43,7 +43,7 @@ fn back_does_not_show_an_erased_value(kind: Kind) {
 }
 
 fn many_watches_leave_room_for_writes_and_renewals(kind: Kind) {
-    let (browser, site, directory) = (Browser::start(kind), Site::new(), TempDir::new().unwrap());
+    let (browser, site, directory) = (Browser::start(kind), Site::bundled(), TempDir::new().unwrap());
     let secret = directory.path().join("secret").display().to_string();
     write_secret(&secret, "a secret for the tests of watches");
     let cluster = Cluster::up(&["--allow-origin", &site.origin(), "--secret-file", &secret]);
@@ -94,7 +94,7 @@ fn passes_endless_rivals(tab: &Tab, cluster: &Cluster) {
 
 /// Each of `tabs` tabs runs `prelude`, and then waits `calls` times for each of a lock, a leadership and a value.
 fn waiting_calls_leave_room(kind: Kind, tabs: usize, calls: usize, prelude: &str) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = Cluster::up(&["--allow-origin", &site.origin()]);
     let tabs: Vec<_> = (0..tabs).map(|_| browser.tab(&site)).collect();
     for tab in &tabs {

@@ -9,7 +9,7 @@ use crate::support::entries::expect;
 in_all_browsers!(accepts_proxies_and_other_realms, await_using_cleans_up);
 
 fn joined() -> (Tab, Site) {
-    let site = Site::new();
+    let site = Site::bundled();
     let [tab] = crate::lite::basics::tabs(&Browser::start(Kind::Chromium), &site);
     (tab, site)
 }

@@ -30,7 +30,7 @@ pub(crate) const HOLD: &str = "return new Promise((token) => {
 })";
 
 fn keys_have_one_value_until_that_has_ended(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = tabs(&browser, &site);
     let watch = three.start(
         "const seen = [];
@@ -71,7 +71,7 @@ fn keys_have_one_value_until_that_has_ended(kind: Kind) {
 }
 
 fn a_lock_passes_on_when_its_holder_leaves(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = tabs(&browser, &site);
     assert_eq!(one.run(HOLD), 0);
     let is_free = "return cluster.lock('job', { ifAvailable: true }, (held) => held !== null)";
@@ -106,7 +106,7 @@ fn a_lock_passes_on_when_its_holder_leaves(kind: Kind) {
 }
 
 fn a_request_goes_to_whoever_is_in_office(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = tabs(&browser, &site);
     let campaign = |tab: &Tab| tab.run("window.office = await cluster.election('chief').campaign('me')");
     let ask = "return cluster.election('chief').call(2).catch((error) => error.code)";
@@ -156,7 +156,7 @@ fn impatient(browser: &Browser, site: &Site) -> [Tab; 2] {
 }
 
 fn a_tab_that_hangs_loses_its_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = impatient(&browser, &site);
     let waiting = two.start("return cluster.lock('job', (held) => [held.fencingToken, Date.now()])");
     // It answers as long as it runs.
@@ -170,7 +170,7 @@ fn a_tab_that_hangs_loses_its_lock(kind: Kind) {
 }
 
 fn wrong_calls_are_errors(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [tab] = tabs(&browser, &site);
     for call in [
         "lite.join(1)",

@@ -20,7 +20,7 @@ const NO_PINGS: &str =
     "const real = setTimeout; window.setTimeout = (done, time) => time < 10_000 && real(done, time)";
 
 fn keys_end_with_their_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = tabs(&browser, &site);
     let turns = "const turn = () => cluster.lock('job', ({ session }) => cluster.put('k', 1, { session }));
         const puts = await Promise.all(Array.from({ length: 10 }, turn));
@@ -55,7 +55,7 @@ fn keys_end_with_their_lock(kind: Kind) {
 }
 
 fn a_page_that_ends_leaves_no_uncaught_error(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [tab] = tabs(&browser, &site);
     tab.run(
         "const note = (error) => (sessionStorage.failure = error);
@@ -75,7 +75,7 @@ fn a_page_that_ends_leaves_no_uncaught_error(kind: Kind) {
 
 #[test]
 fn stealing_ends_the_session_of_a_holder_that_hangs() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [tab] = tabs(&browser, &site);
     let seen = tab.run(
         "const code = `const cluster = await (await import('${location.origin}/pkg/lite.js')).join('demo');
@@ -95,7 +95,7 @@ fn stealing_ends_the_session_of_a_holder_that_hangs() {
 /// Only Chromium can be told to freeze a page.
 #[test]
 fn frozen_leaders_and_candidates_give_way_at_once() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [leader, candidate, awake] = tabs(&browser, &site);
     leader.run(LEAD);
     leader.run(HOLD);
@@ -127,7 +127,7 @@ const SPY: &str = "const { transaction } = IDBDatabase.prototype;
     }";
 
 fn reconnects_unless_the_data_is_gone(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = tabs(&browser, &site);
     one.run(SPY);
     one.run(LEAD);
@@ -154,7 +154,7 @@ fn reconnects_unless_the_data_is_gone(kind: Kind) {
 
 #[test]
 fn only_the_put_over_the_quota_fails() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let tab = browser.tab(&site);
     tab.devtools("Storage.overrideQuotaForOrigin", json!({ "origin": site.origin(), "quotaSize": 500_000 }));
     tab.run("window.cluster = await (await import('/pkg/lite.js')).join('demo')");
@@ -176,7 +176,7 @@ mod versions {
 
     #[test]
     fn works_beside_a_tab_without_swaps() {
-        let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+        let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
         let [old, new] = browser.tabs(&site);
         let join = "window.cluster = await (await import(given)).join('demo')";
         old.run_with(join, json!("/before-swaps/lite.js"));

@@ -87,7 +87,7 @@ impl Nodes {
 }
 
 fn tabs_and_nodes_share_keys_and_notice_each_others_end(kind: Kind) {
-    let (browser, site, nodes) = (Browser::start(kind), Site::new(), Nodes::new());
+    let (browser, site, nodes) = (Browser::start(kind), Site::bundled(), Nodes::new());
     let [_one, two, _three] = nodes.three();
     let tab = nodes.join(&browser, &site, &[1, 2, 3], json!({}));
     tab.up(3);
@@ -119,7 +119,7 @@ fn tabs_and_nodes_share_keys_and_notice_each_others_end(kind: Kind) {
 
 /// The grace is longer than this test: silence and lost links end no session.
 fn a_closed_tab_has_left_at_once(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let nodes = Nodes::with(&["--peer-timeout", "10m", "--session-grace", "10m"]);
     let _nodes = nodes.three();
     let tab = nodes.join(&browser, &site, &[1, 2, 3], json!({}));
@@ -157,7 +157,7 @@ fn tabs_hold_seats_and_reach_each_other_through_a_node(kind: Kind) {
 }
 
 fn a_tab_without_the_secret_stays_outside(kind: Kind) {
-    let (browser, site, nodes) = (Browser::start(kind), Site::new(), Nodes::new());
+    let (browser, site, nodes) = (Browser::start(kind), Site::bundled(), Nodes::new());
     let _nodes = nodes.three();
     for secret in [json!("another"), json!(null)] {
         let outsider = browser.open(&site.libp2p_url());
@@ -172,7 +172,7 @@ fn a_tab_without_the_secret_stays_outside(kind: Kind) {
 }
 
 fn a_ticket_is_all_that_a_tab_needs(kind: Kind) {
-    let (browser, site, nodes) = (Browser::start(kind), Site::new(), Nodes::new());
+    let (browser, site, nodes) = (Browser::start(kind), Site::bundled(), Nodes::new());
     let _nodes = nodes.three();
     let printed = nodes.command(2, &["ticket"]).end().done();
     let tab = browser.open(&site.libp2p_url());
@@ -202,7 +202,7 @@ fn grow(kind: Kind, size: usize) {
     let ticket = first.prints(0);
     let browsers = [Browser::start(kind), Browser::start(Kind::Chromium)];
     // Pages of different origins share nothing.
-    let sites: Vec<Site> = (1..size).map(|_| Site::new()).collect();
+    let sites: Vec<Site> = (1..size).map(|_| Site::bundled()).collect();
     let tabs: Vec<Tab> = sites
         .iter()
         .zip(browsers.iter().cycle())
@@ -236,7 +236,7 @@ fn four_devices_make_a_cluster_of_five() {
 }
 
 fn devices_that_nobody_has_configured_take_free_seats(kind: Kind) {
-    let (site, nodes) = (Site::new(), Nodes::new());
+    let (site, nodes) = (Site::bundled(), Nodes::new());
     let one = nodes.start(1);
     one.seats(false, 1);
     let printed = nodes.command(1, &["ticket"]).end().done();

@@ -17,7 +17,7 @@ fn join(browser: &Browser, site: &Site, cluster: &Cluster, mut options: Json) ->
 }
 
 fn a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let mut cluster = Cluster::up(&["--allow-origin", &site.origin(), "--session-grace", "30s"]);
     cluster.run(1, &["put", "before", "1"]).done();
     let spare = json!({ "seat": 4, "spare": true });
@@ -48,7 +48,7 @@ fn a_tab_is_a_spare_and_gets_the_seat_of_a_lost_store(kind: Kind) {
 }
 
 fn a_new_store_of_a_tab_gets_a_lost_seat_by_itself(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let mut cluster = Cluster::up(&["--allow-origin", &site.origin(), "--auto-replace", "1s"]);
     cluster.run(1, &["put", "before", "1"]).done();
     cluster.kill(3);

@@ -7,7 +7,7 @@ use serde_json::json;
 in_all_browsers!(addresses_of_two_clusters_are_refused);
 
 fn addresses_of_two_clusters_are_refused(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let clusters = [(); 2].map(|()| {
         let mut cluster = Cluster::new(&["--allow-origin", &site.origin()]);
         let alone = cluster.arguments(1).with("--cluster", "twins").with("--cluster-size", 1);

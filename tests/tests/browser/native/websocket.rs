@@ -52,7 +52,7 @@ fn join(browser: &Browser, site: &Site, cluster: &Cluster, seats: &[u8]) -> Tab 
 }
 
 fn tabs_and_nodes_share_keys(kind: Kind) {
-    let site = Site::new();
+    let site = Site::bundled();
     let cluster = cluster(&site, &[]);
     // Two browsers, which only the processes link.
     let (here, there) = (Browser::start(kind), Browser::start(Kind::Chromium));
@@ -89,7 +89,7 @@ fn tabs_and_nodes_share_keys(kind: Kind) {
 
 /// The nodes were not told to let in pages of this site, which browsers keep from the page.
 fn a_page_that_no_node_lets_in_learns_why(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = Cluster::up(&[]);
     let tab = join(&browser, &site, &cluster, &[1]);
     let refused = tab.throws("await cluster.put('k', 1, { timeout: 5_000 })");
@@ -102,7 +102,7 @@ fn a_page_that_no_node_lets_in_learns_why(kind: Kind) {
 }
 
 fn a_closed_tab_has_left_at_once(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     // The grace is longer than this test: silence ends no session.
     let cluster = cluster(&site, &["--peer-timeout", "10m", "--session-grace", "10m"]);
     let tab = join(&browser, &site, &cluster, &[1, 2, 3]);
@@ -113,7 +113,7 @@ fn a_closed_tab_has_left_at_once(kind: Kind) {
 
 /// It sends no goodbye. Its links are closed, but might come back within the grace.
 fn a_crashed_tabs_session_ends_after_the_grace(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = cluster(&site, &["--peer-timeout", "10m"]);
     let tab = join(&browser, &site, &cluster, &[1, 2, 3]);
     let watch = owns(&tab, &cluster);
@@ -132,7 +132,7 @@ fn owns(tab: &Tab, cluster: &Cluster) -> Process {
 }
 
 fn a_tab_notices_that_a_node_has_ended(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let mut cluster = cluster(&site, &[]);
     let tab = join(&browser, &site, &cluster, &[1, 2, 3]);
     tab.run("await cluster.put('mine', 1, { session: cluster.session })");
@@ -153,7 +153,7 @@ fn a_tab_notices_that_a_node_has_ended(kind: Kind) {
 }
 
 fn a_lost_store_is_replaced_by_a_spare(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let mut cluster = cluster(&site, &[]);
     let tab = join(&browser, &site, &cluster, &[1, 2]);
     tab.put("before", json!(1));

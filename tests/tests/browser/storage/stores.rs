@@ -16,7 +16,7 @@ const DELETE_DATA: &str = "await Promise.all((await indexedDB.databases()).map((
     new Promise((onsuccess, onerror) => Object.assign(indexedDB.deleteDatabase(name), { onsuccess, onerror }))))";
 
 fn a_tab_whose_data_are_deleted_has_left(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
     assert_eq!(tab.put("before", json!(1))["won"], true);
@@ -28,7 +28,7 @@ fn a_tab_whose_data_are_deleted_has_left(kind: Kind) {
 
 /// The fourth one has no seat, and no store that could fail.
 fn tabs_whose_data_are_deleted_begin_anew(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = cluster::<4>(&browser, &site);
     assert_eq!(tabs[0].put("before", json!(1))["won"], true);
     tabs[3].run(DELETE_DATA);
@@ -45,7 +45,7 @@ fn tabs_whose_data_are_deleted_begin_anew(kind: Kind) {
 
 /// As Safari does while the device sleeps.
 fn a_store_that_the_browser_closes_is_opened_again(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tab = browser.tab(&site);
     tab.run(
         "const { transaction } = IDBDatabase.prototype;
@@ -79,7 +79,7 @@ fn a_store_that_the_browser_closes_is_opened_again(kind: Kind) {
 /// It has no seat, and wakes to stores that already belong to a new cluster.
 #[test]
 fn a_tab_that_was_frozen_serves_no_cleared_value() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [other, frozen] = cluster(&browser, &site);
     frozen.run(
         "await cluster.put('key', 'cleared');
@@ -98,7 +98,7 @@ fn a_tab_that_was_frozen_serves_no_cleared_value() {
 fn tabs_begin_anew_when_the_sites_data_are_cleared() {
     let browser = Browser::start(Kind::Chromium);
     for size in [1, 3] {
-        let (site, options) = (Site::new(), json!({ "clusterSize": size }));
+        let (site, options) = (Site::bundled(), json!({ "clusterSize": size }));
         let tabs = browser.tabs::<2>(&site);
         tabs.iter().for_each(|tab| tab.join("demo", options.clone()));
         assert_eq!(tabs[1].put("before", json!(1))["won"], true);

@@ -84,7 +84,7 @@ fn three_tabs_agree(kind: Kind) {
 }
 
 fn one_tab_is_enough(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = browser.tabs::<3>(&site);
     one.join("demo", json!({}));
     assert_eq!(one.put("key", json!("value"))["won"], true);
@@ -111,7 +111,7 @@ fn one_tab_is_enough(kind: Kind) {
 }
 
 fn a_fourth_tab_takes_a_seat_that_becomes_free(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three, fourth] = cluster::<4>(&browser, &site);
     assert_eq!(fourth.seat(), None);
     assert_eq!(fourth.put("before", json!(1))["won"], true);
@@ -187,7 +187,7 @@ fn the_first_example_of_the_readme_works(kind: Kind) {
 }
 
 fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = browser.tabs::<6>(&site);
     for tab in &tabs {
         tab.join("demo", json!({}));
@@ -208,7 +208,7 @@ fn a_lock_goes_to_those_who_wait_in_their_order(kind: Kind) {
 }
 
 fn tabs_may_keep_their_votes_in_memory(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = browser.tabs::<4>(&site);
     for tab in &tabs {
         tab.join("demo", json!({ "memory": true }));
@@ -246,7 +246,7 @@ fn tabs_may_keep_their_votes_in_memory(kind: Kind) {
 
 /// Tabs have the seats that there are, whatever the page says of their number.
 fn seats_follow_the_size(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = browser.tabs::<2>(&site);
     let [one, two] = &tabs;
     tabs.iter().for_each(|tab| tab.join("demo", json!({ "clusterSize": 1 })));
@@ -284,7 +284,7 @@ fn seats_follow_the_size(kind: Kind) {
 
 /// The stores of the other seats are new, and would be a quorum of that size.
 fn a_page_that_says_another_size_finds_what_there_was(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let first = browser.tab(&site);
     first.join("demo", json!({ "clusterSize": 1 }));
     assert_eq!(first.put("key", json!("value"))["won"], true);
@@ -309,7 +309,7 @@ fn a_page_that_says_another_size_finds_what_there_was(kind: Kind) {
 }
 
 fn values_outlive_all_tabs(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = cluster::<3>(&browser, &site);
     for n in 0..20 {
         assert_eq!(tabs[n % 3].put(&format!("key-{n}"), json!(n))["won"], true);
@@ -323,7 +323,7 @@ fn values_outlive_all_tabs(kind: Kind) {
 }
 
 fn values_outlive_the_browser(kind: Kind) {
-    let (site, profile) = (Site::new(), TempDir::new().unwrap());
+    let (site, profile) = (Site::bundled(), TempDir::new().unwrap());
     let browser = Browser::in_profile(kind, profile.path());
     let tabs = cluster::<3>(&browser, &site);
     assert_eq!(tabs[0].put("key", json!("value"))["won"], true);
@@ -335,7 +335,7 @@ fn values_outlive_the_browser(kind: Kind) {
 }
 
 fn tabs_that_are_reloaded_take_seats_again(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     // Before there is a quorum, with a put that waits for one.
     let [one, two, three, fourth] = browser.tabs::<4>(&site);
     one.join("demo", json!({}));
@@ -366,7 +366,7 @@ fn tabs_that_are_reloaded_take_seats_again(kind: Kind) {
 }
 
 fn a_tab_that_navigates_away_has_left(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = cluster::<3>(&browser, &site);
     three.run("await cluster.put('here', 3, { session: cluster.session })");
     let vacant = one.start("return until(cluster.watch('here'), (state) => state.vacant)");
@@ -388,7 +388,7 @@ fn a_tab_that_navigates_away_has_left(kind: Kind) {
 fn hidden_tabs_answer_and_keep_their_locks(kind: Kind) {
     let arguments: &[&str] = if kind == Kind::Chromium { &[THROTTLED] } else { &[] };
     let browser = Browser::with(kind, arguments);
-    let site = Site::new();
+    let site = Site::bundled();
     let [one, two, three] = browser.tabs::<3>(&site);
     for tab in [&one, &two, &three] {
         // Times that are short enough to wait for.

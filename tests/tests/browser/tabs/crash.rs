@@ -47,7 +47,7 @@ fn seats(browser: &Browser, site: &Site) -> Vec<Tab> {
 }
 
 fn a_lock_passes_on_with_a_higher_token(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let seats = seats(&browser, &site);
     let mut before = -1;
     for end in ENDS {
@@ -88,7 +88,7 @@ fn a_lock_passes_on_with_a_higher_token(kind: Kind) {
 }
 
 fn a_tab_that_has_left_leaves_nothing_behind(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three]: [Tab; 3] = seats(&browser, &site).try_into().ok().unwrap();
     let mut third = Some(three);
     for (n, end) in ENDS.into_iter().enumerate() {
@@ -123,7 +123,7 @@ fn a_tab_that_has_left_leaves_nothing_behind(kind: Kind) {
 }
 
 fn a_seat_that_crashes_is_taken_over(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let mut tabs = seats(&browser, &site);
     let observers = [join(&browser, &site), join(&browser, &site)];
     tabs.extend(observers);
@@ -146,7 +146,7 @@ fn a_seat_that_crashes_is_taken_over(kind: Kind) {
 
 /// It takes the seats of the others, with all that they remember.
 fn one_tab_that_is_left_goes_on(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three]: [Tab; 3] = seats(&browser, &site).try_into().ok().unwrap();
     assert_eq!(one.put("before", json!(1))["won"], true);
     two.crash();

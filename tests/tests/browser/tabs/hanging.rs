@@ -68,7 +68,7 @@ const UNTIL: &str = "
     while (localStorage.getItem('state') !== given) await new Promise((done) => setTimeout(done, 100))";
 
 fn a_busy_page_keeps_its_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = browser.tabs::<3>(&site);
     for tab in [&one, &two, &three] {
         tab.join("demo", json!({}));
@@ -85,7 +85,7 @@ fn a_busy_page_keeps_its_lock(kind: Kind) {
 /// One shows a dialog, one is busy, and one waits for its debugger. Only Chromium's driver can go on with other tabs meanwhile.
 #[test]
 fn pages_that_stand_still_for_a_minute_keep_their_locks() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [asking, busy, debugged, other] = browser.tabs::<4>(&site);
     let ways =
         [(&asking, "alert('wait')"), (&busy, "while (Date.now() < begun + 60_000)"), (&debugged, "debugger")];
@@ -121,7 +121,7 @@ fn pages_that_stand_still_for_a_minute_keep_their_locks() {
 
 #[test]
 fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let how = "#seats [data-seat='1'] .how";
     // Seat 1 goes to whichever tab joins first.
     let one = browser.open(&site.page_url("by-hand"));
@@ -138,7 +138,7 @@ fn the_page_shows_a_seat_whose_tab_hangs_and_that_it_is_taken_by_force() {
 }
 
 fn a_discarded_tab_has_left(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     one.join("demo", json!({}));
     let token = one.run(HOLD);
@@ -151,7 +151,7 @@ fn a_discarded_tab_has_left(kind: Kind) {
 #[test]
 fn a_hidden_page_keeps_its_lock_whatever_its_policy_is() {
     let browser = Browser::with(Kind::Chromium, &[THROTTLED]);
-    let sites = [Site::new(), Site::new()];
+    let sites = [Site::bundled(), Site::new()];
     let tabs = [(&sites[0], "'self'"), (&sites[1], "'none'")].map(|(site, workers)| {
         let [hidden, other] = browser.tabs::<2>(site);
         hidden.run_with(
@@ -180,7 +180,7 @@ fn a_hidden_page_keeps_its_lock_whatever_its_policy_is() {
 }
 
 fn a_browser_that_stands_still_keeps_its_locks(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     for tab in [&one, &two] {
         tab.join("demo", json!({}));
@@ -203,7 +203,7 @@ fn a_browser_that_stands_still_keeps_its_locks(kind: Kind) {
 }
 
 fn a_tab_that_hangs_loses_its_seats_and_nothing_else(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     // A tab is silent for too long after seven times that.
     let options = json!({ "peerTimeout": 300 });
@@ -226,7 +226,7 @@ fn a_tab_that_hangs_loses_its_seats_and_nothing_else(kind: Kind) {
 fn a_holder_that_is_frozen_learns_of_its_loss_and_its_lock_passes_on() {
     let browser = Browser::start(Kind::Chromium);
     for is_there in [true, false] {
-        let site = Site::new();
+        let site = Site::bundled();
         let [one, two] = browser.tabs::<2>(&site);
         one.join("demo", json!({}));
         one.run(
@@ -259,7 +259,7 @@ fn a_holder_that_is_frozen_learns_of_its_loss_and_its_lock_passes_on() {
 /// The page's requests have won, or not, and it does not know. Its own seats would have heard that it gives them up.
 #[test]
 fn the_requests_of_a_frozen_page_are_given_up() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     one.join("demo", json!({}));
     one.run(
@@ -275,7 +275,7 @@ fn the_requests_of_a_frozen_page_are_given_up() {
 }
 
 fn a_lock_passes_on_when_its_holder_hangs(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two, three] = browser.tabs::<3>(&site);
     for tab in [&one, &two, &three] {
         tab.join(
@@ -293,7 +293,7 @@ fn a_lock_passes_on_when_its_holder_hangs(kind: Kind) {
 }
 
 fn a_lock_is_free_when_the_browser_is_back_after_a_crash(kind: Kind) {
-    let (site, profile) = (Site::new(), TempDir::new().unwrap());
+    let (site, profile) = (Site::bundled(), TempDir::new().unwrap());
     let browser = Browser::in_profile(kind, profile.path());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
@@ -309,7 +309,7 @@ fn a_lock_is_free_when_the_browser_is_back_after_a_crash(kind: Kind) {
 /// Only Chromium can be told to.
 #[test]
 fn a_frozen_tab_has_given_its_seats_up() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     one.join("demo", json!({}));
     assert_eq!(one.put("before", json!(1))["won"], true);

@@ -10,7 +10,7 @@ fn many_tabs_are_one_cluster(kind: Kind) {
         Kind::Chromium => 30,
         Kind::Firefox | Kind::WebKit => 5,
     };
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs: Vec<Tab> = (0..count).map(|_| browser.tab(&site)).collect();
     for tab in &tabs {
         tab.join("demo", json!({}));

@@ -48,7 +48,7 @@ const DIARY: &str = "
 
 /// Some share the lock, some only try, some give up, and some use their session.
 fn tabs_in_a_loop_take_turns(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = cluster::<4>(&browser, &site);
     tabs.iter().for_each(|tab| drop(tab.run(DIARY)));
     let turns = "
@@ -83,7 +83,7 @@ fn tabs_in_a_loop_take_turns(kind: Kind) {
 
 /// A power cut takes the last writes. Here all of them go, after more tokens than a block has.
 fn tokens_grow_when_the_browser_forgets_the_queue(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = cluster::<2>(&browser, &site);
     one.run("await Promise.all(Array.from({ length: 1100 }, () => cluster.lock('door', () => {})))");
     let before = one.run(HOLD).as_u64().unwrap();
@@ -98,7 +98,7 @@ fn tokens_grow_when_the_browser_forgets_the_queue(kind: Kind) {
 }
 
 fn keys_of_a_holder_are_vacant_before_the_next_one(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = cluster::<2>(&browser, &site);
     let turns = "
         const wins = [];
@@ -112,7 +112,7 @@ fn keys_of_a_holder_are_vacant_before_the_next_one(kind: Kind) {
 }
 
 fn those_who_wait_go_on_waiting_behind_a_thief(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [holder, waiting, thief] = cluster::<3>(&browser, &site);
     let first = holder.run(HOLD).as_u64();
     let own = "const stop = new AbortController();
@@ -130,7 +130,7 @@ fn those_who_wait_go_on_waiting_behind_a_thief(kind: Kind) {
 }
 
 fn tabs_that_take_locks_in_another_way_are_refused(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one, two] = browser.tabs::<2>(&site);
     let in_memory = json!({ "memory": true });
     one.join("demo", json!({}));
@@ -142,7 +142,7 @@ fn tabs_that_take_locks_in_another_way_are_refused(kind: Kind) {
 
 /// The holder releases, is busy before it has deleted its row, and then asks again with the same session. The other begins to listen in between.
 fn a_tab_that_comes_late_hears_of_a_release(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [late, _two, _three, holder] = cluster::<4>(&browser, &site);
     late.run(
         "window.token = new Promise((got) => {
@@ -160,7 +160,7 @@ fn a_tab_that_comes_late_hears_of_a_release(kind: Kind) {
 
 /// A tab holds the lock, and waits for it as well. When it wakes up and releases it, both sessions have ended, and it has not heard of that yet.
 fn a_request_that_stood_still_for_too_long_is_made_anew(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = browser.tabs::<4>(&site);
     for tab in &tabs {
         tab.join("demo", json!({ "peerTimeout": 500, "heartbeat": 100, "sessionGrace": 4000 }));
@@ -186,7 +186,7 @@ fn a_request_that_stood_still_for_too_long_is_made_anew(kind: Kind) {
 
 /// The seats have forgotten that the holder ever was. Rows of other locks go, too.
 fn a_try_finds_a_lock_free_after_a_crash_of_the_browser(kind: Kind) {
-    let (site, profile) = (Site::new(), TempDir::new().unwrap());
+    let (site, profile) = (Site::bundled(), TempDir::new().unwrap());
     let browser = Browser::in_profile(kind, profile.path());
     let [tab] = cluster::<1>(&browser, &site);
     let before = tab.run(HOLD).as_u64();
@@ -209,7 +209,7 @@ fn a_try_finds_a_lock_free_after_a_crash_of_the_browser(kind: Kind) {
 
 /// Safari closes databases while the device sleeps. Then one write fails, and at last a later release has the database.
 fn a_database_that_is_closed_or_fails_holds_up_no_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [tab] = cluster::<1>(&browser, &site);
     tab.run(
         "const { transaction } = IDBDatabase.prototype;
@@ -236,7 +236,7 @@ fn a_database_that_is_closed_or_fails_holds_up_no_lock(kind: Kind) {
 /// As by the browser's tools, which wait for nobody. Only Chromium can be told to.
 #[test]
 fn a_busy_holder_is_waited_for_when_the_queue_is_deleted_by_force() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [next, _two, _three, holder] = cluster::<4>(&browser, &site);
     holder.run(HOLD);
     crate::tabs::hanging::make_busy(&holder, &next, 4);
@@ -251,7 +251,7 @@ fn a_busy_holder_is_waited_for_when_the_queue_is_deleted_by_force() {
 /// Other tabs end the sessions that the page had. It goes on before it can have heard of that.
 #[test]
 fn a_page_that_was_frozen_asks_with_a_new_session_and_holds_up_no_try() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = cluster::<2>(&browser, &site);
     let sessions = one.run(
         "const owner = async () => { for await (const { owner } of cluster.locks()) return owner; };
@@ -271,7 +271,7 @@ fn a_page_that_was_frozen_asks_with_a_new_session_and_holds_up_no_try() {
 /// The holder has asked for its session, so its row stays until that has ended. By then the page stands still.
 #[test]
 fn a_frozen_holder_is_not_listed() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [one, two] = cluster::<2>(&browser, &site);
     let session = one.run(&HOLD.replace("got(held.fencingToken)", "got(held.session)"));
     one.freeze(true);
@@ -281,7 +281,7 @@ fn a_frozen_holder_is_not_listed() {
 /// Several loops of one tab, so that it always has a row. Only Chromium can be told to collect garbage.
 #[test]
 fn requests_that_are_over_take_no_memory() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [tab] = cluster::<1>(&browser, &site);
     tab.run(
         "window.signals = [];

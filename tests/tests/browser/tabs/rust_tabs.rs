@@ -95,7 +95,7 @@ fn the_example_puts_locks_and_elects(kind: Kind) {
 }
 
 fn seats_and_locks_pass_on(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let [one] = joined(&browser, &site);
     let first = one.run(HOLD);
     holds_seats(&one, 3);
@@ -122,7 +122,7 @@ fn seats_and_locks_pass_on(kind: Kind) {
 /// Only Chromium can be told to freeze a page.
 #[test]
 fn a_frozen_tab_loses_its_lock_before_another_gets_it() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let [other, holder] = joined(&browser, &site);
     holder.run(HOLD);
     holder.run("document.onfreeze = () => (window.heldWhenFrozen = held.is_held())");
@@ -138,7 +138,7 @@ fn a_frozen_tab_loses_its_lock_before_another_gets_it() {
 
 #[test]
 fn a_frozen_waiter_does_not_block_the_queue() {
-    let (browser, site) = (Browser::start(Kind::Chromium), Site::new());
+    let (browser, site) = (Browser::start(Kind::Chromium), Site::bundled());
     let ([other], waiter) = (joined(&browser, &site), open(&browser, &site));
     // With a session already open and all seats elsewhere, it could queue again without receiving a message.
     waiter.join("demo", json!({ "session_silence": 3_600_000, "observer": true }));
@@ -156,7 +156,7 @@ fn a_frozen_waiter_does_not_block_the_queue() {
 }
 
 fn only_leaving_stops_a_node(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tab = open(&browser, &site);
     for leave in ["await node.leave()", "dispatchEvent(new Event('pagehide'))"] {
         tab.join("demo", json!({ "session_silence": 3_600_000 }));
@@ -180,7 +180,7 @@ fn only_leaving_stops_a_node(kind: Kind) {
 }
 
 fn options_are_applied_or_refused(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tab = open(&browser, &site);
     for (option, value) in [("cluster_size", 32), ("seat", 4), ("session_silence", 0), ("max_value", 1)] {
         fails(&tab, &format!("enter('demo', {{ {option}: {value} }})"), "InvalidArgument", option);
@@ -219,7 +219,7 @@ fn tabs_without_swaps_never_share_locks_with_rust_tabs(kind: Kind) {
     never_share_locks(kind, Site::before_swaps_url, "use another name");
 
     // That release knows nothing of Rust tabs, and must still fail.
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let (rust, previous) = (open(&browser, &site), browser.open(&site.before_swaps_url()));
     previous.ready();
     rust.join("unused", json!({ "observer": true }));
@@ -235,7 +235,7 @@ fn leave(tab: &Tab) {
 }
 
 fn never_share_locks(kind: Kind, older: fn(&Site) -> String, refusal: &str) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let (rust, script, previous) = (open(&browser, &site), browser.tab(&site), browser.open(&older(&site)));
     previous.ready();
     for memory in [true, false] {
@@ -266,7 +266,7 @@ fn never_share_locks(kind: Kind, older: fn(&Site) -> String, refusal: &str) {
 }
 
 fn cleared_storage_stops_the_node(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tabs = joined::<2>(&browser, &site);
     tabs[1].run(HOLD);
     assert_eq!(tabs[1].put("key", json!(1))["won"], true);
@@ -281,7 +281,7 @@ fn cleared_storage_stops_the_node(kind: Kind) {
 }
 
 fn only_writes_that_do_not_fit_fail(kind: Kind) {
-    let (profile, site) = (TempDir::new().unwrap(), Site::new());
+    let (profile, site) = (TempDir::new().unwrap(), Site::bundled());
     let browser = limited_browser(kind, &profile);
     let tab = open(&browser, &site);
     if kind == Kind::Chromium {

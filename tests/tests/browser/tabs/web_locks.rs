@@ -131,7 +131,7 @@ const ASK: &str = "
     return { is: (await Promise.race([answer, late])) ?? null }";
 
 fn a_lock_is_like_a_web_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let tab = browser.tab(&site);
     tab.join("demo", json!({}));
     tab.run("window.lite = await (await import('/pkg/lite.js')).join('demo')");
@@ -171,7 +171,7 @@ const QUERY: &str = "
 fn tabs_share_steal_and_see_who_waits(kind: Kind) {
     let browser = Browser::start(kind);
     for memory in [false, true] {
-        let site = Site::new();
+        let site = Site::bundled();
         let tabs = browser.tabs::<4>(&site);
         tabs.iter().for_each(|tab| tab.join("demo", json!({ "memory": memory })));
         share_steal_and_see(tabs);
