@@ -45,7 +45,19 @@ pub(crate) fn check() -> Result<(), String> {
         in_each(cargo_command, &["fmt", "--check"]),
         in_each(
             cargo_command,
-            &["clippy", "--locked", "--lib", "--tests", "--target", WASM, "--", "-D", "warnings"],
+            // In the profile of the build, so that both use the same procedural macros.
+            &[
+                "clippy",
+                "--locked",
+                "--release",
+                "--lib",
+                "--tests",
+                "--target",
+                WASM,
+                "--",
+                "-D",
+                "warnings",
+            ],
         ),
         run(cargo_command().arg("clippy").args(library).args(["--", "-D", "warnings"])),
         run(cargo_command().args(["doc", "--no-deps"]).args(library).env("RUSTDOCFLAGS", "-D warnings")),

@@ -122,6 +122,8 @@ fn install(name: &str, version: &str) -> Result<(), String> {
         .args([name, "--version", version])
         .env("CARGO_TARGET_DIR", root.join("build"))
         .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .env("CARGO_PROFILE_DEV_DEBUG_ASSERTIONS", "false")
+        .env("CARGO_PROFILE_DEV_OVERFLOW_CHECKS", "false")
         .env("CARGO_INCREMENTAL", "0"))
 }
 
