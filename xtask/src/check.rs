@@ -1,4 +1,4 @@
-//! What CI checks before the tests.
+//! What CI checks beside the tests.
 
 use crate::docs;
 use crate::fuzz;
@@ -33,7 +33,8 @@ struct Check {
     run: fn() -> Result<(), String>,
 }
 
-const CHECKS: &[Check] = &[
+/// The checks that only read files, and take seconds.
+const SOURCES: &[Check] = &[
     Check { name: "structure", needs: &[], run: structure::check_all },
     Check { name: "references", needs: &[Need::Commit("HEAD")], run: docs::check },
     Check { name: "formatting", needs: &[], run: formatting },
@@ -45,6 +46,10 @@ const CHECKS: &[Check] = &[
         needs: &[Need::Commit("HEAD"), Need::Tools(&[ACTIONLINT])],
         run: || run(&mut command(ACTIONLINT.need()?)),
     },
+];
+
+/// The checks that compile, and take minutes.
+const LINTS: &[Check] = &[
     Check { name: "clippy", needs: &[], run: || clippy(ALL_TARGETS) },
     Check { name: "clippy-demo", needs: &[], run: clippy_demo },
     Check { name: "clippy-wasm", needs: &[Need::Wasm], run: clippy_wasm },
@@ -60,18 +65,29 @@ const CHECKS: &[Check] = &[
 ///
 /// A name is unknown. Failed checks are in the summary.
 pub fn check(names: &[String]) -> Result<Summary, String> {
-    let known: Vec<&str> = CHECKS.iter().map(|check| check.name).collect();
+    let known: Vec<&str> = SOURCES.iter().chain(LINTS).map(|check| check.name).collect();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!("there is no check {name:?}; the checks are: {}", known.join(", ")));
     }
     let is_wanted = |check: &&Check| names.is_empty() || names.iter().any(|name| name == check.name);
-    let checks: Vec<&Check> = CHECKS.iter().filter(is_wanted).collect();
+    Ok(run_each(SOURCES.iter().chain(LINTS).filter(is_wanted).collect()))
+}
+
+pub(crate) fn sources() -> Result<(), String> {
+    run_each(SOURCES.iter().collect()).into_result()
+}
+
+pub(crate) fn lints() -> Result<(), String> {
+    run_each(LINTS.iter().collect()).into_result()
+}
+
+fn run_each(checks: Vec<&Check>) -> Summary {
     let mut summary = Summary::from_env();
     let ready = needs::provide(&checks.iter().map(|check| check.needs).collect::<Vec<_>>());
     for (check, ready) in checks.into_iter().zip(ready) {
         summary.run(check.name, ready, check.run);
     }
-    Ok(summary)
+    summary
 }
 
 /// Checks the dependencies against the RustSec database, which it downloads.

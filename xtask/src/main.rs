@@ -21,16 +21,7 @@ struct Args {
 enum Task {
     /// Run the tests, and print a summary. With `CI=true`, a part that cannot run here is a failure.
     #[command(after_help = format!("Parts:\n{}", parts::names()))]
-    Test {
-        /// Parts, or groups of them: native, cluster, network, wasm, browser [default: all]
-        parts: Vec<String>,
-        /// Leave out this part or group.
-        #[arg(long, value_name = "PART")]
-        except: Vec<String>,
-        /// Include the long tier.
-        #[arg(long)]
-        long: bool,
-    },
+    Test(parts::Options),
     /// Check structure, formatting, dependencies, lints and documentation, and print a summary.
     Check {
         /// The checks to run [default: all]
@@ -106,7 +97,7 @@ enum Task {
 
 fn main() -> ExitCode {
     let done = match Args::parse().task {
-        Task::Test { parts, except, long } => return report(parts::test(&parts, &except, long)),
+        Task::Test(options) => return report(parts::test(&options)),
         Task::Check { checks } => return report(check::check(&checks)),
         Task::Advisories => check::advisories(),
         Task::Build { build } => build.run(),

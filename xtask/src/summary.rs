@@ -57,6 +57,11 @@ impl Summary {
         self.count(|outcome| matches!(outcome, Outcome::Failed(_))) == 0
     }
 
+    /// The summary as an error, if a part has failed.
+    pub(crate) fn into_result(self) -> Result<(), String> {
+        if self.is_success() { Ok(()) } else { Err(self.to_string()) }
+    }
+
     fn count(&self, is: fn(&Outcome) -> bool) -> usize {
         self.rows.iter().filter(|row| is(&row.outcome)).count()
     }
@@ -101,6 +106,7 @@ mod tests {
         assert!(ran && !summary.is_success());
         assert!(text.contains("\n    it broke\nsecond "), "{text}");
         assert_eq!(text.lines().last(), Some("1 passed, 1 failed, 0 skipped"));
+        assert_eq!(summary.into_result(), Err(text));
     }
 
     #[test]

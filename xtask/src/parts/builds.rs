@@ -8,8 +8,8 @@ use std::time::Instant;
 use clap::ValueEnum;
 
 use super::wasm;
-use crate::run::{command, run_captured, took};
-use crate::{before, consumer, fuzz, later, rust_tabs, web};
+use crate::run::{command, output, run_captured, took};
+use crate::{before, check, consumer, fuzz, later, rust_tabs, web};
 
 /// A build, in the order in which the parts need them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -34,6 +34,8 @@ pub enum Build {
     BeforeQueue,
     /// The fuzz targets.
     Fuzz,
+    /// The checks that compile.
+    Lints,
 }
 
 impl Build {
@@ -54,6 +56,7 @@ impl Build {
             Self::RustTabs => rust_tabs::build(),
             Self::Consumer => consumer::build(),
             Self::Fuzz => fuzz::build(None).map(drop),
+            Self::Lints => check::lints(),
         }
     }
 
@@ -62,17 +65,24 @@ impl Build {
         let name = self.to_possible_value().ok_or("the build has no name")?;
         let mut process = command(if cfg!(unix) { Path::new("nice") } else { xtask });
         if cfg!(unix) {
-            process.args(["-n", "19"]).arg(xtask);
+            process.args(["-n", "19"]).args(self.scheduler()).arg(xtask);
         }
         run_captured(process.args(["build", name.get_name()]))
+    }
+
+    /// On Linux, the builds for the last parts yield even to the other builds, and never delay a browser's wake-up.
+    fn scheduler(self) -> &'static [&'static str] {
+        const IDLE: &[&str] = &["chrt", "--idle", "0"];
+        let can_wait = !matches!(self, Self::Previous | Self::Package | Self::WasmTests);
+        if can_wait && output(command("nice").args(IDLE).arg("true")).is_some() { IDLE } else { &[] }
     }
 }
 
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::Consumer, Build::BeforeSwaps, Build::Fuzz],
-    &[Build::Package, Build::OtherPackages, Build::PackageBeforeSwaps, Build::BeforeQueue],
+    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::Lints, Build::BeforeSwaps, Build::Fuzz],
+    &[Build::Package, Build::OtherPackages, Build::Consumer, Build::PackageBeforeSwaps, Build::BeforeQueue],
 ];
 
 /// The builds of one test run, each with its result once it has finished.

@@ -56,6 +56,12 @@ const NAMESPACES: Need = Tools(&[IP, NFT]);
 const BINDGEN: Need = Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER]);
 const PAGES: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
 
+/// With `--check`, the first part. Later parts write files that these checks would read.
+pub(super) const SOURCES: Part = Part::new("check/sources", Binaries::None, |_| check::sources());
+
+/// With `--check`, the last part.
+pub(super) const LINTS: Part = Part::new("check/lints", Binaries::None, |_| Ok(())).after(&[Build::Lints]);
+
 /// All parts, in the order in which they run. Those that mostly wait come first, which leaves time for the builds
 /// of the later ones.
 pub(super) const PARTS: &[Part] = &[

@@ -6,6 +6,7 @@ mod native;
 mod slow_tabs;
 mod wasm;
 
+use std::sync::OnceLock;
 use std::time::Instant;
 
 pub use builds::Build;
@@ -17,36 +18,63 @@ use crate::needs;
 use crate::run::{both, took};
 use crate::summary::Summary;
 
-/// Runs the parts or groups of these names, or all if there are none, but not those in `except`. `long` includes the
-/// long tier.
+/// What to run.
+#[derive(clap::Args)]
+pub struct Options {
+    /// Parts, or groups of them: native, cluster, network, wasm, browser [default: all]
+    parts: Vec<String>,
+    /// Leave out this part or group.
+    #[arg(long, value_name = "PART")]
+    except: Vec<String>,
+    /// Include the long tier.
+    #[arg(long)]
+    long: bool,
+    /// Also run `cargo xtask check`, in the CPU time that the tests leave idle.
+    #[arg(long)]
+    check: bool,
+}
+
+/// Runs the parts that the options select.
 ///
 /// # Errors
 ///
 /// A name is unknown. Failed tests are in the summary.
-pub fn test(names: &[String], except: &[String], long: bool) -> Result<Summary, String> {
-    let mut parts = select(names, long)?;
-    if !except.is_empty() {
-        let left_out = select(except, true)?;
+pub fn test(options: &Options) -> Result<Summary, String> {
+    let mut parts = select(&options.parts, options.long)?;
+    if !options.except.is_empty() {
+        let left_out = select(&options.except, true)?;
         parts.retain(|part| left_out.iter().all(|other| other.name != part.name));
+    }
+    if options.check {
+        parts.insert(0, &list::SOURCES);
+        parts.push(&list::LINTS);
     }
     let xtask = std::env::current_exe().map_err(|error| format!("cannot locate xtask: {error}"))?;
     let mut summary = Summary::from_env();
-    let (binaries, ready) = both(
-        || build(&parts),
-        || {
-            let started = Instant::now();
-            let ready = needs::provide(&parts.iter().map(|part| part.needs).collect::<Vec<_>>());
-            took("installing tools", started);
-            ready
-        },
-    );
-    let runnable = parts.iter().zip(&ready).filter(|(_, ready)| ready.is_ok());
-    let builds = Builds::new(&runnable.flat_map(|(part, _)| part.builds).copied().collect::<Vec<_>>());
-    let in_background = |build: Build| build.run_in_background(&xtask);
+    let ready: OnceLock<Vec<Result<(), String>>> = OnceLock::new();
+    let install = || {
+        let started = Instant::now();
+        let provided = needs::provide(&parts.iter().map(|part| part.needs).collect::<Vec<_>>());
+        took("installing tools", started);
+        provided
+    };
+    let builds = Builds::new(&parts.iter().flat_map(|part| part.builds).copied().collect::<Vec<_>>());
+    let is_needed = |build| {
+        parts.iter().zip(ready.wait()).any(|(part, ready)| ready.is_ok() && part.builds.contains(&build))
+    };
+    // The previous release needs no tools, so it uses the time that their downloads take.
+    let in_background = |build: Build| {
+        if build == Build::Previous || is_needed(build) { build.run_in_background(&xtask) } else { Ok(()) }
+    };
     std::thread::scope(|scope| {
-        builds.start(scope, &in_background);
+        let build_and_start = || {
+            let binaries = build(&parts);
+            builds.start(scope, &in_background);
+            binaries
+        };
+        let (binaries, ready) = both(build_and_start, || ready.get_or_init(install));
         for (part, ready) in parts.iter().zip(ready) {
-            summary.run(part.name, ready, || {
+            summary.run(part.name, ready.clone(), || {
                 builds.wait(part.builds)?;
                 match &binaries {
                     Ok(binaries) => (part.run)(binaries),
