@@ -100,6 +100,24 @@ fn shares_are_equal_while_a_seat_is_down() {
     }
 }
 
+/// A call is ordered only once the quorum has heard of it, so the quorum's region gets more.
+#[test]
+#[cfg(not(target_family = "wasm"))]
+fn shares_are_equal_within_each_of_two_regions() {
+    for (far, near) in [(0, [1, 2]), (2, [0, 1])] {
+        let (mut world, nodes) = cluster(1, "");
+        let is_far = move |name: &str| name == "far" || name == format!("seat {}", far + 1);
+        world.network.intercept(move |from, to, _| u32::from(is_far(from) != is_far(to)) * 74 * MS);
+        let observer = world.named_observer("far", 100);
+        world.pass(5_000 * MS);
+        let clients = [&nodes[near[0]], &nodes[near[1]], &nodes[3], &nodes[far], &observer];
+        let counts = shares(&mut world, &clients, Job::Set, 5_000 * MS);
+        for region in [&counts[..3], &counts[3..]] {
+            assert!(region.iter().all(|own| *own >= 4 && region.iter().all(|other| 2 * own >= *other)));
+        }
+    }
+}
+
 #[test]
 fn a_distant_client_is_not_starved() {
     for far in ["observer", "seat 1", "seat 3"] {

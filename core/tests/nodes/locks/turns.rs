@@ -101,6 +101,18 @@ fn with_distant(host: u8) -> Site {
 }
 
 #[test]
+fn shares_are_equal_in_one_region_while_another_gets_turns() {
+    for hosts in [[1, 2, OBSERVER, 3], [2, 3, OBSERVER, 1]] {
+        let mut site = with_distant(hosts[3]);
+        let counts = rivals(&mut site, Way::Lock, &hosts);
+        site.pass(5_000);
+        let counts = counts.borrow();
+        let (near, far) = (&counts[..3], counts[3]);
+        assert!(far >= 6 && near.iter().all(|own| near.iter().all(|other| 2 * own >= *other)), "{counts:?}");
+    }
+}
+
+#[test]
 fn distant_requests_finish_among_endless_rivals() {
     for (theirs, ways) in [
         (Way::Lock, &[Way::Lock, Way::Try, Way::Http, Way::TryShared, Way::Shared][..]),
