@@ -22,6 +22,8 @@ super::group::group! { $ leases:
     /// Counterexample: a get finishes an end and reports the key absent, although another node has already put the next
     /// generation.
     read_after_end: ReadAfterEnd,
+    /// A get reports the vacancy between two generations only if a quorum was in the first after the get arrived.
+    vacancy_follows_the_get: VacancyFollowsTheGet,
     /// A put does not overlook its own success.
     ///
     /// Counterexample: a put's entry is chosen, seen by others, and ends. The put then returns its successor as if it
@@ -117,6 +119,8 @@ super::group::group! { $ leases:
     gone_sessions_stay_gone: GoneSessionsStayGone,
     /// A node renews a TTL session for as long as it holds or waits for anything with it.
     renew_while_waiting: RenewWhileWaiting,
+    /// Requests share a renewal for only half of the seats' margin. The rest covers clock drift.
+    shared_renewals_keep_a_margin: SharedRenewalsKeepAMargin,
     /// A node renews a waiting client's session only while that holds nothing. The client may be frozen.
     holders_renew_themselves: HoldersRenewThemselves,
     /// A TTL session that the cluster does not have, as after a restore, gets no keys and no state that can be renewed.

@@ -76,6 +76,19 @@ super::group::group! { $ swaps:
     ///
     /// Counterexample: the update was visible before the end, and applies again in the next generation.
     voters_have_no_alibi: VotersHaveNoAlibi,
+    /// An alibi covers no version from before the acceptor began to log its votes, as after a restart.
+    alibis_have_a_start: AlibisHaveAStart,
+    /// Nor does it cover an earlier epoch, whose quorums need not intersect the current ones.
+    alibis_end_with_epoch: AlibisEndWithEpoch,
+    /// A home seat that defers its own vote still records that it has used round 0.
+    ///
+    /// Counterexample: it gives up on an update, and proposes another with the same ballot. A seat that has voted for
+    /// the first takes the decision to be about that one.
+    deferred_votes_use_round_zero: DeferredVotesUseRoundZero,
+    /// Only the first try of a set gets an offer. Otherwise two seats give out the same spare revisions.
+    only_first_tries_carry: OnlyFirstTriesCarry,
+    /// A seat does not enable combined swaps while that would lock out an older one.
+    combining_awaits_upgrades: CombiningAwaitsUpgrades,
     /// An observer reports no loss of a put if an earlier request for it named no generation.
     ///
     /// Counterexample: the entry ends, and the abandoned seat gets the put chosen.

@@ -21,6 +21,8 @@ mod leases;
 mod locks;
 mod membership;
 mod messages;
+#[cfg(not(target_family = "wasm"))]
+mod missed_erases;
 #[cfg(all(feature = "broken-rules", not(target_family = "wasm")))]
 mod mutations;
 mod numbers;

@@ -1,7 +1,7 @@
 //! Small worlds with turns at a busy key or lock, and with a seat of the previous release.
 
 use super::plan::Before::{Call, Pass, Settled};
-use super::plan::Goal::{End, Get, PutLeased, Set, SharedSet, Swap, Update, Wait};
+use super::plan::Goal::{End, Get, PutLeased, Retry, Set, SharedSet, Swap, Update, Wait};
 use super::plan::Plan;
 use super::swaps::{CREATED, MUTABLE};
 use super::worlds::A;
@@ -45,6 +45,12 @@ pub const WORLDS: &[Plan] = &[
     Plan {
         name: "an update at the home seat, an end and a get",
         clients: [&[Set(0, 2)], &[Get(A)], &[End]],
+        whole: false,
+        ..MUTABLE
+    },
+    Plan {
+        name: "alibis: an update, an end and a retry",
+        clients: [&[Set(0, 2)], &[End], &[Retry(&Set(0, 2))]],
         whole: false,
         ..MUTABLE
     },

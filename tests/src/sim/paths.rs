@@ -10,8 +10,11 @@ use paxoskv_core::{Error, Generation, Lease};
 use super::disk::is_session;
 use crate::previous::is_combined;
 
+/// The boot number of the leases that stand for alibis.
+const ALIBI_BOOT: u64 = u64::MAX - 170;
+
 /// The rare paths, in words.
-pub const PATHS: [&str; 44] = [
+pub const PATHS: [&str; 47] = [
     "a seat is sealed while a put is under way",
     "a store votes under a new roster",
     "a store that was taken out hears that nobody needs it",
@@ -56,6 +59,9 @@ pub const PATHS: [&str; 44] = [
     "an older seat is notified of contention",
     "swaps are combined after an upgrade",
     "a set wins a spare revision",
+    "an acceptor reports an alibi",
+    "an Accept is rejected in round 0",
+    "a set or update reaches a seat during an upgrade",
 ];
 
 /// What goes on while a message is sent.
@@ -77,6 +83,12 @@ impl Taken {
     pub(super) fn record(&mut self, message: &Message, meanwhile: impl Fn() -> Meanwhile) {
         let is_end = |undecided: &Undecided| Lease::of_end(&undecided.register.id).is_some();
         let path = match message {
+            Message::ReadReply { ended, .. }
+                if matches!(ended[..], [Lease::Session { boot: ALIBI_BOOT, .. }, ..]) =>
+            {
+                44
+            }
+            Message::Rejected { promised, .. } if promised.round.0 == 0 => 45,
             Message::Queued { .. } => 35,
             Message::Waiting { .. } => 36,
             Message::State { undecided, .. } if undecided.iter().any(|vote| is_combined(&vote.entry)) => 37,
@@ -136,6 +148,7 @@ impl Taken {
             Message::Waiting { .. } if has_older_seat => 40,
             Message::Contended { .. } => 41,
             Message::Accept { entry, .. } if is_combined(entry) => 42,
+            Message::Request { op: Op::Update { .. } | Op::Set { .. }, .. } if has_older_seat => 46,
             _ => return,
         };
         self.0 |= 1 << path;

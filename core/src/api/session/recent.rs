@@ -4,6 +4,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::api::call::Call;
+use crate::rules::Rules;
 use crate::timer::Moment;
 use crate::types::{Error, SessionId, SessionInfo};
 
@@ -40,7 +41,8 @@ impl Call {
         let mut recent = self.recent();
         recent.retain(|renewed| sent.is_before(renewed.covers_until));
         if recent.len() < MAX_SESSIONS {
-            recent.push(Renewed { session, ttl, covers_until: sent.after(SessionInfo::margin(ttl) / 2) });
+            let parts = if Rules::of_thread().shared_renewals_keep_a_margin() { 2 } else { 1 };
+            recent.push(Renewed { session, ttl, covers_until: sent.after(SessionInfo::margin(ttl) / parts) });
         }
         Ok(ttl)
     }

@@ -175,7 +175,9 @@ impl Requests {
         }
         // Only a first try gets an offer, so that only one seat gives out the spare revisions.
         let spare = match op {
-            Op::Set { is_retry: false, skipped, spare, .. } => Some(spare.min(skipped)),
+            Op::Set { is_retry, skipped, spare, .. } if !is_retry || !cx.rules.only_first_tries_carry() => {
+                Some(spare.min(skipped))
+            }
             _ => None,
         };
         match op {

@@ -49,7 +49,8 @@ impl Replica {
         let is_combined =
             matches!(request.op, Op::Update { skipped: 1.., .. } | Op::Set { skipped: 1.., .. })
                 && self.cx.me.seat.is_some();
-        if !self.cx.drops_receipts && (is_combined || asks && self.may_start_dropping_receipts()) {
+        let is_forced = is_combined || asks && !self.cx.rules.combining_awaits_upgrades();
+        if !self.cx.drops_receipts && (is_forced || asks && self.may_start_dropping_receipts()) {
             self.start_dropping_receipts();
         }
         if asks {

@@ -121,7 +121,7 @@ impl Replica {
     fn start_epoch(&mut self) {
         let cx = &mut self.cx;
         if cx.rules.queries_end_with_epoch() {
-            self.registers.start_epoch();
+            self.registers.start_epoch(cx.rules);
             self.detector.start_epoch();
             self.round_zero.start_epoch(cx);
         }

@@ -1,6 +1,6 @@
 //! The acceptor's replies to queries about one register, and to fences.
 
-use super::alibis::{self, Alibis};
+use super::alibis;
 use super::attempt::Goal;
 use super::attempts::Attempts;
 use super::fences::Fences;
@@ -9,7 +9,7 @@ use super::table::Table;
 use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::types::{Ballot, Bootstrap, Entry, Generation, Lease, Register, Round, SwapId, Value};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, KeyVersion, Lease, Register, Round, SwapId, Value};
 use crate::wire::{Message, Undecided};
 
 /// What Prepare, Accept and Read have in common.
@@ -41,7 +41,6 @@ pub(crate) struct AcceptorHandler<'a> {
     pub(super) attempts: &'a mut Attempts,
     pub(super) undecided: &'a mut UndecidedVotes,
     pub(super) fences: &'a mut Fences,
-    pub(super) alibis: &'a mut Alibis,
 }
 
 impl AcceptorHandler<'_> {
@@ -104,8 +103,8 @@ impl AcceptorHandler<'_> {
             .vote(rules, slot, |acceptor| acceptor.accept(rules, generation, ballot, entry, from_home));
         match answer {
             Some(Answer::Accepted) => {
-                if let Some(writer) = writer {
-                    self.alibis.record_vote(&query.register, revision, writer);
+                if writer.is_some() {
+                    self.table.records.votes.record(slot, KeyVersion { generation, revision }, writer);
                 }
                 debug_assert!(self.has_voted(slot, generation, ballot) || !rules.stale_generations());
                 if revision == 0 || rules.revision_votes_are_undecided() {
@@ -132,7 +131,17 @@ impl AcceptorHandler<'_> {
                         .stamped(next.stamp(), next.skipped());
                 }
                 let mut ended = self.flagged(&query.register, asked, &state);
-                self.alibis.report(&query.register, asked, rules.voters_have_no_alibi(), &mut ended);
+                let records = &mut self.table.records;
+                // An erase reads first, so its quorum has alibis even if it has missed or forgotten the write.
+                if let AcceptorState::Learned { entry } = &state
+                    && ended.is_empty()
+                    && alibis::writer(&query.register.id, entry).is_some()
+                {
+                    records.votes.record(query.slot, entry.version_in(generation), None);
+                }
+                if let Some(alibi) = alibis::report(rules, records, query.slot, generation, asked) {
+                    ended.insert(0, alibi); // A horizon has to stay last.
+                }
                 query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });
             }
             Some(Err(answer)) => query.decline(self.cx, answer),

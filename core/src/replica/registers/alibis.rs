@@ -1,18 +1,18 @@
 //! Proof that a swap took no effect, although its entry has ended (`docs/internals/protocol.md#receipts`).
 //!
-//! An acceptor drops its vote with the generation, so a missing receipt shows nothing by itself. But if it has voted
-//! for the expected revision or an earlier one in this epoch, and its last vote is not for the swap, then it either
-//! had no part in choosing the swap, or a quorum that includes it has the receipt.
+//! An acceptor drops its vote with the generation, so a missing receipt shows nothing by itself. But it logs the votes
+//! whose outcome it has not learned. If that log goes back to the expected version in this epoch, and lacks the swap,
+//! the acceptor has an *alibi*: it had no part in choosing the swap, or each quorum that includes it has the receipt.
+//!
+//! The quorum that chose an end has alibis for all later swaps. If it may be out of reach, no other seat must vote.
 
 use super::attempt::{Attempt, Goal};
 use super::swap::{AlibiCount, Fate};
 use super::table::Records;
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Slot};
 use crate::rules::Rules;
-use crate::sorted::Table;
-use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, NodeId, Register, Seat, Seats, SwapId};
-
-const MAX_KEYS: usize = 4_096;
-const MAX_GENERATIONS: usize = 16;
+use crate::types::{Entry, Generation, KeyId, KeyVersion, Lease, NodeId, Seat, Seats, SwapId};
 
 /// How many of a swap's reads wait for more than a quorum. A new generation can interrupt one.
 const PATIENT_READS: u8 = 3;
@@ -20,55 +20,26 @@ const PATIENT_READS: u8 = 3;
 /// The boot number of the leases that stand for alibis in replies. No node reaches it.
 const ALIBI_BOOT: u64 = u64::MAX - 170;
 
-/// This store's votes in this epoch for recent mutable entries. Forgetting any is safe, so they are not stored.
-#[derive(Clone, Default)]
-pub(crate) struct Alibis(Table<KeyId, Vec<Votes>>);
-
-/// The votes in one generation.
-#[derive(Clone)]
-struct Votes {
-    first: KeyVersion,
-    /// The writer in the last vote.
-    last: SwapId,
+/// The alibi for the generations before a read's, if that asks for a receipt. It names the first version covered.
+pub(super) fn report(
+    rules: Rules,
+    records: &Records,
+    slot: Slot,
+    current: Generation,
+    asked: &[Lease],
+) -> Option<Lease> {
+    asked.iter().find_map(SwapId::of_lease)?;
+    let since =
+        records.votes.clear_since(slot, current, if rules.voters_have_no_alibi() { asked } else { &[] })?;
+    let generation = if rules.alibis_have_a_start() { since.generation } else { Generation(0) };
+    Some(Lease::Session { node: name(generation), boot: ALIBI_BOOT, n: since.revision })
 }
 
-impl Alibis {
-    /// Call this for every vote.
-    pub(super) fn record_vote(&mut self, register: &Register, revision: u64, writer: SwapId) {
-        if self.0.len() > MAX_KEYS {
-            self.0.clear();
-        }
-        let (generation, votes) =
-            (register.generation, self.0.entry(register.id.clone()).or_insert_with(|| Vec::with_capacity(1)));
-        match votes.last_mut() {
-            Some(votes) if votes.first.generation == generation => votes.last = writer,
-            _ => votes.push(Votes { first: KeyVersion { generation, revision }, last: writer }),
-        }
-        if votes.len() > MAX_GENERATIONS {
-            votes.remove(0);
-        }
-    }
-
-    /// Adds the alibis for the generations before a read's to its reply, ahead of any horizon.
-    pub(super) fn report(
-        &self,
-        register: &Register,
-        asked: &[Lease],
-        is_strict: bool,
-        reply: &mut Vec<Lease>,
-    ) {
-        if !asked.iter().any(|lease| SwapId::of_lease(lease).is_some()) {
-            return;
-        }
-        for Votes { first, last } in self.0.get(&register.id).into_iter().flatten() {
-            if first.generation < register.generation && !(is_strict && asked.contains(&last.lease())) {
-                reply.insert(
-                    0,
-                    Lease::Session { node: name(first.generation), boot: ALIBI_BOOT, n: first.revision },
-                );
-            }
-        }
-    }
+/// Whether an update needs phase 1, which finds any end before a seat votes. From five seats on, another seat can have
+/// missed an end too, and its vote would leave too few alibis if one more is out of reach.
+pub(super) fn are_scarce(cx: &Context, electorate: &Electorate) -> bool {
+    let (seats, links) = (electorate.seats().count(), electorate.voter_links());
+    seats >= 5 && (links.len() + 1 < seats || links.iter().any(|link| cx.avoids(*link)))
 }
 
 /// The writer to record for a vote, if swaps can compete with it.
@@ -96,7 +67,7 @@ pub(super) fn count(attempt: &mut Attempt, from: Seat, reply: &[Lease], quorum: 
         let Goal::Swap(swap) = &mut pending.goal else { continue };
         let KeyVersion { generation, revision } = swap.expected;
         let covers = |lease: &Lease| match *lease {
-            Lease::Session { node, boot: ALIBI_BOOT, n } => node == name(generation) && n <= revision,
+            Lease::Session { node, boot: ALIBI_BOOT, n } => (node, n) <= (name(generation), revision),
             _ => false,
         };
         if swap.needs_alibis() && generation < attempt.generation {
@@ -121,6 +92,7 @@ pub(super) fn count(attempt: &mut Attempt, from: Seat, reply: &[Lease], quorum: 
     waits
 }
 
+/// Names are ordered like generations.
 fn name(generation: Generation) -> NodeId {
     NodeId(u128::from(generation.0).to_be_bytes())
 }

@@ -224,7 +224,7 @@ pub(super) fn answer_from_quorum(
 ///
 /// The voters had not learned this revision, so none had voted for the next. A read would show no more than that.
 pub(super) fn answer_from_votes(cx: &mut Context, attempt: &mut Attempt, entry: &Entry) {
-    if entry.revision() == 0 || entry.is_tombstone() || !cx.rules.votes_replace_a_read() {
+    if entry.is_tombstone() || !cx.rules.votes_replace_a_read() {
         return;
     }
     let generation = attempt.generation;

@@ -87,7 +87,6 @@ pub(crate) struct Registers {
     pub(crate) fences: Fences,
     pub(crate) sweep: Sweep,
     pub(crate) turns: Turns,
-    alibis: alibis::Alibis,
     /// A Unix time in milliseconds that a quorum's clocks have passed, while deadlines before it wait their turn.
     overdue: Option<u64>,
 }
@@ -101,7 +100,6 @@ impl Registers {
             fences: Fences::default(),
             sweep: Sweep::default(),
             turns: Turns::default(),
-            alibis: alibis::Alibis::default(),
             overdue: None,
         }
     }
@@ -119,8 +117,8 @@ impl Registers {
     }
 
     pub(crate) fn acceptor<'a>(&'a mut self, cx: &'a mut Context) -> AcceptorHandler<'a> {
-        let Self { table, attempts, undecided, fences, alibis, .. } = self;
-        AcceptorHandler { cx, table, attempts, undecided, fences, alibis }
+        let Self { table, attempts, undecided, fences, .. } = self;
+        AcceptorHandler { cx, table, attempts, undecided, fences }
     }
 
     pub(crate) fn learner<'a>(&'a mut self, cx: &'a mut Context) -> LearnerHandler<'a> {
@@ -302,11 +300,13 @@ impl Registers {
         self.attempts.is_waiting() || self.undecided.iter(self.records(), &self.attempts).next().is_some()
     }
 
-    /// Queries and fences are valid for one epoch, so a new epoch discards them.
-    pub(crate) fn start_epoch(&mut self) {
+    /// Queries, fences and alibis are valid for one epoch, so a new epoch discards them.
+    pub(crate) fn start_epoch(&mut self, rules: Rules) {
         self.attempts.restart_all(&self.table.records);
         self.fences.clear();
-        self.alibis = alibis::Alibis::default();
+        if rules.alibis_end_with_epoch() {
+            self.table.records.votes = table::VoteLog::default();
+        }
     }
 
     /// The rows to write and to delete in the batch that starts now.

@@ -226,6 +226,9 @@ impl ProposerHandler<'_> {
         if let Some(lease) = alibis::ending(rules, self.records, record.id(), &own).pop() {
             return Step::End(lease);
         }
+        if oldest.swap().is_some_and(|swap| swap.is_update) && alibis::are_scarce(self.cx, self.electorate) {
+            return Step::Ballot(Some(own));
+        }
         if Some(self.records.home(record)) == self.electorate.own() {
             let is_unused = record.held().promised().is_none() || !rules.home_once_per_revision();
             return if is_unused && self.attempts.may_skip_phase_1() {
@@ -363,7 +366,9 @@ impl ProposerHandler<'_> {
             Stage::Proposing { proposer, asked: Vec::new(), base: None },
         );
         if defers {
-            self.records.use_round_zero(slot, ballot);
+            if self.cx.rules.deferred_votes_use_round_zero() {
+                self.records.use_round_zero(slot, ballot);
+            }
             let others = self.electorate.others(&register.id);
             self.cx.outbox.send(others, &Message::Accept { query, register, ballot, entry });
         } else {

@@ -169,7 +169,7 @@ impl ReplyHandler<'_> {
         if !matches!(verdict, Verdict::Wait) && self.table.records.id(slot).is_some_and(|id| !id.is_system())
         {
             for get in attempt.pending.iter_mut().filter(|pending| matches!(pending.goal, Goal::Get)) {
-                if get.joined < attempt.query {
+                if get.joined < attempt.query || !rules.vacancy_follows_the_get() {
                     get.read_in = Some(attempt.generation);
                 }
             }

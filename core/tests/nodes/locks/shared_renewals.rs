@@ -6,7 +6,7 @@ use std::time::Duration;
 use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Request, Through};
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, read_frame};
-use paxoskv_core::{Error, SessionId, Value};
+use paxoskv_core::{Error, Rule, Rules, SessionId, Value};
 
 use super::site::Site;
 
@@ -52,6 +52,11 @@ fn a_closed_session_acquires_nothing() {
 /// Seats check for expiry only at intervals, so the time of an expiry is too coarse to show this.
 #[test]
 fn a_renewal_is_shared_for_half_of_the_margin() {
+    count_renewals();
+    assert!(Rules::without(Rule::SharedRenewalsKeepAMargin).fail(count_renewals));
+}
+
+fn count_renewals() {
     let mut site = Site::new();
     let session = site.run(site.at(1).open_session().ttl(TTL)).unwrap().detach();
     let renewals = Arc::new(Mutex::new(0));

@@ -5,7 +5,7 @@ use paxoskv_core::{Entry, Generation, RequestId, SwapId, Value};
 
 use super::{erasable, is_decision, swap, version, with_key};
 use crate::rules::{greet, needs, sent_by};
-use crate::stepped::{World, key_at};
+use crate::stepped::{World, get, key_at, peek};
 
 fn update(revision: u64, value: u8, skipped: u16, is_retry: bool) -> Op {
     let (request, value) = (RequestId([value; 16]), Value::new(&value).unwrap());
@@ -52,11 +52,13 @@ fn an_update_finds_the_key_vacant_before_its_seat_has_learned_the_erase() {
 
 #[test]
 fn combining_does_not_lock_out_a_node_of_version_8() {
-    let mut world = with_key(World::default());
-    greet(&mut world, 2, |hello| (hello.protocol, hello.newest, hello.cluster_size) = (8, 8, None));
-    assert!(!world.wins(2, Op::Combine {}) && world.are_linked(2, 4));
-    world.unlink(2, 4);
-    assert!(world.wins(2, Op::Combine {}));
+    needs!(CombiningAwaitsUpgrades, |world| {
+        let mut world = with_key(world);
+        greet(&mut world, 2, |hello| (hello.protocol, hello.newest, hello.cluster_size) = (8, 8, None));
+        let has_waited = !world.wins(2, Op::Combine {}) && world.are_linked(2, 4);
+        world.unlink(2, 4);
+        has_waited && world.wins(2, Op::Combine {})
+    });
 }
 
 #[test]
@@ -110,13 +112,20 @@ fn a_write_finds_the_key_vacant_although_its_seat_has_missed_the_erase_and_anoth
 
 #[test]
 fn round_zero_is_used_up_although_the_home_seat_has_not_voted() {
-    needs!(HomeOncePerRevision, |world| {
+    needs!(DeferredVotesUseRoundZero, |world| {
         let mut world = with_key(world);
         world.arrives = Some(|_, _, message| !matches!(message, Message::Accept { .. }));
-        world.call(1, update(0, 1, 0, false), Some(1));
-        world.pass(10);
-        let sent = sent_by(&mut world, 1, |world| _ = world.call(1, update(0, 2, 0, false), None));
-        sent.iter().any(|message| matches!(message, Message::PrepareRevision { .. }))
+        let (first, late) =
+            world.capture(1, update(0, 1, 0, false), |message| matches!(message, Message::Accept { .. }));
+        world.cancel(1, first);
+        world.pass(2);
+        world.frame(1, 2, write_frame(&[late]));
+        world.arrives = Some(|_, to, message| {
+            to != 2 || is_decision(message) || matches!(message, Message::Chosen { .. })
+        });
+        assert!(world.wins(1, update(0, 2, 0, false)));
+        let [one, two] = [1, 2].map(|seat| world.call(seat, peek(&key_at(1)), None));
+        world.outcome(one) == world.outcome(two)
     });
 }
 
@@ -135,21 +144,37 @@ fn an_update_that_won_by_shared_votes_is_not_told_that_it_lost() {
     });
 }
 
+fn set(lane: u8, is_second: bool, revision: u64, spare: u16) -> Op {
+    let (first, value) = (SwapId::first([lane; 16]), Value::new(&lane).unwrap());
+    let request = if is_second { first.next() } else { first }.into();
+    Op::Set {
+        id: key_at(1),
+        expected: version(revision),
+        value,
+        request,
+        is_retry: false,
+        skipped: spare,
+        spare,
+    }
+}
+
+#[test]
+fn a_retried_set_gets_no_offer() {
+    needs!(OnlyFirstTriesCarry, |world| {
+        let mut world = with_key(world);
+        assert!(world.wins(1, swap(0, 1)));
+        let mut sets = [2, 3, 4].map(|lane| set(lane, false, 0, 0));
+        if let Op::Set { is_retry, .. } = &mut sets[1] {
+            *is_retry = true;
+        }
+        let [_, retry, _] = sets.map(|set| world.call(1, set, None));
+        assert!(world.wins(1, set(2, true, 1, 0)));
+        !matches!(world.outcome(retry), Some(Outcome::Offer { .. }))
+    });
+}
+
 #[test]
 fn spare_revisions_go_to_the_sets_that_waited_at_the_offer() {
-    fn set(lane: u8, is_second: bool, revision: u64, spare: u16) -> Op {
-        let (first, value) = (SwapId::first([lane; 16]), Value::new(&lane).unwrap());
-        let request = if is_second { first.next() } else { first }.into();
-        Op::Set {
-            id: key_at(1),
-            expected: version(revision),
-            value,
-            request,
-            is_retry: false,
-            skipped: spare,
-            spare,
-        }
-    }
     needs!(PassengersPrecedeTheSwap, |world| {
         let mut world = with_key(world);
         assert!(world.wins(1, swap(0, 1)));
@@ -191,5 +216,21 @@ fn a_put_that_an_abandoned_seat_may_still_win_is_not_told_that_it_lost() {
         world.unlink(4, 1);
         world.pass(1);
         matches!(world.outcome(call), Some(Outcome::Failed { .. }))
+    });
+}
+
+#[test]
+fn a_get_reports_no_vacancy_from_before_it_began() {
+    needs!(VacancyFollowsTheGet, |world| {
+        let mut world = with_key(world);
+        world.arrives = Some(|_, to, _| to != 3);
+        let late = sent_by(&mut world, 1, |world| _ = world.call(3, get(&key_at(1)), None));
+        assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
+        let entry = Entry { request: RequestId([1; 16]), leases: Vec::new(), ..erasable() };
+        assert!(world.wins(1, Op::Put { id: key_at(1), entry, within: None, turn: None }));
+        let call = world.call(3, get(&key_at(1)), None);
+        world.arrives = None;
+        world.frame(1, 3, write_frame(&late));
+        world.has_value(call)
     });
 }

@@ -9,6 +9,7 @@ use super::marks::Marks;
 use super::order::Order;
 use super::size::Size;
 use super::slab::Slab;
+use super::vote_log::VoteLog;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
@@ -123,6 +124,7 @@ pub(crate) struct Records {
     pub(crate) size: Size,
     /// The views of the backups in progress.
     pub(crate) cuts: Vec<Cut>,
+    pub(crate) votes: VoteLog,
 }
 
 impl Records {
@@ -141,6 +143,7 @@ impl Records {
             changed: Vec::new(),
             size: Size::EMPTY,
             cuts: Vec::new(),
+            votes: VoteLog::default(),
         }
     }
 
@@ -256,6 +259,7 @@ impl Records {
             self.order.remove(&record.id, slot);
             self.size.replace(&record.id, record.size, 0);
             self.changes.remove(record.change, slot);
+            self.votes.forget(slot);
         }
     }
 
