@@ -127,7 +127,8 @@ fn raise_open_file_limit() {
 fn raise_open_file_limit() {}
 
 /// Huge pages make unused memory resident. A virtual machine may also return them to its host in bulk when a seat
-/// exits, which stalls the other processes' disk writes. Child processes inherit this setting.
+/// exits, which stalls the other processes' disk writes. The allocator asks for none, but a kernel can be set to use
+/// them always. Child processes inherit this setting.
 fn disable_huge_pages() {
     #[cfg(target_os = "linux")]
     if std::env::var_os("MIMALLOC_ALLOW_THP").is_none() {

@@ -101,6 +101,13 @@ fn a_killed_holder_takes_its_command_along() {
     until("the command's end", || has_ended(&command));
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn a_command_line_client_asks_for_no_huge_pages() {
+    let maps = locked(&Cluster::up(&[]), &[], &["sh", "-c", "grep -cw hg /proc/$PPID/smaps; true"]).done();
+    assert_eq!(maps.line(), "0");
+}
+
 /// Whether the process of that number has ended.
 #[cfg(target_os = "linux")]
 fn has_ended(process: &str) -> Option<()> {
