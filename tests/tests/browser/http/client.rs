@@ -1,6 +1,6 @@
 //! `paxoskv/http` under a browser's cache and connection limit.
 
-use paxoskv_browsers::{Browser, Kind, Site, in_both_browsers};
+use paxoskv_browsers::{Browser, Kind, Site, Tab, in_both_browsers};
 use paxoskv_tests::processes::{Cluster, run, write_secret};
 use serde_json::json;
 use tempfile::TempDir;
@@ -43,7 +43,7 @@ fn back_does_not_show_an_erased_value(kind: Kind) {
 }
 
 fn many_watches_leave_room_for_writes_and_renewals(kind: Kind) {
-    let (browser, site, directory) = (Browser::start(kind), Site::new(), TempDir::new().unwrap());
+    let (browser, site, directory) = (Browser::start(kind), Site::bundled(), TempDir::new().unwrap());
     let secret = directory.path().join("secret").display().to_string();
     write_secret(&secret, "a secret for the tests of watches");
     let cluster = Cluster::up(&["--allow-origin", &site.origin(), "--secret-file", &secret]);
@@ -72,9 +72,29 @@ fn waiting_calls_leave_room_without_web_locks(kind: Kind) {
     waiting_calls_leave_room(kind, 1, 6, "delete Navigator.prototype.locks");
 }
 
+/// Requests a lock whose queue is never empty, while other calls have both slots. The rivals use another host.
+fn passes_endless_rivals(tab: &Tab, cluster: &Cluster) {
+    tab.run_with(
+        "const stop = new AbortController(), { signal } = stop, url = `http://${given}/v1/locks/busy`;
+         const parked = [1, 2].map(() => client.lock('door', { signal }, () => {}));
+         let rivals;
+         await new Promise((granted) => (rivals = [1, 2, 3].map(async () => {
+             while (!signal.aborted) {
+                 const { session } = await (await fetch(`${url}?wait=60s`, { method: 'POST' })).json();
+                 granted(await new Promise((go) => setTimeout(go, 100)));
+                 await fetch(`${url}?session=${session}`, { method: 'DELETE' });
+             }
+         })));
+         await Promise.all([1, 2].map(() => client.lock('busy', () => {})));
+         stop.abort();
+         await Promise.all([...rivals, Promise.allSettled(parked)]);",
+        json!(cluster.address(2).to_string()),
+    );
+}
+
 /// Each of `tabs` tabs runs `prelude`, and then waits `calls` times for each of a lock, a leadership and a value.
 fn waiting_calls_leave_room(kind: Kind, tabs: usize, calls: usize, prelude: &str) {
-    let (browser, site) = (Browser::start(kind), Site::new());
+    let (browser, site) = (Browser::start(kind), Site::bundled());
     let cluster = Cluster::up(&["--allow-origin", &site.origin()]);
     let tabs: Vec<_> = (0..tabs).map(|_| browser.tab(&site)).collect();
     for tab in &tabs {
@@ -89,6 +109,7 @@ fn waiting_calls_leave_room(kind: Kind, tabs: usize, calls: usize, prelude: &str
          await client.lock('door', { session: holder }, (held) => held.detach());
          await client.election('chair').campaign(0, { session: holder });",
     );
+    passes_endless_rivals(&tabs[0], &cluster);
     for tab in &tabs {
         tab.run_with(
             "window.waiting = Array.from({ length: given }, () => Promise.all([
