@@ -1,5 +1,7 @@
 //! The transport's options.
 
+use std::time::Duration;
+
 use paxoskv_links::{LinkSettings, Secret};
 
 /// The options of a transport.
@@ -24,6 +26,9 @@ pub struct WebRtcConfig {
     /// Limits and timeouts. Queues are limited in bytes for each link, so `queue_frames`, `total_queue_bytes`,
     /// `inbound_bytes` and `max_addresses` do not apply.
     pub link: LinkSettings,
+    /// The silence that closes the link to an observer that has left the relay. Default: none, so the core decides.
+    #[doc(hidden)]
+    pub departed_timeout: Option<Duration>,
 }
 
 impl WebRtcConfig {
@@ -38,6 +43,7 @@ impl WebRtcConfig {
             observer: false,
             group: None,
             link: LinkSettings::default(),
+            departed_timeout: None,
         }
     }
 }

@@ -30,9 +30,9 @@ pub trait Signalling {
     /// Polls for the next message or change of state.
     fn poll_signal(&mut self, cx: &mut Context<'_>) -> Poll<Signal>;
 
-    /// Returns a seat that has disconnected from the bus, if the bus can tell.
+    /// Returns a node that has disconnected from the bus, if the bus can tell, and whether it is a seat.
     #[doc(hidden)]
-    fn take_departed(&mut self) -> Option<PeerId> {
+    fn take_departed(&mut self) -> Option<(PeerId, bool)> {
         None
     }
 }

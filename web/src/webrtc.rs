@@ -54,6 +54,8 @@ pub(crate) fn transport(
     config.observer = setup.number("seat").is_none();
     config.group = options.number("group").map(|group| group as u32);
     config.link = LinkSettings::default().with_max_frame(settings.max_frame);
+    // After an outage the core's own timeout is four times as long, and a killed browser would keep its locks.
+    config.departed_timeout = Some(settings.peer_timeout.saturating_add(settings.heartbeat));
     let mut transport = match options.get("relay").as_string() {
         Some(relay) => WebRtc::with_relay_as(&relay, role(&options), config, clock.clone())?,
         None => {

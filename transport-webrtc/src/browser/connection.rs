@@ -47,6 +47,8 @@ pub(super) struct Connection {
     failures: u32,
     /// Until when [`SUSPECT_TIMEOUT`] applies.
     suspect_until: Duration,
+    /// The silence that a suspect is allowed in any case.
+    allowed_silence: Duration,
     stream: Stream,
     direct: Direct,
 }
@@ -60,6 +62,7 @@ impl Connection {
             state,
             failures: 0,
             suspect_until: Duration::ZERO,
+            allowed_silence: Duration::ZERO,
             stream,
             direct: Direct::default(),
         }
@@ -100,8 +103,14 @@ impl Connection {
     }
 
     /// The peer has left the signalling. That is often the only sign of a closed tab, whose goodbye can get lost.
-    pub(super) fn suspect(&mut self, now: Duration) {
-        self.suspect_until = now + SILENCE;
+    ///
+    /// An observer gets longer: closing its link before `peer_timeout` would restart its sessions' grace period.
+    pub(super) fn suspect(&mut self, is_seat: bool, shared: &Shared) {
+        let allowed = if is_seat { Some(Duration::ZERO) } else { shared.config.departed_timeout };
+        if let Some(allowed) = allowed {
+            self.allowed_silence = allowed;
+            self.suspect_until = (shared.now + SILENCE).saturating_add(allowed);
+        }
     }
 
     pub(super) fn redial(&mut self) {
@@ -165,7 +174,8 @@ impl Connection {
             self.receive(Route::Direct, &packet, shared);
         }
         let is_suspect = shared.now < self.suspect_until && self.link().is_some();
-        if is_suspect && self.stream.is_overdue(SUSPECT_TIMEOUT, shared.now) {
+        let has_waited = shared.now.saturating_sub(self.stream.heard_at()) >= self.allowed_silence;
+        if is_suspect && has_waited && self.stream.is_overdue(SUSPECT_TIMEOUT, shared.now) {
             self.close(CloseReason::Faulty("the peer does not answer".into()), shared);
         }
         if matches!(self.state, State::Pausing(at) if at <= shared.now) {

@@ -142,9 +142,9 @@ impl<C: Timer + Clone + 'static> WebRtc<C> {
                 Signal::State(state) => self.set_signalling(state),
             }
         }
-        while let Some(peer) = self.shared.signalling.take_departed() {
+        while let Some((peer, is_seat)) = self.shared.signalling.take_departed() {
             if let Some(connection) = self.peers.connections.get_mut(&peer) {
-                connection.suspect(self.shared.now);
+                connection.suspect(is_seat, &self.shared);
             }
         }
         let due = self.peers.poll(&mut self.shared, cx);

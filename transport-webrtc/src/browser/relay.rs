@@ -42,10 +42,10 @@ pub(super) struct Relay<C> {
     failures: u32,
     /// The room's other connections, each with the sender named in its last message.
     members: Map<room::PeerId, Option<PeerId>>,
-    /// Those of them that are no observers. Closing an observer's link would only restart its sessions' grace period.
+    /// Those of them that are no observers.
     seats: Map<room::PeerId, PeerId>,
-    /// The seats whose connections have closed during this poll.
-    departed: Vec<PeerId>,
+    /// The nodes whose connections have closed during this poll, and whether each is a seat.
+    departed: Vec<(PeerId, bool)>,
     /// The last broadcast. Each newcomer gets it, to learn this node's ID.
     greeting: Vec<u8>,
 }
@@ -172,8 +172,8 @@ impl<C: Timer + Clone + 'static> Relay<C> {
             }
             Some(FromRelay::Joined(member)) => self.add(member),
             Some(FromRelay::Left(member)) => {
-                self.members.remove(&member);
-                self.departed.extend(self.seats.remove(&member));
+                let is_seat = self.seats.remove(&member).is_some();
+                self.departed.extend(self.members.remove(&member).flatten().map(|peer| (peer, is_seat)));
             }
             None => return Some(self.unreachable("the server is not a PaxosKV relay")),
         }
@@ -192,9 +192,9 @@ impl<C: Timer + Clone + 'static> Signalling for Relay<C> {
         }
     }
 
-    fn take_departed(&mut self) -> Option<PeerId> {
+    fn take_departed(&mut self) -> Option<(PeerId, bool)> {
         let is_back = |peer: &PeerId| self.members.values().any(|id| *id == Some(*peer));
-        std::iter::from_fn(|| self.departed.pop()).find(|peer| !is_back(peer))
+        std::iter::from_fn(|| self.departed.pop()).find(|(peer, _)| !is_back(peer))
     }
 
     fn poll_signal(&mut self, cx: &mut Context<'_>) -> Poll<Signal> {

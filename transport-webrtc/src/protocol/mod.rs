@@ -20,6 +20,7 @@
 //! * The relay's socket closes, or is silent for 11 s: the node reconnects. Streams continue where they stopped.
 //! * The core closes a link after `peer_timeout`: the stream and channel stay, so Open needs no signalling.
 //! * A seat leaves the relay and then does not answer for 400 ms: its link is closed in the same way.
+//! * An observer does so: the same, but only after `departed_timeout`.
 //! * A peer is silent for 30 s, or an hour if its channel is open: the connection is dropped until the peer returns.
 //! * Connections have reached `max_links`: an authenticated newcomer displaces a silent peer whose link is closed.
 //!
