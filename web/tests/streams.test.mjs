@@ -15,17 +15,18 @@ async function drain(items) {
   while (!(await items.next()).done);
 }
 
-test("messages continue with the next session, whenever and however one ends", async (t) => {
+test("messages end when the application itself ends their session", async (t) => {
   const cluster = await open(t);
   for (let turns = 0; turns < 60; turns++) {
     const [own, inbox] = [await cluster.session, cluster.messages()];
+    const first = inbox.next();
+    await cluster.send(own, turns);
+    assert.equal((await first).value?.data, turns);
     const next = inbox.next();
     for (let turn = 0; turn < turns / 2; turn++) await undefined;
     await (turns % 2 ? own.close() : cluster.endSession(own));
     await own.ended;
-    await cluster.send(await cluster.session, turns);
-    assert.equal((await next).value?.data, turns);
-    await inbox.return();
+    assert.equal((await next).done, true);
   }
 });
 

@@ -18,7 +18,7 @@ import { swap, update } from "./mutable.js";
 import { withQuorum } from "./quorum.js";
 import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
-import { adoptSession, openSession } from "./session.js";
+import { adoptSession, markClosed, openSession } from "./session.js";
 import { ownMessages, untilLeave } from "./streams.js";
 
 /** @typedef {import("../types/cluster.js").Cluster} Promised */
@@ -214,6 +214,7 @@ export class Cluster extends Handle {
 
   async endSession(session, options) {
     const [{ timeout, signal }, tab] = [read("endSession", options, TIMED), this.#tab];
+    markClosed(tab, sessionId(session));
     const end = (late) => tab.request((core) => core.endSession(sessionId(session)), signal, late);
     const timedOut = () => new PaxosError(tab.timedOut().code, "timed out: the session may still be ended");
     return clock.within(timeout, timedOut, end);

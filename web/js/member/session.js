@@ -48,6 +48,12 @@ export function adoptSession(tab, opened) {
   return tab.sessions.get(id);
 }
 
+/** @type {(tab: any, id: string) => void} Records that the application itself ends a session. */
+export function markClosed(tab, id) {
+  const entry = tab.sessions.get(id);
+  if (entry) entry.isClosed = true;
+}
+
 class Session extends Handle {
   #tab;
   /** That of the WebAssembly, until it is closed or has ended. */
@@ -109,6 +115,7 @@ class Session extends Handle {
 
   async close(options) {
     warnAllIgnored(options, "close takes no options");
+    markClosed(this.#tab, this.id);
     const opened = this.#take();
     if (opened) this.#closing = this.#tab.call(() => opened.close()).then(() => this.ended);
     else if (this.ttl) this.#closing ??= this.#tab.call((core) => core.endSession(this.id));

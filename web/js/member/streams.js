@@ -5,6 +5,7 @@ import { Iteration } from "./calls.js";
 import { messages, openSession } from "./session.js";
 
 /** @import { Tab } from "./tab.js" */
+/** @typedef {{ session: { ended: Promise<void> }, isClosed?: true }} Own */
 
 /**
  * Lets the application's own `leave()` end a stream without an error. A stream that starts later still fails, or a
@@ -26,22 +27,24 @@ export function untilLeave(tab, items) {
 }
 
 /**
- * The messages to a member's own session, and to each one that replaces it.
+ * The messages to a member's own session, and to each one that replaces it, unless the application has closed it.
  *
  * @param {Tab} tab
  * @param {AbortSignal} [signal]
  */
 export function ownMessages(tab, signal) {
-  /** @type {{ received: Iteration | undefined, ended: Promise<void> } | undefined} */
+  /** @type {{ received: Iteration | undefined, own: Own } | undefined} */
   let mailbox;
   const hasLeft = () => tab.leaving.aborted || tab.node.hasEnded;
   /** @param {AbortSignal[]} signals */
   const open = async (signals) => {
     const opening = openSession(tab, true, { timeout: Infinity, signal: undefined });
-    const { session, opened } = await unlessAborted(opening, ...signals);
+    const own = await unlessAborted(opening, ...signals);
+    const { session, opened } = own;
     // A session that was closed meanwhile has given up its handle.
     const isOpen = tab.sessions.get(session.id)?.opened === opened;
-    return { received: isOpen ? messages(tab, () => opened.messages(), signal) : undefined, ended: session.ended };
+    const received = isOpen ? messages(tab, () => opened.messages(), signal) : undefined;
+    return { received, own };
   };
   /** @param {AbortSignal[]} signals */
   const take = async (...signals) => {
@@ -49,8 +52,8 @@ export function ownMessages(tab, signal) {
       for (; !hasLeft(); mailbox = undefined) {
         mailbox ??= await open(signals);
         const message = (await unlessAborted(mailbox.received?.next(), ...signals))?.value;
-        if (message) return message;
-        await unlessAborted(mailbox.ended, ...signals);
+        if (message || mailbox.own.isClosed) return message;
+        await unlessAborted(mailbox.own.session.ended, ...signals);
       }
     } catch (error) {
       mailbox?.received?.return(undefined);

@@ -128,7 +128,7 @@ equal((await cluster.session).id, await cluster.owner("mine"));
 // However often it is asked for, there is one promise for its end.
 equal((await cluster.session).ended === (await cluster.session).ended, true);
 
-// A loop over its messages can be left, whenever it is closed.
+// Its messages end with it, whenever it is closed.
 for (let turns = 0; turns < 20; turns++) {
   const [own, messages] = [await cluster.session, cluster.messages()];
   const next = messages.next();
