@@ -34,9 +34,9 @@ impl<'a> Audit<'a> {
     /// Returns `None` for a hidden command, whose parent process has done the checks.
     pub(crate) fn new(root: &'a Command, typed: &'a [OsString], config: Option<&'a Config>) -> Option<Self> {
         let words = config.map_or_else(|| typed.to_vec(), |config| config.complete(root, typed.to_vec()));
-        let (command, _) = environment::read(root, &words)?;
-        let (_, arguments) =
-            environment::read(&environment::without_conflicts(root.clone(), &words), &words)?;
+        let narrowed = environment::narrowed(root, &words);
+        let (command, _) = environment::read(&narrowed, &words)?;
+        let (_, arguments) = environment::read(&environment::without_conflicts(narrowed, &words), &words)?;
         (!command.is_hide_set()).then_some(Self { root, command, arguments, config, typed })
     }
 

@@ -48,8 +48,30 @@ pub(crate) fn parse<T: Parser>(words: impl IntoIterator<Item: Into<OsString>>) -
 /// Finds the subcommand and its arguments, even if they are invalid or incomplete. Values stay unparsed, because
 /// parsing can have side effects, such as draining a pipe that holds a ticket.
 pub(crate) fn read(root: &Command, words: &[OsString]) -> Option<(Command, ArgMatches)> {
-    let all = with_raw_values(tolerant(root.clone())).ignore_errors(true);
+    let all = with_raw_values(tolerant(narrowed(root, words))).ignore_errors(true);
     innermost(root, &all.try_get_matches_from(words).ok()?)
+}
+
+/// A copy for [`read`], with only the subcommands that `words` can select. Copying them all would take a short command
+/// more CPU time than its request.
+pub(super) fn narrowed(root: &Command, words: &[OsString]) -> Command {
+    Command::new("paxoskv")
+        .no_binary_name(root.is_no_binary_name_set())
+        .disable_help_flag(root.is_disable_help_flag_set())
+        .args(root.get_arguments().cloned())
+        .subcommands(root.get_subcommands().filter(|command| is_named(command, words)).cloned())
+}
+
+fn is_named(command: &Command, words: &[OsString]) -> bool {
+    command.get_all_aliases().chain([command.get_name()]).any(|name| words.iter().any(|word| word == name))
+}
+
+/// Changes the global arguments, and those of the subcommands that `words` can select.
+fn mut_named_args(command: Command, words: &[OsString], change: &dyn Fn(Arg) -> Arg) -> Command {
+    command.mut_args(change).mut_subcommands(|inner| match is_named(&inner, words) {
+        true => mut_named_args(inner, words, change),
+        false => inner,
+    })
 }
 
 /// The arguments that come from `source` or from a source of higher precedence.
@@ -61,7 +83,7 @@ pub(crate) fn given(arguments: &ArgMatches, source: ValueSource) -> Vec<Id> {
 /// The arguments that a file cannot set: those given on the command line or in the environment, and those that conflict
 /// with them.
 pub(crate) fn overridden(root: &Command, words: &[OsString]) -> Vec<Id> {
-    let root = without_conflicts(root.clone(), words);
+    let root = without_conflicts(narrowed(root, words), words);
     let Some((command, arguments)) = read(&root, words) else { return Vec::new() };
     let given = given(&arguments, ValueSource::EnvVariable);
     [conflicting(&command, &given), given].concat()
@@ -89,16 +111,13 @@ pub(super) fn tolerant(command: Command) -> Command {
 
 /// Removes the variables that conflict with the command line.
 pub(super) fn without_conflicts(root: Command, words: &[OsString]) -> Command {
-    fn without(command: Command, variables: &[Id]) -> Command {
-        let ignore =
-            |option: Arg| if variables.contains(option.get_id()) { option.env(None) } else { option };
-        command.mut_args(ignore).mut_subcommands(|inner| without(inner, variables))
-    }
-    let root = tolerant(root);
+    let root = mut_named_args(root, words, &read_variable);
     match read(&root, words) {
         Some((command, arguments)) => {
-            let typed = given(&arguments, ValueSource::CommandLine);
-            without(root, &conflicting(&command, &typed))
+            let ignored = conflicting(&command, &given(&arguments, ValueSource::CommandLine));
+            let ignore =
+                |option: Arg| if ignored.contains(option.get_id()) { option.env(None) } else { option };
+            mut_named_args(root, words, &ignore)
         }
         None => root,
     }
