@@ -1,5 +1,12 @@
 //! For each safety rule: without it, the simulation finds something within a few thousand schedules. So the rule is
 //! needed, and the simulation would notice if it were lost.
+//!
+//! To add a rule:
+//!
+//! 1. Add it to `rules!` in `core/src/rules`, with a counterexample.
+//! 2. Guard the code with it, as `Acceptor::prepare` does with `keep_promises()`.
+//! 3. List it here: in `found!` if the simulation detects its absence, in `BY_MODEL` if a world in
+//!    `tests/src/model/broken.rs` does, or in `BY_STEPS` if a scripted test does. An unlisted rule fails the test.
 #![allow(clippy::unwrap_used, clippy::expect_used)] // a test that cannot go on has failed
 
 use paxoskv_core::{Rule, Rules};

@@ -12,6 +12,9 @@
 //! Until step 3, a node serves no other protocol, so an unauthenticated peer learns nothing beyond the handshake.
 //! Authenticated peers can also use identify, ping, relaying, AutoNAT and hole punching.
 //!
+//! Relayed links use circuit relay v2, and are encrypted end to end. Hole punching (`DCUtR`) then tries to make them
+//! direct. `WebTransport` is not supported, because rust-libp2p cannot listen on it.
+//!
 //! | Module | Contents |
 //! |---|---|
 //! | [`address`], [`frames`], `proofs` | The protocol, independent of sockets |

@@ -7,6 +7,13 @@
 //! * It covers both peer IDs, which the connection's encryption authenticates, so a man in the middle cannot forward
 //!   proofs between two of its connections.
 //! * The listener sends its proof only after verifying the dialer's, and gives the same refusal for any wrong secret.
+//!
+//! Each side sends two 32-byte proofs, of the secret and of the cluster name. The handshake ends when both have sent an
+//! empty item.
+//!
+//! The HMAC uses the key for `paxoskv transport-libp2p key v1` (`docs/internals/formats.md#handshake`), and covers
+//! these length-prefixed parts: `dialer` or `listener`; the dialler's peer ID and preface; the listener's peer ID and
+//! preface; and `secret`, or `cluster` and the name (empty if either side has none).
 
 use hmac::{Hmac, KeyInit, Mac};
 use libp2p::PeerId;

@@ -1,4 +1,4 @@
-// Who is here. Each member's presence value is its name and its first seat.
+// The list of members. A presence value holds a member's name and its first seat.
 
 import { each } from "./dom.js";
 import { freeName } from "./names.js";

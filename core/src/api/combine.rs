@@ -13,6 +13,10 @@
 //! * A seat finishes any end that its acceptor flags before it proposes an Update, which then finds the key vacant.
 //!
 //! JavaScript runs a client's updates of a key one after another instead. In wasm, sets only take turns.
+//!
+//! Protocol version 8 cannot decode entries that skip revisions. A node first sends Combine, which makes a seat refuse
+//! that version as for horizons, on the same condition (`replica::durability::retention`). Other seats follow with the
+//! first such entry.
 
 use std::future::poll_fn;
 use std::pin::pin;

@@ -1,4 +1,4 @@
-//! Fair polling of the driver's event sources.
+//! Fair polling of the driver's event sources, so that client calls and network traffic cannot starve each other.
 
 use std::task::Poll;
 

@@ -1,4 +1,6 @@
 //! The latency of uncontended requests between regions, with whole nodes in virtual time.
+//!
+//! On average, a request may take 1.2 round trips with three seats, and 1.7 with five.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};

@@ -1,6 +1,10 @@
 //! Real headless browsers with several tabs, driven by WebDriver, and the files that they are served.
 //!
 //! A test gives each tab JavaScript to run, and waits for its result. No process outlives the test binary.
+//!
+//! The browsers are Chromium, Firefox and `WebKitGTK`. Only Chromium can freeze a tab or clear site data. `WebKitGTK`
+//! cannot crash or discard a single tab, or keep data across restarts. Tests reuse running browsers, and are isolated
+//! by origin. Many load the package as one bundle, which is cheaper than its modules.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 

@@ -2,6 +2,9 @@
 //
 // A frozen node accepts connections and never responds. A timeout cannot detect that in a request that waits for a lock
 // or a change, so the client checks the node's readiness while a request is pending.
+//
+// A renewal also goes to the next node after an eighth of the TTL, or 2 s if that is less. While a call has time left,
+// the other nodes get up to a minute to report that they are ready.
 
 import { after } from "../common/sleep.js";
 import { unlessAborted } from "../common/waiting.js";

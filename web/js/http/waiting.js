@@ -3,6 +3,8 @@
 // Over HTTP/1.1, all tabs of a browser share six connections to a host. If waiting requests held them all, no write,
 // renewal or release could be sent. So a request needs a slot to wait, and calls without one poll.
 // A poll never gets a lock that has a queue, so those calls also take turns in one further slot.
+//
+// Each such turn of a lock request or campaign lasts 10 s longer than its last, so none starves.
 
 import { after } from "../common/sleep.js";
 import { unlessAborted } from "../common/waiting.js";

@@ -3,6 +3,8 @@
 // The row of an ordinary request is over when its session ends or its tab closes. Neither suits these requests: a TTL
 // outlives the tab, and a given session outlives the request. So each holds a claim in the cluster, the leadership of
 // an election that nobody else enters, and its row is over when that ends.
+//
+// A row with a TTL is synced and names no tab, so it outlives the tab that added it.
 
 import { randomHex } from "../browser/channel.js";
 import { encode } from "../common/encode.js";

@@ -1,7 +1,21 @@
-// The bytes in an application's store: see "Custom stores" in docs/internals/formats.md.
+// The bytes in an application's store (`docs/internals/formats.md#custom-stores`).
 //
 // Each entry has its length, so a store may split or join entries. Its checksum covers its position, so a log with a
 // missing, repeated or reordered entry is refused.
+//
+// Numbers are little-endian.
+//
+// | Bytes | Field |
+// |---|---|
+// | 1 | Version: 1 |
+// | 1 | 1 in the last entry of a batch, otherwise 0 |
+// | 4 | Length of the checksum and the body |
+// | 8 | The opening that wrote the entry |
+// | 8 | Checksum |
+// | rest | Body: puts and removals, as in `web/src/entries.rs` |
+//
+// The checksum is the start of the SHA-256 hash of a label's length (8 bytes), the label and the body. The label is the
+// entry's offset in the log, the batch flag and the opening, in decimal and separated by spaces.
 
 import { concat } from "../common/decode.js";
 import { damaged, toBytes, toNumber } from "./seal.js";

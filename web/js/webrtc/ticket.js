@@ -1,4 +1,8 @@
 // Room tickets (`docs/internals/formats.md#room-tickets`).
+//
+// A room's ticket is `room1.` followed by unpadded base64url of a checksum, a 32-byte secret and the compact JSON array
+// `[relay, sessionGrace, suspendAfter, maxKey, maxValue]`, with `null` for unset items. The checksum is the first 4
+// bytes of the SHA-256 of the rest. A room that shrinks has the prefix `room2.` and a sixth item, `true`.
 
 import { invalid } from "../common/errors.js";
 import { ticketsIn } from "./invitation.js";

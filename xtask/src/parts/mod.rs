@@ -1,4 +1,6 @@
 //! `cargo xtask test`: runs the parts of the tests, each to its end, and sums them up.
+//!
+//! Builds for later parts run in the CPU time that earlier parts leave idle.
 
 mod builds;
 mod list;

@@ -3,6 +3,9 @@
 //! A request may therefore be executed twice. Its entry, leases and request ID are fixed before the first try, and a
 //! put names its generation. An abandoned seat may still be executing the put long after the caller has received
 //! another client's entry, and must not then write to a later generation.
+//!
+//! The next seat is asked, under a new request number, if one is slow or has not responded in 2 s. That timeout grows
+//! with each seat. Only the response to the latest request is accepted.
 
 use std::time::Duration;
 

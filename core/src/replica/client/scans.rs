@@ -2,6 +2,8 @@
 //!
 //! A quorum has voted for every entry in force, so the keys that any quorum reports include all of those. They can also
 //! include entries that were never chosen or have ended, so the client reads each key.
+//!
+//! The quorum must be of one epoch. Its seats list the keys whose accepted or learned entries name the session.
 
 use std::time::Duration;
 

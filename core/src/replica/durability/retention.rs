@@ -2,6 +2,10 @@
 //!
 //! Once per retention time, a pass visits the rows that have not changed since the previous pass began. Safety depends
 //! on nothing here: a row that expires early only makes a retry's outcome unknown.
+//!
+//! A seat of protocol version 8 would take a missing receipt for a loss. So before its first horizon, a store's format
+//! rises and it refuses such seats, as for swaps. It takes that step by itself only if all stores of the roster were
+//! last seen with version 9. Until then it also writes receipts in the older form, for seats of version 8.
 
 use std::time::Duration;
 

@@ -2,6 +2,10 @@
 //!
 //! A quorum has voted for each such entry. So it is enough to catch up with a quorum of seats, each of which has first
 //! learned the outcome of the votes that it held.
+//!
+//! 1. A seat sends Sync to all seats, including itself.
+//! 2. Each replies with its last change, once the votes that it held on receipt are decided or cannot be chosen.
+//! 3. The seat catches up with a quorum of them, of its own epoch.
 
 use super::catch_up::{CatchUp, Progress};
 use crate::paxos::QueryId;

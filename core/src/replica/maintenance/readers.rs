@@ -1,4 +1,8 @@
 //! The backups that clients are reading, page by page.
+//!
+//! A backup keeps the old values of keys that are used before it reaches them. A seat drops all backups except one
+//! while these values exceed both half of the store and 16 MiB. It also drops a backup that keeps over 4 MiB and is not
+//! read for a minute.
 
 use std::time::Duration;
 

@@ -3,6 +3,9 @@
 //! An announcement is versioned by the store's opening and a revision. Only a newer one replaces the known list, as a
 //! whole, and is forwarded, so each announcement circulates once. A seat whose addresses change with each start, such
 //! as a tab, leaves no stale ones behind.
+//!
+//! A seat announces its addresses at every start, so a node that receives a new revision closes any link to that seat's
+//! previous run, and redials without backoff.
 
 use std::time::Duration;
 

@@ -2,6 +2,11 @@
 //!
 //! That seat then learns the decision without waiting for the home seat's announcement. The home seat still counts and
 //! announces as usual, so a lost message only costs time.
+//!
+//! The forwarder treats a quorum of votes for one generation, revision and ballot of its epoch like Decided. The Accept
+//! is not the home seat's vote, because it leaves before the sync. Neither is an entry adopted from an earlier epoch.
+//!
+//! The home seat asks for these votes by following its Accept with `ShareVote`. They carry the acceptors' lease flags.
 
 use super::acceptor::AcceptorHandler;
 use super::attempt::{Attempt, Stage};

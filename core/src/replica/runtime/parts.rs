@@ -5,6 +5,8 @@
 //!
 //! A link may drop frames, so each part carries its message's number and its offset. If a part is missing, the message
 //! is lost and the query is sent again.
+//!
+//! A long message is resent only after a later ping was answered.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Tests of the log on a disk that fails, loses writes and corrupts data.
+//!
+//! They inject power cuts, full disks and failed syncs at every step, and corrupt every byte. Opening must return all
+//! acknowledged batches or, after corruption, an error that names the file.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test that cannot go on has failed")]
 
 mod background;

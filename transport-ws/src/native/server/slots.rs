@@ -3,6 +3,13 @@
 //! A connection is *busy* while the node works on one of its requests, or while it carries an event stream or a link.
 //! The handlers limit those. At all other times it is *idle*: the node is waiting for the client to send or to read.
 //! Idle connections give way to new ones, because a health check looks like any other client until its request arrives.
+//!
+//! That happens when no connection is left, or 2,048 are idle. The oldest quarter, up to 16, never give way, so that a
+//! crowd of slow clients makes progress. HTTP/1.1 connections are kept alive only while a quarter of all connections
+//! are free and fewer than 1,024 are idle.
+//!
+//! A link's handshake likewise gives way after 500 ms. Above the link limit, so does a peer that completes the
+//! handshake but does not introduce itself.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;

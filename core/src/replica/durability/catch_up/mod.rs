@@ -4,6 +4,13 @@
 //! changes, page by page, and fetches the entries that it lacks. All of this runs in the background. Safety depends on
 //! it in one case: a restarted home seat must catch up before it uses round 0 (`round_zero`). In all other cases a seat
 //! asks a quorum for what it has not learned.
+//!
+//! Numbers are announced once durable, and never reused. A busy seat also pulls after every 128 changes of its own, so
+//! that no long list delays its requests.
+//!
+//! A key that changes moves to a later page, so a seat has caught up only at the end of the list. Pages wait for
+//! durability, or a crash could move a key back to a page already sent. They name keys in full, since a client could
+//! make short hashes collide.
 
 use std::time::Duration;
 

@@ -2,6 +2,17 @@
 //!
 //! A failed request (`"ok":null`) may take effect at any time after it was sent, even after `return_ns`. This includes
 //! puts that timed out or were in flight when the run ended. A vacant key is `"ok":{"value":null,"generation":null}`.
+//!
+//! | Member | Meaning |
+//! |---|---|
+//! | `client`, `op`, `key`, `value` | The request; `op` is `put`, `get`, `erase` or `swap` |
+//! | `expected` | `generation` and `revision`, for a swap or a conditional erase |
+//! | `call_ns`, `return_ns` | Nanoseconds since the start of the run |
+//! | `ok` | `value` and `generation`; `revision` for a mutable key, `won` for a swap, `erased` for an erase |
+//! | `error` | Set if `ok` is `null` |
+//!
+//! A swap expects the version that its client saw last. A client that knows none sends a put instead. Without `--keys`,
+//! clients use separate keys, so their swaps do not conflict.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
