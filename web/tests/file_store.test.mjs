@@ -1,4 +1,4 @@
-// The file store on a real file system. `log_file.test.mjs` tries every byte of its formats.
+// The file store on a real file system. `storage/log_file.test.mjs` tries every byte of its formats.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -147,13 +147,20 @@ fn a_folder_has_one_process_and_damage_is_refused() {
     assert!(String::from_utf8_lossy(&refused.stderr).contains("store is damaged"), "{refused:?}");
 }
 
-/// Runs every `web/tests/*.test.mjs`.
+/// Every `*.test.mjs` at or below `path`, except those that `workerd.rs` runs.
+fn node_tests(path: PathBuf) -> Vec<PathBuf> {
+    if path.to_string_lossy().ends_with(".test.mjs") {
+        vec![path]
+    } else if path.is_dir() && !path.ends_with("workerd") {
+        std::fs::read_dir(path).unwrap().flat_map(|entry| node_tests(entry.unwrap().path())).collect()
+    } else {
+        Vec::new()
+    }
+}
+
 #[test]
 fn node_tests_pass() {
-    let files = std::fs::read_dir(crate::releases::frozen::root().join("web/tests"))
-        .unwrap()
-        .map(|file| file.unwrap().path());
-    let files: Vec<PathBuf> = files.filter(|file| file.to_string_lossy().ends_with(".test.mjs")).collect();
+    let files = node_tests(crate::releases::frozen::root().join("web/tests"));
     assert!(!files.is_empty());
     // Node names a file whose process does not exit in time, but still waits for the children of that process.
     let output = bounded(&Command::new("node"))

@@ -1,4 +1,4 @@
-//! `paxoskv/webrtc` in one browser, where each origin is a device. `web/tests/room_seats.test.mjs` has the races.
+//! `paxoskv/webrtc` in one browser, where each origin is a device. `web/tests/rooms/seats.test.mjs` has the races.
 
 use std::process::Command;
 

@@ -7,13 +7,13 @@ import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { checksum, initSync } from "../pkg/glue.js";
-import { checkedStorage } from "../pkg/storage/checked_store.js";
-import { inFiles, volatile } from "../pkg/storage/stores.js";
-import { checkLinks, checkStorage } from "../pkg/testing.js";
-import { fakeLinks, fakeStorage, unreliable } from "./hooks/fakes.mjs";
+import { checksum, initSync } from "../../pkg/glue.js";
+import { checkedStorage } from "../../pkg/storage/checked_store.js";
+import { inFiles, volatile } from "../../pkg/storage/stores.js";
+import { checkLinks, checkStorage } from "../../pkg/testing.js";
+import { fakeLinks, fakeStorage, unreliable } from "./fakes.mjs";
 
-initSync({ module: fs.readFileSync(new URL("../pkg/paxoskv_bg.wasm", import.meta.url)) });
+initSync({ module: fs.readFileSync(new URL("../../pkg/paxoskv_bg.wasm", import.meta.url)) });
 
 const pairOf = (change) => () => Array(2).fill(fakeLinks(change));
 const rulesOf = (table) => [...new Set(table.map(([rule]) => rule))];

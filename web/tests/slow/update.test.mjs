@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { test } from "node:test";
 
-import { KEEPALIVE } from "../js/common/slow_update.js";
-import { connect } from "../js/http.js";
-import { update } from "../js/member/mutable.js";
+import { KEEPALIVE } from "../../js/common/slow_update.js";
+import { connect } from "../../js/http.js";
+import { update } from "../../js/member/mutable.js";
 
 const entry = (revision) => ({ key: "k", value: revision, generation: 0, revision, won: false });
 

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { clock } from "../pkg/lib/clock.js";
-import { join as joinTabs } from "../pkg/paxoskv.js";
-import { createRoom, deleteRoom, join } from "../pkg/webrtc.js";
-import { readTicket } from "../pkg/webrtc/ticket.js";
-import { fakeStorage } from "./hooks/fakes.mjs";
+import { clock } from "../../pkg/lib/clock.js";
+import { join as joinTabs } from "../../pkg/paxoskv.js";
+import { createRoom, deleteRoom, join } from "../../pkg/webrtc.js";
+import { readTicket } from "../../pkg/webrtc/ticket.js";
+import { fakeStorage } from "../hooks/fakes.mjs";
 
 const GOLDEN = "room1.rp713wABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4fWyJ3czovLzEyNy4wLjAuMSIsNTAwMCwzMDAwLG51bGwsOTld";
 

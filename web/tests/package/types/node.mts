@@ -1,12 +1,12 @@
 // A program for Node, which `entries.test.mjs` compiles.
 
-import type * as http from "../../pkg/http.js";
-import type {} from "../../pkg/libp2p/paxoskv.js";
-import type * as lite from "../../pkg/lite.js";
-import type {} from "../../pkg/react.js";
-import type {} from "../../pkg/testing.js";
-import type {} from "../../pkg/webrtc.js";
-import * as ws from "../../pkg/ws/paxoskv.js";
+import type * as http from "../../../pkg/http.js";
+import type {} from "../../../pkg/libp2p/paxoskv.js";
+import type * as lite from "../../../pkg/lite.js";
+import type {} from "../../../pkg/react.js";
+import type {} from "../../../pkg/testing.js";
+import type {} from "../../../pkg/webrtc.js";
+import * as ws from "../../../pkg/ws/paxoskv.js";
 
 ws.initSync({ module: Buffer.alloc(0) });
 const [tried, shared] = [{ ifAvailable: true }, { mode: "shared" as const }];

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { checksum } from "../pkg/glue.js";
-import { sealsBy } from "../pkg/storage/seal.js";
-import { sealBatch, unsealLog } from "../pkg/storage/sealed_log.js";
-import { join } from "../pkg/paxoskv.js";
-import { fakeStorage } from "./hooks/fakes.mjs";
+import { checksum } from "../../pkg/glue.js";
+import { sealsBy } from "../../pkg/storage/seal.js";
+import { sealBatch, unsealLog } from "../../pkg/storage/sealed_log.js";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeStorage } from "./fakes.mjs";
 
 const open = (storage, options) => join("demo", { clusterSize: 1, storage, ...options });
 const raise = (thrown) => () => {

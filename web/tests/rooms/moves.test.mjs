@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 
-import { fakeStorage } from "./hooks/fakes.mjs";
-import { seated, until, world } from "./rooms/world.mjs";
+import { fakeStorage } from "../hooks/fakes.mjs";
+import { seated, until, world } from "./world.mjs";
 
 const SUITE = { concurrency: true, timeout: 240_000 };
 

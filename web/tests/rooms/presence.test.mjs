@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 
-import { until, world } from "./rooms/world.mjs";
+import { until, world } from "./world.mjs";
 
 const PATIENT = { sessionGrace: 120_000 };
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as nextTurn } from "node:timers/promises";
 
-import { join } from "../pkg/ws/paxoskv.js";
+import { join } from "../../pkg/ws/paxoskv.js";
 
 test("an error ends a connection attempt without waiting for its timeout", async (t) => {
   const dialled = new Promise((resolve) => {

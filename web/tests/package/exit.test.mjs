@@ -12,8 +12,8 @@ const path = (relative) => fileURLToPath(new URL(relative, import.meta.url));
 
 const RUNTIMES = {
   Node: [process.execPath, "--experimental-websocket"],
-  Deno: [path("../examples/node_modules/.bin/deno"), "run", "--allow-all"],
-  Bun: [path("../examples/node_modules/.bin/bun")],
+  Deno: [path("../../examples/node_modules/.bin/deno"), "run", "--allow-all"],
+  Bun: [path("../../examples/node_modules/.bin/bun")],
 };
 
 /** Accepts WebSockets and then falls silent. Answers a request for `/opened` once a client has used its socket. */
@@ -43,7 +43,7 @@ for (const [name, [program, ...flags]] of Object.entries(RUNTIMES)) {
   describe(`${name} exits`, { concurrency: true }, () => {
     for (const entry of ["ws", "libp2p", "webrtc", "http"]) {
       test(`with paxoskv/${entry}`, async (t) => {
-        const script = [path("exit/leave.mjs"), entry, await silentNode(t)];
+        const script = [path("leave.mjs"), entry, await silentNode(t)];
         await promisify(execFile)(program, [...flags, ...script], { timeout: 120_000, killSignal: "SIGKILL" });
       });
     }

@@ -5,12 +5,12 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { PaxosError, join } from "../pkg/paxoskv.js";
-import { fakeLinks, fakeStorage } from "./hooks/fakes.mjs";
+import { PaxosError, join } from "../../pkg/paxoskv.js";
+import { fakeLinks, fakeStorage } from "../hooks/fakes.mjs";
 
 test("all entry points share one error class", async () => {
   for (const entry of ["ws/paxoskv", "libp2p/paxoskv", "webrtc", "http", "lite"]) {
-    assert.equal((await import(`../pkg/${entry}.js`)).PaxosError, PaxosError, entry);
+    assert.equal((await import(`../../pkg/${entry}.js`)).PaxosError, PaxosError, entry);
   }
   const client = await join({ ticket: "pass1.x", http: "/" });
   await assert.rejects(client.swap("k", "no version", 1), PaxosError);
@@ -20,7 +20,7 @@ test("all entry points share one error class", async () => {
 for (const entry of ["paxoskv", "ws/paxoskv", "libp2p/paxoskv"]) {
   test(`concurrent updates take at most two swaps each in ${entry}`, { timeout: 120_000 }, async (t) => {
     const options = { links: fakeLinks(), storage: fakeStorage(), clusterSize: 1, seat: 1 };
-    const cluster = await (await import(`../pkg/${entry}.js`)).join("demo", options);
+    const cluster = await (await import(`../../pkg/${entry}.js`)).join("demo", options);
     t.after(() => cluster.leave());
     let writes = 0;
     await Promise.all(Array.from({ length: 200 }, () => cluster.update("n", (n = 0) => (writes++, n + 1))));
@@ -30,7 +30,7 @@ for (const entry of ["paxoskv", "ws/paxoskv", "libp2p/paxoskv"]) {
 }
 
 test("the declarations compile without the DOM library", () => {
-  const tsc = "../examples/node_modules/typescript/bin/tsc";
+  const tsc = "../../examples/node_modules/typescript/bin/tsc";
   const options = { cwd: fileURLToPath(new URL(".", import.meta.url)), encoding: "utf8", timeout: 240_000 };
   const { status, stdout, stderr } = spawnSync(process.execPath, [tsc, "--project", "types"], options);
   assert.equal(status, 0, stdout + stderr);

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 
-import { concat } from "../js/common/decode.js";
-import { LogFile, SECTOR, hasHeader } from "../js/storage/log_file.js";
-import { parseV1 } from "../js/storage/log_file_v1.js";
-import { sealsBy, toBytes } from "../js/storage/seal.js";
+import { concat } from "../../js/common/decode.js";
+import { LogFile, SECTOR, hasHeader } from "../../js/storage/log_file.js";
+import { parseV1 } from "../../js/storage/log_file_v1.js";
+import { sealsBy, toBytes } from "../../js/storage/seal.js";
 
 /** The checksum of `src/ports/log.rs`, several times as fast as through the WebAssembly. */
 const checksum = (key, value) =>

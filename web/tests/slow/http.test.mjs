@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { connect } from "../pkg/http.js";
+import { connect } from "../../pkg/http.js";
 
 const FOUND = { value: 1, generation: 0 };
 const NO_QUORUM = { status: 503, code: "NoQuorum", detail: "no quorum" };

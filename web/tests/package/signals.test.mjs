@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-import { connect } from "../pkg/http.js";
-import { join } from "../pkg/paxoskv.js";
-import { fakeLinks } from "./hooks/fakes.mjs";
+import { connect } from "../../pkg/http.js";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks } from "../hooks/fakes.mjs";
 
 setFlagsFromString("--expose-gc");
 const gc = runInNewContext("gc");
@@ -48,13 +48,13 @@ test("a caller's timeout signal ends calls and streams over HTTP", LIMIT, async 
 });
 
 test("nested signals keep their sources", LIMIT, async (t) => {
-  const { anySignal } = await import("../pkg/lib/signals.js");
+  const { anySignal } = await import("../../pkg/lib/signals.js");
   collectOften(t);
   await once(anySignal(undefined, anySignal(AbortSignal.timeout(500))), "abort");
 });
 
 test("only anySignal combines signals", () => {
-  const root = new URL("../js/", import.meta.url);
+  const root = new URL("../../js/", import.meta.url);
   const calls = (name) => name.endsWith(".js") && readFileSync(new URL(name, root)).includes("AbortSignal.any(");
   assert.deepEqual(readdirSync(root, { recursive: true }).filter(calls), ["common/signals.js"]);
 });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { join } from "../pkg/paxoskv.js";
+import { join } from "../../pkg/paxoskv.js";
 
 async function open(t) {
   const cluster = await join("demo", { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 });

@@ -5,9 +5,9 @@ import { createRequire } from "node:module";
 import { test } from "node:test";
 import { runInNewContext, runInThisContext } from "node:vm";
 
-import { join } from "../pkg/ws/paxoskv.js";
+import { join } from "../../pkg/ws/paxoskv.js";
 
-const { reactive, ref } = createRequire(new URL("../examples/bundlers/", import.meta.url))("vue");
+const { reactive, ref } = createRequire(new URL("../../examples/bundlers/", import.meta.url))("vue");
 
 const ALONE = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 };
 const TTL = { ttl: 600_000 };
@@ -122,7 +122,7 @@ test("the timeout of join covers the search for a free seat", async (t) => {
 test("a polyfill of WebSocketPair does not stop the WebAssembly from loading", async (t) => {
   globalThis.WebSocketPair = class {};
   t.after(() => delete globalThis.WebSocketPair);
-  const unloaded = await import("../pkg/paxoskv.js");
+  const unloaded = await import("../../pkg/paxoskv.js");
   const cluster = await unloaded.join("polyfill", ALONE);
   t.after(() => cluster.leave());
   assert.equal((await cluster.put("key", 1)).won, true);

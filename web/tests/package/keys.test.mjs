@@ -9,15 +9,15 @@ import process from "node:process";
 import { test } from "node:test";
 import { runInThisContext } from "node:vm";
 
-import { connect } from "../js/http.js";
-import { isAlteredByJson, isAmbiguous } from "../js/common/ambiguous_keys.js";
-import { decode } from "../js/common/decode.js";
-import { encode } from "../js/common/encode.js";
+import { connect } from "../../js/http.js";
+import { isAlteredByJson, isAmbiguous } from "../../js/common/ambiguous_keys.js";
+import { decode } from "../../js/common/decode.js";
+import { encode } from "../../js/common/encode.js";
 
 const result = (text) => ({ warns: text.startsWith("!"), text: text.replace(/^!/, "") });
 const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 
-const rows = readFileSync(new URL("../../core/tests/keys.tsv", import.meta.url), "utf8")
+const rows = readFileSync(new URL("../../../core/tests/keys.tsv", import.meta.url), "utf8")
   .split("\n")
   .filter((line) => line && !line.startsWith("#"))
   .map((line) => line.split("\t"))
@@ -97,7 +97,7 @@ for (const [entry, setup] of Object.entries(ENTRIES)) {
         counts.push(count);
       }
       process.stdout.write(counts.join(), () => process.exit());`;
-    const cwd = new URL("../js/", import.meta.url);
+    const cwd = new URL("../../js/", import.meta.url);
     const printed = execFileSync(process.execPath, ["--input-type=module", "--eval", script], { cwd });
     assert.equal(String(printed), "0,0,1,1");
   });

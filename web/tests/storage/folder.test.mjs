@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 
-import { join } from "../pkg/paxoskv.js";
+import { join } from "../../pkg/paxoskv.js";
 
 const all = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
 after(() => fs.rmSync(all, { recursive: true }));

@@ -5,10 +5,10 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 
-import { connect } from "../pkg/http.js";
-import * as lite from "../pkg/lite.js";
-import { join } from "../pkg/paxoskv.js";
-import { fakeLinks, fakeStorage, unreliable } from "./hooks/fakes.mjs";
+import { connect } from "../../pkg/http.js";
+import * as lite from "../../pkg/lite.js";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks, fakeStorage, unreliable } from "./fakes.mjs";
 
 // Custom hooks need none of these.
 for (const name of ["navigator", "indexedDB", "BroadcastChannel", "MessageChannel"]) delete globalThis[name];
@@ -36,7 +36,7 @@ async function alone(t, options) {
 
 for (const entry of ["", "ws/", "libp2p/"]) {
   test(`seats and an observer of ${entry}paxoskv.js agree, and keep their keys across a restart`, async (t) => {
-    const [{ join }, links, storage] = [await import(`../pkg/${entry}paxoskv.js`), fakeLinks(), fakeStorage()];
+    const [{ join }, links, storage] = [await import(`../../pkg/${entry}paxoskv.js`), fakeLinks(), fakeStorage()];
     const all = [...(await seats(t, 3, { links, storage }, join)), await member(t, { links }, join)];
     assert.deepEqual(all.map(({ seat }) => seat), [1, 2, 3, undefined]);
     const puts = await Promise.all(all.map((cluster, index) => cluster.put("k", index)));

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 
-import { LIMITS } from "../pkg/webrtc/arrival.js";
-import { fakeStorage } from "./hooks/fakes.mjs";
-import { seated, seatsOf, until, world } from "./rooms/world.mjs";
+import { LIMITS } from "../../pkg/webrtc/arrival.js";
+import { fakeStorage } from "../hooks/fakes.mjs";
+import { seated, seatsOf, until, world } from "./world.mjs";
 
 const SUITE = { concurrency: true, timeout: 240_000 };
 const PATIENT = { sessionGrace: 120_000 };

@@ -6,12 +6,12 @@ import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { test } from "node:test";
 
-import * as wasm from "../pkg/glue.js";
-import { joinWith } from "../pkg/member/join.js";
-import { createRoom, join } from "../pkg/webrtc.js";
-import { newTicket, readTicket } from "../pkg/webrtc/ticket.js";
-import { fakeStorage } from "./hooks/fakes.mjs";
-import { until, world } from "./rooms/world.mjs";
+import * as wasm from "../../pkg/glue.js";
+import { joinWith } from "../../pkg/member/join.js";
+import { createRoom, join } from "../../pkg/webrtc.js";
+import { newTicket, readTicket } from "../../pkg/webrtc/ticket.js";
+import { fakeStorage } from "../hooks/fakes.mjs";
+import { until, world } from "./world.mjs";
 
 const signalling = { send() {}, subscribe: () => () => {} };
 const alone = (options) => ({ signalling, storage: fakeStorage(), ...options });
@@ -66,7 +66,7 @@ test("a page that overlooks an invitation with %23 does not create another room"
 });
 
 test("a failed download of the WebAssembly is retried within the timeout", async (t) => {
-  const bytes = await readFile(new URL("../pkg/paxoskv_bg.wasm", import.meta.url));
+  const bytes = await readFile(new URL("../../pkg/paxoskv_bg.wasm", import.meta.url));
   let requests = 0;
   const server = createServer((_, response) => {
     if (++requests < 3) response.destroy();

@@ -3,9 +3,9 @@
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { join } from "../pkg/paxoskv.js";
-import { fakeLinks } from "./hooks/fakes.mjs";
-import { seatsOf, world } from "./rooms/world.mjs";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks } from "../hooks/fakes.mjs";
+import { seatsOf, world } from "../rooms/world.mjs";
 
 const PATIENT = { peerTimeout: 30_000 };
 

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { join } from "../pkg/paxoskv.js";
-import { fakeLinks, fakeStorage } from "./hooks/fakes.mjs";
-import { until } from "./rooms/world.mjs";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks, fakeStorage } from "../hooks/fakes.mjs";
+import { until } from "../rooms/world.mjs";
 
 const HOUR = 3_600_000;
 

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-const cwd = new URL("../examples/members/", import.meta.url);
+const cwd = new URL("../../examples/members/", import.meta.url);
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1" };
 const run = (program, ...words) => execFileSync(program, words, { cwd, env, encoding: "utf8", timeout: 300_000 });
 const read = (path) => readFileSync(new URL(path, cwd), "utf8");

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { join } from "../pkg/paxoskv.js";
+import { join } from "../../pkg/paxoskv.js";
 
 /** Returns a function that opens a seat, always in the same directory. */
 function seatFor(t) {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Room } from "../js/storage/room.js";
+import { Room } from "../../js/storage/room.js";
 
 const FULL = new Error("full", { cause: { name: "QuotaExceededError" } });
 

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { join } from "../pkg/paxoskv.js";
-import { fakeLinks, fakeStorage } from "./hooks/fakes.mjs";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks, fakeStorage } from "../hooks/fakes.mjs";
 
 test("devices that choose their seats wait for the founder", { timeout: 120_000 }, async (t) => {
   const [links, storage] = [fakeLinks(), fakeStorage()];

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { join } from "../pkg/paxoskv.js";
-import { fakeLinks, fakeStorage } from "./hooks/fakes.mjs";
+import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks, fakeStorage } from "../hooks/fakes.mjs";
 
 test("seats whose decided entries differ warn on the console", { timeout: 60_000 }, async (t) => {
   const [disks, links] = [[], fakeLinks()];
