@@ -13,8 +13,8 @@ buildSync({
   allowOverwrite: true,
   bundle: true,
   format: "esm",
-  // All entries share one `PaxosError`. Only code that this entry drops imports `http.js`.
-  external: ["cloudflare:*", "./workerd/glue.js", "./lib/errors.js", "./http.js"],
+  // All entries share one `PaxosError`.
+  external: ["cloudflare:*", "./workerd/glue.js", "./lib/errors.js"],
 });
 
 for (const name of readFileSync(new URL("workerd_modules.txt", import.meta.url), "utf8").match(/^\w\S+/gm)) {

@@ -2,7 +2,7 @@
 
 import { loadMissingBuild } from "./deprecated.js";
 import * as wasm from "./glue.js";
-import { joinWith } from "./member/join.js";
+import { joinWith } from "./tabs/join.js";
 
 export { default, initSync } from "./glue.js";
 export { PaxosError } from "./common/errors.js";

@@ -7,7 +7,7 @@ const MEMBER = ["member/", "storage/", "common/"];
 
 /** What each entry and directory may import, apart from a directory's own files. Anything unlisted imports nothing. */
 const MAY_IMPORT = {
-  "paxoskv.js": ["glue.js", "deprecated.js", "member/", "common/"],
+  "paxoskv.js": ["glue.js", "deprecated.js", "tabs/", "common/"],
   "deprecated.js": ["member/", "common/"],
   "webrtc.js": ["webrtc/", "common/"],
   "workerd.js": ["workerd/", "common/"],
@@ -16,15 +16,15 @@ const MAY_IMPORT = {
   "lite.js": ["lite/"],
   "react.js": ["react/"],
 
-  "webrtc/": [...MEMBER, "tabs/", "browser/"],
-  "rust/": [...MEMBER, "tabs/", "browser/"],
+  // Hosts. None imports another. In `tabs`, `join` with a pass returns an HTTP client.
+  "tabs/": [...MEMBER, "browser/", "http.js"],
+  "webrtc/": [...MEMBER, "browser/"],
+  "rust/": [...MEMBER, "browser/"],
   "workerd/": MEMBER,
+
   "testing/": MEMBER,
-  // `join` with a pass returns an HTTP client.
-  "member/": ["http.js", "storage/", "tabs/", "browser/", "common/"],
-  // Opening a seat that is older than the lock queue advances the queue's tokens.
-  "storage/": ["tabs/queue_rows.js", "browser/", "common/"],
-  "tabs/": ["browser/", "common/"],
+  "member/": ["storage/", "browser/", "common/"],
+  "storage/": ["browser/", "common/"],
   "browser/": ["common/"],
   "http/": ["common/"],
   "lite/": ["common/"],

@@ -8,7 +8,7 @@ import { warnAllIgnored } from "../common/ignored.js";
 import { read, text } from "../common/options.js";
 import { Iteration } from "./calls.js";
 import { fromCluster, hold } from "./held.js";
-import { listQueue, takeInTurn } from "./queue.js";
+import { listQueue, takeInTurn } from "./queue_port.js";
 import { openSession } from "./session.js";
 
 /** A request that has waited for so many milliseconds is shown to other tabs. Most are over before, and cost nothing more. */

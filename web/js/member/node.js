@@ -1,14 +1,14 @@
 // One node: the WebAssembly's, with its ports.
 
 import { NEWER } from "../browser/database.js";
+import { enter, watchEnds } from "../browser/ended.js";
+import { Links } from "../browser/links.js";
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { PaxosError, closed, ignore, messageOf, refused } from "../common/errors.js";
 import { unlessAborted } from "../common/waiting.js";
 import { defaultQuota } from "../storage/quota.js";
 import { storageFor } from "../storage/stores.js";
-import { enter, watchEnds } from "../tabs/ended.js";
-import { Links } from "../tabs/links.js";
 import { iterate, settle } from "./calls.js";
 import { LinkPort } from "./link_port.js";
 import { StorePort } from "./store_port.js";

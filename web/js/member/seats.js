@@ -5,12 +5,12 @@
 
 import { CLOSED, DELETED } from "../browser/database.js";
 import { onFreeze } from "../browser/page.js";
+import { holders, onRequest, takeByForce, tryLowest, waitForAny } from "../browser/seat_locks.js";
 import { clock } from "../common/clock.js";
 import { ignore } from "../common/errors.js";
 import { nextTurn } from "../common/waiting.js";
 import { IndexedDb } from "../storage/indexed_db.js";
 import { dataDeleted } from "../storage/site_data.js";
-import { holders, onRequest, takeByForce, tryLowest, waitForAny } from "../tabs/seat_locks.js";
 import { removals } from "./calls.js";
 import { Node } from "./node.js";
 import { seatsUpTo } from "./plan.js";

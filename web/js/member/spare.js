@@ -1,8 +1,8 @@
 // A spare: a node that copies all keys, and waits until the cluster gives it a seat. It runs beside the node that calls go to, since it has to
 // start anew where it gets another seat than the one that it has waited for.
 
+import { waitForAny } from "../browser/seat_locks.js";
 import { onAbort } from "../common/waiting.js";
-import { waitForAny } from "../tabs/seat_locks.js";
 import { Node } from "./node.js";
 
 /** The seat that a node has, if it has one. */

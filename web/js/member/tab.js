@@ -2,12 +2,12 @@
 //
 // Among tabs, the node that calls go to has no seat: it goes on, with its sessions, when the tab gets a seat or gives one up.
 
+import { agreeOnLocks } from "../browser/lock_ways.js";
 import { onFreeze, onHide, restored } from "../browser/page.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
 import { Changes } from "../common/waiting.js";
 import { Room } from "../storage/room.js";
 import { SiteData } from "../storage/site_data.js";
-import { agreeOnLocks } from "../tabs/lock_ways.js";
 import { follow, iterate, settle, toError } from "./calls.js";
 import { abandon } from "./held.js";
 import { Node } from "./node.js";
@@ -27,7 +27,7 @@ export class Tab {
   seats;
   /** @type {Spare | undefined} */
   spare;
-  /** @type {import("./queue.js").Queue | undefined} */
+  /** @type {import("../tabs/queue.js").Queue | undefined} */
   queue;
   /** @type {SiteData | undefined} */
   siteData;

@@ -7,7 +7,7 @@ import { Database, result } from "../browser/database.js";
 import { acquire, held } from "../browser/web_locks.js";
 import { PaxosError, describe, refused } from "../common/errors.js";
 import { onAbort } from "../common/waiting.js";
-import { openQueue } from "../tabs/queue_rows.js";
+import { openQueue } from "../storage/queue_rows.js";
 
 /**
  * A Rust tab's counterpart to `agreeOnLocks` in `lock_ways.js`.

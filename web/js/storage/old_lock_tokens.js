@@ -5,7 +5,7 @@
 // tokens, and the queue grants no lock before a quorum of seats is open.
 
 import { Database, result } from "../browser/database.js";
-import { openQueue } from "../tabs/queue_rows.js";
+import { openQueue } from "./queue_rows.js";
 
 /**
  * Advances the queue's next token, durably. Doing it twice for one seat only skips more tokens.

@@ -5,9 +5,9 @@ import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
-import { start } from "../member/join.js";
 import { load, loadOnce, loadWithin } from "../member/load.js";
 import { makePlan } from "../member/plan.js";
+import { start } from "../member/start.js";
 import { arrive } from "./arrival.js";
 import { connect, failureOf } from "./connect.js";
 // @ts-expect-error The build generates this module.

@@ -2,6 +2,7 @@
 
 import { Channel } from "../browser/channel.js";
 import { result } from "../browser/database.js";
+import { takeByForce, waitForAny } from "../browser/seat_locks.js";
 import { acquire, post } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore, messageOf, refused } from "../common/errors.js";
@@ -9,7 +10,6 @@ import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
 import { checkedStorage } from "../storage/checked_store.js";
 import { inIndexedDb } from "../storage/stores.js";
-import { takeByForce, waitForAny } from "../tabs/seat_locks.js";
 
 /** @import { Tab } from "../member/tab.js" */
 /** @import { StorageHook } from "../types/hooks.js" */

@@ -4,9 +4,9 @@ import { clock } from "../common/clock.js";
 import { PaxosError } from "../common/errors.js";
 import { unlessAborted } from "../common/waiting.js";
 import { Cluster } from "../member/cluster.js";
-import { start } from "../member/join.js";
 import { warnAboutJoin } from "../member/join_warnings.js";
 import { SIZE, makePlan, seatsUpTo } from "../member/plan.js";
+import { start } from "../member/start.js";
 import { newInstance } from "./instance.js";
 import { ObjectLinks } from "./links.js";
 

@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { test } from "node:test";
 
 import * as wasm from "../../pkg/glue.js";
-import { joinWith } from "../../pkg/member/join.js";
+import { joinWith } from "../../pkg/tabs/join.js";
 import { createRoom, join } from "../../pkg/webrtc.js";
 import { newTicket, readTicket } from "../../pkg/webrtc/ticket.js";
 import { fakeStorage } from "../hooks/fakes.mjs";

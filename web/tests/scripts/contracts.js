@@ -1,7 +1,7 @@
 // The browser's built-in hooks keep the contracts of custom ones.
 
 import { randomHex } from "../../js/browser/channel.js";
-import { Links } from "../../js/tabs/links.js";
+import { Links } from "../../js/browser/links.js";
 import { inIndexedDb } from "../../js/storage/stores.js";
 import { checkLinks, checkStorage } from "../../js/testing.js";
 import { wasm } from "./help.js";

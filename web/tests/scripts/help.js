@@ -1,6 +1,6 @@
 // What scripts test with, and what runs them.
 
-import { joinWith } from "../../js/member/join.js";
+import { joinWith } from "../../js/tabs/join.js";
 // The test's own WebAssembly, which has the crate's bindings. The runner has loaded it.
 import * as wasm from "/wasm-bindgen-test";
 

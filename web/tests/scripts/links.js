@@ -2,8 +2,8 @@
 
 import { randomHex } from "../../js/browser/channel.js";
 import { LinkPort } from "../../js/member/link_port.js";
-import { Links } from "../../js/tabs/links.js";
-import { tryLowest, waitForAny } from "../../js/tabs/seat_locks.js";
+import { Links } from "../../js/browser/links.js";
+import { tryLowest, waitForAny } from "../../js/browser/seat_locks.js";
 import { equal, fails, fresh } from "./help.js";
 
 async function open(cluster, isSeated = true) {

@@ -5,19 +5,14 @@ import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { read, text } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
-import { onAbort, unlessAborted } from "../common/waiting.js";
-import { tryLowest } from "../tabs/seat_locks.js";
-import { Cluster } from "./cluster.js";
+import { unlessAborted } from "../common/waiting.js";
+import { Cluster } from "../member/cluster.js";
+import { warnAboutJoin } from "../member/join_warnings.js";
+import { load, loadOnce, loadWithin } from "../member/load.js";
+import { OPTIONS } from "../member/plan.js";
+import { start } from "../member/start.js";
 import { joinFreeSeat } from "./free_seat.js";
-import { endAbandoned } from "./held.js";
-import { warnAboutJoin } from "./join_warnings.js";
-import { load, loadOnce, loadWithin } from "./load.js";
-import { findAdvice } from "./origin.js";
-import { OPTIONS, makePlan } from "./plan.js";
-import { leaveOut } from "./seats.js";
-import { Tab } from "./tab.js";
-
-let hasAskedToPersist = false;
+import { makePlan } from "./plan.js";
 
 /** The function `join` of one build: of its bindings, whose WebAssembly is at the address that `locate` returns. */
 export function joinWith(imported, locate, loadMissingBuild) {
@@ -58,37 +53,4 @@ export function joinWith(imported, locate, loadMissingBuild) {
       return new Cluster(await unlessAborted(start(plan, signals), ...signals));
     });
   }
-}
-
-/**
- * Starts a tab's part. Among tabs, and beside a spare, its node has no seat: see `seats.js`. Else it is in a seat, if one is free. A seat whose store cannot be opened
- * is left out, if there is another.
- */
-export async function start(plan, signals) {
-  if (plan.locksSeats && !plan.memory && plan.seats.length > 0 && plan.persist) askToPersist();
-  for (let others = plan.seats; ; ) {
-    const lock = plan.locksSeats && !plan.tabs && !plan.isSpare ? await tryLowest(plan.name, others) : undefined;
-    others = others.filter((seat) => seat !== lock?.seat);
-    const tab = new Tab(plan);
-    // If the caller gives up meanwhile, the node must end, and leave its store to the caller's next try.
-    const stop = onAbort(signals, () => (tab.leave(), tab.node?.stop()));
-    try {
-      await tab.start(plan.locksSeats || plan.isSpare ? lock?.seat : plan.seats[0], lock, others);
-      if (plan.tabs) endAbandoned(tab);
-      if (plan.setup.ws.length > 0) findAdvice(tab, plan.setup.ws);
-      return tab;
-    } catch (error) {
-      tab.leave(error);
-      if (!lock || others.length === 0 || !tab.node?.isUnopened || error.code !== "Storage") return tab.fail(error);
-      leaveOut(lock.seat, error);
-    } finally {
-      stop();
-    }
-  }
-}
-
-/** Asks the browser, once, not to clear the site's data when disk space is low. Its users decide, so the answer does not matter here. */
-function askToPersist() {
-  if (!hasAskedToPersist) globalThis.navigator?.storage?.persist?.().catch(ignore);
-  hasAskedToPersist = true;
 }

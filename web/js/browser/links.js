@@ -18,14 +18,14 @@
 //
 // **Nodes of one page** hand frames to each other, without a channel. Their ids have the same first half.
 
-import { Channel, Flow, once, randomHex, wordsOf } from "../browser/channel.js";
-import { afterHide } from "../browser/page.js";
-import { acquire, whenFree } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { refused } from "../common/errors.js";
 import { isA } from "../common/realms.js";
 import { REFUSED, SHORTEST } from "../common/redial.js";
 import { onAbort } from "../common/waiting.js";
+import { Channel, Flow, once, randomHex, wordsOf } from "./channel.js";
+import { afterHide } from "./page.js";
+import { acquire, whenFree } from "./web_locks.js";
 
 /** Links of one node, at most. */
 const LINKS = 1024;

@@ -4,9 +4,9 @@
 // seat that starts watches all these locks. So what a node held is free at once when the browser is started again after a crash. Where any of
 // this fails, the node's sessions end after the grace.
 
-import { Database, result } from "../browser/database.js";
-import { held, whenFree } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
+import { Database, result } from "./database.js";
+import { held, whenFree } from "./web_locks.js";
 
 /** How long it takes at most until all seats have noticed that a node has ended, in milliseconds. */
 const NOTICED = 60_000;

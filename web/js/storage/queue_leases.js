@@ -1,4 +1,4 @@
-// What keeps a row of the lock queue in force: a session, or a claim of `member/queue_claims.js`.
+// What keeps a row of the lock queue in force: a session, or a claim of `tabs/queue_claims.js`.
 
 /** @typedef {{ name: string, generation: number }} Claim */
 

@@ -14,7 +14,7 @@ const KEY = "blocks of fencing tokens";
 const BLOCK = 1_000;
 
 export class Tokens {
-  /** @type {import("./tab.js").Tab} */
+  /** @type {import("../member/tab.js").Tab} */
   #tab;
   /** All tokens below this are reserved. */
   #limit = 0;

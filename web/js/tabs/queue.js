@@ -3,17 +3,17 @@
 // The browser puts requests in order, so a lock passes on without a round of Paxos. A request is granted once all earlier ones that conflict with
 // it are over. The cluster decides what the browser cannot: which fencing tokens are used up, and that the session of a silent tab has ended.
 
+import { outwaitOlderTabs } from "../browser/lock_ways.js";
 import { isFree, whenFree } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { ignore } from "../common/errors.js";
 import { firstAborted, onAbort, unlessAborted } from "../common/waiting.js";
-import { outwaitOlderTabs } from "../tabs/lock_ways.js";
-import { NO_NODE, leaseOf } from "../tabs/queue_leases.js";
-import { Rows } from "../tabs/queue_rows.js";
-import { Owner } from "./held.js";
+import { Owner } from "../member/held.js";
+import { hasTtl } from "../member/tenure.js";
+import { NO_NODE, leaseOf } from "../storage/queue_leases.js";
+import { Rows } from "../storage/queue_rows.js";
 import { claimEnded, openClaim } from "./queue_claims.js";
-import { hasTtl } from "./tenure.js";
 import { Tokens } from "./tokens.js";
 
 /** The outcome of a request that has lost its place before its turn. It is made anew. */
@@ -69,7 +69,7 @@ function queueOf(tab) {
 
 /** One tab's part in the queue, until its database is closed or fails. Then all its locks and requests are lost. */
 export class Queue {
-  /** @type {import("./tab.js").Tab} */
+  /** @type {import("../member/tab.js").Tab} */
   #tab;
   #tokens;
   #rows;

@@ -1,9 +1,9 @@
 // Seats among the tabs of an origin. Each seat is a Web Lock.
 
-import { Channel, once } from "../browser/channel.js";
-import { afterHide } from "../browser/page.js";
-import { acquire, held } from "../browser/web_locks.js";
 import { onAbort } from "../common/waiting.js";
+import { Channel, once } from "./channel.js";
+import { afterHide } from "./page.js";
+import { acquire, held } from "./web_locks.js";
 
 const prefixOf = (cluster) => `paxoskv/${cluster}/seat/`;
 

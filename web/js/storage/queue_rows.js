@@ -8,11 +8,11 @@
 
 import { Channel, randomHex } from "../browser/channel.js";
 import { Database, NEWER, result } from "../browser/database.js";
+import { usedByRust } from "../browser/lock_ways.js";
 import { acquire, held } from "../browser/web_locks.js";
 import { clock } from "../common/clock.js";
 import { PaxosError, ignore } from "../common/errors.js";
 import { onAbort } from "../common/waiting.js";
-import { usedByRust } from "./lock_ways.js";
 import { NO_NODE, leaseOf } from "./queue_leases.js";
 
 /** Of so many rows a tab remembers that they are over. */

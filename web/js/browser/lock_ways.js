@@ -1,8 +1,8 @@
 // Locks are granted by a queue in the browser, or by the cluster. Neither knows of the other, so all tabs have to use the same way.
 
-import { acquire, held } from "../browser/web_locks.js";
 import { refused } from "../common/errors.js";
 import { onAbort } from "../common/waiting.js";
+import { acquire, held } from "./web_locks.js";
 
 /** After so many milliseconds the console says that locks wait for an older tab. */
 const PATIENCE = 3_000;

@@ -1,7 +1,7 @@
 // `join(…, { seat: "free" })`: a seat that no other device has.
 
 import { anySignal } from "../common/signals.js";
-import { seatsUpTo } from "./plan.js";
+import { seatsUpTo } from "../member/plan.js";
 
 /** How long the cluster has at least to say which seats are free, and then to say that the tab may have one. */
 const PATIENCE = 10_000;

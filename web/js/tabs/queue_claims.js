@@ -8,14 +8,14 @@
 
 import { randomHex } from "../browser/channel.js";
 import { encode } from "../common/encode.js";
-import { startClaim } from "./tenure.js";
+import { startClaim } from "../member/tenure.js";
 
-/** @typedef {import("./tab.js").Tab} Tab */
-/** @typedef {import("../tabs/queue_leases.js").Claim} Claim */
+/** @typedef {import("../member/tab.js").Tab} Tab */
+/** @typedef {import("../storage/queue_leases.js").Claim} Claim */
 
 /**
  * @param {Tab} tab
- * @param {import("./tenure.js").Tenure} tenure
+ * @param {import("../member/tenure.js").Tenure} tenure
  * @param {AbortSignal[]} signals
  * @returns {Promise<{ holding: any, claim?: Claim }>}
  */
