@@ -1,6 +1,7 @@
 // `join(…, { seat: "free" })`: a seat that no other device has.
 
 import { anySignal } from "../common/signals.js";
+import { sleep as pause } from "../common/sleep.js";
 import { seatsUpTo } from "../member/plan.js";
 
 /** How long the cluster has at least to say which seats are free, and then to say that the tab may have one. */
@@ -47,8 +48,6 @@ async function findSeat(join, { sizeByTicket }, signal, timeout) {
 }
 
 const find = (seats, wanted) => seats.find(({ seat }) => seat === wanted);
-
-const pause = (time) => new Promise((later) => setTimeout(later, time));
 
 /** The seats whose stores this browser has. */
 async function seatsBefore(cluster) {

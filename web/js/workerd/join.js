@@ -2,6 +2,7 @@
 
 import { refused } from "../common/errors.js";
 import { text } from "../common/options.js";
+import { warn } from "../common/warn.js";
 import { startMember } from "./member.js";
 import { readJoinOptions } from "./options.js";
 
@@ -10,7 +11,6 @@ const MANY = 100;
 
 /** The members of this isolate that have not left. */
 let members = 0;
-let hasWarned = false;
 
 /** @type {(name: string, given: import("../types/workerd.js").JoinOptions) => Promise<object>} */
 export async function join(name, given) {
@@ -36,9 +36,8 @@ export async function join(name, given) {
 function countUntil(closed) {
   members += 1;
   closed.then(() => (members -= 1));
-  if (members < MANY || hasWarned) return;
-  hasWarned = true;
-  console.warn(`paxoskv: ${MANY} members have not left, and can exhaust memory: call leave() before each request ends`);
+  if (members < MANY) return;
+  warn(`${MANY} members have not left, and can exhaust memory: call leave() before each request ends`);
 }
 
 /** Returns a function that throws in any request or object but the current one. */
