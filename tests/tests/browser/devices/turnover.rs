@@ -22,7 +22,7 @@ const WORK: &str = "
       while (isWorking) {
         const writes = [cluster.update('count', (count = 0) => count + 1), cluster.put(crypto.randomUUID(), 1)];
         counts.push((await Promise.all(writes.map((write) => timed(write))))[0].value);
-        await new Promise((later) => setTimeout(later, 500));
+        await new Promise((later) => setTimeout(later, 200));
       }
     })()";
 
