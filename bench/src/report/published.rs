@@ -13,8 +13,7 @@ const HEDGED: Measure =
     |turn| turn.hedged.map_or(f64::NAN, |hedged| 100.0 * hedged as f64 / turn.count as f64);
 
 /// The columns that follow throughput and its ratio.
-const DETAILS: [(&str, Measure); 4] =
-    [("CPU, µs", CPU), ("p50, ms", P50_MS), ("p99, ms", P99_MS), ("hedged, %", HEDGED)];
+const DETAILS: [(&str, Measure); 3] = [("CPU, µs", CPU), ("p50, ms", P50_MS), ("p99, ms", P99_MS)];
 
 fn median(spread: Spread) -> String {
     number(spread.median)
@@ -65,8 +64,10 @@ fn throughput(results: &Results, workload: Workload, ratio: Ratio, details: &[(&
 }
 
 pub(crate) fn servers(results: &Results) -> Record {
-    let [puts, swaps, mut gets] =
-        [PUTS, SWAPS, GETS].map(|load| throughput(results, load, Ratio::Lead(Name::Ws), &DETAILS));
+    let puts =
+        throughput(results, PUTS, Ratio::Lead(Name::Ws), &[&DETAILS[..], &[("hedged, %", HEDGED)]].concat());
+    let [swaps, mut gets] =
+        [SWAPS, GETS].map(|load| throughput(results, load, Ratio::Lead(Name::Ws), &DETAILS));
     let cached = results.spread(CACHED_GETS, Name::Ws, RATE).map(median);
     gets.add("PaxosKV, cached write-once keys", [cached, None].into_iter().chain(DETAILS.map(|_| None)));
     let mut one = Table::new(["1 client", "p50, ms", "÷ fdatasync", "p99, ms"]);
@@ -88,7 +89,7 @@ pub(crate) fn connections(results: &Results) -> Record {
 }
 
 pub(crate) fn libraries(results: &Results) -> Record {
-    let table = throughput(results, PUTS, Ratio::Lead(Name::Memory), &DETAILS[1..3]);
+    let table = throughput(results, PUTS, Ratio::Lead(Name::Memory), &DETAILS[1..]);
     Record::new([("libraries", table.render())], &results.faults)
 }
 
