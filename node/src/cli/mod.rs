@@ -46,7 +46,10 @@ pub(crate) fn main() -> i32 {
     let words = config.as_ref().map_or_else(|| typed.clone(), |config| config.complete(&root, typed.clone()));
     let as_json = environment::wants_json(&words);
     logs::report_as_json(as_json);
-    let cli = match environment::parse::<Cli>(words) {
+    let parsed = environment::parse::<Cli>(root, words);
+    // This reuses the memory of the first tree. Page faults are most of a short command's CPU time.
+    let root = Cli::command();
+    let cli = match parsed {
         Ok(cli) => cli,
         Err(error) if !error.use_stderr() => return print_help(&error),
         Err(error) if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {

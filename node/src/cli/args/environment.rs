@@ -37,10 +37,13 @@ pub(super) fn all_arguments(command: &Command) -> Vec<&Arg> {
     command.get_arguments().chain(command.get_subcommands().flat_map(all_arguments)).collect()
 }
 
-/// Parses a command line together with the environment.
-pub(crate) fn parse<T: Parser>(words: impl IntoIterator<Item: Into<OsString>>) -> Result<T, clap::Error> {
+/// Parses a command line together with the environment. `root` is the command of `T`.
+pub(crate) fn parse<T: Parser>(
+    root: Command,
+    words: impl IntoIterator<Item: Into<OsString>>,
+) -> Result<T, clap::Error> {
     let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
-    let mut command = without_conflicts(T::command(), &words);
+    let mut command = without_conflicts(root, &words);
     let mut matches = command.try_get_matches_from_mut(words)?;
     T::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
 }

@@ -81,7 +81,7 @@ mod tests {
 
     #[track_caller]
     fn refused(line: &str) -> String {
-        let error = environment::parse::<Cli>(line.split(' ')).map(drop).expect_err(line);
+        let error = environment::parse::<Cli>(Cli::command(), line.split(' ')).map(drop).expect_err(line);
         let failure = failure::<Cli>(&error, "paxoskv --help");
         assert!(failure.exit == Exit::Usage && !failure.message.contains('\n'), "{failure:?}");
         failure.line(false, &[]).expect("an error")

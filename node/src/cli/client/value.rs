@@ -54,13 +54,15 @@ pub(super) fn argument(name: &str, text: &str) -> Result<Vec<u8>, Error> {
     json::from_argument(text).inspect(|_| misread::check(name, text.as_bytes(), USE_QUOTES))
 }
 
-/// Reads the value on a blocking thread, so that the command can be cancelled meanwhile.
+/// Reads a file or standard input on a blocking thread, so that the command can be cancelled meanwhile.
 pub(crate) async fn read(text: &str, args: &FormArgs, dash: Dash) -> Result<Value, Failure> {
     let (text, form, allow_empty) = (text.to_owned(), args.form(), args.allow_empty);
-    let reading = tokio::task::spawn_blocking(move || {
-        let cbor = read_value(&text, dash, form, allow_empty)?;
-        Ok(Value::from_cbor(cbor)?)
-    });
+    let may_block = text == "-" || text.starts_with('@');
+    let read = move || Ok(Value::from_cbor(read_value(&text, dash, form, allow_empty)?)?);
+    if !may_block {
+        return read();
+    }
+    let reading = tokio::task::spawn_blocking(read);
     reading.await.unwrap_or_else(|e| Err(Failure::error(format!("cannot read the value: {e}"))))
 }
 

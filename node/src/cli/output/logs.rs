@@ -105,9 +105,12 @@ pub(crate) fn print_now(line: &str) {
     flush();
 }
 
+/// The queue for standard error. Its thread starts with the first line.
+static LINES: OnceLock<Option<Arc<Lines>>> = OnceLock::new();
+
 /// Waits up to [`FLUSH_TIMEOUT`] for queued lines to reach standard error.
 pub(crate) fn flush() {
-    if let Some(lines) = standard_error() {
+    if let Some(Some(lines)) = LINES.get() {
         lines.flush(FLUSH_TIMEOUT);
     }
 }
@@ -121,7 +124,6 @@ fn to_standard_error(lines: String) {
 
 /// The queue for standard error, or `None` if its thread could not be spawned.
 fn standard_error() -> Option<&'static Lines> {
-    static LINES: OnceLock<Option<Arc<Lines>>> = OnceLock::new();
     let start = || {
         let write = |lines| {
             write(lines);

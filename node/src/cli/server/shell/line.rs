@@ -132,7 +132,7 @@ pub(super) fn parse(text: &str) -> Result<Line, Failure> {
         return Ok(Line::Nothing);
     }
     let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
-    let operation = match environment::parse::<Grammar>(&words).map(|line| line.command) {
+    let operation = match environment::parse::<Grammar>(Grammar::command(), &words).map(|line| line.command) {
         Ok(Commands::Put(args)) => args.into(),
         Ok(Commands::Set(args)) => args.into(),
         Ok(Commands::Swap(args)) => args.into(),
