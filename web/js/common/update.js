@@ -46,16 +46,22 @@ export async function updateInTurn(queues, name, change, steps, PaxosError, took
   /** @type {any} Lets the next update start. */
   let release;
   let timer;
+  let hasYielded = false;
   const queue = queues.get(name) ?? { timeout: PATIENCE };
   const turn = queue.done;
   /** @type {Promise<unknown>} */
   const own = new Promise((resolve) => (release = resolve)).then(() => queue.done === own && queues.delete(name));
   queue.done = own;
   queues.set(name, queue);
+  const yieldTurn = () => {
+    hasYielded = true;
+    queue.timeout *= 2;
+    release();
+  };
   try {
     for (let current = await steps.get(turn); ; ) {
       if (current && current.revision === undefined) throw new PaxosError("WriteOnce", WRITE_ONCE);
-      timer = setTimeout(() => release((queue.timeout *= 2)), queue.timeout + 2 * took);
+      timer = setTimeout(yieldTurn, queue.timeout + 2 * took);
       const start = performance.now();
       const value = await change(current?.value);
       took = performance.now() - start;
@@ -63,7 +69,7 @@ export async function updateInTurn(queues, name, change, steps, PaxosError, took
       current = await (current ? steps.swap(current, value) : steps.put(value));
       if (/** @type {Chosen | undefined} */ (current)?.won) return current;
       // The client's other updates may have overtaken this one, and would do so for ever.
-      if (took > SLOW) break;
+      if (hasYielded || took > SLOW) break;
     }
   } finally {
     clearTimeout(timer);
