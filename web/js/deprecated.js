@@ -7,11 +7,23 @@ import { refused } from "./common/errors.js";
 import { load, loadOnce, outsideViteDeps } from "./member/load.js";
 import { buildOf } from "./member/plan.js";
 
+/** Browsers remember a failed import, so each further attempt needs its own fragment. */
+let failedImports = 0;
+
+async function importGlue(/** @type {string} */ address) {
+  const url = failedImports > 0 ? `${address}#${failedImports}` : address;
+  try {
+    return await import(/* @vite-ignore */ /* webpackIgnore: true */ url);
+  } catch (error) {
+    failedImports++;
+    throw error;
+  }
+}
+
 const loadWsBuild = loadOnce(async () => {
   const { glue, wasm } = locate();
   try {
-    const url = outsideViteDeps(glue, "ws/glue.js").href;
-    return await load(await import(/* @vite-ignore */ /* webpackIgnore: true */ url), () => wasm);
+    return await load(await importGlue(outsideViteDeps(glue, "ws/glue.js").href), () => wasm);
   } catch (cause) {
     const advice = `import "paxoskv/ws" instead, or serve the package's directory ws at ${new URL(".", wasm)}`;
     throw refused(`the build with WebSocket was not loaded: ${advice}`, cause);

@@ -19,14 +19,16 @@ export function loadOnce(begin) {
   return () => (loading ??= begin().catch((error) => Promise.reject(((loading = undefined), error))));
 }
 
+/** Network errors and HTTP errors have this name. */
+const isDownloadFailure = (cause) => Boolean(cause) && (cause.name === "TypeError" || isDownloadFailure(cause.cause));
+
 /** Repeats a failed download if the caller has set a timeout. Once `late` is aborted, the last failure is the error. */
 export async function loadWithin(begin, { timeout = Infinity, signal = undefined }, late) {
   for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
     try {
       return await unlessAborted(begin(), signal, late);
     } catch (error) {
-      // Network errors and HTTP errors have this name.
-      if (timeout === Infinity || error?.cause?.name !== "TypeError") throw error;
+      if (timeout === Infinity || !isDownloadFailure(error?.cause)) throw error;
       await clock.sleep(pause, anySignal(signal, late));
       signal?.throwIfAborted();
       if (late.aborted) throw error;
