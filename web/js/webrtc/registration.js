@@ -4,6 +4,7 @@ import { clock } from "../common/clock.js";
 import { ignore, messageOf } from "../common/errors.js";
 import { Changes, unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
+import { tabOf } from "../member/cluster.js";
 
 /** @import { Cluster } from "../member/cluster.js" */
 
@@ -38,6 +39,8 @@ export class Registration {
   #next;
   /** @type {{ id: string, ended: Promise<void> } | undefined} The session that has the key, until it ends. */
   #session;
+  /** @type {{ isClosed?: boolean } | undefined} The tab's record of the session that was used last. */
+  #own;
 
   /**
    * @param {Cluster} cluster
@@ -48,10 +51,12 @@ export class Registration {
     this.#leaving = leaving;
   }
 
-  /** Keeps the member registered until it leaves. */
+  /** Keeps the member registered until it leaves or, if it has no value, until it closes its session. */
   start() {
+    if (this.#own?.isClosed) this.#own = undefined;
     if (!this.#isRunning) this.#run().catch(ignore);
     this.#isRunning = true;
+    this.#changes.notify();
   }
 
   /** @param {unknown} value Resolves once this value or a later one is stored. */
@@ -59,13 +64,14 @@ export class Registration {
     const write = (this.#next ??= new Write(this.#leaving));
     write.value = value;
     this.start();
-    this.#changes.notify();
     return write.done;
   }
 
   async #run() {
+    // Closing the session ends the loops of `messages`, so nobody would read a broadcast.
+    const isWanted = () => this.#value !== undefined || !this.#own?.isClosed;
     for (let pause = FIRST_PAUSE; !this.#leaving.aborted; ) {
-      await this.#changes.until(() => this.#next || !this.#session, this.#leaving);
+      await this.#changes.until(() => this.#next || (!this.#session && isWanted()), this.#leaving);
       const write = this.#next;
       this.#next = undefined;
       try {
@@ -84,6 +90,7 @@ export class Registration {
   /** @param {unknown} value */
   async #store(value) {
     const session = await this.#cluster.session;
+    this.#own = tabOf(this.#cluster).sessions.get(session.id);
     // Unlike a set, a swap whose outcome is unknown cannot overwrite a later value.
     await this.#cluster.update(session.id, () => value, { bucket: BUCKET, session });
     this.#value = value;

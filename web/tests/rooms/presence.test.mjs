@@ -84,3 +84,16 @@ describe("presence", { concurrency: true, timeout: 240_000 }, () => {
     await until(async () => (await listed(b)) === "good");
   });
 });
+
+test("broadcasts skip a listener that has closed its session, until it listens again", async (t) => {
+  const { open } = world(t, PATIENT);
+  const [{ room: a }, { room: b }] = [await open(), await open()];
+  for (let round = 0; round < 2; round++) {
+    const { ended } = follow(b.messages());
+    await until(() => a.broadcast(null));
+    await Promise.all([(await b.session).close(), ended]);
+    // A registration would take fewer rounds than these.
+    for (let write = 0; write < 20; write++) await b.set("k", write);
+    assert.equal(await a.broadcast(null), 0);
+  }
+});
