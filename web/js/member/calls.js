@@ -1,10 +1,14 @@
 // The calls and streams of the WebAssembly (`src/call.rs`), as promises and async iterables.
 
+import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { DISPOSE } from "../common/dispose.js";
 import { PaxosError, ignore } from "../common/errors.js";
 import { onAbort } from "../common/waiting.js";
 import { Handle } from "./handle.js";
+
+/** The first and the longest pause after `Overloaded`, in milliseconds. */
+const [FIRST_PAUSE, LONGEST_PAUSE] = [100, 1000];
 
 /** The errors of nodes whose stores were taken out of their seats. */
 export const removals = new WeakSet();
@@ -35,6 +39,42 @@ export async function settle(begin, ...signals) {
     stop();
     call?.free();
   }
+}
+
+/**
+ * Repeats an attempt after `Overloaded` if there is a timeout. The caller must know that a repeat is safe.
+ *
+ * @param {any} tab
+ * @param {{ timeout: number, signal?: AbortSignal }} limits
+ * @param {(left: number) => Promise<any>} attempt Starts at once, and gets the time that is left.
+ */
+export async function retryOverloaded(tab, { timeout, signal }, attempt) {
+  const end = performance.now() + timeout;
+  for (let [left, pause] = [timeout, FIRST_PAUSE]; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
+    try {
+      return await attempt(left);
+    } catch (error) {
+      if (timeout === Infinity || error?.code !== "Overloaded") throw error;
+      // Thousands of calls may pause, which is too many listeners for `tab.leaving`.
+      const rest = (over) => tab.changes.until(() => tab.leaving.aborted, signal, over).catch(ignore);
+      await clock.within(Math.min((pause * (1 + Math.random())) / 2, end - performance.now()), () => error, rest);
+      signal?.throwIfAborted();
+      if (tab.leaving.aborted) return tab.fail(tab.leaving.reason);
+      left = end - performance.now();
+      if (left <= 0) throw error;
+    }
+  }
+}
+
+/**
+ * A request of the node that is safe to repeat after `Overloaded`.
+ *
+ * @param {any} tab
+ * @param {{ timeout: number, signal?: AbortSignal }} limits
+ * @param {(core: import("../glue.js").Node, left: number) => import("../glue.js").Call} begin
+ */
+export function timed(tab, limits, begin) {
+  return retryOverloaded(tab, limits, (left) => tab.request((core) => begin(core, left), limits.signal));
 }
 
 /** An iterable for `for await`. It is its own iterator, so it can be iterated over once. */

@@ -11,6 +11,7 @@ import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored, warnIgnored } from "../common/ignored.js";
 import { count, read, seatNumber, sessionId, text, version } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
+import { retryOverloaded, timed } from "./calls.js";
 import { Handle } from "./handle.js";
 import { fromCluster, hold, holdingOf } from "./held.js";
 import { holders, lock, query } from "./locks.js";
@@ -19,7 +20,7 @@ import { withQuorum } from "./quorum.js";
 import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
 import { adoptSession, markClosed, openSession } from "./session.js";
-import { ownMessages, untilLeave } from "./streams.js";
+import { listing, ownMessages, untilLeave } from "./streams.js";
 
 /** @typedef {import("../types/cluster.js").Cluster} Promised */
 
@@ -110,13 +111,14 @@ export class Cluster extends Handle {
       if (!holding) return core.put(bucket, bytes, item, leases, left);
       return core.putHeld(holding, bucket, bytes, item, leases, left);
     };
-    const run = (left) => tab.request((core) => put(core, left), signal);
+    const run = (left) => timed(tab, { timeout: left, signal }, put);
     return tab.admit(bytes, item, run, { timeout: end - performance.now(), signal });
   }
 
   async get(key, options) {
-    const { bucket, local = false, wait = false, timeout, signal } = read("get", options, `local wait ${KEY}`);
-    return this.#tab.request((core) => core.get(bucket, keyOf(key), local, wait, timeout), signal);
+    const { bucket, local = false, wait = false, ...limits } = read("get", options, `local wait ${KEY}`);
+    const bytes = keyOf(key);
+    return timed(this.#tab, limits, (core, left) => core.get(bucket, bytes, local, wait, left));
   }
 
   async erase(key, options) {
@@ -124,19 +126,22 @@ export class Cluster extends Handle {
     // The result of a get that found nothing must not make the erase unconditional.
     if (options && "ifVersion" in options) {
       const { generation, revision } = version(options.ifVersion, "options.ifVersion");
-      return this.#tab.request((core) => core.eraseVersion(bucket, keyOf(key), generation, revision, timeout), signal);
+      const [bytes, limits] = [keyOf(key), { timeout, signal }];
+      return timed(this.#tab, limits, (core, left) => core.eraseVersion(bucket, bytes, generation, revision, left));
     }
+    // Another seat may have erased the entry before one answers `Overloaded`. A repeat could erase the next entry.
     return this.#tab.request((core) => core.erase(bucket, keyOf(key), timeout), signal);
   }
 
   async owner(key, options) {
-    const { bucket, timeout, signal } = read("owner", options, KEY);
-    return this.#tab.request((core) => core.owner(bucket, keyOf(key), timeout), signal);
+    const { bucket, ...limits } = read("owner", options, KEY);
+    const bytes = keyOf(key);
+    return timed(this.#tab, limits, (core, left) => core.owner(bucket, bytes, left));
   }
 
   keys(prefix, options) {
-    const { bucket, timeout, signal } = read("keys", options, KEY);
-    return this.#tab.iterate((core) => core.keys(bucket, text(prefix ?? "", "prefix"), timeout), signal);
+    const { bucket, ...limits } = read("keys", options, KEY);
+    return listing(this.#tab, limits, (core, left) => core.keys(bucket, text(prefix ?? "", "prefix"), left));
   }
 
   watch(key, options) {
@@ -151,8 +156,8 @@ export class Cluster extends Handle {
   }
 
   async createBucket(name, options) {
-    const { droppable = false, timeout, signal } = read("createBucket", options, `droppable ${TIMED}`);
-    return this.#tab.request((core) => core.createBucket(text(name, "name"), droppable, timeout), signal);
+    const { droppable = false, ...limits } = read("createBucket", options, `droppable ${TIMED}`);
+    return timed(this.#tab, limits, (core, left) => core.createBucket(text(name, "name"), droppable, left));
   }
 
   async dropBucket(name, options) {
@@ -190,8 +195,8 @@ export class Cluster extends Handle {
   }
 
   async whereis(name, options) {
-    const { timeout, signal } = read("whereis", options, TIMED);
-    return this.#tab.request((core) => core.whereis(text(name, "name"), timeout), signal);
+    const limits = read("whereis", options, TIMED);
+    return timed(this.#tab, limits, (core, left) => core.whereis(text(name, "name"), left));
   }
 
   get session() {
@@ -203,13 +208,14 @@ export class Cluster extends Handle {
   }
 
   async resumeSession(session, options) {
-    const [{ timeout, signal }, tab] = [read("resumeSession", options, TIMED), this.#tab];
-    return adoptSession(tab, await tab.request((core) => core.resumeSession(sessionId(session), timeout), signal)).session;
+    const [limits, tab] = [read("resumeSession", options, TIMED), this.#tab];
+    const opened = await timed(tab, limits, (core, left) => core.resumeSession(sessionId(session), left));
+    return adoptSession(tab, opened).session;
   }
 
   async renewSession(session, options) {
-    const { timeout, signal } = read("renewSession", options, TIMED);
-    return this.#tab.request((core) => core.renewSession(sessionId(session), timeout), signal);
+    const limits = read("renewSession", options, TIMED);
+    return timed(this.#tab, limits, (core, left) => core.renewSession(sessionId(session), left));
   }
 
   async endSession(session, options) {
@@ -217,12 +223,19 @@ export class Cluster extends Handle {
     markClosed(tab, sessionId(session));
     const end = (late) => tab.request((core) => core.endSession(sessionId(session)), signal, late);
     const timedOut = () => new PaxosError(tab.timedOut().code, "timed out: the session may still be ended");
-    return clock.within(timeout, timedOut, end);
+    try {
+      return await retryOverloaded(tab, { timeout, signal }, (left) => clock.within(left, timedOut, end));
+    } catch (error) {
+      // The session may live on, and its later loss must not end `messages`.
+      markClosed(tab, sessionId(session), false);
+      throw error;
+    }
   }
 
   async monitor(session, options) {
     const { timeout, signal } = read("monitor", options, TIMED);
-    return this.#tab.call((core) => core.monitor(sessionId(session), timeout), signal);
+    const attempt = (left) => this.#tab.call((core) => core.monitor(sessionId(session), left), signal);
+    return retryOverloaded(this.#tab, { timeout, signal }, attempt);
   }
 
   async send(to, message, options) {
@@ -263,7 +276,8 @@ export class Cluster extends Handle {
     const ask = (late) => tab.call(() => asked.core.usage(), signal, late);
     // The seat that answers for the status may be gone by the second request.
     const usage = clock.within(Math.min(timeout, 1000), () => tab.timedOut(), ask).catch(ignore);
-    return { ...tab.show(await tab.request(() => asked.core.status(timeout), signal), asked), ...(await usage) };
+    const status = await timed(tab, { timeout, signal }, (_, left) => asked.core.status(left));
+    return { ...tab.show(status, asked), ...(await usage) };
   }
 
   statuses(options) {
@@ -320,8 +334,8 @@ class Election extends Handle {
   }
 
   async leader(options) {
-    const { timeout, signal } = read("leader", options, TIMED);
-    return this.#tab.request((core) => core.leader(this.#name, timeout), signal);
+    const limits = read("leader", options, TIMED);
+    return timed(this.#tab, limits, (core, left) => core.leader(this.#name, left));
   }
 
   async call(request, options) {

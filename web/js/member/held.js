@@ -9,7 +9,7 @@ import { PaxosError, ignore, invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { read } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
-import { Iteration } from "./calls.js";
+import { Iteration, retryOverloaded } from "./calls.js";
 import { whileQuorum } from "./cleanup.js";
 import { messages } from "./session.js";
 import { cannotDetach, hasTtl, startClaim } from "./tenure.js";
@@ -69,7 +69,8 @@ export async function hold(tab, take, { timeout, signal, session, value }, lock,
     tab.lockRequests.add(request);
     show?.(over.signal);
     try {
-      const owner = await tab.guard((stall) => take(end - performance.now(), signal, over.signal, stall));
+      const attempt = (left) => tab.guard((stall) => take(left, signal, over.signal, stall));
+      const owner = await retryOverloaded(tab, { timeout: end - performance.now(), signal }, attempt);
       if (!owner || !over.signal.aborted) return owner?.grant(session !== undefined);
       owner.lose("frozen");
     } catch (error) {

@@ -6,10 +6,11 @@ import { encode } from "../common/encode.js";
 import { invalid } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { read, text } from "../common/options.js";
-import { Iteration } from "./calls.js";
+import { Iteration, retryOverloaded } from "./calls.js";
 import { fromCluster, hold } from "./held.js";
 import { listQueue, takeInTurn } from "./queue_port.js";
 import { openSession } from "./session.js";
+import { listing } from "./streams.js";
 
 /** A request that has waited for so many milliseconds is shown to other tabs. Most are over before, and cost nothing more. */
 const SHOWN = 50;
@@ -65,7 +66,7 @@ function show(tab, request, over) {
 /** Who holds locks. */
 export function holders(tab, options) {
   const { timeout, signal } = read("locks", options, "timeout signal");
-  if (!tab.plan.queues) return tab.iterate((core) => core.locks(false, timeout), signal);
+  if (!tab.plan.queues) return listing(tab, { timeout, signal }, (core, left) => core.locks(false, left));
   let rows;
   return new Iteration(async (...signals) => {
     rows ??= (await listQueue(tab, timeout, ...signals)).held;
@@ -77,7 +78,7 @@ export function holders(tab, options) {
 /** Who holds locks, and who waits for them. */
 export async function query(tab, options) {
   const { timeout, signal } = read("query", options, "timeout signal");
-  if (!tab.plan.queues) return queryCluster(tab, timeout, signal);
+  if (!tab.plan.queues) return retryOverloaded(tab, { timeout, signal }, (left) => queryCluster(tab, left, signal));
   const { held, pending } = await listQueue(tab, timeout, signal);
   const describe = ({ name, mode, session }) => ({ name, mode, clientId: session ? clientOf(session) : tab.id });
   return { held: held.map((row) => ({ ...describe(row), fencingToken: row.token })), pending: pending.map(describe) };

@@ -6,6 +6,7 @@ import { PaxosError, invalid } from "../common/errors.js";
 import { KEEPALIVE, keepingTurn } from "../common/slow_update.js";
 import { queuesOf, updateInTurn } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
+import { timed } from "./calls.js";
 
 /** @typedef {import("./tab.js").Tab} Tab */
 /** @typedef {{ bucket: string, timeout: number, signal?: AbortSignal }} Options */
@@ -20,8 +21,8 @@ import { unlessAborted } from "../common/waiting.js";
  */
 export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal }, isGuess = false) {
   const item = encode(value);
-  const run = (/** @type {number} */ left) =>
-    tab.request((core) => core.swap(bucket, key, generation, revision, item, left, isGuess), signal);
+  const run = (/** @type {number} */ timeout) =>
+    timed(tab, { timeout, signal }, (core, left) => core.swap(bucket, key, generation, revision, item, left, isGuess));
   return tab.admit(key, item, run, { timeout, signal });
 }
 
@@ -41,7 +42,7 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   const timedOut = () => new PaxosError("Timeout", "the function of update took too long; nothing was changed");
   const limited = (/** @type {() => unknown} */ work, /** @type {() => Error} */ error) =>
     clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessAborted(work(), signal, late, tab.leaving));
-  const read = () => tab.request((core) => core.get(bucket, key, false, false, left()), signal);
+  const read = () => timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time));
   /** @type {import("../common/update.js").Found | undefined} An entry that may be outdated, until a write is sent. */
   let guess;
   /** @type {import("../common/update.js").Steps} */

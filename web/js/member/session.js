@@ -6,7 +6,7 @@ import { encode } from "../common/encode.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { read } from "../common/options.js";
 import { unlessAborted } from "../common/waiting.js";
-import { follow } from "./calls.js";
+import { follow, timed } from "./calls.js";
 import { whileQuorum } from "./cleanup.js";
 import { Handle } from "./handle.js";
 import { cannotDetach } from "./tenure.js";
@@ -36,8 +36,8 @@ export const messages = (tab, begin, signal) => tab.iterate(begin, signal, (rece
 
 /** Opens a session, or gives the tab's own. There is one object for each, however often it is asked for. */
 export async function openSession(tab, isOwn, { ttl = undefined, timeout, signal }) {
-  const open = (core) => (ttl === undefined ? core.session(isOwn, timeout) : core.ttlSession(ttl, timeout));
-  return adoptSession(tab, await tab.request(open, signal));
+  const open = (core, left) => (ttl === undefined ? core.session(isOwn, left) : core.ttlSession(ttl, left));
+  return adoptSession(tab, await timed(tab, { timeout, signal }, open));
 }
 
 /** Takes ownership of a session of the WebAssembly. */
@@ -48,10 +48,10 @@ export function adoptSession(tab, opened) {
   return tab.sessions.get(id);
 }
 
-/** @type {(tab: any, id: string) => void} Records that the application itself ends a session. */
-export function markClosed(tab, id) {
+/** Records whether the application itself ends a session. Once the session has ended, the mark is final. */
+export function markClosed(tab, id, isClosed = true) {
   const entry = tab.sessions.get(id);
-  if (entry) entry.isClosed = true;
+  if (entry) entry.isClosed = isClosed;
 }
 
 class Session extends Handle {

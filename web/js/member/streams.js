@@ -1,11 +1,12 @@
-// Streams that last as long as their member.
+// Streams that restart, or that last as long as their member.
 
+import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
-import { Iteration } from "./calls.js";
+import { Iteration, retryOverloaded } from "./calls.js";
 import { messages, openSession } from "./session.js";
 
 /** @import { Tab } from "./tab.js" */
-/** @typedef {{ session: { ended: Promise<void> }, isClosed?: true }} Own */
+/** @typedef {{ session: { ended: Promise<void> }, isClosed?: boolean }} Own */
 
 /**
  * Lets the application's own `leave()` end a stream without an error. A stream that starts later still fails, or a
@@ -61,4 +62,27 @@ export function ownMessages(tab, signal) {
     }
   };
   return new Iteration(take, signal, () => void mailbox?.received?.return(undefined));
+}
+
+/**
+ * A listing that starts again after `Overloaded`, unless that would repeat an item.
+ *
+ * @param {Tab} tab
+ * @param {{ timeout: number, signal?: AbortSignal }} limits
+ * @param {(core: Tab["node"]["core"], left: number) => any} begin
+ */
+export function listing(tab, { timeout, signal }, begin) {
+  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left), signal);
+  let [items, hasStarted] = [open(timeout), false];
+  if (timeout === Infinity) return items;
+  const start = (/** @type {number} */ left) => {
+    if (hasStarted) items = open(left);
+    hasStarted = true;
+    return items.next();
+  };
+  const take = async (/** @type {AbortSignal} */ ended) => {
+    const next = hasStarted ? items.next() : retryOverloaded(tab, { timeout, signal: anySignal(signal, ended) }, start);
+    return (await next).value;
+  };
+  return new Iteration(take, signal, () => void items.return(undefined));
 }

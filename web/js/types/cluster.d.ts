@@ -447,7 +447,10 @@ export interface Cluster extends Disposes {
   send(to: SessionLike, message: unknown, options?: TimedOptions): Promise<void>;
   /** Like `send`, and resolves to the answer. Rejected with `Refused` where the request was received and will not be answered. */
   call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
-  /** The messages to this tab's own `session`, and to each one that replaces it. Ends when the tab has left. */
+  /**
+   * The messages to this tab's own `session`, and to each one that replaces it. Ends when the tab has left, or itself
+   * ends the session with `close` or `endSession`.
+   */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
 
   /**

@@ -27,5 +27,8 @@ export type ErrorCode =
   | "Unsupported"
   /** The write would exceed a seat's `quota`, and has had no effect. */
   | "StoreFull"
-  /** More requests are in flight than the node takes. */
+  /**
+   * Too many requests are in flight, or a mailbox is full. With a `timeout`, calls retry until it ends, except messages
+   * and those that may have acted: a plain `erase`, `dropBucket`, `barrier`, `replace`, `resize`, a listing under way.
+   */
   | "Overloaded";

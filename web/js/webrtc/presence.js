@@ -6,7 +6,7 @@ import { encode } from "../common/encode.js";
 import { read } from "../common/options.js";
 import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
-import { Iteration } from "../member/calls.js";
+import { Iteration, retryOverloaded } from "../member/calls.js";
 import { tabOf } from "../member/cluster.js";
 import { Handle } from "../member/handle.js";
 import { withQuorum } from "../member/quorum.js";
@@ -83,9 +83,10 @@ function within(tab, { timeout, signal }, work) {
 
 /** @type {(tab: Tab, limits: Limits) => Promise<Member[]>} Includes the members without a value. */
 function registered(tab, limits) {
-  return within(tab, limits, async (signal) => {
+  const first = async (/** @type {AbortSignal} */ signal) => {
     for await (const members of lists(tab, () => true, signal)) return members;
-  });
+  };
+  return retryOverloaded(tab, limits, (timeout) => within(tab, { ...limits, timeout }, first));
 }
 
 /**

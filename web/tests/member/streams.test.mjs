@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { join } from "../../pkg/paxoskv.js";
+import { fakeLinks } from "../hooks/fakes.mjs";
 
 async function open(t) {
   const cluster = await join("demo", { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 });
@@ -46,4 +47,15 @@ test("leave ends open streams, but fails listings and later watches", async (t) 
   await Promise.all([cluster.leave(), ...waiting, ...starting]);
   await Promise.all(unread.map(drain));
   for (const items of [listing, cluster.watch("k")]) await assert.rejects(drain(items), { code: "Closed" });
+});
+
+test("messages outlast a session that the application failed to end", async (t) => {
+  const options = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000, links: fakeLinks() };
+  const [cluster, other] = [await join("two", { ...options, seat: 1 }), await join("two", { ...options, seat: [] })];
+  t.after(() => other.leave().then(() => cluster.leave()));
+  const [own, next] = [await cluster.session, cluster.messages().next()];
+  await assert.rejects(cluster.endSession(own, { signal: AbortSignal.abort() }), { name: "AbortError" });
+  await Promise.all([other.endSession(own.id), own.ended]);
+  await cluster.send(await cluster.session, "hello");
+  assert.equal((await next).value?.data, "hello");
 });

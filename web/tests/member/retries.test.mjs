@@ -1,0 +1,75 @@
+// What a member repeats by itself.
+
+import assert from "node:assert/strict";
+import files from "node:fs/promises";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { tabOf } from "../../pkg/member/cluster.js";
+import { PaxosError, join } from "../../pkg/paxoskv.js";
+
+const TIMED = { timeout: 600_000 };
+
+async function open(t, options) {
+  const alone = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000 };
+  const cluster = await join("demo", { ...alone, ...options });
+  t.after(() => cluster.leave());
+  return cluster;
+}
+
+function refuse() {
+  throw new PaxosError("Overloaded", "overloaded");
+}
+
+test("an update of just over a second finishes beside its client's endless updates", async (t) => {
+  const cluster = await open(t);
+  let [runs, isDone] = [0, false];
+  const slow = () => (assert(++runs < 6, "it starves"), sleep(1200, 0));
+  const rival = async () => {
+    while (!isDone) await cluster.update("k", () => sleep(10, 1));
+  };
+  await Promise.all([cluster.update("k", slow).finally(() => (isDone = true)), rival()]);
+});
+
+test("Overloaded is retried only where that is safe", async (t) => {
+  const cluster = await open(t);
+  const [{ core }, own] = [tabOf(cluster).node, await cluster.session];
+  const retried = {
+    put: () => cluster.set("k", 1, TIMED),
+    swap: () => cluster.update("k", () => 2, TIMED),
+    keys: async () => (await cluster.keys("", TIMED).next()).value,
+    eraseVersion: async () => cluster.erase("k", { ...TIMED, ifVersion: await cluster.get("k") }),
+    session: () => cluster.openSession(TIMED),
+    lock: () => cluster.lock("l", TIMED, () => true),
+  };
+  for (const [name, call] of Object.entries(retried)) {
+    const { mock } = t.mock.method(core, name);
+    mock.mockImplementationOnce(name === "keys" ? () => ({ next: refuse, free() {} }) : refuse);
+    assert(await call(), name);
+    assert.equal(mock.callCount(), 2, name);
+  }
+  for (const name of ["erase", "send"]) t.mock.method(core, name, refuse, { times: 1 });
+  await assert.rejects(cluster.erase("k", TIMED), { code: "Overloaded" });
+  await assert.rejects(cluster.send(own, 1, TIMED), { code: "Overloaded" });
+});
+
+test("retries end with the timeout, the signal or the member", async (t) => {
+  const cluster = await open(t);
+  t.mock.method(tabOf(cluster).node.core, "get", refuse);
+  await assert.rejects(cluster.get("k", { timeout: 150 }), { code: "Overloaded" });
+  await assert.rejects(cluster.get("k", { ...TIMED, signal: AbortSignal.timeout(10) }), { name: "TimeoutError" });
+  await Promise.all([assert.rejects(cluster.get("k", TIMED), { code: "Closed" }), cluster.leave()]);
+});
+
+test("the download of the build that is loaded on demand is retried", async (t) => {
+  const { readFile } = files;
+  let downloads = 0;
+  t.mock.method(files, "readFile", async (url, ...rest) => {
+    if (String(url).endsWith(".wasm") && ++downloads < 3) throw new TypeError("fetch failed");
+    return readFile(url, ...rest);
+  });
+  const secret = "0123456789abcdef";
+  await assert.rejects(open(t, { secret }), { code: "Refused" });
+  await open(t, { secret, ...TIMED });
+  assert.equal(downloads, 3);
+});
