@@ -69,6 +69,14 @@ async function releaseUnanswered(nodes, claim, session) {
   }
 }
 
+/** @type {(nodes: Nodes, claim: Claim, signal?: AbortSignal) => Promise<number | undefined>} */
+async function tokenOfHolder(nodes, { kind, name }, signal) {
+  const path = `/v1/${kind}${query({ prefix: name })}`;
+  /** @type {{ name: string, token: number }[]} */
+  const holders = (await nodes.send({ method: "GET", path, signal, limit: PATIENCE }))[kind];
+  return holders.find((holder) => holder.name === name)?.token;
+}
+
 /**
  * Waits for a claim, and moves to another node if the current one fails.
  *
@@ -139,7 +147,7 @@ async function acquire(nodes, claim, options) {
   let signal = through instanceof Session ? through.signal : undefined;
   claimsOf.get(idOf(through))?.add(claim);
   const id = options.session === undefined ? undefined : idOf(through);
-  const place = new Place();
+  const place = new Place(() => tokenOfHolder(nodes, claim, options.signal));
   const granted = request(nodes, claim, place, { ...options, session: id, signal: either(options.signal, signal) });
   granted.catch(() => finish(nodes, claim, String(id)));
   const { token, session, ttl_ms: ttl } = await granted.finally(() => place.leave());

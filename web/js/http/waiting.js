@@ -4,7 +4,8 @@
 // renewal or release could be sent. So a request needs a slot to wait, and calls without one poll.
 // A poll never gets a lock that has a queue, so those calls also take turns in one further slot.
 //
-// Each such turn of a lock request or campaign lasts 10 s longer than its last, so none starves.
+// A turn lasts 10 s, and 10 s longer after each one that the call lost to a new holder, so none starves. A call that
+// is parked behind one holder gains nothing from longer turns, and would only delay the others.
 
 import { after } from "../common/sleep.js";
 import { unlessAborted } from "../common/waiting.js";
@@ -18,7 +19,7 @@ export const POLL_PAUSE = 500;
 /** The longest that one poll delays the next, in milliseconds. */
 const TURN = 1000;
 
-/** The length of a call's first wait in the shared slot, and the growth of each further one, in milliseconds. */
+/** The length of a call's first wait in the shared slot, and the step by which waits grow, in milliseconds. */
 const SHARE = 10_000;
 
 /** @type {Set<string>} The slots that this page holds. */
@@ -32,9 +33,17 @@ let lastPlace = Promise.resolve();
 
 /** One call's place in the line for the shared slot. Its waits grow until one reaches the front of the node's queue. */
 export class Place {
-  #waits = 0;
+  #share = SHARE;
+  #findHolder;
+  /** @type {number | undefined} The holder's token after the last wait. */
+  #holder;
   /** @type {{ isFirst: boolean, leave?: (value?: unknown) => void } | undefined} */
   #entry;
+
+  /** @param {() => Promise<number | undefined>} findHolder Resolves to the holder's token, if it is listed. */
+  constructor(findHolder) {
+    this.#findHolder = findHolder;
+  }
 
   enter() {
     if (this.#entry) return;
@@ -47,7 +56,14 @@ export class Place {
 
   /** Returns how long the call may wait now, in milliseconds. It must leave afterwards. */
   use() {
-    return this.#entry?.isFirst ? SHARE * ++this.#waits : 0;
+    return this.#entry?.isFirst ? this.#share : 0;
+  }
+
+  /** Lengthens the next wait after a vain one, unless the holder is known to be the same. */
+  async adapt() {
+    const holder = await this.#findHolder().catch(() => undefined);
+    if (holder === undefined || holder !== (this.#holder ?? holder)) this.#share += SHARE;
+    this.#holder = holder;
   }
 
   leave() {
@@ -105,7 +121,16 @@ export async function waitOrPoll(kind, wait, signal, send, place) {
       return await send(wait);
     }
     const share = place?.use();
-    if (share) return await send(Math.min(wait, share)).finally(() => place?.leave());
+    if (place && share) {
+      try {
+        return await send(Math.min(wait, share));
+      } catch (error) {
+        if (share < wait && !signal?.aborted) place.adapt();
+        throw error;
+      } finally {
+        place.leave();
+      }
+    }
     place?.enter();
     // Polls take turns, or renewals would queue behind them. Also, simultaneous campaigns wait for their winner.
     const previous = lastTurn;
