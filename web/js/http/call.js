@@ -1,6 +1,7 @@
 // The time limit and the retries of one call of "paxoskv/http".
 
 import { sleep } from "../common/sleep.js";
+import { hidesRefusals } from "./contact.js";
 import { CLUSTER_ID } from "./identity.js";
 import { RETRY } from "./nodes.js";
 import { HttpError, isTransient, query, time } from "./request.js";
@@ -78,6 +79,9 @@ export async function call(nodes, { parameters, ...request }, { timeout, signal 
   const deadline = performance.now() + (timeout ?? PATIENCE);
   const left = () => Math.max(0, deadline - performance.now());
   const isRepeatable = request.method === "GET" || request.identify !== undefined;
+  if (!isRepeatable && timeout !== undefined && hidesRefusals()) {
+    request.probe = request.path + query({ bucket: parameters?.bucket, local: true });
+  }
   const longest = isRepeatable ? ATTEMPT : LONGEST;
   for (let [pause, isDoubtful] = [RETRY, false]; ; pause = Math.min(2 * pause, 1000)) {
     const share = Math.min(left(), timeout === undefined ? ATTEMPT : longest);

@@ -9,6 +9,7 @@
 import { after } from "../common/sleep.js";
 import { unlessAborted } from "../common/waiting.js";
 import { warn } from "../common/warn.js";
+import { Contact, TRUSTED } from "./contact.js";
 import { now } from "./expiry.js";
 import { CLUSTER_ID, Identity, MixedClusters } from "./identity.js";
 import { HttpError, attempt, either, isAbsent, isTransient } from "./request.js";
@@ -16,8 +17,7 @@ import { Codec } from "./values.js";
 
 /** @typedef {import("./request.js").Request} Request */
 
-/** In milliseconds: how long a node is trusted after a response, and how long it has to answer a readiness check. */
-const TRUSTED = 1000;
+/** How long a node has to answer a readiness check, in milliseconds. */
 const SLOW = 2000;
 
 /** The longest readiness check, in milliseconds: as long as a request without a timeout may take. */
@@ -34,6 +34,7 @@ const left = () => new HttpError({ code: "Closed", detail: "this client has left
 export class Nodes {
   hasLeft = false;
   #addresses;
+  #contacts;
   /** @type {Record<string, string>} */
   #headers;
   /** The index of the node to try first. */
@@ -59,6 +60,7 @@ export class Nodes {
    */
   constructor(addresses, { pass, typed = false }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
+    this.#contacts = addresses.map(() => new Contact());
     this.pass = pass?.trim();
     this.#headers = this.pass ? { authorization: `Bearer ${this.pass}` } : {};
     this.codec = new Codec(typed);
@@ -152,6 +154,7 @@ export class Nodes {
       const signal = either(request.signal, done, abandon.signal);
       this.supervise(String(this.#addresses[at]), signal, () => abandon.abort());
       try {
+        if (request.probe) await this.#probe(at, request.probe, signal);
         return await this.#attempt(at, { ...request, signal }, read);
       } catch (error) {
         abandon.abort();
@@ -163,6 +166,13 @@ export class Nodes {
         if (error.outcomeUnknown || attempts >= Math.max(count, isUnreachable ? ATTEMPTS : 1)) throw error;
       }
     }
+  }
+
+  /** @type {(at: number, fallback: string, signal: AbortSignal) => Promise<void>} */
+  async #probe(at, fallback, signal) {
+    const get = (/** @type {string} */ path) =>
+      this.#attempt(at, { method: "GET", path, signal }, (response) => void response.text().catch(() => {}));
+    await this.#contacts[at]?.confirm(get, fallback, signal);
   }
 
   /**
@@ -312,7 +322,8 @@ export class Nodes {
     if (isWrite && this.identity.id && this.#addresses.length > 1 && !this.#older.has(address)) {
       headers[CLUSTER_ID] = this.identity.id;
     }
-    const check = (/** @type {Response} */ { ok, status, headers }) => {
+    const check = (/** @type {Response} */ response) => {
+      const { ok, status, headers } = response;
       const id = headers.get(CLUSTER_ID);
       if (id) this.#older.delete(address);
       else if (ok) this.#older.add(address);
@@ -320,6 +331,7 @@ export class Nodes {
         warn(`${address} runs an older release: its locks end with it, and several erases can win`);
       }
       this.identity.check(address, id, isWrite && (ok || status >= 500));
+      this.#contacts[at]?.heard(request.path, response);
       if (!id && status === 404 && swapId?.endsWith(";retry")) {
         throw new HttpError({ code: "Unsupported", detail: `${address} cannot recognise a repeat: upgrade it` });
       }
@@ -331,6 +343,7 @@ export class Nodes {
       return body;
     } catch (error) {
       if (error instanceof HttpError && error.code === "NoQuorum") this.#noQuorum = error;
+      if (error instanceof HttpError && error.code === "Closed" && !request.signal?.aborted) this.#contacts[at]?.lost();
       throw error;
     }
   }

@@ -12,6 +12,7 @@ import { warn } from "../common/warn.js";
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
  * @property {number} [limit] The time for all attempts, in milliseconds.
+ * @property {string} [probe] A path to read first, unless the node is known to be reachable.
  * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds.
  * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  * @property {(response: Response) => Promise<Response>} [unwrap] Reads the actual response from a stream.

@@ -7,6 +7,7 @@ use tempfile::TempDir;
 
 in_both_browsers!(
     back_does_not_show_an_erased_value,
+    writes_with_a_timeout_outlast_a_restart,
     many_watches_leave_room_for_writes_and_renewals,
     waiting_calls_of_several_tabs_leave_room_for_writes_and_renewals,
     waiting_calls_leave_room_without_web_locks,
@@ -40,6 +41,23 @@ fn back_does_not_show_an_erased_value(kind: Kind) {
     cluster.run(1, &["erase", "k"]).done();
     tab.back();
     tab.shows("output", "vacant");
+}
+
+fn writes_with_a_timeout_outlast_a_restart(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let mut cluster = Cluster::up(&["--allow-origin", &site.origin()]);
+    cluster.run(2, &["put", "old", "1", "--erasable"]).done();
+    cluster.kill(1);
+    let tab = browser.tab(&site);
+    tab.run_with(
+        "const client = (await import('/pkg/http.js')).connect(given), timed = { timeout: 120000 };
+         window.writes = [client.put('a', 1, timed), client.set('b', 1, timed), client.erase('old', timed)];
+         await client.get('a').catch(() => {});",
+        json!(format!("http://{}", cluster.address(1))),
+    );
+    cluster.start(1);
+    let results = tab.run("return (await Promise.all(writes)).map((result) => result.won ?? result)");
+    assert_eq!(results, json!([true, true, true]));
 }
 
 fn many_watches_leave_room_for_writes_and_renewals(kind: Kind) {
