@@ -87,6 +87,10 @@ fn play_own_page(tabs @ [first, second, third]: [&Tab; 3], mut link: String) {
     third.shows("#winner", "Ready");
     assert_eq!(third.run("return (await pressLate()).won"), false);
     for (tab, rest) in [(first, "B, C"), (second, "C")] {
+        tab.run(
+            "const calls = [buzz.onclick, document.getElementById('name').oninput];
+             leave.addEventListener('click', () => calls.forEach((call) => call()))",
+        );
         choose(tab, "#leave", "Leave");
         tab.shows("body", "You have left");
         third.shows("#players", rest);

@@ -173,6 +173,7 @@ fn one_tab_has_the_socket(kind: Kind) {
     for (end, module) in CASES {
         let (site, (port, sockets)) = (Site::new(), sockets());
         let code = code.replace("wss://example.org", &format!("ws://127.0.0.1:{port}"));
+        let code = format!("window.leave = () => cluster.leave(); {code}");
         let open = || {
             let tab = browser.tab(&site);
             tab.run(LISTENS);
@@ -193,6 +194,7 @@ fn one_tab_has_the_socket(kind: Kind) {
         socket.send(", two".into()).unwrap();
         second.shows("body", "one, two");
         assert!(sockets.try_recv().is_err(), "there is one socket");
+        second.run("await leave(); await loaded");
     }
 }
 
