@@ -24,7 +24,12 @@ pub(super) fn address(tab: &Tab) -> String {
 pub(super) fn own_seat(tab: &Tab) -> Json {
     tab.shows("#quorum-text", "quorum: 3 of 3");
     tab.shows("#seats [data-state=self][title^=Store] .how", "this device");
-    tab.run("return document.querySelector('#seats [data-state=self]').title")
+    // After a slow reload, the device can lose its seat and take it again.
+    tab.run(
+        "const own = () => document.querySelector('#seats [data-state=self][title^=Store]');
+         while (!own()) await new Promise((later) => setTimeout(later, 30));
+         return own().title",
+    )
 }
 
 /// Makes Chromium's screen that of a small phone.
