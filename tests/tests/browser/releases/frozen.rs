@@ -233,11 +233,15 @@ fn the_entry_for_tabs_takes_ws_on_the_vite_development_server() {
 #[test]
 fn a_missing_ws_build_is_reported_with_its_address() {
     let made = bundle("esbuild", project_with_ws().path());
-    std::fs::remove_dir_all(made.path().join("ws")).unwrap();
+    let [served, hidden] = ["ws", "hidden"].map(|name| made.path().join(name));
+    std::fs::rename(&served, &hidden).unwrap();
     let (browser, site) = (Browser::start(Kind::Chromium), Site::of(made));
     let tab = browser.open(&site.url());
     tab.shows("output", "ready");
     let thrown = tab.throws("await paxos.join('any', { secret: 'a' })");
     assert_eq!(thrown.code.as_deref(), Some("Refused"), "{thrown}");
     assert!(thrown.message.contains(&format!("directory ws at {}ws/", site.url())), "{thrown}");
+    let joining = tab.start("await paxos.join('any', { secret: 'a', timeout: 60000 })");
+    std::fs::rename(hidden, served).unwrap();
+    joining.end();
 }
