@@ -241,7 +241,7 @@ fn a_missing_ws_build_is_reported_with_its_address() {
     let thrown = tab.throws("await paxos.join('any', { secret: 'a' })");
     assert_eq!(thrown.code.as_deref(), Some("Refused"), "{thrown}");
     assert!(thrown.message.contains(&format!("directory ws at {}ws/", site.url())), "{thrown}");
-    let joining = tab.start("await paxos.join('any', { secret: 'a', timeout: 60000 })");
+    tab.run("window.joining = paxos.join('any', { secret: 'a', timeout: 60000 })");
     std::fs::rename(hidden, served).unwrap();
-    joining.end();
+    tab.run("await joining");
 }
