@@ -44,6 +44,8 @@ export class Contact {
    */
   async confirm(get, fallback, signal) {
     while (!this.#isFresh && !signal.aborted) {
+      // In workerd, the probe of a cancelled request never settles.
+      if (isWorkerd()) this.#probe = undefined;
       this.#probe ??= this.#ask(get, fallback, signal).finally(() => (this.#probe = undefined));
       await unlessAborted(this.#probe, signal).catch((error) => signal.aborted || Promise.reject(error));
     }

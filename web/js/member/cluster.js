@@ -111,7 +111,10 @@ export class Cluster extends Handle {
       if (!holding) return core.put(bucket, bytes, item, leases, left);
       return core.putHeld(holding, bucket, bytes, item, leases, left);
     };
-    const run = (left) => timed(tab, { timeout: left, signal }, put);
+    // A seat may refuse one copy of a write-once put and execute another, so `Overloaded` proves nothing then.
+    const isSafe = leases.mutable || leases.overwrites || !tab.plan.mayRepeatFrames;
+    const run = (left) =>
+      isSafe ? timed(tab, { timeout: left, signal }, put) : tab.request((core) => put(core, left), signal);
     return tab.admit(bytes, item, run, { timeout: end - performance.now(), signal });
   }
 

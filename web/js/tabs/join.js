@@ -43,7 +43,7 @@ export function joinWith(imported, locate, loadMissingBuild) {
     return clock.within(options.timeout, late, async (timeout) => {
       const signals = [options.signal, timeout];
       const wasm = await loadWithin(begin, options, timeout);
-      const plan = makePlan(wasm, name, options, hasChosenSeat);
+      const plan = { ...makePlan(wasm, name, options, hasChosenSeat), mayRepeatFrames: Boolean(options.links) };
       warn(name, given ?? {}, plan);
       if (isFree) {
         const signal = anySignal(...signals);

@@ -449,7 +449,7 @@ export interface Cluster extends Disposes {
   call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
   /**
    * The messages to this tab's own `session`, and to each one that replaces it. Ends when the tab has left, or itself
-   * ends the session with `close` or `endSession`.
+   * ends the session with `close` or a successful `endSession`.
    */
   messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
 

@@ -29,6 +29,7 @@ export type ErrorCode =
   | "StoreFull"
   /**
    * Too many requests are in flight, or a mailbox is full. With a `timeout`, calls retry until it ends, except messages
-   * and those that may have acted: a plain `erase`, `dropBucket`, `barrier`, `replace`, `resize`, a listing under way.
+   * and those that may have acted: a plain `erase`, `dropBucket`, `barrier`, `replace`, `resize`, a listing under way,
+   * and a write-once `put` over custom `links`.
    */
   | "Overloaded";

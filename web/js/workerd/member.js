@@ -49,6 +49,7 @@ export async function startMember(name, options, voter) {
   const plan = makePlan(newInstance(report), name, all);
   // A spare never bootstraps. `Seat` restarts its node itself, so it needs none of `spare.js`, which runs a second one.
   Object.assign(plan, { isSpare: false, setup: { ...plan.setup, spare: plan.isSpare } });
+  Object.assign(plan, { mayRepeatFrames: Boolean(options.links) });
   warnAboutJoin(name, { autoReplace: options.autoReplace, secret: options.secret, quota: options.quota }, plan);
   const late = () => new PaxosError("Timeout", "timed out while joining: increase options.timeout");
   const tab = await clock.within(options.timeout, late, (/** @type {AbortSignal} */ timeout) =>

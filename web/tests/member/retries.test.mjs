@@ -35,8 +35,8 @@ test("Overloaded is retried only where that is safe", async (t) => {
   const cluster = await open(t);
   const [{ core }, own] = [tabOf(cluster).node, await cluster.session];
   const retried = {
-    put: () => cluster.set("k", 1, TIMED),
-    swap: () => cluster.update("k", () => 2, TIMED),
+    put: () => cluster.put("once", 1, TIMED),
+    swap: () => cluster.set("k", 1).then(() => cluster.update("k", () => 2, TIMED)),
     keys: async () => (await cluster.keys("", TIMED).next()).value,
     eraseVersion: async () => cluster.erase("k", { ...TIMED, ifVersion: await cluster.get("k") }),
     session: () => cluster.openSession(TIMED),
@@ -51,6 +51,13 @@ test("Overloaded is retried only where that is safe", async (t) => {
   for (const name of ["erase", "send"]) t.mock.method(core, name, refuse, { times: 1 });
   await assert.rejects(cluster.erase("k", TIMED), { code: "Overloaded" });
   await assert.rejects(cluster.send(own, 1, TIMED), { code: "Overloaded" });
+});
+
+test("a write-once put is not retried over links that may repeat it", async (t) => {
+  const cluster = await open(t, { seat: 1, links() {} });
+  t.mock.method(tabOf(cluster).node.core, "put", refuse, { times: 2 });
+  await assert.rejects(cluster.put("k", 1, TIMED), { code: "Overloaded" });
+  await cluster.set("k", 1, TIMED);
 });
 
 test("retries end with the timeout, the signal or the member", async (t) => {
