@@ -4,6 +4,7 @@
 
 import { agreeOnLocks } from "../browser/lock_ways.js";
 import { onFreeze, onHide, restored } from "../browser/page.js";
+import { clock } from "../common/clock.js";
 import { PaxosError, closed, ignore } from "../common/errors.js";
 import { Changes } from "../common/waiting.js";
 import { Room } from "../storage/room.js";
@@ -199,6 +200,8 @@ export class Tab {
 
   /** Rejects with an error. In a page that was left it would only be logged as uncaught, so it waits for the page's return. */
   fail = async (error) => {
+    // A node that has failed refuses calls a few microtasks before the tab learns why.
+    if (error?.code === "Closed" && !this.leaving.aborted) await clock.sleep(0, this.leaving);
     if (this.#restored) await this.#restored;
     throw this.#explain(error);
   };
