@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 
+import { clock } from "../../pkg/lib/clock.js";
 import { fakeStorage } from "../hooks/fakes.mjs";
 import { seated, until, world } from "./world.mjs";
 
@@ -121,4 +122,19 @@ describe("recover()", SUITE, () => {
     assert.ok((await room.lock("l", ({ fencingToken }) => fencingToken)) > token + 2 ** 50);
     await assert.rejects(room.put("large", "x".repeat(200)), { code: "TooLarge" });
   });
+});
+
+test("recover() does not fork a room that is briefly out of reach", SUITE, async (t) => {
+  const { open } = world(t);
+  const [host, guest] = [await open(), await open()];
+  await count(host);
+  await host.room.leave();
+  for await (const { quorum } of guest.room.statuses()) if (!quorum) break;
+  // On a busy machine, the host may need more than the 3 s that it has to return.
+  const sleep = clock.sleep.bind(clock);
+  t.mock.method(clock, "sleep", (time, signal) => sleep(time === 3_000 ? 60_000 : time, signal));
+  const forked = guest.room.recover({ ...ownBus(), storage: fakeStorage() }).then((room) => room.leave());
+  const refused = assert.rejects(forked, { code: "InvalidArgument", message: /has a quorum/ });
+  await Promise.all([refused, sleep(200).then(() => open(host))]);
+  assert.equal(await count(guest), 2);
 });
