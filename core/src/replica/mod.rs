@@ -103,6 +103,8 @@ pub struct Replica {
     status: Published,
     /// The known quotas, including this store's.
     quotas: Vec<dispatch::KnownQuota>,
+    #[cfg(feature = "rooms")]
+    notices: dispatch::Notices,
     /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
 }
@@ -202,6 +204,8 @@ impl Replica {
             compaction: Compaction::default(),
             status: Published::default(),
             quotas: Vec::new(),
+            #[cfg(feature = "rooms")]
+            notices: dispatch::Notices::default(),
             stopped: None,
             cx,
         };

@@ -8,9 +8,11 @@
 //! | `seating` | Sends the machine's requests to nodes, and feeds it the replies |
 //! | `machine` | The decisions, as a state machine without I/O or a clock |
 //! | `absence` | For how long a seat's device has been away |
+//! | `company` | Which other stores may still return |
 //! | `seats` | Questions about a status |
 
 mod absence;
+mod company;
 mod machine;
 mod seating;
 mod seats;

@@ -44,7 +44,7 @@ impl Seating {
         let mut report: Option<Standing> = None;
         let is_observing = self.0.borrow().machine.is_observing();
         if let Some(node) = node.filter(|_| !is_observing) {
-            let id = Standing::key(self.0.borrow().machine.leaving_for(host.now));
+            let id = Standing::key(self.0.borrow().machine.leaving_for(host));
             report = match node.request(Op::Peek { id }, Limit::None).await? {
                 Outcome::Value { entry, .. } => decode(entry.value.cbor()).ok(),
                 _ => None,

@@ -18,15 +18,17 @@ pub(crate) struct Standing {
     pub(crate) has_copy: bool,
     /// The seats and standbys, by their numbers in `status`, that have answered a recent ping: one bit for each.
     pub(crate) responsive: u32,
+    /// The stores that have announced that their devices leave, on links that were up since the last report.
+    pub(crate) leaving: Vec<StoreId>,
 }
 
-wire_struct!(Standing { status, store, seat, is_removed, is_settled, has_copy, responsive });
+wire_struct!(Standing { status, store, seat, is_removed, is_settled, has_copy, responsive, leaving });
 
 impl Standing {
     pub(crate) const BUCKET: &str = "$standing";
 
     /// The key at which a node reports this to its own handle. It is never decided. A ping is recent if it was
-    /// sent in the last `within` milliseconds.
+    /// sent in the last `within` milliseconds. Any time but 0 means that the device is leaving.
     pub(crate) fn key(within: u64) -> KeyId {
         KeyId::new(Bucket::system(Self::BUCKET), Key::from_canonical(encode(&within)))
     }

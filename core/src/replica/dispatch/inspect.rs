@@ -59,6 +59,8 @@ impl Replica {
             // Models have no watches, and observers are modelled separately.
             watches: _,
             remote: _,
+            #[cfg(feature = "rooms")]
+                notices: _,
         } = self;
         let Context {
             outbox,

@@ -38,6 +38,8 @@ mod stopping;
 mod timers;
 
 pub(super) use quotas::KnownQuota;
+#[cfg(feature = "rooms")]
+pub(super) use standing::Notices;
 
 use super::Replica;
 use super::peers::NewLink;

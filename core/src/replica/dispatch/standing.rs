@@ -7,8 +7,24 @@ use crate::replica::Replica;
 use crate::replica::client::{self, status};
 use crate::replica::runtime::Origin;
 use crate::settings::millis;
-use crate::types::{CallId, Entry, Generation, Standing, Status, Value};
+use crate::transport::LinkId;
+use crate::types::{CallId, Entry, Generation, Standing, Status, StoreId, Value};
 use crate::wire::{Message, Op, Outcome};
+
+/// The most received notices that are kept. A missing one only makes a device wait longer when it leaves.
+const MAX_NOTICES: usize = 32;
+
+/// The announcements of devices that leave for good. Goodbye is also sent for a reload or a restart.
+#[derive(Clone, Default)]
+pub(crate) struct Notices {
+    sent: Vec<LinkId>,
+    received: Vec<(LinkId, StoreId)>,
+}
+
+/// A notice is a request for a peer's [`Standing`]. Earlier releases treat it as a read, whose reply is ignored.
+pub(super) fn is_notice(op: &Op) -> bool {
+    matches!(op, Op::Peek { id } if id.is_in(Standing::BUCKET))
+}
 
 impl Replica {
     /// Answers the call and returns true if it requests the [`Standing`].
@@ -16,8 +32,13 @@ impl Replica {
         let Op::Peek { id } = op else { return false };
         let Some(seat) = self.cx.me.seat.filter(|_| id.is_in(Standing::BUCKET)) else { return false };
         let status = status::current(&self.cx, &self.membership, &self.peers);
+        let within = decode(id.key()).unwrap_or(0);
+        if within > 0 {
+            self.send_notices();
+        }
         let standing = Standing {
-            responsive: self.check_responsive(&status, decode(id.key()).unwrap_or(0)),
+            leaving: self.notices.received.iter().map(|(_, store)| *store).collect(),
+            responsive: self.check_responsive(&status, within),
             status,
             store: self.cx.me.store,
             seat,
@@ -25,10 +46,28 @@ impl Replica {
             is_settled: self.membership.previous().is_none(),
             has_copy: self.store.has_copy(),
         };
+        self.notices.received.retain(|(link, _)| self.peers.has(*link));
         let entry = Entry { value: Value::from_wire(&standing), ..Entry::of_end() };
         let outcome = Outcome::Value { entry, generation: Generation(0), won: false };
         client::respond(&mut self.cx, Origin::Own(call), outcome);
         true
+    }
+
+    fn send_notices(&mut self) {
+        let links = self.peers.seat_links();
+        for link in links.iter().filter(|link| !self.notices.sent.contains(link)) {
+            let op = Op::Peek { id: Standing::key(0) };
+            self.cx.outbox.send(&[*link], &Message::Request { number: u64::MAX, op, patience: None });
+        }
+        self.notices.sent = links;
+    }
+
+    pub(super) fn record_notice(&mut self, link: LinkId) {
+        if let Some(claim) = self.peers.hello(link).and_then(|hello| hello.claim)
+            && self.notices.received.len() < MAX_NOTICES
+        {
+            self.notices.received.push((link, claim.store));
+        }
     }
 
     /// Returns [`Standing::responsive`], and pings the other stores.

@@ -1,6 +1,7 @@
 //! The decisions of a device that leaves.
 
 use super::{Action, Decision, Machine, Node};
+use crate::room::company::REMEMBERED;
 use crate::room::{Millis, seats};
 use crate::types::{NextRoster, Standing, Status, StoreId};
 
@@ -9,6 +10,9 @@ const GRACE: Millis = 3_000;
 
 /// How long it waits for one whose link has just closed, because either of them has slept or is reloading.
 const RECONNECT: Millis = 6_000;
+
+/// How long the last device stays after the others, because a standby that leaves needs an answer from a seat.
+const LINGER: Millis = 1_000;
 
 /// How long a hand-over may make no progress, and how long it may take. The store then keeps what it has.
 const STALLED: Millis = 10_000;
@@ -52,7 +56,7 @@ impl Machine {
         if !status.quorum {
             // After a reload, the links may not be up yet.
             let is_new = self.is_within(GRACE, self.started_at) || self.is_within(RECONNECT, self.linked_at);
-            return finish_if(!(shrink && is_new));
+            return finish_if(!(shrink && is_new || self.has_just_resumed()));
         }
         let has_standby = seats::standbys(status).next().is_some();
         // A dead device stays listed until its link times out, so a successor must have answered since `leave()`.
@@ -79,19 +83,35 @@ impl Machine {
         self.propose(status, Some(next))
     }
 
+    /// Whether the store came with its seat, from a reload or another tab, and may have yet to reach a successor.
+    fn has_just_resumed(&self) -> bool {
+        self.policy.replace_after.is_some() && self.is_within(GRACE, self.resumed_at)
+    }
+
     fn expects_standby(&self, status: &Status) -> bool {
         // Each of the other seats' devices has an observer too.
         let has_guests = status.observers as usize >= status.up();
         if status.cluster_size > 1 {
-            return has_guests && self.policy.replace_after.is_some() && !self.has_waited(GRACE);
+            return has_guests && self.policy.replace_after.is_some() && !self.has_waited(GRACE)
+                || self.has_just_resumed();
+        }
+        if !self.policy.shrink {
+            return false;
+        }
+        if has_guests && !self.has_waited(GRACE) {
+            return true;
+        }
+        let (recently, linking) = if has_guests { (REMEMBERED, RECONNECT) } else { (STALLED, GRACE) };
+        if self.company.has_left(self.host.now.saturating_sub(recently)) {
+            // A node that has restarted may have yet to meet the devices that had no store.
+            return self.is_within(LINGER, self.company.left_at) || self.is_within(linking, self.started_at);
         }
         // If the room has just shrunk or this tab has reloaded, the other devices have yet to connect again.
         let (after_change, after_start) =
             if has_guests { (STALLED_ALONE, STALLED) } else { (STALLED, GRACE) };
         let is_recent =
             self.is_within(after_change, self.changed_at) || self.is_within(after_start, self.started_at);
-        let may_return = self.is_within(RECONNECT, self.linked_at);
-        self.policy.shrink && (is_recent || may_return || has_guests && !self.has_waited(GRACE))
+        is_recent || self.is_within(RECONNECT, self.linked_at)
     }
 
     /// For a store without a seat. A room that shrinks may be about to depend on it, so the device stops its node,

@@ -13,6 +13,7 @@ mod staying;
 mod tests;
 
 use super::absence::Absence;
+use super::company::Company;
 use super::{Millis, seats};
 use crate::types::{Epoch, NextRoster, Seat, Standing, Status, StoreId};
 
@@ -140,6 +141,7 @@ pub(super) struct Machine {
     /// The seat that a roster has given to the store, which the store itself may not have learned.
     given: Option<Seat>,
     absence: Absence,
+    company: Company,
     asking: Request,
     deciding: Request,
     /// Consecutive proposals that have timed out.
@@ -152,6 +154,8 @@ pub(super) struct Machine {
     changed_at: Option<Millis>,
     /// When the linked node was started. Its links take a while.
     started_at: Option<Millis>,
+    /// The same, if the store already had a seat when it was opened.
+    resumed_at: Option<Millis>,
     /// When that node last had a link to another store.
     linked_at: Option<Millis>,
     departure: Departure,
@@ -177,9 +181,10 @@ impl Machine {
         self.node == Node::Observer
     }
 
-    /// The time since the device began to leave, or 0.
-    pub(super) fn leaving_for(&self, now: Millis) -> Millis {
-        if self.host.is_leaving { now.saturating_sub(self.departure.started_at) } else { 0 }
+    /// The time since the device began to leave. It is 0 only if the device stays.
+    pub(super) fn leaving_for(&self, host: Host) -> Millis {
+        let since = if self.host.is_leaving { self.departure.started_at } else { host.now };
+        host.now.saturating_sub(since).max(host.is_leaving.into())
     }
 
     /// Ends a [`Decision::Ask`].
@@ -219,6 +224,7 @@ impl Machine {
             self.departure.started_at += slept;
             self.departure.progress_at += slept;
             self.linked_at = self.linked_at.map(|at| at + slept);
+            self.company.discount_sleep(slept);
         }
         if !self.host.is_leaving {
             (self.departure.started_at, self.departure.progress_at) = (host.now, host.now);
@@ -243,10 +249,12 @@ impl Machine {
         if report.status.up() > 1 || seats::standbys(&report.status).next().is_some() {
             self.linked_at = Some(self.host.now);
         }
+        self.company.record(&report, self.host.now);
         self.own = Some(report);
     }
 
     fn switch(&mut self, action: Action) -> Decision {
+        self.resumed_at = (self.node == Node::Unlinked && self.given.is_some()).then_some(self.host.now);
         self.node = match action {
             Action::Inspect => Node::Unlinked,
             Action::Start(_) => Node::Linked,

@@ -25,6 +25,7 @@ fn standing(own: u8, stores: u8) -> Standing {
         is_settled: true,
         has_copy: true,
         responsive: !(1 << own),
+        leaving: Vec::new(),
     }
 }
 

@@ -37,6 +37,9 @@ const MAX_SILENT_PAUSE: Millis = 4_000;
 /// The time in which a seat must have moved, after which the next device may go.
 const MAX_REPAIR: Millis = 10_000;
 
+/// The longest `leave()` of the last device, when the others have left a few seconds apart.
+const MAX_LAST_LEAVE: Millis = 1_000;
+
 /// The limit on everything else.
 const EVENTUALLY: Millis = 120_000;
 
@@ -174,7 +177,35 @@ impl Room {
             self.world.log(format_args!("all return"));
             self.present.extend(self.away.drain(..).map(|device| device.open(false)));
         }
-        Ok(self.settle(EVENTUALLY).await?.epoch.0)
+        let rosters = self.settle(EVENTUALLY).await?.epoch.0;
+        if self.world.policy.shrink && !is_chaotic {
+            self.disband().await?;
+        }
+        Ok(rosters)
+    }
+
+    /// All leave in turn. The last device must not wait for the others, and must have the room when it returns.
+    async fn disband(self) -> Result<(), String> {
+        let Self { world, mut present, writers, counting, .. } = self;
+        drop((counting, writers));
+        world.sleep(MAX_REPAIR).await;
+        // A device that leaves while a shrink empties its store cannot announce it, and so may be reloading.
+        let (pause, limit) =
+            world.dice.borrow_mut().one_of([(0, 11_000), (500, 11_000), (3_000, MAX_LAST_LEAVE)]);
+        loop {
+            let tab = present.remove(world.between(1, present.len() as u64) as usize - 1);
+            let (device, start) = (tab.device.clone(), world.now());
+            world.log(format_args!("Leave {} for good", device.number));
+            tab.leave().await;
+            if present.is_empty() {
+                let (took, tab) = (world.now() - start, device.open(false));
+                return match tab.observer.cluster.put("last", &0).timeout(Duration::from_secs(10)).await {
+                    Ok(_) if took <= limit => Ok(()),
+                    put => Err(format!("the last device left in {took} ms, and then got {put:?}")),
+                };
+            }
+            world.sleep(pause).await;
+        }
     }
 
     /// Opens the room on a new device, or on one that was there before.
