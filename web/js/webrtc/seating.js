@@ -82,13 +82,16 @@ export class Seating {
   async hold() {
     const [tab, over] = [this.#tab, new AbortController()];
     let awake = new AbortController();
+    let passesStore = false;
     onFreeze((/** @type {boolean} */ isFrozen) => isFrozen && awake.abort(), over.signal);
     onHide(() => over.abort(), over.signal);
     deferDeletion(tab, over.signal);
     onAbort([tab.leaving], async () => {
-      this.#isLeaving = this.handsOver && this.hasStore && !(await isStoreAwaited(tab));
-      if (this.#isLeaving) tab.changed();
-      else over.abort();
+      if (!this.handsOver || !this.hasStore) return over.abort();
+      passesStore = await isStoreAwaited(tab);
+      if (passesStore) return awake.abort();
+      this.#isLeaving = true;
+      tab.changed();
     });
     try {
       while (!tab.leaving.aborted) {
@@ -97,6 +100,11 @@ export class Seating {
         if (tab.plan.storage) await this.#serve(over.signal);
         else await withStore(tab.plan.name, anySignal(over.signal, awake.signal), (turn) => this.#serve(turn));
       }
+      if (!passesStore) return;
+      // The other tab may leave before its turn begins. The store then comes back, and this tab hands the seat over.
+      [this.#isLeaving, awake] = [true, new AbortController()];
+      const signal = anySignal(over.signal, awake.signal);
+      await withStore(tab.plan.name, signal, (turn) => this.#serve(turn), () => over.abort());
     } catch (error) {
       tab.leave(/** @type {any} */ (error));
     } finally {

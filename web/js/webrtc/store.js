@@ -57,15 +57,19 @@ export async function emptyStore(tab) {
  * Runs `work` once it is this tab's turn. A phone may suspend a tab without notice, so a silent tab's turn is taken by
  * force. The store's opening then fences that tab, and the signal given to its `work` is aborted.
  *
- * @type {(name: string, signal: AbortSignal, work: (signal: AbortSignal) => Promise<void>) => Promise<void>}
+ * @param {string} name
+ * @param {AbortSignal} signal
+ * @param {(signal: AbortSignal) => Promise<void>} work
+ * @param {() => void} [onTaken] Called whenever another tab confirms that it has the store.
  */
-export async function withStore(name, signal, work) {
+export async function withStore(name, signal, work, onTaken) {
   /** @type {{ release: () => void, lost: AbortSignal } | undefined} */
   let lock;
   let missed = 0;
   const channel = new Channel(`paxoskv/${name}/store`, (/** @type {unknown} */ message) => {
     if (message === "pong") missed = 0;
     else if (lock) channel.post("pong");
+    if (message === "pong" && !lock) onTaken?.();
   });
   const wait = (/** @type {AbortSignal} */ late) =>
     waitForAny(name, [SLOT], anySignal(signal, late)).catch((error) => {
@@ -77,6 +81,7 @@ export async function withStore(name, signal, work) {
       channel.post("ping");
       lock = await (missed++ < PINGS ? clock.within(PING_INTERVAL, ignore, wait) : takeByForce(name, SLOT));
     }
+    signal.throwIfAborted();
     channel.post("pong");
     await work(anySignal(signal, lock.lost));
   } catch (error) {
@@ -87,7 +92,7 @@ export async function withStore(name, signal, work) {
   }
 }
 
-/** @param {Tab} tab Whether another tab of this device waits for its turn, and neither hangs nor leaves too. */
+/** @param {Tab} tab Whether another tab of this device waits for its turn, and does not hang. */
 export async function isStoreAwaited({ plan }) {
   const locks = plan.storage ? undefined : await navigator.locks.query().catch(() => undefined);
   if (!locks?.pending?.some(({ name }) => name === `paxoskv/${plan.name}/seat/${SLOT}`)) return false;

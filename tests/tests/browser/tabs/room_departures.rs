@@ -100,6 +100,22 @@ fn the_only_seat_moves_after_an_awkward_leave() {
 }
 
 #[test]
+fn the_seat_moves_if_a_second_tab_leaves_just_before_its_turn() {
+    in_room("shrink: true", "", |[creator, guest]| {
+        creator.run(
+            "const second = await (await import('/pkg/webrtc.js')).join(cluster.ticket);
+             const channel = new BroadcastChannel(`paxoskv/${cluster.name}/store`);
+             const ping = () => new Promise((done) => (channel.onmessage = ({ data }) => data === 'ping' && done()));
+             await ping();
+             await new Promise((resolve) => setTimeout(resolve, 100));
+             await Promise.all([cluster.leave(), ping().then(() => second.leave())]);",
+        );
+        creator.close();
+        assert_eq!(count(&guest), 3);
+    });
+}
+
+#[test]
 fn a_tab_without_a_goodbye_is_noticed_before_any_timeout() {
     in_room("", "peerTimeout: 60_000", |[a, b, c]| {
         b.up(3);
