@@ -31,7 +31,8 @@ const MAX_PRESENT: usize = 6;
 /// The longest write during a `leave()` or after a tab has closed.
 const MAX_PAUSE: Millis = 2_000;
 
-/// The same after a device has gone silent, when a write may have to time out at its seat.
+/// The same after a device has gone silent. If the room shrinks while an observer still has its link to a dead seat 1,
+/// a write can go there, and moves on only after its timeout of 2 s.
 const MAX_SILENT_PAUSE: Millis = 4_000;
 
 /// The time in which a seat must have moved, after which the next device may go.
