@@ -4,7 +4,7 @@ use super::{Millis, seats};
 use crate::types::{SeatState, Standing, StoreId};
 
 /// How long a store is remembered after it was last linked.
-pub(super) const REMEMBERED: Millis = 30_000;
+const REMEMBERED: Millis = 30_000;
 
 #[derive(Default)]
 pub(super) struct Company {
@@ -27,7 +27,7 @@ impl Company {
         let linked = own.status.seats.iter().filter(|of| of.is_up() || of.state == SeatState::Waiting);
         let stays = |store: &StoreId| *store != own.store && !own.leaving.contains(store);
         for store in linked.filter_map(|of| of.store).filter(stays) {
-            // A removed store is emptied, so its device returns with a new one.
+            // A removed store is emptied, so its device returns with a new one. A visitor can be mistaken for it.
             let emptied = || self.staying.iter().position(|seen| seen.had_seat && !has_seat(seen.store));
             if let Some(index) = self.staying.iter().position(|seen| seen.store == store).or_else(emptied) {
                 self.staying.swap_remove(index);
@@ -44,8 +44,8 @@ impl Company {
         self.staying.iter_mut().for_each(|seen| seen.at += slept);
     }
 
-    /// Whether there have been other stores, and all that were linked from `since` on have announced that they leave.
-    pub(super) fn has_left(&self, since: Millis) -> bool {
-        self.left_at.is_some() && self.staying.iter().all(|seen| seen.at < since)
+    /// Whether there have been other stores, and all recent ones have announced that they leave.
+    pub(super) fn has_left(&self) -> bool {
+        self.left_at.is_some() && self.staying.is_empty()
     }
 }

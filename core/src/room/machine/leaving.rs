@@ -1,7 +1,6 @@
 //! The decisions of a device that leaves.
 
 use super::{Action, Decision, Machine, Node};
-use crate::room::company::REMEMBERED;
 use crate::room::{Millis, seats};
 use crate::types::{NextRoster, Standing, Status, StoreId};
 
@@ -101,10 +100,9 @@ impl Machine {
         if has_guests && !self.has_waited(GRACE) {
             return true;
         }
-        let (recently, linking) = if has_guests { (REMEMBERED, RECONNECT) } else { (STALLED, GRACE) };
-        if self.company.has_left(self.host.now.saturating_sub(recently)) {
+        if !has_guests && self.company.has_left() {
             // A node that has restarted may have yet to meet the devices that had no store.
-            return self.is_within(LINGER, self.company.left_at) || self.is_within(linking, self.started_at);
+            return self.is_within(LINGER, self.company.left_at) || self.is_within(GRACE, self.started_at);
         }
         // If the room has just shrunk or this tab has reloaded, the other devices have yet to connect again.
         let (after_change, after_start) =

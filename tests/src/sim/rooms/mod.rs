@@ -189,7 +189,7 @@ impl Room {
     async fn disband(self) -> Result<(), String> {
         let Self { world, mut present, writers, counting, .. } = self;
         drop((counting, writers));
-        world.sleep(MAX_REPAIR).await;
+        world.sleep(30_000).await; // Until closed tabs are no longer expected back.
         // A device that leaves while a shrink empties its store cannot announce it, and so may be reloading.
         let (pause, limit) =
             world.dice.borrow_mut().one_of([(0, 11_000), (500, 11_000), (3_000, MAX_LAST_LEAVE)]);
