@@ -27,7 +27,10 @@ const NOTICE_AFTER: Duration = Duration::from_secs(10);
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The goodbye is sent at once. A command holds no session, so it need not wait for a frozen seat to confirm it.
-const LEAVE_TIMEOUT: Duration = Duration::from_millis(10);
+const LEAVE_TIMEOUT: Duration = Duration::from_millis(1);
+
+/// The kernel does not close a QUIC connection when its process exits, so that needs time for a reply.
+const LIBP2P_LEAVE_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// Connects, runs the operation and prints its result.
 pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Result<Exit, Failure> {
@@ -61,7 +64,9 @@ pub(crate) async fn run(operation: Operation, connection: ConnectionArgs) -> Res
         done => done,
     };
     warn_of_other_size(&node, &connection).await;
-    tokio::time::timeout(LEAVE_TIMEOUT, node.leave()).await.ok();
+    let has_libp2p = addresses.iter().any(|address| address.starts_with('/'));
+    let limit = if has_libp2p { LIBP2P_LEAVE_TIMEOUT } else { LEAVE_TIMEOUT };
+    tokio::time::timeout(limit, node.leave()).await.ok();
     done.map(|()| Exit::Done)
 }
 
