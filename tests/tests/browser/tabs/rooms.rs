@@ -68,6 +68,8 @@ fn tabs_share_one_seat_until_the_room_is_deleted(kind: Kind) {
     second.put("k", json!(1));
     assert_eq!(second.run("return (await cluster.status()).seats.length"), 1);
     second.run("await until(cluster.networks(), ({ peers }) => peers[0]?.seat === 1)");
+    // Let the put's deferred write finish. WebKit can leak the connection of a tab that closes during a commit.
+    first.run("await new Promise((later) => setTimeout(later, 500))");
     first.close();
     second.sits(1);
     assert_eq!(second.get("k")["value"], 1);
