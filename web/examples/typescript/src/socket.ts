@@ -3,6 +3,8 @@
 import { PaxosError, join } from "paxoskv";
 
 let cluster = await join("app");
+let hidden;
+addEventListener("pagehide", () => (hidden = cluster));
 const news = new BroadcastChannel("news");
 news.onmessage = ({ data }) => document.body.append(data);
 
@@ -24,6 +26,7 @@ for (;;) {
     });
   } catch (error) {
     if (!(error instanceof PaxosError)) throw error;
+    if (error.code === "Closed" && cluster !== hidden) break; // your own leave()
     if (error.code !== "LeaseEnded") {
       console.warn(error); // the browser may have deleted the site's data
       await cluster.leave();
