@@ -11,7 +11,7 @@ use crate::transport::LinkId;
 use crate::types::{CallId, Entry, Generation, Standing, Status, StoreId, Value};
 use crate::wire::{Message, Op, Outcome};
 
-/// The most received notices that are kept. A missing one only makes a device wait longer when it leaves.
+/// How many received notices are kept at most. A missing one only makes a device wait longer when it leaves.
 const MAX_NOTICES: usize = 32;
 
 /// The announcements of devices that leave for good. Goodbye is also sent for a reload or a restart.
