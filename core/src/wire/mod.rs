@@ -21,7 +21,7 @@ pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use reservation::Reservation;
 
 /// The newest protocol version that this release supports. A link uses the newest that both sides support.
-pub const PROTOCOL: u32 = 9;
+pub const PROTOCOL: u32 = 10;
 
 /// The oldest protocol version that this release supports. Nodes with no version in common refuse each other.
 pub const OLDEST_PROTOCOL: u32 = 6;
