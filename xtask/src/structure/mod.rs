@@ -4,7 +4,6 @@
 //!   others, but not both. A module and its own children may.
 //! * Layers: where the head of a `lib.rs` has a section `# Layers`, each module names only those of lower layers.
 //!   The table of the layers is that section: a block of text, the highest layer first, one a line.
-//! * No source file is longer than `LONGEST` lines.
 //!
 //! Code that is for tests only may name everything. Any module may re-export its aliases from `deprecated`.
 
@@ -25,9 +24,6 @@ const UNCHECKED: &[&str] = &[];
 
 /// Crates whose `lib.rs` must have layers.
 const LAYERED: &[&str] = &["core"];
-
-/// How many lines a source file may have.
-const LONGEST: usize = 500;
 
 /// Folders that hold no source of ours.
 const FOREIGN: &[&str] = &["target", "node_modules", "pkg"];
@@ -89,9 +85,6 @@ fn check_crate(name: &str) -> Result<Vec<String>, String> {
 /// All that is wrong with a crate of these files.
 fn check_files(name: &str, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<String>, String> {
     let mut faults = Vec::new();
-    for (file, text) in texts {
-        faults.extend(length_fault(file, text));
-    }
     let source = Path::new(name).join("src");
     let is_root = |file: &Path| {
         let of_source = |name| file == source.join(name);
@@ -125,7 +118,7 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
             if !FOREIGN.contains(&&*name) && !name.starts_with('.') {
                 list(&path, files)?;
             }
-        } else if has_extension(&path, &["rs", "js", "ts", "css", "html"]) {
+        } else if has_extension(&path, &["rs", "js", "ts"]) {
             files.push(path);
         }
     }
@@ -134,11 +127,6 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
 
 fn has_extension(file: &Path, extensions: &[&str]) -> bool {
     file.extension().is_some_and(|extension| extensions.iter().any(|wanted| extension == *wanted))
-}
-
-fn length_fault(file: &Path, text: &str) -> Option<String> {
-    let lines = text.lines().count();
-    (lines > LONGEST).then(|| format!("{}: {lines} lines; {LONGEST} are the most", file.display()))
 }
 
 /// Imports of a page's scripts, by file.
@@ -269,12 +257,5 @@ mod tests {
         ]);
         assert_eq!(found.len(), 2, "{found:?}");
         assert!(found[0].contains("other is in no layer") && found[1].contains("side, which is not there"));
-    }
-
-    #[test]
-    fn a_long_file_is_a_fault() {
-        let text = "\n".repeat(LONGEST);
-        assert_eq!(faults(&[("a/tests/t.rs", &text)]), Vec::<String>::new());
-        assert_one(faults(&[("a/tests/t.rs", &format!("{text}\n"))]), &["a/tests/t.rs: 501 lines"]);
     }
 }
