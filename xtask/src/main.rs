@@ -41,7 +41,7 @@ enum Task {
     },
     /// Run tests for Windows under Wine, which `release` does, too
     Windows,
-    /// Check the structure: import circles, layers, long files.
+    /// Check the structure: import circles and layers.
     Structure {
         /// The folders of the crates to check [default: those that CI checks]
         crates: Vec<String>,
