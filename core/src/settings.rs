@@ -121,7 +121,7 @@ pub struct Settings {
     ///
     /// Default: `false`.
     pub yields_to_newer: bool,
-    /// Whether this node supports protocol version 6, in addition to versions 7 to 9. Disable it if your program
+    /// Whether this node supports protocol version 6, in addition to the later ones. Disable it if your program
     /// cannot work alongside nodes of version 6. They are then refused, or [stop](Self::yields_to_newer).
     ///
     /// Default: `true`.

@@ -131,8 +131,10 @@ impl World {
             return Ok(frame);
         }
         let mut messages = read_frame(&frame).map_err(|e| format!("a node sent a malformed frame: {e}"))?;
-        let is_shared =
-            |message: &Message| matches!(message, Message::ShareVote { .. } | Message::Voted { .. });
+        let is_shared = |message: &Message| {
+            matches!(message, Message::ShareVote { .. } | Message::Voted { .. })
+                && first_version(message) > sender.min(receiver)
+        };
         if messages.iter().any(is_shared) && to.is_some_and(|to| self.is_at_end(link, to)) {
             return Err(format!("host {from} shares a vote with an earlier release"));
         }
