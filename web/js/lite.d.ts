@@ -113,5 +113,8 @@ export interface Cluster extends Disposes {
   leave(): Promise<void>;
 }
 
-/** Joins the tabs of this browser that go by that name. */
-export function join(name: string, options?: TimedOptions & { transport?: "tabs" | undefined }): Promise<Cluster>;
+/** Joins the tabs of this browser that go by that name. With `throwOnLeave`, `leave()` fails open loops. */
+export function join(
+  name: string,
+  options?: TimedOptions & { transport?: "tabs" | undefined; throwOnLeave?: boolean | undefined },
+): Promise<Cluster>;

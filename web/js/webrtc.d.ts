@@ -16,22 +16,21 @@ export interface Signalling {
 
 type IceServers = readonly { urls: string | string[]; username?: string; credential?: string }[];
 
-type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota";
+type Shared = "persist" | "heartbeat" | "maxKey" | "maxValue" | "quota" | "throwOnLeave";
 
 /** The ticket carries `sessionGrace`, `suspendAfter`, `maxKey`, `maxValue` and `shrink`: `join` refuses others. */
 export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   /** The address of a `paxoskv relay`, such as `wss://relay.example.com`. In `join`, it overrides the ticket's. */
   relay?: string | undefined;
   signalling?: Signalling | undefined;
-  /**
-   * STUN and TURN servers. There are none by default, and they are not part of the ticket. A function is called when
-   * data channels are opened, so it can renew passwords. If it fails or takes 10 s, its last result is used.
-   */
-  iceServers?: IceServers | (() => IceServers | Promise<IceServers>) | undefined;
+  /** See {@link HostOptions.iceServers}. No narrower type can both be spread and be assigned a function. */
+  iceServers?: any;
   /** With `"relay"`, data channels use only TURN, so peers do not learn this device's addresses. Default: `"all"`. */
   iceTransportPolicy?: "all" | "relay" | undefined;
   /** How long a seat's device must be absent before this device takes the seat. Default: 5,000. `false`: never. */
   replaceAfter?: Milliseconds | false | undefined;
+  /** With `false`, this device keeps its seat after `leave()`, as if its tab had closed. Not with `shrink`. */
+  handOver?: boolean | undefined;
   /** Goes back to one seat when fewer than three devices remain. The room then depends on that device. */
   shrink?: boolean | undefined;
   /** How long a silent device keeps its sessions. Default: 5,000. */
@@ -44,7 +43,15 @@ export interface RoomOptions extends TimedOptions, Pick<JoinOptions, Shared> {
   storage?: StorageHook | undefined;
 }
 
-export interface GuestOptions extends RoomOptions {
+export interface HostOptions extends RoomOptions {
+  /**
+   * STUN and TURN servers. There are none by default, and they are not part of the ticket. A function is called when
+   * data channels are opened, so it can renew passwords. If it fails or takes 10 s, its last result is used.
+   */
+  iceServers?: IceServers | (() => IceServers | Promise<IceServers>) | undefined;
+}
+
+export interface GuestOptions extends HostOptions {
   /** With `false`, this tab takes no seat, keeps no copy and does not open the device's store. */
   vote?: boolean | undefined;
 }
@@ -115,13 +122,13 @@ export interface Room extends Cluster {
    * Starts a new room, with a new ticket, from this device's copy of a room that has no quorum, and leaves the old one.
    * The options default to the old room's, except `signalling`.
    */
-  recover(options?: RoomOptions): Promise<Room>;
+  recover(options?: HostOptions): Promise<Room>;
   /** Rejects with `InvalidArgument`: a room chooses its own size. */
   resize(seats: number, options?: TimedOptions): Promise<never>;
 }
 
 /** Creates a room in which this device has the only seat. After a reload, `join` it with its ticket. */
-export function createRoom(options: RoomOptions & ({ relay: string } | { signalling: Signalling })): Promise<Room>;
+export function createRoom(options: HostOptions & ({ relay: string } | { signalling: Signalling })): Promise<Room>;
 
 /**
  * Joins a room. If a seat is free, it resolves once this device votes, so that a room of three can lose any device.

@@ -67,6 +67,8 @@ const KINDS = {
   steal: FLAG,
   by: TEXT,
   ttl: kind("whole milliseconds, from 1,000 (1 second) to 86,400,000 (24 hours)", isWithin(1_000, 86_400_000)),
+  // Messages.
+  endWithSession: FLAG,
   // Seats.
   with: SEAT,
   // Joining.
@@ -91,6 +93,7 @@ const KINDS = {
   storage: kind("a function that returns a store", (value) => typeof value === "function"),
   links: kind("a function that starts a transport", (value) => typeof value === "function"),
   persist: FLAG,
+  throwOnLeave: FLAG,
   sessionSilence: TIME,
   sessionGrace: TIME,
   suspendAfter: TIME,

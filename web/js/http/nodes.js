@@ -58,11 +58,12 @@ export class Nodes {
    * @param {readonly string[]} addresses
    * @param {{ pass?: string, typed?: boolean }} options
    */
-  constructor(addresses, { pass, typed = false }) {
+  constructor(addresses, { pass, typed = false, throwOnLeave = false }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
     this.#contacts = addresses.map(() => new Contact());
     this.pass = pass?.trim();
     this.#headers = this.pass ? { authorization: `Bearer ${this.pass}` } : {};
+    this.throwOnLeave = throwOnLeave;
     this.codec = new Codec(typed);
     this.identity = new Identity(addresses.length === 1);
   }

@@ -11,7 +11,7 @@ import { HttpError, invalid } from "./request.js";
  * @typedef {Partial<
  *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from", number> &
  *   Record<"until", number | Date> &
- *   Record<"erasable" | "mutable" | "local" | "ifAvailable" | "steal" | "typed", boolean> &
+ *   Record<"erasable" | "mutable" | "local" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
  *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void, onReset: () => void }
@@ -26,7 +26,7 @@ const WRITE = `${LEASES} erasable mutable ${KEY}`;
 const HOLD = `ttl session wait steal ${TIMED}`;
 
 const OPTIONS = {
-  connect: "pass typed",
+  connect: "pass typed throwOnLeave",
   put: WRITE,
   set: WRITE,
   get: `wait local ${KEY}`,
@@ -95,6 +95,7 @@ const KINDS = {
   ifAvailable: FLAG,
   steal: FLAG,
   typed: FLAG,
+  throwOnLeave: FLAG,
   bucket: TEXT,
   boundToBucket: TEXT,
   by: TEXT,

@@ -73,16 +73,16 @@ export class Watch {
     // Any ID makes a prefix watch start with a reset.
     this.#command = { ...subject, bucket: options.bucket, last: options.onReset ? "0" : undefined };
     this.#options = options;
-    this.states = iteration(this.#read(nodes.hasLeft), () => this.#end());
+    this.states = iteration(this.#read(nodes.hasLeft || nodes.throwOnLeave), () => this.#end());
   }
 
-  /** @param {boolean} isLate Whether it was created after `leave()`. It then fails, whereas an open watch just ends. */
-  async *#read(isLate) {
+  /** @param {boolean} throws Whether `leave()` fails the watch instead of just ending it. */
+  async *#read(throws) {
     const [{ signal }, ended] = [this.#options, this.#ended.signal];
     signal?.throwIfAborted();
     const abort = () => this.#end({ error: signal?.reason });
-    if (this.#nodes.hasLeft && !isLate) return;
-    this.#nodes.onLeave(() => this.#end(), ended);
+    if (this.#nodes.hasLeft && !throws) return;
+    this.#nodes.onLeave((error) => this.#end(throws ? { error } : undefined), ended);
     signal?.addEventListener("abort", abort);
     this.#socket.use(ended);
     this.#run().catch((error) => this.#end({ error }));

@@ -22,12 +22,13 @@ const MISSING =
   "openSession resumeSession renewSession endSession replace resize status statuses";
 
 export async function join(name, options) {
-  const limits = known(options, "timeout transport");
+  const limits = known(options, "timeout transport throwOnLeave");
   const scope = `paxoskv-lite/${text(name, "name")}`;
   if (!globalThis.navigator?.locks || !globalThis.indexedDB) {
     throw new PaxosError("Refused", "no Web Locks or IndexedDB: use https or localhost, and a 2024+ browser");
   }
   const tab = new Tab(scope);
+  tab.throwOnLeave = limits.throwOnLeave;
   const store = new Store(tab);
   try {
     await tab.call(limits, () => store.open().then(() => tab.live(revisionsLock(scope))));
@@ -85,7 +86,7 @@ class Cluster {
 
   async leave(options) {
     noOptions(options);
-    this.#tab.quit = true;
+    this.#tab.quit = !this.#tab.throwOnLeave;
     this.#tab.leave();
   }
 

@@ -46,7 +46,7 @@ function problemOf(name, value) {
   if (name === "mode") return !["exclusive", "shared"].includes(value) && 'expected "exclusive" or "shared"';
   if (name === "transport") return String(value) !== "tabs" && UNSUPPORTED;
   if (name === "onQuorum") return typeof value !== "function" && "expected a function";
-  if (name === "mutable") return typeof value !== "boolean" && "expected true or false";
+  if (name === "mutable" || name === "throwOnLeave") return typeof value !== "boolean" && "expected true or false";
   if (["erasable", "wait", "ifAvailable", "steal"].includes(name)) {
     return typeof value !== "boolean" && warn(`options.${name}: expected true or false`);
   }

@@ -252,7 +252,7 @@ export class Cluster extends Handle {
   }
 
   messages(options) {
-    return ownMessages(this.#tab, read("messages", options, "signal").signal);
+    return ownMessages(this.#tab, read("messages", options, "endWithSession signal"));
   }
 
   async replace(seat, options) {

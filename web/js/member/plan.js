@@ -6,7 +6,7 @@ import { toError } from "./calls.js";
 
 export const OPTIONS =
   "clusterSize transport ws libp2p seat spare autoReplace secret ticket memory data persist sessionSilence sessionGrace " +
-  "suspendAfter peerTimeout heartbeat maxKey maxValue quota storage links timeout signal";
+  "suspendAfter peerTimeout heartbeat maxKey maxValue quota storage links throwOnLeave timeout signal";
 
 /** The seats of a cluster unless the options say otherwise. */
 export const SIZE = 3;
@@ -173,6 +173,7 @@ export function makePlan(wasm, name, options, hasChosenSeat = false) {
     /** Whether it has links to anything but tabs. */
     dials,
     persist: options.persist ?? true,
+    throwOnLeave: options.throwOnLeave,
     /** For `start` in `src/start.rs`. */
     setup: {
       ...{ ws, libp2p, secret: options.secret ?? ticket?.secret, peerTimeout, heartbeat, maxKey, maxValue, quota },

@@ -16,7 +16,7 @@ import { messages, openSession } from "./session.js";
  * @param {Iteration} items
  */
 export function untilLeave(tab, items) {
-  if (tab.leaving.aborted) return items;
+  if (tab.leaving.aborted || tab.plan.throwOnLeave) return items;
   const take = async () => {
     try {
       return (await items.next()).value;
@@ -31,9 +31,9 @@ export function untilLeave(tab, items) {
  * The messages to a member's own session, and to each one that replaces it, unless the application has closed it.
  *
  * @param {Tab} tab
- * @param {AbortSignal} [signal]
+ * @param {{ signal?: AbortSignal, endWithSession?: boolean }} options
  */
-export function ownMessages(tab, signal) {
+export function ownMessages(tab, { signal, endWithSession }) {
   /** @type {{ received: Iteration | undefined, own: Own } | undefined} */
   let mailbox;
   const hasLeft = () => tab.leaving.aborted || tab.node.hasEnded;
@@ -55,6 +55,7 @@ export function ownMessages(tab, signal) {
         const message = (await unlessAborted(mailbox.received?.next(), ...signals))?.value;
         if (message || mailbox.own.isClosed) return message;
         await unlessAborted(mailbox.own.session.ended, ...signals);
+        if (endWithSession) return undefined;
       }
     } catch (error) {
       mailbox?.received?.return(undefined);

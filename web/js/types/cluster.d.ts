@@ -449,9 +449,10 @@ export interface Cluster extends Disposes {
   call<A = unknown>(to: SessionLike, request: unknown, options?: TimedOptions): Promise<A>;
   /**
    * The messages to this tab's own `session`, and to each one that replaces it. Ends when the tab has left, or itself
-   * ends the session with `close` or a successful `endSession`.
+   * ends the session with `close` or a successful `endSession`. With `endWithSession`, it also ends when the session
+   * is lost, as in sleep, so that the caller can put its keys again.
    */
-  messages<T = unknown>(options?: CallOptions): Iteration<Message<T>>;
+  messages<T = unknown>(options?: CallOptions & { endWithSession?: boolean | undefined }): Iteration<Message<T>>;
 
   /**
    * Takes a store out of its seat for good, since it is lost. The next node in the seat gets it, with a store of its own, or the

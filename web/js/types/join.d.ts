@@ -95,6 +95,8 @@ export interface JoinOptions extends CallOptions {
   maxValue?: number | undefined;
   /** The size of a seat's store in bytes beyond which writes get `StoreFull`. The default follows memory and disk. */
   quota?: number | undefined;
+  /** Makes open watches throw `Closed` after `leave()`, so that the code after their loops does not run. */
+  throwOnLeave?: boolean | undefined;
 }
 
 /** A way to reach others. */
@@ -114,7 +116,9 @@ export function join(name: string, options?: JoinOptions): Promise<Cluster>;
  * With a *pass*, which `paxoskv ticket --read-only --prefix config/ --for 30d` prints, the page is no member of the cluster, and may
  * do what the pass says. It asks the node at the address `http`, or else the one that the page comes from.
  */
-export function join(options: { ticket: `pass1.${string}`; http?: string }): Promise<import("../http.js").Client>;
+export function join(
+  options: { ticket: `pass1.${string}`; http?: string } & Pick<JoinOptions, "throwOnLeave">,
+): Promise<import("../http.js").Client>;
 
 /**
  * Joins the cluster that a ticket is for: one line, which `paxoskv ticket` prints, with the cluster's name and size, its

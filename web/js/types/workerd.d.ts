@@ -9,7 +9,7 @@ export interface SeatNamespace {
 }
 
 /** How to reach a cluster: by `ws` or by `objects`. */
-export interface ClusterOptions extends Pick<Common, Settings | "secret" | "quota"> {
+export interface ClusterOptions extends Pick<Common, Settings | "secret" | "quota" | "throwOnLeave"> {
   /** Addresses of native nodes, `ws://host:port` or `wss://host`. */
   ws?: string | string[] | undefined;
   /** The binding of a cluster of Durable Objects, which are named `seat-1`, `seat-2` and so on. */

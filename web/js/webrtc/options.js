@@ -7,7 +7,7 @@ import { MAX_RELAY } from "./ticket.js";
 
 const NAMES =
   "relay signalling iceServers replaceAfter storage persist sessionGrace suspendAfter peerTimeout heartbeat maxKey " +
-  "maxValue quota iceTransportPolicy timeout signal";
+  "maxValue quota iceTransportPolicy handOver throwOnLeave timeout signal";
 
 /** In milliseconds. They are longer than between servers, because wireless links stall. */
 const DEFAULTS = { replaceAfter: 5_000, peerTimeout: 4_000 };
@@ -29,6 +29,7 @@ const FLAG = kind("true or false", (value) => typeof value === "boolean");
 const KINDS = {
   shrink: FLAG,
   vote: FLAG,
+  handOver: FLAG,
   relay: kind(
     "the address of a relay, such as wss://relay.example.com",
     (value) => isString(value) && /^wss?:\/\/[!-~]+$/.test(value) && value.length <= MAX_RELAY,
@@ -96,6 +97,9 @@ export function withTicket(options, { settings }) {
     if (name !== "relay" && (options[name] ?? value) !== value) {
       throw invalid(`options.${name}: createRoom has set this to ${value ?? "the default"} for all devices; omit it`);
     }
+  }
+  if (settings.shrink && options.handOver === false) {
+    throw invalid("options.handOver: a room that was created with `shrink` needs hand-overs; omit it");
   }
   return { ...settings, ...options };
 }

@@ -10,12 +10,13 @@ import { isUp } from "../member/seats.js";
 import { Presence, broadcast } from "./presence.js";
 import { Registration } from "./registration.js";
 
+const MOVED = "Those that left early may have passed their seats to those that stayed";
 const START_AGAIN = "If they are gone for good, call recover or start again with createRoom, and share the new ticket";
 
 /** @type {(network: import("../webrtc.js").Network) => string} What to do without a quorum. */
 export function adviceFor({ reason, peers }) {
   const cause = reason ? `Devices cannot connect: ${reason}. ` : peers.length > 0 ? "" : "No other device is linked. ";
-  return `${cause}The room continues when a majority of the devices with seats have it open. ${START_AGAIN}`;
+  return `${cause}The room continues when a majority of the devices with seats have it open. ${MOVED}. ${START_AGAIN}`;
 }
 
 export class Room extends Cluster {

@@ -4,7 +4,8 @@ import { invalid } from "../common/errors.js";
 import { read, text } from "../common/options.js";
 
 const SHARED =
-  "ws objects secret clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey maxValue quota";
+  "ws objects secret clusterSize autoReplace sessionGrace suspendAfter peerTimeout heartbeat maxKey maxValue quota " +
+  "throwOnLeave";
 
 /** The largest `maxValue`, in bytes. A frame then stays well below Cloudflare's 32 MiB for a WebSocket message. */
 const MAX_VALUE = 16 << 20;

@@ -1,6 +1,8 @@
 // When the streams of a member end.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { test } from "node:test";
 
 import { join } from "../../pkg/paxoskv.js";
@@ -58,4 +60,36 @@ test("messages outlast a session that the application failed to end", async (t) 
   await Promise.all([other.endSession(own.id), own.ended]);
   await cluster.send(await cluster.session, "hello");
   assert.equal((await next).value?.data, "hello");
+});
+
+test("with throwOnLeave, the code after a watch loop does not run", async () => {
+  const cluster = await join("demo", { clusterSize: 1, transport: [], memory: true, throwOnLeave: true });
+  const watches = [cluster.watch("k"), cluster.watchPrefix(""), cluster.election("e").observe()];
+  const failed = watches.map((items) => assert.rejects(drain(items), { code: "Closed" }));
+  await cluster.put("k", 1);
+  await Promise.all([cluster.leave(), ...failed]);
+});
+
+test("throwOnLeave applies to a client with a pass", async (t) => {
+  const silent = createServer().listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  t.after(() => silent.close().closeAllConnections());
+  const http = `http://127.0.0.1:${silent.address().port}`;
+  const client = await join({ ticket: "pass1.x", http, throwOnLeave: true });
+  const [waiting, unread] = [drain(client.watch("k")), client.watchPrefix("")];
+  await Promise.all([client.leave(), assert.rejects(waiting, { code: "Closed" })]);
+  await assert.rejects(drain(unread), { code: "Closed" });
+});
+
+test("with endWithSession, a member can register again when its messages end", async (t) => {
+  const options = { clusterSize: 1, transport: [], memory: true, sessionGrace: 600_000, links: fakeLinks() };
+  const [cluster, other] = [await join("two", { ...options, seat: 1 }), await join("two", { ...options, seat: [] })];
+  t.after(() => other.leave().then(() => cluster.leave()));
+  for (let round = 0; round < 2; round++) {
+    const session = await cluster.session;
+    assert.equal((await cluster.put("here", round, { session })).won, true);
+    const inbox = cluster.messages({ endWithSession: true });
+    await Promise.all([inbox.next(), other.send(session.id, "hello")]);
+    await Promise.all([drain(inbox), other.endSession(session.id)]);
+  }
 });

@@ -31,6 +31,16 @@ describe("leave()", SUITE, () => {
     assert.equal((await open(a)).room.seat, undefined);
   });
 
+  test("keeps the seat with handOver: false, so its holders can return without the guests", async (t) => {
+    const { open, fill } = world(t, { ...WILLING, handOver: false });
+    const [holders, guests] = [await fill(3), [await open(), await open()]];
+    await count(guests[0]);
+    for (const { room } of [...holders, ...guests]) await room.leave();
+    await Promise.all(holders.map(open));
+    assert.equal(await count(holders[0]), 2);
+    await assert.rejects(world(t, { shrink: true, handOver: false }).open(), { message: /needs hand-overs/ });
+  });
+
   test("of visitors without a vote changes nothing", async (t) => {
     const { open } = world(t, WILLING);
     const host = await open();

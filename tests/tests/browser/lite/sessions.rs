@@ -70,6 +70,14 @@ fn leave_ends_open_streams(kind: Kind) {
          return drain(cluster.watch('k')).catch((error) => error.code)",
     );
     assert_eq!(late, "Closed");
+    let thrown = tab.run(
+        "const strict = await (await import('/pkg/lite.js')).join('demo', { throwOnLeave: true });
+         const drain = async (items) => { for await (const item of items); };
+         const loops = [strict.watch('k'), strict.messages()].map((items) => drain(items).catch(({ code }) => code));
+         await strict.leave();
+         return Promise.all(loops)",
+    );
+    assert_eq!(thrown, json!(["Closed", "Closed"]));
 }
 
 fn a_page_that_ends_leaves_no_uncaught_error(kind: Kind) {

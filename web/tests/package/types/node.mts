@@ -5,7 +5,7 @@ import type {} from "../../../pkg/libp2p/paxoskv.js";
 import type * as lite from "../../../pkg/lite.js";
 import type {} from "../../../pkg/react.js";
 import type {} from "../../../pkg/testing.js";
-import type {} from "../../../pkg/webrtc.js";
+import type * as webrtc from "../../../pkg/webrtc.js";
 import * as ws from "../../../pkg/ws/paxoskv.js";
 
 ws.initSync({ module: Buffer.alloc(0) });
@@ -19,6 +19,16 @@ export async function useWs(cluster: ws.Cluster, declared: ws.LockOptions) {
   await cluster.lock("l", shared, (held) => held.fencingToken);
   await cluster.lock("l", declared, (held) => held.fencingToken);
   await cluster.update(["k", 1], () => 1, { expiresIn: 1000 });
+}
+
+export async function useRoom(room: webrtc.Room, options: webrtc.RoomOptions) {
+  const iceServers = [...(options.iceServers ?? []), { urls: "stun:stun.example.com" }];
+  const renewing: webrtc.RoomOptions = { iceServers: async () => iceServers };
+  await room.recover(renewing);
+  // @ts-expect-error an address alone is not a list of servers
+  await room.recover({ iceServers: "stun:stun.example.com" });
+  const waiting = { ifAvailable: false } as const;
+  await room.lock("l", waiting, (held) => held.fencingToken);
 }
 
 export async function useLite(cluster: lite.Cluster, declared: lite.LockOptions) {
