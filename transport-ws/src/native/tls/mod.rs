@@ -1,6 +1,8 @@
 //! TLS for the listener and for dialling `wss://`.
 
 mod audit;
+#[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
+mod fallback;
 mod files;
 mod identity;
 mod monitor;
@@ -135,8 +137,6 @@ fn provider() -> Result<Arc<CryptoProvider>, &'static str> {
     cfg_select! {
         feature = "aws-lc-rs" => Ok(Arc::new(rustls::crypto::aws_lc_rs::default_provider())),
         feature = "ring" => Ok(Arc::new(rustls::crypto::ring::default_provider())),
-        _ => CryptoProvider::get_default()
-            .cloned()
-            .ok_or("no TLS provider: enable the feature `ring` or `aws-lc-rs` of paxoskv-transport-ws"),
+        _ => fallback::provider(),
     }
 }
