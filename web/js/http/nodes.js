@@ -56,7 +56,7 @@ export class Nodes {
 
   /**
    * @param {readonly string[]} addresses
-   * @param {{ pass?: string, typed?: boolean }} options
+   * @param {{ pass?: string, typed?: boolean, throwOnLeave?: boolean }} options
    */
   constructor(addresses, { pass, typed = false, throwOnLeave = false }) {
     this.#addresses = addresses.map((address) => address.replace(/\/$/, ""));
