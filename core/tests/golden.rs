@@ -332,6 +332,21 @@ fn retention_messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn listing_messages() -> Vec<(&'static str, Message)> {
+    let query = QueryId { opening: Opening(3), number: 4 };
+    let synced = Incarnation { node: NodeId([1; 16]), boot: 2 };
+    let (bucket, after) = (Bucket::default(), Some(register().id.to_key()));
+    let op = Op::List { bucket, prefix: "l".into(), after, synced: Some(synced), waits: true };
+    let outcome = Outcome::List { items: Vec::new(), more: false, synced };
+    let items = vec![paxoskv_core::wire::Reported { register: register(), revision: 5 }];
+    vec![
+        ("request list", Message::Request { number: 1, op, patience: None }),
+        ("response list", Message::Response { number: 1, outcome }),
+        ("ask report", Message::AskReport { query, after: 7 }),
+        ("report", Message::Report { query, epoch: Epoch(2), items, ended: Vec::new() }),
+    ]
+}
+
 #[test]
 fn each_message_has_its_bytes() {
     let golden = include_str!("golden-messages.txt");
@@ -342,6 +357,7 @@ fn each_message_has_its_bytes() {
         .chain(&retention_messages())
         .chain(&digest_messages())
         .chain(&scan_messages())
+        .chain(&listing_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))
         .collect();
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN") {

@@ -5,10 +5,11 @@ use std::task::{Context, Poll, ready};
 
 use futures::{Stream, StreamExt, stream};
 
-use super::call::{Call, Caller, bucket_method, library_method, timeout_method, unexpected};
+use super::call::{BoxFuture, Call, Caller, bucket_method, library_method, timeout_method, unexpected};
 use super::found::Found;
 use super::watch::Items;
-use crate::types::{Bucket, Error, Key};
+use crate::driver::Deadline;
+use crate::types::{Bucket, Error, Incarnation, Key};
 use crate::wire::{self, Op, Outcome};
 
 /// A key in a listing.
@@ -27,9 +28,28 @@ pub struct Keys {
     bucket: Result<Bucket, Error>,
     prefix: String,
     after: Option<Key>,
-    items: Option<Items<Listed>>,
+    mode: Result<Mode, Error>,
+    pages: Option<Items<Page>>,
+    /// The rest of the latest page.
+    page: Page,
     /// Maps or filters each item, for recipes that list their own keys.
     meaning: fn(Listed) -> Option<Listed>,
+}
+
+/// How a listing uses the quorum.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    /// The default. Without a quorum it turns into `Stale`.
+    PreferQuorum,
+    Stale,
+    Consistent,
+    Local,
+}
+
+#[derive(Default)]
+struct Page {
+    items: std::vec::IntoIter<wire::Listed>,
+    is_stale: bool,
 }
 
 impl Keys {
@@ -39,7 +59,9 @@ impl Keys {
             bucket: Ok(Bucket::default()),
             prefix: prefix.to_owned(),
             after: None,
-            items: None,
+            mode: Ok(Mode::PreferQuorum),
+            pages: None,
+            page: Page::default(),
             meaning: Some,
         }
     }
@@ -54,24 +76,55 @@ impl Keys {
         self
     }
 
+    /// Waits for a quorum or times out, as a get does, instead of returning a [stale](Self::is_stale) listing.
+    pub fn consistent(self) -> Self {
+        self.with_mode(Mode::Consistent)
+    }
+
+    /// Lists what one seat has learned, without consulting a quorum. Recent writes may be missing.
+    ///
+    /// The listing fails if it is also [`consistent`](Self::consistent).
+    pub fn local(self) -> Self {
+        self.with_mode(Mode::Local)
+    }
+
+    fn with_mode(mut self, mode: Mode) -> Self {
+        self.mode = match self.mode {
+            Ok(before) if before == Mode::PreferQuorum || before == mode => Ok(mode),
+            _ => Err(Error::invalid("a listing cannot be both consistent and local: choose one")),
+        };
+        self
+    }
+
+    /// Whether the listing has found no quorum, and so has fallen back to what one seat has learned.
+    ///
+    /// That can happen on any page, so check this once the stream has ended. It is always false for a
+    /// [`consistent`](Self::consistent) or [`local`](Self::local) listing.
+    pub fn is_stale(&self) -> bool {
+        self.page.is_stale
+    }
+
     /// Maps each item through `meaning`, skipping those for which it returns `None`.
     pub(crate) fn meaning(mut self, meaning: fn(Listed) -> Option<Listed>) -> Self {
         self.meaning = meaning;
         self
     }
 
-    fn begin(&self) -> Items<Listed> {
-        let listing = Listing {
-            call: self.caller.clone().begin(),
-            prefix: self.prefix.clone(),
-            page: Vec::new().into_iter(),
-            after: self.after.clone(),
-            more: true,
-        };
-        let bucket = self.bucket.clone();
-        Box::pin(stream::try_unfold(listing, move |mut listing| {
-            let bucket = bucket.clone();
-            async move { Ok(listing.next(bucket?).await?.map(|next| (next, listing))) }
+    fn begin(&self) -> Items<Page> {
+        let listing = self.bucket.clone().and_then(|bucket| {
+            Ok(Listing {
+                call: self.caller.clone().begin(),
+                bucket,
+                prefix: self.prefix.clone(),
+                mode: self.mode.clone()?,
+                after: self.after.clone(),
+                synced: None,
+                more: true,
+            })
+        });
+        Box::pin(stream::try_unfold(listing, |listing| async move {
+            let mut listing = listing?;
+            Ok(if listing.more { Some((listing.next_page().await?, Ok(listing))) } else { None })
         }))
     }
 }
@@ -80,19 +133,17 @@ impl Stream for Keys {
     type Item = Result<Listed, Error>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let this = &mut *self;
-        if this.items.is_none() {
-            this.items = Some(this.begin());
-        }
-        let Some(items) = &mut this.items else { return Poll::Ready(None) };
         loop {
-            match ready!(items.poll_next_unpin(cx)) {
-                Some(Ok(listed)) => {
-                    if let Some(listed) = (this.meaning)(listed) {
-                        return Poll::Ready(Some(Ok(listed)));
-                    }
+            while let Some(wire::Listed { key, generation, entry }) = self.page.items.next() {
+                let found = Found::new(key.clone(), entry, generation);
+                if let Some(listed) = (self.meaning)(Listed { key, found }) {
+                    return Poll::Ready(Some(Ok(listed)));
                 }
-                other => return Poll::Ready(other),
+            }
+            let pages = self.pages.take().unwrap_or_else(|| self.begin());
+            match ready!(self.pages.insert(pages).poll_next_unpin(cx)?) {
+                Some(page) => self.page = page,
+                None => return Poll::Ready(None),
             }
         }
     }
@@ -101,30 +152,58 @@ impl Stream for Keys {
 /// The pagination state of a listing.
 struct Listing {
     call: Call,
+    bucket: Bucket,
     prefix: String,
-    page: std::vec::IntoIter<wire::Listed>,
+    mode: Mode,
     after: Option<Key>,
+    /// The process that has synced for the previous page.
+    synced: Option<Incarnation>,
     more: bool,
 }
 
 impl Listing {
-    async fn next(&mut self, bucket: Bucket) -> Result<Option<Listed>, Error> {
-        loop {
-            if let Some(wire::Listed { key, generation, entry }) = self.page.next() {
-                self.after = Some(key.clone());
-                return Ok(Some(Listed { found: Found::new(key.clone(), entry, generation), key }));
-            }
-            if !self.more {
-                return Ok(None);
-            }
-            let (bucket, prefix, after) = (bucket.clone(), self.prefix.clone(), self.after.clone());
-            match self.call.run(Op::Keys { bucket, prefix, after }).await? {
-                Outcome::Keys { items, more } => {
-                    self.more = more && !items.is_empty();
-                    self.page = items.into_iter();
-                }
-                other => return Err(unexpected(&other)),
-            }
+    async fn next_page(&mut self) -> Result<Page, Error> {
+        let mut outcome = self.request().await;
+        if self.mode == Mode::PreferQuorum
+            && let Some(warning) = outcome.as_ref().err().and_then(stale_warning)
+        {
+            self.mode = Mode::Stale;
+            outcome = self.request().await.inspect(|_| self.call.cluster.warn(warning));
         }
+        let (items, more, synced) = match outcome? {
+            Outcome::List { items, more, synced } => (items, more, Some(synced)),
+            Outcome::Keys { items, more } => (items, more, None),
+            other => return Err(unexpected(&other)),
+        };
+        self.after = items.last().map(|last| last.key.clone());
+        (self.more, self.synced) = (more && !items.is_empty(), synced);
+        Ok(Page { items: items.into_iter(), is_stale: self.mode == Mode::Stale })
+    }
+
+    fn request(&self) -> BoxFuture<Outcome> {
+        let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), self.after.clone());
+        let mut call = self.call.clone();
+        if let (Mode::PreferQuorum, Some(due)) = (self.mode, call.due.at()) {
+            // A seat takes a while to notice that it is cut off, and the fallback needs time too.
+            let now = call.cluster.now();
+            call.due = Deadline::after(now, due.saturating_sub(now) / 4 * 3);
+        }
+        call.run_boxed(match self.mode {
+            Mode::Local | Mode::Stale => Op::Keys { bucket, prefix, after },
+            mode => Op::List { bucket, prefix, after, synced: self.synced, waits: mode == Mode::Consistent },
+        })
+    }
+}
+
+/// The warning for an error after which a listing falls back to one seat.
+fn stale_warning(error: &Error) -> Option<&'static str> {
+    match error {
+        Error::NoQuorum { .. } | Error::Timeout { .. } => Some(
+            "the listing may be stale, because no quorum answered: use the option `consistent` to wait for one",
+        ),
+        Error::Unsupported { .. } => {
+            Some("the listing may be stale, because a seat runs an older release: upgrade all seats")
+        }
+        _ => None,
     }
 }

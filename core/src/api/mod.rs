@@ -366,8 +366,9 @@ impl Cluster {
 
     /// Lists the string keys that start with `prefix`, or every key in the bucket if it is empty.
     ///
-    /// The listing reflects what one seat has learned, so it can be stale. It is not a snapshot: keys written during
-    /// the listing may or may not appear.
+    /// The listing includes every write that was acknowledged before it was first polled. Without a quorum it is
+    /// [stale](Keys::is_stale) instead, and logs a warning, unless it is [`consistent`](Keys::consistent). It is not a
+    /// snapshot: concurrent writes may or may not appear. Strings sort by length first, then by their bytes.
     pub fn keys(&self, prefix: &str) -> Keys {
         Keys::new(self.caller(), prefix)
     }

@@ -65,7 +65,7 @@ impl Cluster {
         Election { cluster: self.clone(), name: name.into() }
     }
 
-    /// Lists the elections that have a leader, as far as one seat has learned them.
+    /// Lists the elections that have a leader, with the guarantees of [`keys`](Self::keys).
     ///
     /// Each item has the election's name as its key, and the leader's value, fencing token and session.
     pub fn elections(&self) -> Keys {

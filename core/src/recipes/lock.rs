@@ -88,7 +88,7 @@ impl Cluster {
         }
     }
 
-    /// Lists the held locks, as far as one seat has learned them.
+    /// Lists the held locks, with the guarantees of [`keys`](Self::keys).
     ///
     /// In each item, the key is the lock's name, the value is the holder's [description](Lock::held_by), the generation
     /// is its fencing token, and the owner is its session. A [shared](Lock::shared) lock appears once per holder. An

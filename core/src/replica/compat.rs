@@ -54,6 +54,15 @@ pub(crate) const HAS_SCANS: u32 = 9;
 /// The first protocol version with horizons. An older seat would take a dropped receipt for a loss.
 pub(crate) const HAS_RETENTION: u32 = 9;
 
+/// The first protocol version with `Op::List` and `Message::AskReport`.
+pub(crate) const HAS_LISTINGS: u32 = 10;
+
+pub(crate) fn listings_unsupported() -> Error {
+    Error::Unsupported {
+        why: "a seat of an older release cannot confirm a listing: upgrade all seats".into(),
+    }
+}
+
 /// Converts `Outcome::Forgotten` to an error that an older client reports as a timeout with an unknown effect. After an
 /// actual timeout it could start a hedged swap again as a first try.
 pub(crate) fn without_horizons(outcome: Outcome) -> Outcome {
@@ -117,7 +126,9 @@ pub(crate) fn remove_skips(outcome: &mut Outcome) {
     };
     match outcome {
         Outcome::Value { entry, .. } => strip(entry),
-        Outcome::Keys { items, .. } => items.iter_mut().for_each(|item| strip(&mut item.entry)),
+        Outcome::Keys { items, .. } | Outcome::List { items, .. } => {
+            items.iter_mut().for_each(|item| strip(&mut item.entry))
+        }
         Outcome::Changes { items, .. } => {
             items.iter_mut().filter_map(|item| item.entry.as_mut()).for_each(strip)
         }

@@ -172,6 +172,7 @@ impl Replica {
             drops_receipts: store.has_horizons(),
             without_swaps: Vec::new(),
             without_scans: Vec::new(),
+            without_listings: Vec::new(),
             settings,
         };
         Ok(Self::assemble(cx, membership, store, registers))

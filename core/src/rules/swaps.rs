@@ -103,6 +103,12 @@ super::group::group! { $ swaps:
     sync_before_listing: SyncBeforeListing,
     /// A seat answers Sync only once its votes are decided: the only seat that has learned an entry may be down.
     sync_waits_for_votes: SyncWaitsForVotes,
+    /// A report names undecided votes. The only seat that knows of an acknowledged write may be outside the quorum.
+    reports_include_votes: ReportsIncludeVotes,
+    /// A seat sends no report that omits changes, because the syncing seat may lack exactly those.
+    reports_are_complete: ReportsAreComplete,
+    /// A later page of a listing needs a sync unless it reaches the same process. Another may lag.
+    pages_sync_elsewhere: PagesSyncElsewhere,
     /// Only a tombstone can follow a write-once entry, and only if that is erasable.
     write_once_stays: WriteOnceStays,
     /// A store that has enabled swaps refuses seats whose release does not support them.

@@ -26,6 +26,17 @@ pub struct Decision {
 
 wire_struct!(Decision { register, bytes });
 
+/// A decision or a vote in a [`Report`](super::Message::Report).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reported {
+    /// The register.
+    pub register: Register,
+    /// The revision, as in a [`RevisedPage`](super::Message::RevisedPage).
+    pub revision: u64,
+}
+
+wire_struct!(Reported { register, revision });
+
 /// A summary of a decided entry, by which another seat can tell whether it holds the same one or a successor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Digest {

@@ -33,6 +33,7 @@ impl Message {
                 | Self::Read { .. }
                 | Self::Fence { .. }
                 | Self::Sync { .. }
+                | Self::AskReport { .. }
                 | Self::Pause { .. }
                 | Self::Bind { .. }
                 | Self::SuspicionQuery { .. }

@@ -1,6 +1,8 @@
 //! The protocol's messages: link management, Paxos, catch-up, failure detection and client requests.
 
-use super::{Arrival, Claim, Decision, DigestPage, EndedLeases, Hello, Op, Outcome, Quota, Terms, Undecided};
+use super::{
+    Arrival, Claim, Decision, DigestPage, EndedLeases, Hello, Op, Outcome, Quota, Reported, Terms, Undecided,
+};
 use crate::paxos::{AcceptorState, QueryId};
 use crate::types::{
     Ballot, Entry, Epoch, Generation, Incarnation, KeyId, Lease, Register, Seat, SessionId, StoreId,
@@ -457,6 +459,24 @@ pub enum Message {
         epoch: Epoch,
         /// The number of its last change.
         learned: u64,
+    },
+    /// Requests a seat's recent changes and undecided votes. Since version 10.
+    AskReport {
+        /// The query.
+        query: QueryId,
+        /// The number of the receiver's last change that the sender has pulled.
+        after: u64,
+    },
+    /// The reply to an [`AskReport`](Self::AskReport). Since version 10.
+    Report {
+        /// The query.
+        query: QueryId,
+        /// The epoch in which the sender voted when the query arrived.
+        epoch: Epoch,
+        /// All later decisions, and all votes that may be chosen.
+        items: Vec<Reported>,
+        /// The changed pages of ended leases.
+        ended: Vec<EndedLeases>,
     },
     /// Requests the first keys whose accepted or learned entries name a session. Since version 9.
     Scan {

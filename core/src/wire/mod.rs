@@ -15,7 +15,7 @@ mod reservation;
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Hello};
-pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Terms, Undecided};
+pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Reported, Terms, Undecided};
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use reservation::Reservation;

@@ -1,7 +1,7 @@
 //! The number and the order of the fields of each message. Neither may change once it is released.
 //!
 //! Version 7 added messages 7 and 28. Version 8 added stamps, messages 8, 29, 60 to 64 and 70 to 72, and operations 13
-//! and 14. Version 9 added message 65, messages from 80 and operations from 15.
+//! and 14. Version 9 added message 65, messages 80 to 191, and operations 15 and 110 to 172. Version 10 added the rest.
 
 use super::Message;
 use crate::codec::wire_enum;
@@ -63,6 +63,8 @@ wire_enum!(Message, "a message" {
     72 => Receiving {},
     130 => Sync { query },
     131 => Synced { query, epoch, learned },
+    200 => AskReport { query, after },
+    201 => Report { query, epoch, items, ended },
     80 => Scan { query, session, after },
     81 => Scanned { query, epoch, keys },
     180 => Waiting { id, oldest },

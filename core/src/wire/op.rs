@@ -158,6 +158,19 @@ pub enum Op {
         /// The number of names.
         count: u32,
     },
+    /// Like [`Keys`](Self::Keys), but the seat first syncs with a quorum. Since version 10.
+    List {
+        /// The bucket.
+        bucket: Bucket,
+        /// Restricts the listing to text keys with this prefix. Empty for all keys.
+        prefix: String,
+        /// Only keys after this one.
+        after: Option<Key>,
+        /// The process that sent the previous page of this listing, and so need not sync again.
+        synced: Option<Incarnation>,
+        /// Whether a seat without a quorum waits for one. Otherwise it fails at once, as if it had timed out.
+        waits: bool,
+    },
 }
 
 /// Where a waiting put joins the queue.
@@ -252,6 +265,7 @@ wire_enum!(Op, "an operation" {
     170 => Update { id, expected, value, request, is_retry, skipped },
     171 => Combine {},
     172 => Set { id, expected, value, request, is_retry, skipped, spare },
+    200 => List { bucket, prefix, after, synced, waits },
 });
 
 /// The result of an [`Op`].
@@ -356,6 +370,15 @@ pub enum Outcome {
         /// The cause.
         error: Error,
     },
+    /// One page of an [`Op::List`]. Since version 10.
+    List {
+        /// The keys, in the order of their encodings.
+        items: Vec<Listed>,
+        /// Whether there are more after the last of these.
+        more: bool,
+        /// The process that answers.
+        synced: Incarnation,
+    },
 }
 
 wire_enum!(Outcome, "an outcome" {
@@ -376,6 +399,7 @@ wire_enum!(Outcome, "an outcome" {
     110 => Names { first },
     111 => Forgotten {},
     170 => Offer { entry, spare },
+    200 => List { items, more, synced },
 });
 
 /// A key in a listing.

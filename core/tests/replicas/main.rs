@@ -28,6 +28,7 @@ mod hostile;
 mod large_transfers;
 mod late_events;
 mod learning;
+mod listings;
 mod node;
 mod progress;
 mod quota;

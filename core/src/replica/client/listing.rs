@@ -15,6 +15,28 @@ pub(super) const MAX_VISITS: usize = 8_192;
 /// A listing seeks ahead after this many keys without its prefix. A seek costs about as much as visiting them.
 const SEEK_AFTER: usize = 512;
 
+/// The progress of one page of a listing.
+#[derive(Clone)]
+pub(super) struct Listing {
+    /// The last key that was visited.
+    pub(super) after: Option<Key>,
+    pub(super) items: Vec<Listed>,
+    pub(super) freshness: Freshness,
+}
+
+/// Whether the seat has synced since the listing began.
+#[derive(Clone, Copy)]
+pub(super) enum Freshness {
+    /// The client has not asked for that.
+    Local,
+    /// Unless it `waits`, the listing fails while there is no quorum.
+    Syncing {
+        request: u64,
+        waits: bool,
+    },
+    Synced,
+}
+
 /// The entry that this seat has learned for a key and does not know to have ended.
 fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
     let (version, entry) = records.state(slot);
@@ -39,17 +61,17 @@ pub(super) fn peek(records: &Records, id: &KeyId, vacant: usize) -> Outcome {
     }
 }
 
-/// One page of the bucket's keys that start with `prefix` and sort after `after`. If `visits` reaches its limit before
-/// there is any, this advances `after` instead.
+/// Adds the bucket's keys that start with `prefix` and sort after `after` to `items`, and returns whether more follow
+/// the page. If `visits` reaches its limit first, this advances `after` instead.
 pub(super) fn list(
     page: &mut Page,
     records: &Records,
     bucket: &Bucket,
     prefix: &str,
-    after: &mut Option<Key>,
+    Listing { after, items, .. }: &mut Listing,
     visits: &mut usize,
-) -> Option<Outcome> {
-    let (mut items, first) = (Vec::new(), after.take());
+) -> Option<bool> {
+    let first = after.take();
     let first = first.as_ref().map_or(&[][..], Key::cbor);
     for (id, slot) in candidates(records, bucket, prefix, first) {
         *visits += 1;
@@ -58,16 +80,15 @@ pub(super) fn list(
             && let Some((entry, generation)) = known_entry(records, slot)
         {
             if items.len() == MAX_PAGE_KEYS || !page.add(id.key(), Some(entry)) {
-                return Some(Outcome::Keys { items, more: true });
+                return Some(true);
             }
             items.push(Listed { key: id.to_key(), generation, entry: entry.clone() });
         } else if *visits >= MAX_VISITS {
-            // Clients take an empty page for the last.
             *after = Some(id.to_key());
-            return (!items.is_empty()).then_some(Outcome::Keys { items, more: true });
+            return None;
         }
     }
-    Some(Outcome::Keys { items, more: false })
+    Some(false)
 }
 
 /// Whether an encoded key is a string that starts with `prefix`. The empty prefix matches keys of any type.

@@ -12,8 +12,9 @@ use std::time::Duration;
 use super::Request;
 use super::forwarded::Call;
 use super::routing::{
-    best_seat, can_execute, can_serve, first_seat, is_hedgeable, is_local, is_renewal, is_stranded,
-    request_limit, seat_paces, seat_timeout, unsupported, waits_by_design,
+    best_seat, can_execute, can_serve, first_seat, is_declined, is_hedgeable, is_local, is_renewal,
+    is_still_linking, is_stranded, outlasts_declines, request_limit, seat_paces, seat_timeout, unsupported,
+    waits_by_design,
 };
 use super::window::Window;
 use crate::replica::peers::{Electorate, Peers};
@@ -193,8 +194,13 @@ impl Remote {
         };
         let is_able = |link: &LinkId| can_execute(cx, *link, &call.op);
         let Some(link) = [link].into_iter().chain(seats.iter().map(|(_, link)| *link)).find(is_able) else {
-            // A call that is under way waits for an upgraded seat to return.
-            if call.sent == 0 && !matches!(call.op, Op::WatchRevision { .. })
+            let is_listing = matches!(call.op, Op::List { .. });
+            if is_listing && is_still_linking(cx) && seats.len() < electorate.seats().count() {
+                return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
+            }
+            // Any other call that is under way waits for an upgraded seat to return.
+            if is_listing
+                || call.sent == 0 && !matches!(call.op, Op::WatchRevision { .. })
                 || seats.len() >= electorate.quorum()
             {
                 let error = unsupported(&call.op);
@@ -363,19 +369,14 @@ impl Remote {
             }
             return;
         }
-        if call.link == Some(link)
-            && matches!(outcome, Outcome::Failed { error: Error::Refused { .. } })
-            && !matches!(call.op, Op::Send { .. })
-        {
-            // That node is waiting for a seat. Another may have one.
+        if call.link == Some(link) && is_declined(&call.op, &outcome) {
             call.refused += 1;
             call.is_void = matches!(call.op, Op::Put { .. });
             call.void += u32::from(call.is_void);
             if call.refused < electorate.claimants().len() {
                 return self.send_to_next_seat(cx, electorate, id);
             }
-            // All of them are waiting for seats, and may get them shortly.
-            if !is_local(&call.op) {
+            if outlasts_declines(cx, &call.op) {
                 (call.refused, call.link) = (0, None);
                 return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
             }

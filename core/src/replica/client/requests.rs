@@ -222,6 +222,9 @@ impl Requests {
                 Err(Box::new(listing::peek(registers.records(), &id, registers.sweep.vacant())))
             }
             Op::Keys { bucket, prefix, after } => Ok(Action::Walk(bucket, prefix, Start::Keys(after))),
+            Op::List { bucket, prefix, after, synced, waits } => {
+                Ok(Action::Walk(bucket, prefix, Start::List { after, synced, waits }))
+            }
             Op::Attached { session, after } => Ok(Action::Scan(session, after)),
             Op::Names { count } => Err(Box::new(self.issue_names(cx, count))),
             Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),

@@ -7,7 +7,7 @@ use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{CallId, ENDS, Error, NodeId, SESSIONS};
-use crate::wire::Op;
+use crate::wire::{Op, Outcome};
 
 /// The timeout of the first seat. It doubles with each seat that times out, but by at most [`MAX_GROWTH`] on average:
 /// the reply of an abandoned seat is discarded, so in a slow cluster any fixed timeout could expire every time.
@@ -59,6 +59,7 @@ pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
         Op::Attached { .. } | Op::Update { skipped: 1.., .. } | Op::Set { skipped: 1.., .. } => {
             !cx.without_scans.contains(&link)
         }
+        Op::List { .. } => !cx.without_listings.contains(&link),
         // The only upgraded seat may be slow, and the node can use names of its own.
         Op::Names { .. } | Op::Combine {} => cx.without_scans.is_empty(),
         op => !cx.lacks_swaps(link) || !compat::needs_swaps(op),
@@ -68,6 +69,7 @@ pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
 /// The error for an operation that no connected seat can execute.
 pub(super) fn unsupported(op: &Op) -> Error {
     match op {
+        Op::List { .. } => compat::listings_unsupported(),
         Op::Attached { .. } => compat::scans_unsupported(),
         _ => compat::swaps_unsupported("the connected seats run an older release"),
     }
@@ -80,6 +82,31 @@ pub(super) fn is_renewal(op: &Op) -> bool {
 /// Whether a seat answers the operation from its own state, without a quorum.
 pub(crate) fn is_local(op: &Op) -> bool {
     matches!(op, Op::Status {} | Op::Peek { .. } | Op::Keys { .. } | Op::Backup { .. })
+}
+
+/// Whether a seat has turned down an operation that another may execute: it waits for its seat, or lacks the quorum
+/// for a listing.
+pub(super) fn is_declined(op: &Op, outcome: &Outcome) -> bool {
+    match outcome {
+        Outcome::Failed { error: Error::Refused { .. } } => !matches!(op, Op::Send { .. }),
+        Outcome::Failed { error: Error::NoQuorum { .. } | Error::Timeout { .. } } => {
+            matches!(op, Op::List { waits: false, .. })
+        }
+        _ => false,
+    }
+}
+
+/// Whether an operation is tried again after all connected seats have declined it.
+pub(super) fn outlasts_declines(cx: &Context, op: &Op) -> bool {
+    match op {
+        Op::List { waits: false, .. } => is_still_linking(cx),
+        op => !is_local(op),
+    }
+}
+
+/// Whether this node has only just started, so that links to better seats may be about to come up.
+pub(super) fn is_still_linking(cx: &Context) -> bool {
+    cx.started.is_none_or(|started| cx.now.saturating_sub(started) < cx.settings.peer_timeout)
 }
 
 /// The index of the seat to try first, modulo the number of connected seats.
@@ -107,11 +134,15 @@ pub(super) fn first_seat(electorate: &Electorate, me: NodeId, call: CallId, op: 
     home.unwrap_or_else(|| usize::try_from(call.0 % 1_000_003).unwrap_or(0))
 }
 
-/// The index of the connected seat that has issued a prefix watcher's cursor. Any other would start again.
+/// The index of the connected seat that has issued a prefix watcher's cursor, or a listing's previous page. Any other
+/// would have to sync.
 pub(crate) fn seat_of_cursor(peers: &Peers, op: &Op) -> Option<usize> {
-    let Op::Changes { after: Some(cursor), .. } = op else { return None };
-    let is_issuer =
-        |link: &LinkId| peers.hello(*link).is_some_and(|hello| hello.node == cursor.incarnation.node);
+    let issuer = match op {
+        Op::Changes { after: Some(cursor), .. } => cursor.incarnation.node,
+        Op::List { synced: Some(process), .. } => process.node,
+        _ => return None,
+    };
+    let is_issuer = |link: &LinkId| peers.hello(*link).is_some_and(|hello| hello.node == issuer);
     peers.electorate().claimant_links().iter().position(is_issuer)
 }
 
@@ -161,7 +192,7 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, link: LinkId, since: Duration)
         // A seat of version 7 acknowledges no parts, so the value itself can make it look slow.
         op if value_length(op) > FRAME => is_recent() && !cx.lacks_swaps(link),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
-        Op::Attached { .. } | Op::Names { .. } | Op::Combine {} => true,
+        Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } => true,
         op => matches!(
             op,
             Op::Put { .. }

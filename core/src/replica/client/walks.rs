@@ -8,12 +8,13 @@
 use std::mem::take;
 use std::time::Duration;
 
-use super::listing::{self, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
+use super::listing::{self, Freshness, Listing, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
+use crate::replica::compat;
 use crate::replica::durability::{CatchUp, Syncs};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
-use crate::types::{Bucket, Incarnation, Key};
+use crate::types::{Bucket, Error, Incarnation, Key};
 use crate::wire::{Change, Cursor, Outcome};
 
 /// The work for watchers and listings after which a turn does no more, in bytes sent.
@@ -38,6 +39,12 @@ pub(crate) struct Walks {
 /// Where a request starts.
 pub(super) enum Start {
     Keys(Option<Key>),
+    /// See [`Op::List`](crate::wire::Op::List).
+    List {
+        after: Option<Key>,
+        synced: Option<Incarnation>,
+        waits: bool,
+    },
     Changes(Option<Cursor>),
 }
 
@@ -56,8 +63,7 @@ struct Walk {
 
 #[derive(Clone)]
 enum Stage {
-    /// A listing, which continues after this key.
-    Keys(Option<Key>),
+    Keys(Listing),
     /// The watcher may have seen later states than this seat has, so it starts again after this sync.
     Syncing(u64),
     /// The watcher gets a reply even if nothing has changed.
@@ -96,8 +102,18 @@ impl Walks {
         start: Start,
     ) {
         let first = first_cursor(cx, registers, false);
+        let listing =
+            |after, freshness| (Stage::Keys(Listing { after, items: Vec::new(), freshness }), first);
         let (stage, cursor) = match start {
-            Start::Keys(after) => (Stage::Keys(after), first),
+            Start::Keys(after) => listing(after, Freshness::Local),
+            Start::List { after, synced: Some(process), .. }
+                if process == cx.me.incarnation() || !cx.rules.pages_sync_elsewhere() =>
+            {
+                listing(after, Freshness::Synced)
+            }
+            Start::List { after, waits, .. } => {
+                listing(after, Freshness::Syncing { request: self.syncs.request(cx), waits })
+            }
             Start::Changes(None) => (Stage::Replying, first),
             // Compaction may have deleted the rest of a listing since its last page.
             Start::Changes(Some(cursor)) if cursor.number < registers.sweep.deleted_upto() => {
@@ -115,6 +131,17 @@ impl Walks {
         if let Some(at) = self.all.iter().position(|walk| walk.origin == origin) {
             self.all.remove(at);
         }
+    }
+
+    /// Fails the listings that lack a sync and do not wait for a quorum.
+    pub(crate) fn decline_listings(&mut self, cx: &mut Context, error: &Error) {
+        self.all.retain(|walk| match walk.stage {
+            Stage::Keys(Listing { freshness: Freshness::Syncing { waits: false, .. }, .. }) => {
+                cx.emit(Event::Answer(walk.origin, Outcome::Failed { error: error.clone() }));
+                false
+            }
+            _ => true,
+        });
     }
 
     /// Starts a sync for the observers that have waited for long.
@@ -153,7 +180,7 @@ impl Walks {
     ) {
         self.syncs.reply(cx, registers);
         self.serve_due(cx, registers, spent);
-        if self.syncs.advance(cx, electorate, catch_up) {
+        if self.syncs.advance(cx, electorate, registers.records(), catch_up) {
             self.all.iter_mut().for_each(|walk| walk.is_due = true);
             self.has_due = true;
             self.serve_due(cx, registers, spent);
@@ -194,13 +221,23 @@ impl Walk {
         spent: &mut usize,
     ) -> Option<Outcome> {
         match &mut self.stage {
-            Stage::Keys(after) => {
+            Stage::Keys(listing) => {
+                if let Freshness::Syncing { request, .. } = listing.freshness {
+                    if !syncs.result(request)? {
+                        return Some(Outcome::Failed { error: compat::listings_unsupported() });
+                    }
+                    listing.freshness = Freshness::Synced;
+                }
                 let mut visits = 0;
                 let (page, records) = (&mut self.page, registers.records());
-                let outcome = listing::list(page, records, &self.bucket, &self.prefix, after, &mut visits);
+                let more = listing::list(page, records, &self.bucket, &self.prefix, listing, &mut visits);
                 *spent += visits * VISIT + self.page.used(&cx.settings);
                 self.is_due = true;
-                return outcome;
+                let (more, items) = (more?, take(&mut listing.items));
+                return Some(match listing.freshness {
+                    Freshness::Synced => Outcome::List { items, more, synced: cx.me.incarnation() },
+                    _ => Outcome::Keys { items, more },
+                });
             }
             Stage::Syncing(request) => {
                 self.cursor = first_cursor(cx, registers, syncs.result(*request)?);

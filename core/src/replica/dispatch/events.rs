@@ -187,6 +187,7 @@ impl Replica {
         }
         cx.without_swaps.retain(|other| *other != link);
         cx.without_scans.retain(|other| *other != link);
+        cx.without_listings.retain(|other| *other != link);
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
         self.remote.ask_elsewhere(cx, electorate, link);
         self.mailboxes.link_lost(cx, link);

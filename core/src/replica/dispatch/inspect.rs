@@ -77,6 +77,7 @@ impl Replica {
             drops_receipts: _,
             without_swaps: _,
             without_scans: _,
+            without_listings: _,
             // No seat is catching up in a model.
             copying: _,
             // Empty between inputs.

@@ -10,6 +10,7 @@
 //! | `calls` | Client requests |
 //! | `timers` | Expired timers |
 //! | `hedging` | Probes, and the requests that wait for slow seats |
+//! | `syncs` | The syncs that listings and prefix watches wait for |
 //! | `health` | Stalled disks, and comparisons with other stores |
 //! | `events` | Events that components emit for one another |
 //! | `maintenance` | Pauses, backups and compactions |
@@ -35,6 +36,7 @@ mod seats;
 #[cfg(feature = "rooms")]
 mod standing;
 mod stopping;
+mod syncs;
 mod timers;
 
 pub(super) use quotas::KnownQuota;

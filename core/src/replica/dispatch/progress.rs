@@ -104,6 +104,7 @@ impl Replica {
     /// Notifies watchers, session holders and receivers of messages of what has changed.
     pub(in crate::replica) fn publish(&mut self) {
         self.watches.notify_all(&mut self.cx, self.peers.electorate(), &mut self.registers, &self.catch_up);
+        self.drive_sync();
         self.sessions.publish(&mut self.cx);
         self.mailboxes.close_ended(&mut self.cx, &mut self.sessions);
     }

@@ -76,7 +76,13 @@ impl Replica {
             self.handle_pause(from, message);
         } else if matches!(message, Message::Scan { .. } | Message::Scanned { .. }) {
             self.handle_scan(from, message);
-        } else if matches!(message, Message::Sync { .. } | Message::Synced { .. }) {
+        } else if matches!(
+            message,
+            Message::Sync { .. }
+                | Message::Synced { .. }
+                | Message::AskReport { .. }
+                | Message::Report { .. }
+        ) {
             self.handle_sync(from, message);
         } else if let Some(link) = from.link {
             match replace(message, Message::Goodbye {}) {
@@ -256,21 +262,6 @@ impl Replica {
         }
     }
 
-    fn handle_sync(&mut self, from: Sender, message: &Message) {
-        match *message {
-            Message::Sync { query } if self.peers.electorate().may_vote() => {
-                let epoch = self.peers.electorate().epoch();
-                self.watches.walks.syncs.handle_query(&mut self.cx, &mut self.registers, from, query, epoch);
-            }
-            Message::Synced { query, epoch, learned } => {
-                if let Some(progress) = self.catch_up_with(from, learned) {
-                    self.watches.walks.syncs.handle_reply(from.seat, query, epoch, progress);
-                }
-            }
-            _ => {}
-        }
-    }
-
     fn handle_scan(&mut self, from: Sender, message: &mut Message) {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         match message {
@@ -313,7 +304,7 @@ impl Replica {
     }
 
     /// Starts to catch up with a seat's changes up to `learned`, unless it is this seat. Returns the target.
-    fn catch_up_with(&mut self, from: Sender, learned: u64) -> Option<Progress> {
+    pub(super) fn catch_up_with(&mut self, from: Sender, learned: u64) -> Option<Progress> {
         let Some(link) = from.link else { return Some(Progress { store: self.cx.me.store, learned }) };
         let claim = self.peers.hello(link)?.claim?;
         self.catch_up.pull_if_behind(&mut self.cx, &self.store, link, claim, learned);
@@ -392,6 +383,14 @@ impl Replica {
     }
 
     fn handle_page(&mut self, link: LinkId, page: DecisionPage, ended: &[EndedLeases]) {
+        if !self.merge_ended(ended) {
+            return self.cx.outbox.send(&[link], &Message::Pull { after: page.after });
+        }
+        self.catch_up.handle_page(&mut self.cx, &mut self.store, self.registers.records(), link, page);
+    }
+
+    /// Merges another seat's pages of ended leases. Returns false if they are too many for one turn.
+    pub(super) fn merge_ended(&mut self, ended: &[EndedLeases]) -> bool {
         if !self.cx.drops_receipts
             && ended.iter().any(|row| {
                 Horizon::of_row(&row.page, &row.places).is_some()
@@ -403,10 +402,7 @@ impl Replica {
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);
         ended.iter().for_each(|row| self.sessions.check_ends(cx, registers.records(), &row.page));
-        if !is_merged {
-            return cx.outbox.send(&[link], &Message::Pull { after: page.after });
-        }
-        self.catch_up.handle_page(cx, &mut self.store, registers.records(), link, page);
+        is_merged
     }
 
     fn handle_fenced(&mut self, from: Sender, query: QueryId, learned: u64) {

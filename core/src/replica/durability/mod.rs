@@ -6,6 +6,7 @@
 //! | `contents` | Reading and creating stores while no node has them open |
 //! | `catch_up` | Learning the decisions that other seats know |
 //! | `syncs` | Learning everything that was chosen before some moment |
+//! | `reports` | The fast path of a sync |
 //! | `retention` | When receipts and the rows of ended sessions expire |
 //! | `digests` | Noticing that another seat has decided differently |
 //! | `stall` | Noticing a disk that hangs |
@@ -15,6 +16,7 @@
 pub(crate) mod catch_up;
 mod contents;
 pub(crate) mod digests;
+pub(crate) mod reports;
 mod retention;
 mod round_zero;
 mod stall;

@@ -1,4 +1,4 @@
-//! Learning everything that was chosen before some moment (`docs/internals/protocol.md#prefix-watches`).
+//! Learning everything that was chosen before some moment (`docs/internals/protocol.md#listings`).
 //!
 //! A quorum has voted for each such entry. So it is enough to catch up with a quorum of seats, each of which has first
 //! learned the outcome of the votes that it held.
@@ -6,11 +6,14 @@
 //! 1. A seat sends Sync to all seats, including itself.
 //! 2. Each replies with its last change, once the votes that it held on receipt are decided or cannot be chosen.
 //! 3. The seat catches up with a quorum of them, of its own epoch.
+//!
+//! Usually the [fast path](super::reports) finishes first.
 
 use super::catch_up::{CatchUp, Progress};
+use super::reports::Reports;
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
-use crate::replica::registers::Registers;
+use crate::replica::registers::{Records, Registers};
 use crate::replica::runtime::{Context, Event, Sender, Slot};
 use crate::sorted::{Gather, Map};
 use crate::types::{Epoch, KeyVersion, Seat};
@@ -30,6 +33,7 @@ pub(crate) struct Syncs {
     succeeded: u64,
     /// At most one for each seat.
     owed: Vec<Owed>,
+    pub(crate) reports: Reports,
 }
 
 /// A query that this seat answers once `votes` are decided.
@@ -54,13 +58,38 @@ impl Syncs {
     }
 
     pub(crate) fn is_busy(&self) -> bool {
-        self.finished < self.wanted || !self.owed.is_empty()
+        self.is_wanted() || !self.owed.is_empty()
+    }
+
+    pub(crate) fn is_wanted(&self) -> bool {
+        self.finished < self.wanted
+    }
+
+    /// Starts a query on the fast path, if a request needs one.
+    pub(crate) fn next_report_query(&mut self, cx: &mut Context, electorate: &Electorate) -> Option<QueryId> {
+        let can_start = electorate.may_vote() && electorate.has_quorum();
+        can_start.then(|| self.reports.start(cx, electorate.epoch(), self.wanted))?
+    }
+
+    /// How far this seat has to catch up with another, once that has replied.
+    pub(crate) fn reply_of(&self, seat: Seat) -> Option<&Progress> {
+        self.replies.get(&seat)
     }
 
     /// Returns whether a sync has just ended.
-    pub(crate) fn advance(&mut self, cx: &mut Context, electorate: &Electorate, catch_up: &CatchUp) -> bool {
+    pub(crate) fn advance(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        records: &Records,
+        catch_up: &CatchUp,
+    ) -> bool {
         let before = self.finished;
-        while self.finished < self.wanted && electorate.may_vote() && electorate.has_quorum() {
+        if let Some(number) = self.reports.latest_learned(electorate, records, before) {
+            (self.finished, self.succeeded) = (number, number);
+            self.running.take_if(|(query, _)| query.number < number || self.wanted <= number);
+        }
+        while self.is_wanted() && electorate.may_vote() && electorate.has_quorum() {
             let Some((query, _)) = self.running.filter(|(_, epoch)| *epoch == electorate.epoch()) else {
                 (self.running, self.replies) = (Some((cx.next_query(), electorate.epoch())), Map::new());
                 self.send(cx, electorate);

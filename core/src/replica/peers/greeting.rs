@@ -8,7 +8,8 @@ use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
 use crate::replica::compat::{
-    HAS_FLOORS, HAS_PAGED_STATE, HAS_REMOVED, HAS_RETENTION, HAS_SCANS, HAS_SWAPS, versions_differ,
+    HAS_FLOORS, HAS_LISTINGS, HAS_PAGED_STATE, HAS_REMOVED, HAS_RETENTION, HAS_SCANS, HAS_SWAPS,
+    versions_differ,
 };
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
@@ -278,6 +279,9 @@ impl Peers {
         }
         if hello.newest < HAS_SCANS {
             cx.without_scans.push(link);
+        }
+        if hello.newest < HAS_LISTINGS {
+            cx.without_listings.push(link);
         }
         self.review(cx, membership);
         // `review` may have closed the link: what an observer has just adopted can invalidate the peer's claim.

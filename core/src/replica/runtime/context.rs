@@ -111,6 +111,8 @@ pub(crate) struct Context {
     pub(crate) without_swaps: Vec<LinkId>,
     /// The links to peers whose release has no scans.
     pub(crate) without_scans: Vec<LinkId>,
+    /// The links to peers whose release has no `Op::List`.
+    pub(crate) without_listings: Vec<LinkId>,
 }
 
 impl Context {
@@ -268,6 +270,7 @@ impl Context {
             drops_receipts: false,
             without_swaps: Vec::new(),
             without_scans: Vec::new(),
+            without_listings: Vec::new(),
             settings,
         }
     }

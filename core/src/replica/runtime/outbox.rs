@@ -169,6 +169,7 @@ impl Outbox {
             | Message::Accepted { .. }
             | Message::Fenced { .. }
             | Message::Synced { .. }
+            | Message::Report { .. }
             | Message::Scanned { .. }
             | Message::Paused { .. }
             | Message::LearnedPage { .. }
@@ -219,6 +220,7 @@ impl Outbox {
             | Message::Forward { .. }
             | Message::Fence { .. }
             | Message::Sync { .. }
+            | Message::AskReport { .. }
             | Message::AskState {}
             | Message::AskStatePart { .. }
             | Message::Pause { .. }

@@ -1,0 +1,125 @@
+//! The fast path of a [sync](super::syncs), which takes one round trip instead of up to four.
+//!
+//! A seat with healthy links learns every decision from its proposer, so it only has to find out which ones to wait
+//! for. Each seat reports at once its undecided votes, and its changes since the last pull. A key is up to date
+//! once the syncing seat has learned what a quorum has reported about it. Keys can have different quorums, so a write
+//! that has only just started at one seat delays nothing.
+//!
+//! The fast path can stall if a vote is not chosen, or a report is lost or too long. The slow path runs as well, and
+//! covers those cases.
+
+use crate::paxos::QueryId;
+use crate::replica::peers::Electorate;
+use crate::replica::registers::{Records, Registers};
+use crate::replica::runtime::{Context, Page};
+use crate::sorted::{Gather, Map};
+use crate::types::{Epoch, KeyId, Lease, Register, Seat, Seats};
+use crate::wire::{Message, Reported};
+
+/// The most queries in progress. Later requests share the next one.
+const MAX_QUERIES: usize = 8;
+
+/// This seat's queries in progress, oldest first.
+#[derive(Clone, Default)]
+pub(crate) struct Reports(Vec<Query>);
+
+#[derive(Clone)]
+struct Query {
+    id: QueryId,
+    epoch: Epoch,
+    replied: Seats,
+    /// What each seat has reported about the keys that may not be up to date yet.
+    awaited: Map<KeyId, Vec<(Seat, Reported)>>,
+}
+
+impl Query {
+    fn is_complete(&mut self, records: &Records, quorum: usize) -> bool {
+        let Some(dispensable) = self.replied.count().checked_sub(quorum) else { return false };
+        while let Some((id, items)) = self.awaited.first_key_value() {
+            let mut ahead = Seats::default();
+            for (seat, _) in items.iter().filter(|(_, item)| !has_learned(records, item)) {
+                ahead.insert(*seat);
+            }
+            if ahead.count() > dispensable {
+                return false;
+            }
+            self.awaited.remove(&id.clone());
+        }
+        true
+    }
+}
+
+impl Reports {
+    /// Starts a query, unless one with at least the number `wanted` is in progress, or too many are.
+    pub(super) fn start(&mut self, cx: &mut Context, epoch: Epoch, wanted: u64) -> Option<QueryId> {
+        if self.0.len() == MAX_QUERIES || self.0.last().is_some_and(|query| query.id.number >= wanted) {
+            return None;
+        }
+        let id = cx.next_query();
+        self.0.push(Query { id, epoch, replied: Seats::default(), awaited: Map::new() });
+        Some(id)
+    }
+
+    pub(crate) fn record(&mut self, from: Seat, id: QueryId, epoch: Epoch, items: Vec<Reported>) {
+        if let Some(query) = self.0.iter_mut().find(|query| (query.id, query.epoch) == (id, epoch))
+            && query.replied.insert(from)
+        {
+            for item in items {
+                query.awaited.entry(item.register.id.clone()).or_default().push((from, item));
+            }
+        }
+    }
+
+    /// The number of the latest query after `finished` by which all keys are up to date.
+    pub(super) fn latest_learned(
+        &mut self,
+        electorate: &Electorate,
+        records: &Records,
+        finished: u64,
+    ) -> Option<u64> {
+        self.0.retain(|query| query.id.number > finished && query.epoch == electorate.epoch());
+        self.0
+            .iter_mut()
+            .rev()
+            .find_map(|query| query.is_complete(records, electorate.quorum()).then_some(query.id.number))
+    }
+}
+
+fn has_learned(records: &Records, Reported { register, revision }: &Reported) -> bool {
+    let has_ended = |slot| records.state(slot).0.generation > register.generation;
+    records.knows(register, *revision)
+        || records.find(&register.id).is_some_and(has_ended)
+        || Lease::of_end(&register.id).is_some_and(|lease| records.has_ended(&lease))
+}
+
+/// This seat's report, unless its votes or its changes after number `after` exceed a page.
+pub(crate) fn report(
+    cx: &Context,
+    registers: &Registers,
+    query: QueryId,
+    epoch: Epoch,
+    after: u64,
+) -> Option<Message> {
+    let records = registers.records();
+    let (more, changes, ended, revisions) =
+        match registers.table.journal.learned_page(cx, records, after, true) {
+            Message::RevisedPage { more, items, ended, revisions, .. } => (more, items, ended, revisions),
+            Message::LearnedPage { more, items, ended, .. } => (more, items, ended, Vec::new()),
+            _ => return None,
+        };
+    if more && cx.rules.reports_are_complete() {
+        return None;
+    }
+    let changes = changes.into_iter().zip(revisions.into_iter().chain(std::iter::repeat(0)));
+    let mut items =
+        changes.map(|(change, revision)| Reported { register: change.register, revision }).gather();
+    let mut page = Page::new(&cx.settings);
+    for (slot, version) in registers.open_votes().filter(|_| cx.rules.reports_include_votes()) {
+        let id = records.id(slot).filter(|id| page.add(id.bytes(), None))?.clone();
+        items.push(Reported {
+            register: Register { id, generation: version.generation },
+            revision: version.revision,
+        });
+    }
+    Some(Message::Report { query, epoch, items, ended })
+}

@@ -1,0 +1,206 @@
+//! A listing includes every acknowledged write, or is marked as stale.
+
+use std::time::Duration;
+
+use futures::TryStreamExt;
+use paxoskv_core::wire::{Message, Op, Outcome};
+use paxoskv_core::{Bucket, Error, Incarnation, Keys, Settings, Timer};
+
+use crate::fleet::Fleet;
+use crate::rules::needs;
+use crate::scans::downgrade;
+use crate::stepped::{World, key, key_at, put};
+
+const OBSERVER: u8 = 5;
+const SECOND: Duration = Duration::from_secs(1);
+
+fn request(prefix: &str, synced: Option<Incarnation>) -> Op {
+    Op::List { bucket: Bucket::default(), prefix: prefix.into(), after: None, synced, waits: true }
+}
+
+/// The number of keys on a page, and the process that has sent it.
+fn page(world: &mut World, at: u8, op: Op) -> (usize, Incarnation) {
+    let call = world.call(at, op, None);
+    world.pass(5);
+    match world.outcome(call) {
+        Some(Outcome::List { items, synced, .. }) => (items.len(), *synced),
+        other => panic!("{other:?}"),
+    }
+}
+
+/// Writes a key that seat 3 does not hear of.
+fn write_unseen(world: &mut World, name: &str) {
+    world.unlink(1, 3);
+    world.unlink(2, 3);
+    let written = world.call(1, put(&key(name), "a", vec![]), None);
+    assert!(world.has_value(written));
+}
+
+#[test]
+fn includes_a_write_that_only_a_dead_seat_had_learned() {
+    needs!(ReportsIncludeVotes, |world| {
+        let mut world = world.begin();
+        world.arrives =
+            Some(|from, to, message| from != 1 || to == 2 && matches!(message, Message::Accept { .. }));
+        let written = world.call(1, put(&key_at(1), "a", vec![]), None);
+        assert!(world.has_value(written));
+        world.kill(1);
+        page(&mut world, 3, request("", None)).0 == 1
+    });
+}
+
+#[test]
+fn includes_a_write_that_follows_a_full_page_of_changes() {
+    needs!(ReportsAreComplete, |mut world| {
+        world.settings = Settings { max_key: 64, max_value: 1_024, max_frame: 6_000, ..Settings::default() };
+        let mut world = world.begin();
+        for n in 0..80 {
+            world.call(1, put(&key(&format!("known {n}")), "a", vec![]), None);
+        }
+        write_unseen(&mut world, "last");
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Pull { .. }));
+        world.link(2, 3);
+        let call = world.call(3, request("last", None), None);
+        world.arrives = None;
+        world.pass(5);
+        matches!(world.outcome(call), Some(Outcome::List { items, .. }) if items.len() == 1)
+    });
+}
+
+#[test]
+fn a_later_page_syncs_again_only_at_another_process() {
+    needs!(PagesSyncElsewhere, |world| {
+        let mut world = world.begin();
+        write_unseen(&mut world, "key");
+        let (_, first) = page(&mut world, 1, request("", None));
+        world.unlink(1, 2);
+        assert_eq!(page(&mut world, 1, request("", Some(first))).0, 1);
+        let call = world.call(3, request("", Some(first)), None);
+        world.outcome(call).is_none()
+    });
+}
+
+#[test]
+fn is_not_confirmed_if_the_quorum_cannot_sync() {
+    let mut world = World::new();
+    world.kill(2);
+    downgrade(&mut world, 3, 1);
+    let call = world.call(1, request("", None), None);
+    assert!(matches!(world.outcome(call), Some(Outcome::Failed { error: Error::Unsupported { .. } })));
+}
+
+fn fleet() -> Fleet {
+    Fleet::new(Settings::default(), 0, &[1, 2, 3, OBSERVER])
+}
+
+/// The number of items, and whether the listing is stale.
+async fn count(mut keys: Keys) -> Result<(usize, bool), Error> {
+    Ok(((&mut keys).try_collect::<Vec<_>>().await?.len(), keys.is_stale()))
+}
+
+#[test]
+fn keys_and_locks_are_current_with_one_link_down() {
+    let mut fleet = fleet();
+    fleet.world.network.cut("1", "3");
+    fleet.world.network.cut("3", "1");
+    fleet.world.pass(4 * SECOND);
+    let (writer, reader, world) = (fleet.node(1), fleet.node(3), &mut fleet.world);
+    for n in 1..=10 {
+        world.run(writer.set(&n, &n)).unwrap();
+        assert_eq!(world.run(count(reader.keys(""))), Ok((n, false)));
+        let guard = world.run(writer.lock("lock")).unwrap();
+        assert_eq!(world.run(count(reader.locks())), Ok((1, false)));
+        world.run(guard.release()).unwrap();
+        assert_eq!(world.run(count(reader.locks())), Ok((0, false)));
+    }
+}
+
+#[test]
+fn a_cut_off_seat_is_stale_and_observers_use_another() {
+    let mut fleet = fleet();
+    let [cut_off, healthy, observer] = [1, 2, OBSERVER].map(|node| fleet.node(node));
+    fleet.isolate(1);
+    let world = &mut fleet.world;
+    world.run(healthy.put("key", &1)).unwrap();
+    // The seat has not noticed yet.
+    assert_eq!(world.run(count(cut_off.keys("").timeout(SECOND / 10))), Ok((0, true)));
+    for _ in 0..6 {
+        assert_eq!(world.run(count(observer.keys(""))), Ok((1, false)));
+        assert_eq!(world.run(count(cut_off.keys(""))), Ok((0, true)));
+    }
+    assert_eq!(world.begin(count(cut_off.keys("").local())).take(), Ok((0, false)));
+    let failed = world.run(count(cut_off.keys("").consistent().timeout(SECOND)));
+    assert!(matches!(failed, Err(Error::NoQuorum { .. })), "{failed:?}");
+    let waiting = world.begin(count(cut_off.keys("").consistent()));
+    world.pass(10 * SECOND);
+    world.network.heal();
+    world.pass(5 * SECOND);
+    assert_eq!(waiting.take(), Ok((1, false)));
+}
+
+#[test]
+fn an_observer_is_stale_if_no_seat_has_a_quorum() {
+    let mut fleet = fleet();
+    let observer = fleet.node(OBSERVER);
+    fleet.world.run(observer.put("key", &1)).unwrap();
+    fleet.world.pass(SECOND);
+    (1..=3).for_each(|seat| fleet.isolate(seat));
+    for node in [observer, fleet.start(OBSERVER + 1)] {
+        assert_eq!(fleet.world.run(count(node.keys(""))), Ok((1, true)));
+    }
+}
+
+#[test]
+fn a_new_observer_waits_for_its_links_to_other_seats() {
+    let mut world = World::new();
+    write_unseen(&mut world, "key");
+    world.start(4);
+    world.link(3, 4);
+    let op = Op::List {
+        bucket: Bucket::default(),
+        prefix: String::new(),
+        after: None,
+        synced: None,
+        waits: false,
+    };
+    let call = world.call(4, op, None);
+    world.pass_milliseconds(100);
+    world.link(1, 4);
+    assert!(matches!(world.outcome(call), Some(Outcome::List { items, .. }) if items.len() == 1));
+}
+
+#[test]
+fn rejects_consistent_with_local() {
+    let mut fleet = fleet();
+    let both = count(fleet.node(1).keys("").local().consistent());
+    assert_eq!(fleet.world.run(both).unwrap_err().code(), "InvalidArgument");
+}
+
+#[test]
+fn takes_one_round_trip_and_at_most_half_more_while_its_keys_change() {
+    const ROUND_TRIP: Duration = Duration::from_millis(50);
+    let mut fleet = fleet();
+    let (nodes, world) = ([1, 2, 3].map(|seat| fleet.node(seat)), &mut fleet.world);
+    for n in 0..2_000 {
+        world.begin(nodes[n % 3].set(&format!("{}/{n}", n / 100), &0));
+    }
+    world.network.delay(ROUND_TRIP / 2);
+    world.pass(5 * SECOND);
+    for (writers, limit) in [(0, ROUND_TRIP), (30, ROUND_TRIP * 3 / 2)] {
+        for n in 0..writers {
+            let node = nodes[n % 3].clone();
+            world.begin(async move { while node.set(&format!("0/{n}"), &1).await.is_ok() {} });
+            world.pass(Duration::from_micros(1_700));
+        }
+        let latencies = [0, 1, 2].repeat(5).into_iter().map(|at| {
+            // Another client's listing is in progress.
+            world.begin(count(nodes[at].keys("1/")));
+            world.pass(ROUND_TRIP / 7);
+            let start = world.timer.now();
+            assert_eq!(world.run(count(nodes[at].keys("0/"))), Ok((100, false)));
+            world.timer.now() - start
+        });
+        let latencies: Vec<_> = latencies.collect();
+        assert!(latencies.iter().all(|latency| *latency <= limit), "{writers} writers: {latencies:?}");
+    }
+}
