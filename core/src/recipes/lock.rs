@@ -141,7 +141,9 @@ impl Lock {
 
     /// Takes the lock from its current holders by ending their sessions.
     ///
-    /// Other waiters keep waiting, although one that is queued at another seat may get the lock briefly and lose it.
+    /// Waiters keep their sessions. One may get the lock briefly and lose it, and a request [within](Self::bound_to) a
+    /// session may fail with [`Error::LeaseEnded`]. A request that has won counts as a holder, even if its client has
+    /// yet to hear of that.
     ///
     /// The previous holder is [notified](LockGuard::lost) only afterwards, up to 10 s later, and one that is paused
     /// continues its work when it resumes. Steal only locks whose [fencing tokens](LockGuard::token) are checked.

@@ -33,6 +33,7 @@ mod lock;
 mod name;
 mod release;
 mod shared;
+mod stealing;
 mod taking;
 mod tenure;
 #[cfg(test)]

@@ -13,11 +13,13 @@ use std::pin::pin;
 use futures::future::{Either, select};
 
 use super::holding::{Holding, Try, put_unless_lost};
-use super::taking::{BUCKET, Otherwise, depose, take};
+use super::stealing::Thief;
+use super::taking::{BUCKET, Otherwise, steal, take};
 use super::tenure::Tenure;
 use crate::api::call::Call;
 use crate::api::{Found, Listed, Put, Session, State};
 use crate::codec::{Reader, Writer};
+use crate::rules::Rules;
 use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, NAMES_LAST, Value};
 use crate::wire::{Op, Turn, Version};
 
@@ -35,16 +37,27 @@ pub(super) struct Shareable<'a> {
 impl Shareable<'_> {
     /// Acquires the lock exclusively. Returns `None` if it is held and `otherwise` is `GiveUp`.
     pub(super) async fn alone(&self, otherwise: Otherwise) -> Result<Option<Holding>, Error> {
+        let thief = match otherwise {
+            Otherwise::Steal => Some(Thief::of_shareable(self.call, self.name).await?),
+            Otherwise::Wait | Otherwise::GiveUp => None,
+        };
         loop {
-            let gate = match take(self.call, self.tenure, self.gate()?, self.put_gate()?, otherwise).await? {
+            let (key, put) = (self.gate()?, self.put_gate()?);
+            let taken = match &thief {
+                Some(thief) => steal(BUCKET, self.call, self.tenure, key, put, thief).await?,
+                None => take(self.call, self.tenure, key, put, otherwise).await?,
+            };
+            let gate = match taken {
                 Try::Granted(gate) => gate,
                 Try::Taken(_) | Try::Interrupted => return Ok(None),
             };
-            let are_left = match select(pin!(self.leave_places(otherwise)), pin!(gate.lost())).await {
-                Either::Left((are_left, _)) => Some(are_left?),
-                Either::Right(_) => None,
-            };
+            let are_left =
+                match select(pin!(self.leave_places(otherwise, thief.as_ref())), pin!(gate.lost())).await {
+                    Either::Left((are_left, _)) => Some(are_left?),
+                    Either::Right(_) => None,
+                };
             match are_left {
+                Some(true) if self.is_evicted(&gate).await? => return Err(Error::LeaseEnded),
                 Some(true) => {
                     let token = self.token(gate.token());
                     return Ok(Some(gate.with_token(token)));
@@ -53,6 +66,18 @@ impl Shareable<'_> {
                 None => {}
             }
         }
+    }
+
+    /// Whether a thief has taken the gate from a remote client's request, and so may be what vacated the places. The
+    /// client's session lives on, so it would never learn that it had lost the lock.
+    async fn is_evicted(&self, held: &Holding) -> Result<bool, Error> {
+        if !self.tenure.is_delegated
+            || !held.session().is_part()
+            || !Rules::of_thread().remote_holders_learn_of_theft()
+        {
+            return Ok(false);
+        }
+        Ok(self.call.state(Op::Get { id: gate(self.name)? }).await?.generation != held.token())
     }
 
     /// Acquires the lock in shared mode. Returns `None` if an exclusive request has the gate and `otherwise` is
@@ -132,13 +157,13 @@ impl Shareable<'_> {
     }
 
     /// Returns whether all places are vacant, after waiting for or evicting their holders as `otherwise` requires.
-    async fn leave_places(&self, otherwise: Otherwise) -> Result<bool, Error> {
+    async fn leave_places(&self, otherwise: Otherwise, thief: Option<&Thief<'_>>) -> Result<bool, Error> {
         for (place, mut state) in self.places().await?.into_iter().enumerate() {
             while let Some(found) = &state.found {
-                match otherwise {
-                    Otherwise::GiveUp => return Ok(false),
-                    Otherwise::Steal => depose(self.call, found).await?,
-                    Otherwise::Wait => {}
+                match thief {
+                    Some(thief) => thief.evict_holder(self.call, found).await?,
+                    None if otherwise == Otherwise::GiveUp => return Ok(false),
+                    None => {}
                 }
                 state = self.call.state(Op::Watch { id: self.place(place)?, after: state.version() }).await?;
             }
@@ -191,6 +216,13 @@ pub(super) async fn holders(call: &Call, name: &str, mut state: State) -> Result
         state = call.state(Op::Get { id: KeyId::new(Bucket::system(BUCKET), key.clone()) }).await?;
     }
     Ok(holders)
+}
+
+/// Whether any of a lock's places is taken.
+pub(super) async fn has_sharers(call: &Call, name: &str) -> Result<bool, Error> {
+    let gate = call.state(Op::Get { id: gate(name)? }).await?;
+    let at_gate = usize::from(gate.found.is_some());
+    Ok(holders(call, name, gate).await?.len() > at_gate)
 }
 
 /// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.

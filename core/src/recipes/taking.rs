@@ -9,10 +9,11 @@ use futures::StreamExt;
 use futures::future::{Either, select};
 
 use super::holding::{Holding, Opened, Try, wait_for};
+use super::stealing::Thief;
 use super::tenure::Tenure;
+use crate::api::Put;
 use crate::api::call::Call;
-use crate::api::{Found, Put};
-use crate::types::{Bucket, Effect, Error, Key, KeyId, Lease, Value};
+use crate::types::{Bucket, Effect, Error, Key, KeyId, Value};
 use crate::wire::{Op, Turn};
 
 /// The system bucket for locks.
@@ -93,7 +94,7 @@ pub(super) async fn request_key(
     request(&call, &tenure, claim, otherwise, attempts).await
 }
 
-/// Acquires `key` of a system bucket exclusively with `put`.
+/// Acquires a claim that consists of `key` in a system bucket, with `put`.
 async fn take_in(
     bucket: &'static str,
     call: &Call,
@@ -102,46 +103,43 @@ async fn take_in(
     put: Put,
     otherwise: Otherwise,
 ) -> Result<Try, Error> {
-    let own = Opened::default();
     let put = match otherwise {
         Otherwise::Wait => put.in_turn(Turn::Last),
         Otherwise::GiveUp => put,
-        Otherwise::Steal => put.in_turn(Turn::First),
+        Otherwise::Steal => {
+            let thief = Thief::of_key(call, KeyId::of(&Bucket::system(bucket), &key)).await?;
+            return steal(bucket, call, tenure, key, put, &thief).await;
+        }
     };
-    let taken = pin!(wait_for(call, tenure, &own, put));
-    if otherwise != Otherwise::Steal {
-        return taken.await;
-    }
-    match select(taken, pin!(end_holders(call, bucket, key, &own))).await {
-        Either::Left((taken, _)) => taken,
-        Either::Right((error, _)) => Err(error),
-    }
+    wait_for(call, tenure, &Opened::default(), put).await
 }
 
-/// Ends each holder's session, starting once this attempt's put has been sent. It is polled together with the put, so
-/// the first wait needs no waker.
-async fn end_holders(call: &Call, bucket: &'static str, key: Key, own: &Opened) -> Error {
-    let own = || *own.lock().unwrap_or_else(PoisonError::into_inner);
-    poll_fn(|_| if own().is_some() { Poll::Ready(()) } else { Poll::Pending }).await;
+/// Queues `put` first, and evicts the entries of `key` until it wins.
+pub(super) async fn steal(
+    bucket: &'static str,
+    call: &Call,
+    tenure: &Tenure,
+    key: Key,
+    put: Put,
+    thief: &Thief<'_>,
+) -> Result<Try, Error> {
+    let opened = Opened::default();
+    let own = || *opened.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut taken = pin!(wait_for(call, tenure, &opened, put.in_turn(Turn::First)));
     let mut states = call.cluster.watch(key).library(bucket);
-    while let Some(state) = states.next().await {
-        let holder = state.map(|state| state.found);
-        let ended = match holder {
-            Ok(Some(holder)) if holder.owner() != own() => depose(call, &holder).await,
-            other => other.map(drop),
+    loop {
+        // The watch starts once the put has been sent. It is polled after the put, so that wait needs no waker.
+        let next = poll_fn(|cx| if own().is_some() { states.poll_next_unpin(cx) } else { Poll::Pending });
+        let state = match select(taken.as_mut(), next).await {
+            Either::Left((taken, _)) => return taken,
+            Either::Right((state, _)) => state.ok_or(Error::Closed)??,
         };
-        if let Err(error) = ended {
-            return error;
+        let Some(rival) = state.found.filter(|rival| rival.owner() != own()) else { continue };
+        match select(taken.as_mut(), pin!(thief.evict_rival(call, &rival))).await {
+            // The put can win before the eviction's last step.
+            Either::Left((Ok(taken), eviction)) => return eviction.await.map(|()| taken),
+            Either::Left((Err(error), _)) => return Err(error),
+            Either::Right((evicted, _)) => evicted?,
         }
     }
-    Error::Closed
-}
-
-/// Ends a holder's session, and the stand-in that may hold the claim for it.
-pub(super) async fn depose(call: &Call, holder: &Found) -> Result<(), Error> {
-    let Some(session) = holder.leases().iter().find_map(Lease::session) else { return Ok(()) };
-    if session != session.principal() {
-        call.end(session.principal().lease()).await?;
-    }
-    call.end(session.lease()).await
 }

@@ -129,6 +129,10 @@ super::group::group! { $ leases:
     claims_avoid_late_ends: ClaimsAvoidLateEnds,
     /// Releasing a shared request at the gate ends the request. If only the gate ended, it would still take a place.
     releases_end_whole_claims: ReleasesEndWholeClaims,
+    /// A thief ends only the request of a client that was not a holder. Its session may hold other claims.
+    thieves_spare_waiters: ThievesSpareWaiters,
+    /// A remote client whose request a thief ends is either not granted the claim, or loses its session.
+    remote_holders_learn_of_theft: RemoteHoldersLearnOfTheft,
     /// Releasing the claim that opened a TTL session does not end the session while that has further claims.
     releases_keep_other_claims: ReleasesKeepOtherClaims,
     /// A further claim renews such a session after its intent, so that a release that has missed it cannot close it.

@@ -12,7 +12,8 @@ use crate::pass::Pass;
 /// only optional fields may be added.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Label {
-    /// What the request asked for: `session`, `lock` or `election`.
+    /// What the request asked for: `session`, `lock` or `election`. This must stay the first field, by which a
+    /// thief recognises a client that learns of a loss only through its session.
     http: String,
     bucket: String,
     prefixes: Vec<String>,

@@ -182,6 +182,8 @@ impl Claim {
                 Ok(granted(token, held.keep(path, self.rights.owner(), What::Holding(holding), ttl), ttl))
             }
             Err(Error::LeaseEnded) => Err(ended()),
+            // A thief may have ended sessions.
+            Err(error) if self.query.steal.0 => Err(Problem::of_change(error)),
             answer => {
                 let holding = self.holding(answer?)?;
                 quota.add(holding.session().id());
@@ -264,8 +266,8 @@ fn granted(token: Generation, id: SessionId, ttl: Duration) -> Json {
 }
 
 fn ended() -> Problem {
-    let why = "the session has ended, or a release withdrew this request: try again with a new session, and keep \
-               renewing one that holds anything while you wait";
+    let why = "the session has ended, or a release or a steal withdrew this request: try again, with a new session \
+               if renewing this one gives 404, and keep renewing one that holds anything while you wait";
     Problem::new(StatusCode::CONFLICT, "LeaseEnded", why)
 }
 

@@ -6,6 +6,7 @@ mod distant;
 mod shared_renewals;
 mod short_lived;
 mod site;
+mod stealing;
 mod turns;
 mod uncontended;
 

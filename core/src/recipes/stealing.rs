@@ -1,0 +1,84 @@
+//! What a thief ends (`docs/internals/protocol.md#derived-operations`).
+//!
+//! It ends the sessions of the holders that it finds before it queues. Anyone else in its way loses only that request,
+//! because the session may hold claims that nobody is stealing.
+//!
+//! A remote client learns of a loss only when a renewal fails. So its session also ends if its request may have been
+//! granted in the meantime.
+
+use super::delegated::is_remote;
+use super::shared::{gate, has_sharers, holders};
+use crate::api::Found;
+use crate::api::call::Call;
+use crate::rules::Rules;
+use crate::types::{Error, KeyId, Lease};
+use crate::wire::Op;
+
+/// One request's right to evict others.
+pub(super) struct Thief<'a> {
+    /// The holders before the request queued.
+    victims: Vec<Found>,
+    /// The lock's name, if it is shareable.
+    shareable: Option<&'a str>,
+}
+
+impl<'a> Thief<'a> {
+    /// Reads the holder of a claim that has one key.
+    pub(super) async fn of_key(call: &Call, id: KeyId) -> Result<Self, Error> {
+        Ok(Self { victims: call.state(Op::Get { id }).await?.found.into_iter().collect(), shareable: None })
+    }
+
+    /// Reads the holders of a shareable lock.
+    ///
+    /// The entry at the gate may have ended before the places were read. It is then never seen again, nor evicted.
+    pub(super) async fn of_shareable(call: &Call, name: &'a str) -> Result<Self, Error> {
+        let gate = call.state(Op::Get { id: gate(name)? }).await?;
+        let mut victims = holders(call, name, gate.clone()).await?;
+        if gate.found.is_some_and(|first| first.entry().is_erasable() || victims.len() > 1) {
+            victims.remove(0);
+        }
+        Ok(Self { victims, shareable: Some(name) })
+    }
+
+    /// Ends the entry in the key for which the thief queues: the claim's own key, or a gate.
+    pub(super) async fn evict_rival(&self, call: &Call, rival: &Found) -> Result<(), Error> {
+        let (Some(name), Some(latch), false) =
+            (self.shareable, self.latch_of(rival), rival.entry().is_erasable())
+        else {
+            return self.evict_holder(call, rival).await;
+        };
+        call.end(latch).await?;
+        // If a shared holder has outlasted this exclusive request, that was never granted.
+        if is_remote(call, rival).await? && !has_sharers(call, name).await? {
+            end_session(call, rival).await?;
+        }
+        Ok(())
+    }
+
+    /// Ends an entry whose request waits for nobody.
+    pub(super) async fn evict_holder(&self, call: &Call, holder: &Found) -> Result<(), Error> {
+        match self.latch_of(holder) {
+            Some(latch) if !is_remote(call, holder).await? => call.end(latch).await,
+            _ => end_session(call, holder).await,
+        }
+    }
+
+    /// The latch that ends only this request. `None` for a victim, and if the session was opened for the request.
+    fn latch_of(&self, found: &Found) -> Option<Lease> {
+        let is_victim = self.victims.iter().any(|victim| victim.entry().request == found.entry().request);
+        if is_victim || !Rules::of_thread().thieves_spare_waiters() {
+            return None;
+        }
+        let opener = found.owner()?.opener_latch();
+        found.claim_latch().filter(|latch| Some(latch) != opener.as_ref())
+    }
+}
+
+/// Ends a holder's session, and the stand-in that may hold the claim for it.
+async fn end_session(call: &Call, holder: &Found) -> Result<(), Error> {
+    let Some(session) = holder.leases().iter().find_map(Lease::session) else { return Ok(()) };
+    if session != session.principal() {
+        call.end(session.principal().lease()).await?;
+    }
+    call.end(session.lease()).await
+}
