@@ -1,6 +1,7 @@
 //! Puts and their leases.
 
 use std::future::IntoFuture;
+use std::mem::take;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -10,6 +11,7 @@ use super::call::{
     unexpected,
 };
 use super::found::{Chosen, Found};
+use super::renewal::read_for_swap;
 use super::session::Session;
 use crate::settings::millis;
 use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, Value, each_once};
@@ -174,6 +176,26 @@ impl Put {
         self.erasable()
     }
 
+    /// Fails, without any effect, if a parent is vacant or a session is known to have ended. After a later
+    /// [`Error::LeaseEnded`], the value may have been visible. For the HTTP API and the CLI, which report the two apart.
+    #[doc(hidden)]
+    pub async fn check_leases(mut self) -> Result<Self, Error> {
+        let call = self.caller.clone().begin();
+        for session in self.leases.iter().filter_map(Lease::session) {
+            let has_ended = match session.has_ttl() {
+                // A seat uses its own copy, because a quorum read would double the time of the put.
+                true => read_for_swap(&call, session, true).await?.is_none(),
+                false => call.state(Op::Get { id: session.lease().end() }).await?.found.is_some(),
+            };
+            if has_ended {
+                return Err(Error::LeaseEnded);
+            }
+        }
+        self.unchecked.clear();
+        self.leases.extend(leases_of_parents(&call, take(&mut self.parents)).await?);
+        Ok(self.due(call.due))
+    }
+
     async fn run(mut self) -> Result<Chosen, Error> {
         let call = self.caller.begin();
         let bucket = self.target.bucket.clone()?;
@@ -208,14 +230,7 @@ impl Put {
         if self.is_erasable {
             self.leases.push(Lease::own_latch(request));
         }
-        for parent in self.parents {
-            let id = call.key_id(parent)?;
-            match call.state(Op::Get { id }).await?.found {
-                // An entry's leases never change, so copying them ties the two entries together.
-                Some(found) => self.leases.extend_from_slice(found.leases()),
-                None => return Err(Error::LeaseEnded),
-            }
-        }
+        self.leases.extend(leases_of_parents(&call, self.parents).await?);
         if let Some(time) = self.lasts {
             self.deadlines.push(call.clock().await?.saturating_add(millis(time)));
         }
@@ -229,6 +244,16 @@ impl Put {
             Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable())).await,
         }
     }
+}
+
+/// An entry's leases never change, so copying them ties the two entries together.
+async fn leases_of_parents(call: &Call, parents: Vec<Target>) -> Result<Vec<Lease>, Error> {
+    let mut leases = Vec::new();
+    for parent in parents {
+        let found = call.state(Op::Get { id: call.key_id(parent)? }).await?.found;
+        leases.extend_from_slice(found.ok_or(Error::LeaseEnded)?.leases());
+    }
+    Ok(leases)
 }
 
 async fn put(call: &Call, id: KeyId, entry: Entry, turn: Option<Turn>) -> Result<Chosen, Error> {

@@ -50,8 +50,11 @@ pub enum Error {
         /// Whether the call may still have taken effect.
         effect: Effect,
     },
-    /// One of the entry's leases has ended, so the entry is not in force. It may have been in force earlier.
-    #[error("a lease of this entry has ended, so the entry is not in force: put it again with a live lease")]
+    /// A session or another lease has ended, so the entry is not in force. A write may have taken effect before that.
+    #[error(
+        "the session has ended, or the entry was erased or has expired; a write may have taken effect before that, so \
+         read the key before you repeat one"
+    )]
     LeaseEnded,
     /// A key, a value or a name exceeds its size limit.
     #[error("{what} of {size} bytes is over the limit of {limit}")]
@@ -63,10 +66,12 @@ pub enum Error {
         /// The limit in bytes.
         limit: u64,
     },
-    /// The node has left the cluster, or its driver was dropped. Start a new node to continue.
+    /// The node has left the cluster, or its driver was dropped. Start a new node to continue. A write that was in
+    /// progress may have taken effect.
     #[error("this node has left the cluster")]
     Closed,
-    /// The store failed. The seat does not vote until a new node opens the store.
+    /// The store failed. The seat does not vote until a new node opens the store. A write that was in progress may have
+    /// taken effect.
     #[error("storage failed: {why}")]
     Storage {
         /// The storage's error message.

@@ -106,6 +106,7 @@ pub(super) async fn put(
         let bucket = query.bound_to_bucket.as_ref().unwrap_or(bucket);
         put = put.bound_to_key_in(bucket, rights.key(Action::Read, bucket, &parent)?);
     }
+    let put = put.check_leases().await.map_err(Problem::of_leases)?;
     let chosen = put.await.map_err(if query.set.0 { Problem::of_entry } else { Problem::of_change })?;
     let mut response = body::written(&served.texts, chosen.found(), chosen.won(), &head.headers).await;
     if !chosen.won() && !condition.accepts(chosen.version()) {

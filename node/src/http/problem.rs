@@ -45,8 +45,13 @@ impl Problem {
     }
 
     /// Converts the error of a write. If this node stopped or was refused meanwhile, other nodes may still have applied
-    /// the write, so the status is 504 (outcome unknown).
+    /// the write, so the status is 504 (outcome unknown). So it is if the entry ended during the write.
     pub(super) fn of_change(error: Error) -> Self {
+        if error == Error::LeaseEnded {
+            let why = "the entry was erased, expired or lost its session during the write, which may have taken \
+                       effect before that: read the key before you repeat the write";
+            return Self::new(StatusCode::GATEWAY_TIMEOUT, error.code(), why);
+        }
         let is_unsure = matches!(
             error,
             Error::Closed
@@ -57,6 +62,16 @@ impl Problem {
         );
         let problem = Self::from(error);
         if is_unsure { Self { status: StatusCode::GATEWAY_TIMEOUT, ..problem } } else { problem }
+    }
+
+    /// Converts the error of the check that precedes a put or a set.
+    pub(super) fn of_leases(error: Error) -> Self {
+        let why = "nothing was written, because the session has ended or the bound_to key is vacant: open a new \
+                   session, or put that key first";
+        match error {
+            Error::LeaseEnded => Self::new(StatusCode::CONFLICT, error.code(), why),
+            error => error.into(),
+        }
     }
 
     /// Converts the error of an erase or a set. The key is valid, so an invalid argument is a conflict with the entry:

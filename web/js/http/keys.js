@@ -133,7 +133,8 @@ export async function put(nodes, key, value, options, { set } = {}) {
   const parameters = { bucket, erasable, mutable, set, ...(await leases(nodes, options)) };
   const chosen = await call(nodes, { ...request, parameters, lifetime }, options);
   if (chosen?.won && typeof options.until === "object" && lifetime() === 0) {
-    throw new HttpError({ code: "LeaseEnded", detail: "the entry's deadline has passed" });
+    const detail = "the entry's deadline has passed; its value may have been visible briefly";
+    throw new HttpError({ code: "LeaseEnded", detail }, undefined, true);
   }
   return chosen;
 }

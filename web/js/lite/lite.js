@@ -190,7 +190,7 @@ class Cluster {
     if (record.vacant) return undefined;
     if (!(await this.#isOver(record))) return { ...shown(record), won };
     await this.#vacate(id, record);
-    if (won) throw new PaxosError("LeaseEnded", "the session has ended or the deadline has passed");
+    if (won) throw new PaxosError("LeaseEnded", "the session or deadline is over; the value may have been visible");
     return undefined;
   }
 

@@ -7,7 +7,7 @@ export type ErrorCode =
   | "NoQuorum"
   /** The time ran out though a quorum was up. A write may have happened: repeating an `update` can apply it twice. */
   | "Timeout"
-  /** A lease of the entry has ended, so it is not in force; or a lock, office or name was lost. */
+  /** The entry has ended, possibly after the write took effect; or a session, lock, leadership or name was lost. */
   | "LeaseEnded"
   /** A key, value or name is over its limit. */
   | "TooLarge"

@@ -11,7 +11,7 @@ use tokio::process::Command;
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Form, MAX_INPUT_LEN};
-use super::write::{put_with_leases, swap_failure, vacant};
+use super::write::{vacant, with_leases, write_failure};
 use crate::cli::args::UpdateArgs;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
@@ -38,10 +38,7 @@ pub(super) async fn run(cluster: &Cluster, args: &UpdateArgs, deadline: Deadline
             (None, Some(default)) => {
                 let new = apply(args, default, deadline).await?;
                 let put = cluster.put(key.clone(), new).bucket(bucket).mutable();
-                match put_with_leases(cluster, put, &args.leases, deadline).await {
-                    Err(error @ Error::LeaseEnded) => return Err(error.into()),
-                    created => created.map(Some),
-                }
+                with_leases(cluster, put, &args.key, &args.leases, deadline).await?.await.map(Some)
             }
             (None, None) => {
                 return Err(vacant(&args.key, &args.call, "create it with `set`, or add --default"));
@@ -64,7 +61,7 @@ fn failure(error: Error, key: &str) -> Failure {
     let cause = match error {
         Error::Timeout { effect: Effect::Unknown } => "timed out",
         Error::NoQuorum { effect: Effect::Unknown, .. } => "no quorum",
-        _ => return swap_failure(error, key),
+        _ => return write_failure(error, key),
     };
     let message =
         format!("{cause}; the update of {key} may still take effect, so a retry could apply it twice");

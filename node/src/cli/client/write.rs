@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use paxoskv::{Bucket, Chosen, Cluster, Error, Found, Key, Put, Value};
+use paxoskv::{Bucket, Cluster, Error, Found, Key, Put, Value};
 
 use super::deadline::{Deadline, timed};
 use super::value::{argument, key};
@@ -24,8 +24,8 @@ pub(super) async fn put(
     if args.mutable {
         put = put.mutable();
     }
-    let chosen = put_with_leases(cluster, put, &args.leases, deadline).await;
-    let chosen = chosen.map_err(|error| put_failure(error, args))?;
+    let put = with_leases(cluster, put, &args.key, &args.leases, deadline).await?;
+    let chosen = put.await.map_err(|error| write_failure(error, &args.key))?;
     output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)))
 }
 
@@ -36,26 +36,19 @@ pub(super) async fn set(
     value: Value,
 ) -> Result<(), Failure> {
     let set = cluster.set(key(&args.key)?, value).bucket(&args.write.bucket);
-    let chosen =
-        put_with_leases(cluster, set, &args.leases, deadline).await.map_err(|error| match error {
-            Error::LeaseEnded => {
-                let message = format!(
-                    "{} was erased or expired meanwhile, or the key or session that it is bound to has ended",
-                    args.key
-                );
-                Failure { message, ..error.into() }
-            }
-            error => swap_failure(error, &args.key),
-        })?;
+    let set = with_leases(cluster, set, &args.key, &args.leases, deadline).await?;
+    let chosen = set.await.map_err(|error| write_failure(error, &args.key))?;
     output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)))
 }
 
-pub(super) async fn put_with_leases(
+/// Adds the leases and the deadline to a put of `key`. A failure here means that nothing was written.
+pub(super) async fn with_leases(
     cluster: &Cluster,
     mut put: Put,
+    key: &str,
     leases: &LeaseArgs,
     deadline: Deadline,
-) -> Result<Chosen, Error> {
+) -> Result<Put, Failure> {
     if let Some(until) = leases.until {
         put = put.expires_in(until);
     }
@@ -68,22 +61,20 @@ pub(super) async fn put_with_leases(
     if leases.ephemeral {
         put = put.bound_to(&timed!(cluster.session(), deadline).await?);
     }
-    timed!(put, deadline).await
+    timed!(put, deadline).check_leases().await.map_err(|error| lease_failure(error, key, leases))
 }
 
-/// Converts a put's error, naming the `--bound-to` key if that is the cause.
-fn put_failure(error: Error, args: &PutArgs) -> Failure {
-    let leases = &args.leases;
-    match (&error, &leases.bound_to) {
-        (Error::LeaseEnded, Some(parent)) if leases.bound_to_session.is_none() && !leases.ephemeral => {
-            let message = format!(
-                "{} was not put: {parent}, the --bound-to key, is vacant or its value has ended; put that key first",
-                args.key
-            );
-            Failure { message, ..error.into() }
+/// Names the lease that had ended before a put of `key`.
+fn lease_failure(error: Error, key: &str, leases: &LeaseArgs) -> Failure {
+    let why = match &leases.bound_to {
+        _ if error != Error::LeaseEnded => return error.into(),
+        None => "its session has ended; use a new one".into(),
+        Some(parent) if leases.bound_to_session.is_none() && !leases.ephemeral => {
+            format!("{parent}, the --bound-to key, is vacant or its value has ended; put that key first")
         }
-        _ => error.into(),
-    }
+        Some(parent) => format!("its session has ended, or {parent}, the --bound-to key, is vacant"),
+    };
+    Failure { message: format!("{key} was not put: {why}"), ..error.into() }
 }
 
 pub(super) async fn swap(
@@ -93,7 +84,7 @@ pub(super) async fn swap(
     value: Value,
 ) -> Result<(), Failure> {
     let swap = cluster.swap(key(&args.key)?, args.if_version, value).bucket(&args.write.bucket);
-    let Some(chosen) = timed!(swap, deadline).await.map_err(|error| swap_failure(error, &args.key))? else {
+    let Some(chosen) = timed!(swap, deadline).await.map_err(|error| write_failure(error, &args.key))? else {
         return Err(vacant(&args.key, &args.call, "create it with `set` or `put --mutable`"));
     };
     let printed = output::line(&output::chosen(&chosen, Style::new(&args.call, args.write.show_version)));
@@ -101,8 +92,8 @@ pub(super) async fn swap(
     if chosen.won() { printed } else { Err(conflict(&args.key, chosen.found(), args.if_version)) }
 }
 
-/// Converts the error of a swap of `key`.
-pub(super) fn swap_failure(error: Error, key: &str) -> Failure {
+/// Converts the error of a put, a set or a swap of `key`.
+pub(super) fn write_failure(error: Error, key: &str) -> Failure {
     let message = match error {
         Error::WriteOnce => {
             format!("{key} is write-once; only a key created by `set` or `put --mutable` can change")
