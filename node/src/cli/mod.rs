@@ -144,6 +144,8 @@ async fn run(command: Command) -> Result<i32, Failure> {
         Command::Lock(args) => return lock::run(args).await,
         #[cfg(target_os = "linux")]
         Command::Become(args) => return Err(lock::become_command(args.parent, &args.command)),
+        #[cfg(unix)]
+        Command::Keep(args) => lock::keep(args).await,
         Command::Demo(args) => demo::run(args).await,
         Command::Node(args) => node::run(args).await,
         Command::Bootstrap(args) => bootstrap::run(args).await,

@@ -11,9 +11,10 @@ use super::parse::{time, ttl};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 The command receives the fencing token in PAXOSKV_FENCING_TOKEN. Tokens increase with each holder, so a resource can \
-reject earlier holders. If the lock is lost, the command gets SIGTERM, then SIGKILL before the lock can expire; its \
-child processes get neither. Signals sent to this process are forwarded to the command. If this process is killed, \
-the command is killed too on Linux, but keeps running on other systems.
+reject earlier holders. If the lock is lost, the command and its descendants get SIGTERM, then SIGKILL before the \
+lock can expire. If this process is killed, they are killed too. Signals sent to this process are forwarded to the \
+command; once that has exited, its descendants are stopped before the lock is released. A command that exits \
+without a signal can leave processes running.
 
 With --ttl, the lock is renewed every third of the TTL. It survives lost connections and restarts of the cluster, but \
 stays held until the TTL runs out if this process is killed. If renewals fail, the command gets SIGTERM when a fifth \
@@ -55,6 +56,19 @@ pub(crate) struct LockArgs {
 pub(crate) struct BecomeArgs {
     /// ID of the process whose exit kills the command
     pub(crate) parent: i32,
+    /// Command to run, with its arguments
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub(crate) command: Vec<OsString>,
+}
+
+/// Arguments of the hidden helper that supervises a lock's command.
+#[cfg(unix)]
+#[derive(Args, Debug)]
+pub(crate) struct KeepArgs {
+    /// Descriptor of a pipe whose closing kills the command and its descendants
+    pub(crate) lifeline: i32,
+    /// Descriptor of a pipe for the command's wait status
+    pub(crate) report: i32,
     /// Command to run, with its arguments
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub(crate) command: Vec<OsString>,

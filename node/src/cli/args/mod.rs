@@ -38,6 +38,8 @@ pub(crate) use check::{CheckArgs, CompletionsArgs, ManArgs};
 pub(crate) use connection::ConnectionArgs;
 #[cfg(target_os = "linux")]
 pub(crate) use lock::BecomeArgs;
+#[cfg(unix)]
+pub(crate) use lock::KeepArgs;
 pub(crate) use lock::LockArgs;
 pub(crate) use node::{BootstrapArgs, DemoArgs, NodeArgs, SeatArg, TransportArg};
 pub(crate) use operation::{
@@ -120,6 +122,10 @@ pub(crate) enum Command {
     #[cfg(target_os = "linux")]
     #[command(hide = true)]
     Become(BecomeArgs),
+    /// Run a command, and kill it and its descendants when a pipe closes
+    #[cfg(unix)]
+    #[command(name = "as-keeper", hide = true)]
+    Keep(KeepArgs),
     /// Print the cluster's status
     Status(OneShot<StatusArgs>),
     /// List the seats with their stores and catch-up progress

@@ -101,6 +101,78 @@ fn a_killed_holder_takes_its_command_along() {
     until("the command's end", || has_ended(&command));
 }
 
+/// Starts a script with a child, an orphan and a child in another session. Returns their IDs after that of its parent.
+#[cfg(target_os = "linux")]
+fn family(cluster: &Cluster, name: &str, prelude: &str) -> (Process, [String; 4]) {
+    let child = format!("sh -c '{prelude} echo $$; exec sleep 120 >&- 2>&-'");
+    let script = format!("echo $PPID; {child} & ({child} &); setsid {child} & wait");
+    let lock = Process::start(&["lock", name, "--at", &cluster.address(1), "--", "sh", "-c", &script], b"");
+    let ids = [0, 1, 2, 3].map(|line| lock.prints(line));
+    (lock, ids)
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_lost_lock_stops_children_that_ignore_sigterm_and_outlive_their_script() {
+    let mut cluster = Cluster::up(&[]);
+    let [stolen, cut_off] = ["printer", "scanner"].map(|name| family(&cluster, name, r#"trap "" TERM;"#));
+    let check = |(lock, ids): (Process, [String; 4])| {
+        assert!(lock.end().failed(5).contains("the command was terminated"));
+        assert_eq!(ids.map(|id| has_ended(&id)), [Some(()); 4]);
+    };
+    locked(&cluster, &["--steal"], &["true"]).done();
+    check(stolen);
+    cluster.kill(2);
+    cluster.kill(3);
+    check(cut_off);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_signal_that_ends_the_holder_or_the_keeper_stops_the_children() {
+    let cluster = Cluster::up(&[]);
+    for (signal, is_for_keeper) in
+        [(Signal::SIGTERM, false), (Signal::SIGKILL, true), (Signal::SIGKILL, false)]
+    {
+        let (lock, ids) = family(&cluster, "printer", "");
+        if is_for_keeper {
+            nix::sys::signal::kill(nix::unistd::Pid::from_raw(ids[0].parse().unwrap()), signal).unwrap();
+        } else {
+            lock.signal(signal);
+        }
+        // The output ends when the keeper has exited too.
+        lock.end();
+        assert!(ids[1..].iter().all(|id| has_ended(id).is_some()), "{signal}, {is_for_keeper}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_command_that_finishes_can_leave_a_daemon() {
+    let started = locked(&Cluster::up(&[]), &[], &["sh", "-c", "sleep 120 >&- 2>&- & echo $!"]).done();
+    assert_eq!(has_ended(started.line()), None);
+    nix::sys::signal::kill(nix::unistd::Pid::from_raw(started.line().parse().unwrap()), Signal::SIGKILL)
+        .unwrap();
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_command_shares_the_terminal_with_its_pipeline() {
+    use std::io::Write;
+
+    let cluster = Cluster::up(&[]);
+    let (mut terminal, by) =
+        terminal(r#""$@" | { read first; read second </dev/tty; echo $first $second; }"#);
+    let script = "read line </dev/tty; while echo $line; do sleep 0.1; done";
+    let lock = Process::start_by(
+        &by,
+        &["lock", "printer", "--at", &cluster.address(1), "--", "sh", "-c", script],
+        b"",
+    );
+    terminal.write_all(b"one\ntwo\n").unwrap();
+    assert_eq!(lock.end().done().line(), "one two");
+}
+
 #[test]
 #[cfg(target_os = "linux")]
 fn a_command_line_client_asks_for_no_huge_pages() {

@@ -1,127 +1,129 @@
-//! The child process that runs under the lock.
+//! The command that runs under the lock, and its descendants, on Unix.
 
 use std::ffi::OsString;
-use std::io;
+use std::io::{self, PipeWriter};
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use tokio::process::{Child, Command};
+use nix::fcntl::{FcntlArg, FdFlag, fcntl};
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
+use tokio::io::AsyncReadExt;
+use tokio::net::unix::pipe::Receiver;
+use tokio::process::Child;
+use tokio::time::{Instant, timeout_at};
 
+use super::descendants::Descendants;
+use super::keeper;
 use super::signals::Received;
 use crate::cli::failure::{Exit, Failure};
 
-/// A running command. Dropping it kills the process.
-pub(super) struct Running(Child);
+/// How long the descendants of an interrupted command get to exit, while the lock is still held.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The signals that ask a command to stop.
+const INTERRUPTS: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM];
+
+/// A running command. Dropping it makes the keeper kill the command and its descendants.
+pub(super) struct Running {
+    keeper: Child,
+    /// The keeper waits for this pipe to close.
+    _lifeline: PipeWriter,
+    /// The keeper writes the command's wait status to this pipe.
+    report: Receiver,
+    descendants: Descendants,
+    status: Option<ExitStatus>,
+    is_interrupted: bool,
+    /// When the descendants were sent SIGTERM.
+    terminated_at: Option<Instant>,
+}
 
 impl Running {
     /// Starts the command with this environment variable.
     pub(super) fn start(command: &[OsString], variable: (&str, String)) -> Result<Self, Failure> {
-        let (program, arguments) = command.split_first().ok_or_else(|| Failure::error("no command given"))?;
-        let mut command = build_command(program);
-        command.args(arguments).env(variable.0, variable.1).kill_on_drop(true);
-        command.spawn().map(Self).map_err(|error| Failure::cannot_run(program, &error))
+        Self::start_keeper(command, variable).map_err(keeper::cannot_supervise)
     }
 
-    /// Waits for the command to exit, and returns its status as a shell would.
+    fn start_keeper(command: &[OsString], variable: (&str, String)) -> io::Result<Self> {
+        let mut descendants = Descendants::from_now()?;
+        let ((watched, lifeline), (report, reporter)) = (io::pipe()?, io::pipe()?);
+        let mut keeper = keeper::helper("as-keeper")?;
+        for inherited in [watched.as_fd(), reporter.as_fd()] {
+            fcntl(inherited, FcntlArg::F_SETFD(FdFlag::empty()))?;
+            keeper.arg(inherited.as_raw_fd().to_string());
+        }
+        let keeper = keeper.arg("--").args(command).env(variable.0, variable.1).spawn()?;
+        descendants.root = keeper::id_of(&keeper).unwrap_or_else(Pid::this);
+        Ok(Self {
+            keeper,
+            _lifeline: lifeline,
+            report: Receiver::from_owned_fd(report.into())?,
+            descendants,
+            status: None,
+            is_interrupted: false,
+            terminated_at: None,
+        })
+    }
+
+    /// Waits for the command to exit, and returns its status as a shell would. This is cancel-safe.
+    ///
+    /// If a signal has interrupted the command, this also stops its descendants. Otherwise they are left running.
     pub(super) async fn wait(&mut self) -> io::Result<i32> {
-        self.0.wait().await.map(exit_code)
+        let status = match self.status {
+            Some(status) => status,
+            None => self.read_status().await?,
+        };
+        self.status = Some(status);
+        if self.is_interrupted || status.signal().is_some() {
+            self.terminate(CLEANUP_TIMEOUT).await?;
+        }
+        self.dismiss_keeper().await;
+        Ok(status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(Exit::Error as i32))
     }
 
-    /// Asks the command to exit, and kills it after `time`. If `time` is zero, kills it immediately.
-    pub(super) async fn terminate(&mut self, time: Duration) {
+    async fn read_status(&mut self) -> io::Result<ExitStatus> {
+        let mut status = [0; size_of::<i32>()];
+        // So short a write to a pipe is atomic.
+        if self.report.read(&mut status).await? == status.len() {
+            return Ok(ExitStatus::from_raw(i32::from_ne_bytes(status)));
+        }
+        // The keeper has failed or was killed, so this process adopts its descendants.
+        (self.descendants.root, self.is_interrupted) = (Pid::this(), true);
+        self.keeper.wait().await
+    }
+
+    /// Asks the command and its descendants to exit, and kills them after `time`, which can be zero.
+    pub(super) async fn terminate(&mut self, time: Duration) -> io::Result<()> {
         if !time.is_zero() {
-            self.request_exit();
-            if tokio::time::timeout(time, self.0.wait()).await.is_ok() {
-                return;
+            let is_first = self.terminated_at.is_none();
+            let deadline = *self.terminated_at.get_or_insert_with(Instant::now) + time;
+            if is_first {
+                self.descendants.signal(Some(Signal::SIGTERM))?;
             }
+            timeout_at(deadline, self.descendants.exited()).await.ok();
         }
-        // This fails if the command has just exited.
-        self.0.kill().await.ok();
+        let killed = self.descendants.kill().await;
+        self.dismiss_keeper().await;
+        killed
     }
 
-    /// Forwards a signal, unless the command has already received it.
+    async fn dismiss_keeper(&mut self) {
+        self.descendants.root = Pid::this();
+        // This fails if the keeper has already exited.
+        self.keeper.kill().await.ok();
+    }
+
+    /// Forwards a signal to the command, unless that has already received it.
     pub(super) fn forward(&mut self, received: Received) {
+        self.is_interrupted |= INTERRUPTS.iter().any(|signal| *signal as i32 == received.number);
+        // Other systems lose track of the command's children once it has exited.
+        if !cfg!(target_os = "linux") {
+            self.descendants.scan().ok();
+        }
         if !received.sent_to_group {
-            self.signal(received.number);
+            keeper::send(&self.keeper, received.number);
         }
     }
-
-    #[cfg(unix)]
-    fn request_exit(&mut self) {
-        self.signal(nix::sys::signal::Signal::SIGTERM as i32);
-    }
-
-    #[cfg(unix)]
-    fn signal(&mut self, number: i32) {
-        use nix::sys::signal::{Signal, kill};
-        use nix::unistd::Pid;
-
-        // The child has a process ID until it is reaped.
-        let pid = self.0.id().and_then(|id| i32::try_from(id).ok());
-        if let (Some(pid), Ok(signal)) = (pid, Signal::try_from(number)) {
-            kill(Pid::from_raw(pid), signal).ok();
-        }
-    }
-
-    #[cfg(not(unix))]
-    fn request_exit(&mut self) {
-        self.0.start_kill().ok();
-    }
-
-    #[cfg(not(unix))]
-    fn signal(&mut self, _: i32) {
-        self.request_exit();
-    }
-}
-
-#[cfg(unix)]
-fn exit_code(status: ExitStatus) -> i32 {
-    use std::os::unix::process::ExitStatusExt;
-    status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(Exit::Error as i32)
-}
-
-#[cfg(not(unix))]
-fn exit_code(status: ExitStatus) -> i32 {
-    status.code().unwrap_or(Exit::Error as i32)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn build_command(program: &OsString) -> Command {
-    Command::new(program)
-}
-
-/// On Linux, a process can request to be killed when its parent exits, but only for itself. So this binary is run again
-/// with `become`, which makes the request and then executes the command.
-#[cfg(target_os = "linux")]
-fn build_command(program: &OsString) -> Command {
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("paxoskv").args(["become", &std::process::id().to_string(), "--"]).arg(program);
-    command
-}
-
-/// Replaces this process with the command, which is killed when `parent` exits for any reason. Returns only on failure.
-#[cfg(target_os = "linux")]
-pub(crate) fn become_command(parent: i32, command: &[OsString]) -> Failure {
-    use std::os::unix::process::CommandExt;
-
-    use nix::sys::prctl::set_pdeathsig;
-    use nix::sys::signal::Signal;
-    use nix::unistd::getppid;
-
-    let Some((program, arguments)) = command.split_first() else {
-        return Failure::error("no command given");
-    };
-    if let Err(error) = set_pdeathsig(Signal::SIGKILL) {
-        return Failure::error(format!(
-            "cannot ensure that the command is killed when the lock's process exits: {error}"
-        ));
-    }
-    // The parent may have exited before the request.
-    if getppid().as_raw() != parent {
-        return Failure::error("the lock's process has already exited");
-    }
-    if let Err(error) = super::signals::unblock() {
-        return Failure::error(format!("cannot unblock signals for the command: {error}"));
-    }
-    Failure::cannot_run(program, &std::process::Command::new(program).args(arguments).exec())
 }

@@ -1,7 +1,14 @@
 //! `lock`: runs a command while holding a lock.
 
 mod attempt;
+#[cfg(unix)]
 mod command;
+#[cfg(unix)]
+mod descendants;
+#[cfg(windows)]
+mod job;
+#[cfg(unix)]
+mod keeper;
 mod signals;
 mod ttl;
 
@@ -12,14 +19,19 @@ use paxoskv::{Cluster, Error, Loss, NativeNode, Session, Settings};
 use tokio::time::Instant;
 
 #[cfg(target_os = "linux")]
-pub(crate) use command::become_command;
+pub(crate) use keeper::become_command;
+#[cfg(unix)]
+pub(crate) use keeper::keep;
 
 use crate::cli::args::{ConnectionArgs, LockArgs};
 use crate::cli::client::deadline::{Deadline, timed};
 use crate::cli::client::oneshot;
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::logs;
+#[cfg(unix)]
 use command::Running;
+#[cfg(windows)]
+use job::Running;
 use signals::Signals;
 
 /// The environment variable with the lock's fencing token.
@@ -84,17 +96,14 @@ async fn hold(
     let mut command = Running::start(&args.command, (TOKEN_VARIABLE, guard.token().0.to_string()))?;
     let ended = match supervise(&guard, &mut command, signals, time_to_exit(args.session_grace)).await {
         Ok(ended) => ended,
-        Err((loss, time)) => {
-            command.terminate(time).await;
-            return Err(lost(loss, args));
-        }
+        Err((loss, time)) => return Err(lost(loss, args, command.terminate(time).await)),
     };
     match session.take() {
         Some(session) => ttl::release(node.cluster(), session, &args.name).await,
         // If the release times out, leaving the cluster also releases the lock.
         None => drop(tokio::time::timeout(LEAVE_TIMEOUT, guard.release()).await),
     }
-    ended.map_err(|e| Failure::error(format!("cannot wait for the command: {e}")))
+    ended.map_err(|e| Failure::error(format!("the command or its children may still be running: {e}")))
 }
 
 fn tries_once(args: &LockArgs) -> bool {
@@ -165,9 +174,10 @@ async fn supervise(
                 let time = if is_over { Duration::ZERO } else { exit_timeout };
                 return Err((loss, time.saturating_sub(last_tick.elapsed())));
             }
+            // A signal decides whether the command's descendants outlast it.
+            signal = signals.next() => command.forward(signal),
             ended = command.wait() => return Ok(ended),
             time = ttl::expiring(guard.session()) => return Err((Loss::Suspended, time)),
-            signal = signals.next() => command.forward(signal),
             () = tokio::time::sleep_until(last_tick.monotonic + tick) => last_tick = Tick::now(),
         }
     }
@@ -212,16 +222,17 @@ fn not_free(args: &LockArgs) -> Failure {
     Failure::new(Exit::Unavailable, message)
 }
 
-fn lost(loss: Loss, args: &LockArgs) -> Failure {
+fn lost(loss: Loss, args: &LockArgs, terminated: std::io::Result<()>) -> Failure {
     let why = match loss {
         Loss::Suspended if args.ttl.is_some() => "it could not be renewed in time",
         Loss::Suspended => "out of contact with a quorum for too long",
         Loss::Ended => "its session has ended",
     };
-    Failure::new(
-        Exit::LeaseEnded,
-        format!("lost the lock {:?}: {why}; the command was terminated", args.name),
-    )
+    let outcome = match terminated {
+        Ok(()) => "the command was terminated".into(),
+        Err(error) => format!("the command or its children may still be running: {error}"),
+    };
+    Failure::new(Exit::LeaseEnded, format!("lost the lock {:?}: {why}; {outcome}", args.name))
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ impl Received {
 #[cfg(unix)]
 use nix::sys::signal::Signal;
 
-/// The terminating signals to catch. After any other, such as SIGKILL, the kernel kills the command on Linux.
+/// The terminating signals to catch. After any other, such as SIGKILL, the keeper kills the command.
 #[cfg(unix)]
 const TERMINATING: [Signal; 7] = [
     Signal::SIGHUP,
