@@ -53,8 +53,8 @@ const BY_STEPS: &[&str] = &[
     "heartbeats_from_sending",
     "suspicion_is_fresh",
     "nothing_by_generation",
-    "sync_before_listing",
-    "sync_waits_for_votes",
+    "reports_are_complete",
+    "pages_sync_elsewhere",
     "share_distant_votes",
     "avoid_detours",
     "near_seats_compact",
@@ -209,6 +209,7 @@ fn is_relevant(rule: &str, plan: &Plan) -> bool {
         "match_requests" => plan.swarm.always_erasable,
         "swaps_need_version" => plan.upgrades,
         "backups_apply_tombstones" => plan.backup > 0,
+        "sync_before_listing" | "sync_waits_for_votes" | "reports_include_votes" => plan.has_lister(),
         _ => true,
     }
 }
@@ -348,4 +349,7 @@ found!(
     ttl_sessions_are_not_suspected,
     renewals_without_receipts,
     expire_by_swap,
+    sync_before_listing,
+    sync_waits_for_votes,
+    reports_include_votes,
 );

@@ -1,16 +1,21 @@
-//! The messages that list a session's keys, and those of a sync.
+//! The messages of listings, scans and syncs.
 
-use paxoskv_core::wire::{Message, Op, Outcome};
+use paxoskv_core::wire::{Message, Op, Outcome, Reported};
 use paxoskv_core::{Epoch, SessionId};
 use proptest::arbitrary::any;
 use proptest::collection::vec;
 use proptest::strategy::Strategy;
 use proptest::{option, prop_oneof};
 
-use super::{incarnation, key_id, number, query};
+use super::{bucket, incarnation, key, key_id, listed, number, query, register, text};
 
 pub(super) fn messages() -> impl Strategy<Value = Message> {
     let session = || (incarnation(), number()).prop_map(|(incarnation, n)| SessionId { incarnation, n });
+    let reported = (register(), number()).prop_map(|(register, revision)| Reported { register, revision });
+    let list = (bucket(), text(), option::of(key()), option::of(incarnation()), any::<bool>())
+        .prop_map(|(bucket, prefix, after, synced, waits)| Op::List { bucket, prefix, after, synced, waits });
+    let page = (vec(listed(), 0..4), any::<bool>(), incarnation())
+        .prop_map(|(items, more, synced)| Outcome::List { items, more, synced });
     prop_oneof![
         (super::key_id(), proptest::option::of((super::generation(), number()))).prop_map(|(id, oldest)| {
             Message::Waiting {
@@ -24,6 +29,11 @@ pub(super) fn messages() -> impl Strategy<Value = Message> {
             epoch,
             learned
         }),
+        (query(), number()).prop_map(|(query, after)| Message::AskReport { query, after }),
+        (query(), number().prop_map(Epoch), vec(reported, 0..4))
+            .prop_map(|(query, epoch, items)| Message::Report { query, epoch, items, ended: Vec::new() }),
+        (number(), list).prop_map(|(number, op)| Message::Request { number, op, patience: None }),
+        (number(), page).prop_map(|(number, outcome)| Message::Response { number, outcome }),
         (query(), session(), option::of(key_id())).prop_map(|(query, session, after)| Message::Scan {
             query,
             session,

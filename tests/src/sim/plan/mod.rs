@@ -196,6 +196,11 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Whether a client lists all keys. With a seat that is given twice, it could move between two clusters.
+    pub fn has_lister(&self) -> bool {
+        self.seed.is_multiple_of(5) && !self.double_seat
+    }
+
     /// The additional one-way delay between two hosts, in microseconds. Some seeds spread the hosts over two regions,
     /// so that a minority is distant, and some over three.
     pub fn distance(&self, from: usize, to: usize) -> u64 {

@@ -5,6 +5,7 @@ mod clients;
 mod faults;
 mod history;
 mod links;
+mod lister;
 mod owners;
 mod phases;
 mod roster;
@@ -30,6 +31,7 @@ use super::plan::{Dice, Plan};
 use backups::Backups;
 use history::{Clients, LOCK};
 use links::{Held, Link};
+use lister::Lister;
 use owners::Owners;
 use roster::Change;
 use ttl::Tenants;
@@ -91,6 +93,7 @@ pub(super) enum Event {
     Cancel { host: usize, start: u64, call: CallId },
     ReadBackup { host: usize, start: u64, call: CallId },
     Watch { watcher: usize },
+    List,
     Renew { tenant: usize },
     Connect { a: usize, b: usize },
     Start { host: usize },
@@ -138,6 +141,7 @@ pub(super) struct World {
     tenants: Tenants,
     backups: Backups,
     watchers: Vec<Watcher>,
+    lister: Lister,
     /// The change of the roster that is under way.
     change: Option<Change>,
     /// Whether to print what happens.
@@ -161,6 +165,7 @@ impl World {
             tenants: Tenants::default(),
             backups: Backups::default(),
             watchers: Vec::new(),
+            lister: Lister::default(),
             change: None,
             rules: plan.swarm.max_waiting.map_or(rules, |bytes| rules.with_max_waiting(bytes)),
             now: 0,
@@ -296,6 +301,7 @@ impl World {
             Event::Cancel { host, call, .. } => self.cancel(host, call),
             Event::ReadBackup { host, call, .. } => self.read_backup(host, call),
             Event::Watch { watcher } => self.watch(watcher),
+            Event::List => self.list(),
             Event::Renew { tenant } => self.renew(tenant),
             Event::Connect { a, b } => {
                 self.connect(a, b);
@@ -431,6 +437,9 @@ impl World {
         if let Some(watcher) = self.watchers.iter().position(|watcher| watcher.awaits(call)) {
             return self.record_watched(watcher, host, outcome);
         }
+        if self.lister.awaits(call) {
+            return self.record_page(host, outcome);
+        }
         self.record_changed(call, &outcome);
         if let (Outcome::Value { won: true, .. }, Some((Some(client), LOCK))) =
             (&outcome, self.clients.of_call(call))
@@ -490,5 +499,6 @@ impl World {
             self.pause(client);
         }
         self.move_watchers(host);
+        self.move_lister(host);
     }
 }

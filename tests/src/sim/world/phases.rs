@@ -65,6 +65,7 @@ impl World {
             self.after(at, Event::Client { client });
         }
         self.add_watchers();
+        self.add_lister();
         self.add_tenants();
         self.after(0, Event::Fault);
         while self.now < self.plan.faulty

@@ -58,6 +58,7 @@ fn first_version(message: &Message) -> u32 {
         Message::ShareVote { .. } | Message::Voted { .. } => 9,
         Message::OlderSeats { .. } | Message::Queued { .. } => 9,
         Message::Sync { .. } | Message::Synced { .. } => 9,
+        Message::AskReport { .. } | Message::Report { .. } => 10,
         Message::Waiting { .. } => 9,
         Message::Quotas { .. } => 9,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,
