@@ -114,4 +114,4 @@ pub use types::{
     SessionState, Stamp, Status, StoreId, SwapId, Usage, Value, quorum,
 };
 #[doc(hidden)]
-pub use types::{Comparison, Health};
+pub use types::{Comparison, Finding, Health, Severity};

@@ -6,6 +6,7 @@
 
 use std::future::Future;
 
+pub use crate::types::Capacity;
 use crate::types::Opening;
 
 /// A key-value pair in a store. Writing it replaces any record with the same key.
@@ -111,6 +112,12 @@ pub trait Storage {
     /// A seat needs up to four times its quota in memory.
     fn default_quota(&self) -> u64 {
         if usize::BITS > 32 { 2 << 30 } else { 256 << 20 }
+    }
+
+    /// Returns the largest store that the machine can hold, if that is known. It caps any quota, so that writes are
+    /// refused before the seat fails. It is called like [`default_quota`](Self::default_quota).
+    fn max_quota(&self) -> Option<Capacity> {
+        None
     }
 }
 

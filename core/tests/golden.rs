@@ -324,6 +324,16 @@ fn busy_key_messages() -> Vec<(&'static str, Message)> {
     ]
 }
 
+fn limit_messages() -> Vec<(&'static str, Message)> {
+    let limits = paxoskv_core::wire::Limits {
+        configured_quota: Some(9),
+        capacity: Some(paxoskv_core::storage::Capacity::Disk { bytes: 7 }),
+        settings: vec![1, 2],
+        problems: vec!["no".into()],
+    };
+    vec![("limits", Message::Limits { limits: Box::new(limits) })]
+}
+
 fn retention_messages() -> Vec<(&'static str, Message)> {
     vec![
         ("request names", Message::Request { number: 1, op: Op::Names { count: 2 }, patience: None }),
@@ -356,6 +366,7 @@ fn each_message_has_its_bytes() {
         .chain(&busy_key_messages())
         .chain(&retention_messages())
         .chain(&digest_messages())
+        .chain(&limit_messages())
         .chain(&scan_messages())
         .chain(&listing_messages())
         .map(|(name, message)| format!("{name}: {}\n", hex(&write_frame(std::slice::from_ref(message)))))

@@ -40,6 +40,9 @@ struct Plan {
     survey: Option<survey::Start>,
 }
 
+/// In bytes. The cluster's own rows take half of a smaller quota, and the overhead of one key exceeds the rest.
+const MIN_QUOTA: u64 = 320;
+
 impl Plan {
     /// Validates and returns the cluster size, if known, and the seat.
     fn place(&self) -> Result<(Option<u8>, Option<Seat>), Error> {
@@ -160,6 +163,7 @@ impl<S, T, C> Builder<S, T, C> {
     }
 
     /// Limits the size of the seat's store, in bytes. The default is the [storage's](Storage::default_quota).
+    /// The storage's [capacity](Storage::max_quota) caps it.
     ///
     /// Writes that would exceed the smallest quota among the seats fail with [`Error::StoreFull`]. All other calls
     /// keep working, and a store that is already larger still opens. See `docs/reference/limits.md#quota`.
@@ -196,8 +200,10 @@ impl<S: Storage, T: Transport, C: Timer> Builder<S, T, C> {
         let (cluster_size, seat) = plan.place()?;
         plan.settings.check_bounds().map_err(Error::invalid)?;
         let quota = plan.quota;
-        if quota == Some(0) {
-            return Err(Error::invalid("the quota must be above 0"));
+        if let Some(bytes) = quota.filter(|bytes| *bytes == 0 || seat.is_some() && *bytes < MIN_QUOTA) {
+            return Err(Error::invalid(format!(
+                "a quota of {bytes} bytes holds no key, and would stop writes at all seats: check its unit"
+            )));
         }
         // The handle and the replica use separate streams of the same seed.
         let random = Random::new(entropy, 1);

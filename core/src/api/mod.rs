@@ -17,6 +17,7 @@ pub(crate) mod call;
 mod combine;
 mod erase;
 mod fallback;
+mod findings;
 mod found;
 mod get;
 mod identified;

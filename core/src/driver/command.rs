@@ -64,6 +64,8 @@ pub(crate) enum Command {
         reply: oneshot::Sender<Outcome>,
     },
     Spawn(Task),
+    /// Replaces the problems that the host reports.
+    Problems(Vec<String>),
     Addresses {
         store: StoreId,
         reply: oneshot::Sender<Vec<String>>,

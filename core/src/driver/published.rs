@@ -17,7 +17,8 @@ use crate::timer::{Moment, WallClock};
 use crate::types::{ClusterId, Counters, Effect, Error, SessionId, SessionState, Status};
 
 const TOO_SLOW: &str = "the seats reply too slowly for a session or lock without a TTL: use a TTL, or raise \
-                        session_grace (--session-grace, sessionGrace) and suspend_after on all nodes";
+                        session_grace (--session-grace, sessionGrace) and suspend_after on all nodes; the status \
+                        names any seat with shorter ones";
 
 /// Reads the node's timer from any thread.
 pub(crate) type Clock = Arc<dyn Fn() -> Duration + Send + Sync>;

@@ -57,6 +57,8 @@ pub(super) struct Running<'a, T, C> {
     /// The number of persisted batches, and their total duration.
     persisted: (u64, Duration),
     quota_due: Duration,
+    /// What the host has last reported. It is announced with the quota.
+    problems: Vec<String>,
     /// The last status line that was logged.
     logged: String,
 }
@@ -86,6 +88,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
             persisting_since: Duration::ZERO,
             persisted: (0, Duration::ZERO),
             quota_due: Duration::ZERO,
+            problems: Vec::new(),
             logged: String::new(),
         }
     }
@@ -117,7 +120,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
     pub(super) fn update_quota(&mut self, fixed: Option<u64>, storage: Option<&impl Storage>) {
         if let Some(storage) = storage.filter(|_| self.timer.now() >= self.quota_due) {
             self.quota_due = self.timer.now().saturating_add(QUOTA_INTERVAL);
-            self.replica.set_quota(fixed.unwrap_or_else(|| storage.default_quota().max(1)));
+            self.replica.set_limits(fixed, storage.default_quota(), storage.max_quota(), &self.problems);
         }
     }
 
@@ -231,6 +234,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
                 self.handle(Input::Tick);
             }
             Command::Wait { call, due, reply } => self.pending.insert(call, due, Reply::Outcome(reply)),
+            Command::Problems(problems) => self.problems = problems,
             Command::Spawn(task) => self.tasks.push(task),
             Command::Addresses { store, reply } => drop(reply.send(self.replica.addresses(store))),
             Command::Leave { done } => {

@@ -35,6 +35,9 @@ pub(crate) const HAS_PROBES: u32 = 8;
 /// The first protocol version with mutable keys and TTL sessions. An older seat would return outdated revisions.
 pub(crate) const HAS_SWAPS: u32 = 8;
 
+/// The first protocol version with `Message::Limits`.
+pub(crate) const HAS_LIMITS: u32 = 10;
+
 /// The first protocol version with `Message::Compare`.
 pub(crate) const HAS_DIGESTS: u32 = 9;
 

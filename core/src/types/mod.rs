@@ -12,6 +12,7 @@ mod key;
 #[cfg(not(target_family = "wasm"))]
 mod key_bytes;
 mod lease;
+mod limits;
 mod receipt;
 mod retired;
 mod revision;
@@ -36,6 +37,7 @@ pub use key::{Bucket, Key, KeyId, Register};
 pub(crate) use key::{CLAIMS, SESSIONS, fnv_of};
 pub(crate) use lease::{ENDS, each_once};
 pub use lease::{Lease, SessionId};
+pub use limits::{Capacity, Finding, Limits, Severity};
 pub(crate) use receipt::Receipt;
 pub use receipt::SwapId;
 pub(crate) use retired::Retired;

@@ -389,6 +389,11 @@ pub enum Message {
         /// The size of the sender's store, in bytes.
         size: u64,
     },
+    /// Follows [`Quotas`](Self::Quotas), so that any seat can name the cause of a limit. Since version 10.
+    Limits {
+        /// The sender's own limits.
+        limits: Box<super::Limits>,
+    },
     /// Phase 1a for the revision after `base`, which the receiver learns first. Since version 8.
     PrepareRevision {
         /// Echoed in the reply.

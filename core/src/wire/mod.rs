@@ -20,6 +20,8 @@ pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use reservation::Reservation;
 
+pub use crate::types::Limits;
+
 /// The newest protocol version that this release supports. A link uses the newest that both sides support.
 pub const PROTOCOL: u32 = 10;
 

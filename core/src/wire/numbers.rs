@@ -69,6 +69,7 @@ wire_enum!(Message, "a message" {
     81 => Scanned { query, epoch, keys },
     180 => Waiting { id, oldest },
     120 => Quotas { quotas, size },
+    220 => Limits { limits },
     140 => Compare { pass, after, upto },
     141 => Digests { page },
     190 => ShareVote { register, to },

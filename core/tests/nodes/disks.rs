@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use paxoskv_core::memory::MemoryStorage;
-use paxoskv_core::storage::{Batch, Loaded, Storage, StorageError};
+use paxoskv_core::storage::{Batch, Capacity, Loaded, Storage, StorageError};
 use paxoskv_core::{Cluster, Error};
 
 use crate::virtual_time::{Begun, World, test};
@@ -34,6 +34,10 @@ impl Storage for Disk {
     fn default_quota(&self) -> u64 {
         self.1.quota.get()
     }
+
+    fn max_quota(&self) -> Option<Capacity> {
+        Some(Capacity::Disk { bytes: self.1.quota.get() })
+    }
 }
 
 /// Returns three seats, and the disk and the driver of the last.
@@ -57,6 +61,38 @@ fn the_quota_of_an_idle_cluster_follows_a_disk() {
         assert_eq!(seats.each_ref().map(|seat| seat.counters().quota_bytes), [quota; 3]);
         let put = world.run(seats[0].put("key", &"x".repeat(20_000)));
         assert_eq!(put.map(|chosen| chosen.won()).map_err(|error| error.code()), expected);
+    }
+}
+
+#[test]
+fn every_node_names_the_seat_whose_disk_is_full() {
+    let mut world = World::new();
+    let (seats, disk, _driver) = start(&mut world, u32::MAX);
+    let observer = world.observer();
+    disk.quota.set(1_000);
+    world.pass(Duration::from_secs(2));
+    for node in seats.iter().chain([&observer]).cloned() {
+        let error = world.run(node.put("key", &"x".repeat(2_000))).unwrap_err();
+        let text = world.run(async move { node.explain(&error).await });
+        assert!(text.contains("seat 3 limits") && text.contains("free space on that disk"), "{text}");
+        assert!(!text.contains("raise"), "{text}");
+    }
+    disk.quota.set(MemoryStorage::new().default_quota());
+    world.pass(Duration::from_secs(2));
+    assert_eq!(world.run(async move { observer.warnings().await }), Ok(Vec::new()));
+}
+
+#[test]
+fn a_disk_caps_an_explicit_quota() {
+    let mut world = World::new();
+    let disk = Rc::new(Controls { quota: Cell::new(0), batches_left: Cell::new(u32::MAX) });
+    let seat = Cluster::builder("test").cluster_size(1).seat(1).quota(1 << 20).entropy([1; 32]);
+    let seat = seat.storage(Disk(MemoryStorage::new(), disk.clone())).timer(world.timer.clone());
+    let seat = world.spawn(seat.build());
+    for (capacity, quota) in [(10_000, 10_000), (2 << 20, 1 << 20)] {
+        disk.quota.set(capacity);
+        world.pass(Duration::from_secs(2));
+        assert_eq!(seat.counters().quota_bytes, quota);
     }
 }
 

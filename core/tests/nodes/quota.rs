@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_core::memory::MemoryStorage;
-use paxoskv_core::{Cluster, Error};
+use paxoskv_core::{Cluster, Error, Settings};
 
 use crate::virtual_time::{World, test};
 
@@ -47,4 +47,28 @@ fn locks_are_taken_renewed_and_released_in_a_full_store() {
     drop(held);
     world.pass(Duration::from_secs(3));
     assert!(next.take().is_ok());
+}
+
+#[test]
+fn an_absent_seat_whose_quota_still_applies_is_named() {
+    let mut world = World::new();
+    let [small, node, _other] = start(&mut world);
+    fill(&mut world, &node, 0);
+    world.run(async move { small.leave().await });
+    world.pass(Duration::from_secs(1));
+    let text = world.run(async move { node.warnings().await }).unwrap().concat();
+    assert!(text.starts_with("seat 3 limits") && text.contains("replace it"), "{text}");
+}
+
+#[test]
+fn a_seat_with_a_lower_size_limit_is_named() {
+    let mut world = World::new();
+    let odd = Cluster::builder("test").seat(3).settings(Settings { max_value: 1_000, ..Settings::default() });
+    let odd = odd.storage(MemoryStorage::new()).transport(world.network.endpoint("seat 3")).entropy([3; 32]);
+    let odd = world.spawn(odd.timer(world.timer.clone()).build());
+    let [first, _second] = [world.seat(1), world.seat(2)];
+    world.pass(Duration::from_secs(3));
+    let error = world.run(odd.put("key", &"x".repeat(2_000))).unwrap_err();
+    let text = world.run(async move { first.explain(&error).await });
+    assert!(text.contains("max_value is 1048576 bytes at seat 1 and seat 2, 1000 bytes at seat 3"), "{text}");
 }

@@ -9,9 +9,10 @@ mod shared_votes;
 mod swaps;
 
 use paxoskv_core::paxos::{AcceptorState, QueryId};
+use paxoskv_core::storage::Capacity;
 use paxoskv_core::wire::{
-    Change, Claim, Cursor, Decision, EndedLeases, Hello, Listed, Mail, Message, Op, Outcome, PROTOCOL, Quota,
-    Terms, Turn, Undecided, Version, write_frame,
+    Change, Claim, Cursor, Decision, EndedLeases, Hello, Limits, Listed, Mail, Message, Op, Outcome,
+    PROTOCOL, Quota, Terms, Turn, Undecided, Version, write_frame,
 };
 use paxoskv_core::{
     Ballot, Bucket, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId, Lease,
@@ -73,6 +74,10 @@ fn links() -> impl Strategy<Value = Message> {
         any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),
+        (number(), vec(number(), 0..16), vec(text(), 0..3)).prop_map(|(bytes, settings, problems)| {
+            let (configured_quota, capacity) = (Some(bytes), Some(Capacity::Disk { bytes }));
+            Message::Limits { limits: Box::new(Limits { configured_quota, capacity, settings, problems }) }
+        }),
         (claim(), number(), number())
             .prop_map(|(claim, bytes, size)| Message::Quotas { quotas: vec![Quota { claim, bytes }], size }),
         (claim(), number(), vec(text(), 0..4)).prop_map(|(claim, revision, addresses)| Message::Addresses {

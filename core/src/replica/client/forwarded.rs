@@ -7,7 +7,7 @@ use super::routing::{is_hedgeable, seat_timeout};
 use crate::replica::compat;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
-use crate::types::{Effect, Error, Generation, KeyId, SESSIONS};
+use crate::types::{Effect, Error, Finding, Generation, KeyId, SESSIONS};
 use crate::wire::{Message, Op, Outcome};
 
 /// This many timeouts lengthen the next one even if they fall into pauses, as they do on a starved CPU.
@@ -211,7 +211,9 @@ impl Call {
             | Outcome::Status { .. }
             | Outcome::Clock { .. }
             | Outcome::Names { .. } => false,
-            Outcome::Value { .. } => !matches!(&self.op, Op::Peek { id } if *id == KeyId::of_usage()),
+            Outcome::Value { .. } => {
+                !matches!(&self.op, Op::Peek { id } if *id == KeyId::of_usage() || Finding::is_key(id))
+            }
             Outcome::Keys { items, .. } => !items.is_empty(),
             Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. }),
             _ => true,

@@ -6,12 +6,13 @@ use crate::replica::Replica;
 use crate::replica::client::{self, Request, status};
 use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::{CallId, Effect, Error, Generation, Health, KeyId, SESSIONS};
+use crate::types::{CallId, Effect, Error, Finding, Generation, Health, KeyId, SESSIONS};
 use crate::wire::{Op, Outcome};
 
 /// Whether a node with a store answers this itself, even before it can vote.
 fn is_about_node(op: &Op) -> bool {
     matches!(op, Op::Status {})
+        || matches!(op, Op::Peek { id } if Finding::is_key(id))
         || matches!(op, Op::Peek { id } if Health::is_key(id) || id.is_in(SESSIONS) || *id == KeyId::of_usage())
 }
 

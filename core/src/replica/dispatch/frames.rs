@@ -145,6 +145,7 @@ impl Replica {
             Message::Probe {} if self.peers.electorate().may_vote() => cx.probes.request(),
             Message::Receiving {} => cx.probes.record_progress(cx.now, link),
             Message::Quotas { quotas, size } => self.handle_quotas(link, &quotas, size),
+            Message::Limits { limits } => self.handle_limits(link, *limits),
             Message::Isolated {} => self.handle_isolated(link),
             Message::Addresses { claim, revision, addresses } => {
                 self.peers.record_addresses(

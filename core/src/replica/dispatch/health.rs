@@ -6,7 +6,7 @@ use crate::replica::client::{self, Request};
 use crate::replica::durability::digests;
 use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Entry, Error, Generation, Health, Value};
+use crate::types::{Entry, Error, Finding, Generation, Health, Value};
 use crate::wire::{Claim, Message, Op, Outcome};
 
 /// A seat in wasm has no address at which `paxoskv check` could request its report.
@@ -112,6 +112,10 @@ impl Replica {
                     comparisons: self.digests.report(),
                 };
                 let entry = Entry { value: Value::from_wire(&health), ..Entry::of_end() };
+                Outcome::Value { entry, generation: Generation(0), won: false }
+            }
+            (Op::Peek { id }, Some(_)) if Finding::is_key(id) => {
+                let entry = Entry { value: Value::from_wire(&self.findings()), ..Entry::of_end() };
                 Outcome::Value { entry, generation: Generation(0), won: false }
             }
             _ => return false,

@@ -16,6 +16,7 @@
 //! | `maintenance` | Pauses, backups and compactions |
 //! | `progress` | The checks after each input, and what is published |
 //! | `quotas` | The quotas that seats announce |
+//! | `findings` | The report on seats that limit the cluster |
 //! | `standing` | The report on which a room's seating relies |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
@@ -24,6 +25,7 @@ mod busy_keys;
 mod calls;
 mod echoes;
 mod events;
+mod findings;
 mod frames;
 mod health;
 mod hedging;

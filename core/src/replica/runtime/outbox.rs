@@ -208,6 +208,7 @@ impl Outbox {
             | Message::SwapsEnabled {}
             | Message::OlderSeats { .. }
             | Message::Quotas { .. }
+            | Message::Limits { .. }
             | Message::Contended { .. } | Message::Queued { .. }
             | Message::Accept { .. }
             | Message::ShareVote { .. }

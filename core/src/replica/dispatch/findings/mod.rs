@@ -1,0 +1,91 @@
+//! The report that names the seats whose disk, memory or settings limit the cluster.
+
+mod quota;
+pub(super) mod settings;
+
+use crate::replica::Replica;
+use crate::types::{Finding, Limits, Seat, Severity};
+
+/// What the reporting seat knows about one store.
+struct Store<'a> {
+    seat: Seat,
+    /// In bytes.
+    quota: u64,
+    is_up: bool,
+    /// `None` while the store is down, or if its release announces none.
+    limits: Option<&'a Limits>,
+}
+
+impl Replica {
+    pub(super) fn findings(&self) -> Vec<Finding> {
+        let (mut seats, mut findings) = (Vec::new(), Vec::new());
+        let size = &self.registers.records().size;
+        let used = size.used().max(size.expected);
+        for seat in Seat::all(Seat::MAX) {
+            for known in self.quotas.iter().filter(|known| known.claim.seat == seat) {
+                let limits = known.limits.as_ref().filter(|_| known.is_up);
+                let store = Store { seat, quota: known.bytes, is_up: known.is_up, limits };
+                for problem in limits.map_or(&[][..], |limits| &limits.problems) {
+                    findings.push(Finding::new(
+                        "node",
+                        Severity::Problem,
+                        None,
+                        format!("{seat}: {problem}"),
+                    ));
+                }
+                if self.membership.holds(self.cx.rules, seat, known.claim.store) {
+                    seats.push(store);
+                } else {
+                    findings.extend(quota::of_spare(&store, used));
+                }
+            }
+        }
+        quota::find(&seats, used, &mut findings);
+        settings::find(&seats, &mut findings);
+        findings.extend(self.missing_votes());
+        // A response above `max_frame` would close its link.
+        let mut bytes = 0;
+        findings.retain(|finding| {
+            bytes += finding.text.len();
+            bytes <= self.cx.settings.max_frame / 2
+        });
+        findings
+    }
+
+    /// A quorum that is up but cannot vote causes timeouts, against which a longer timeout may not help.
+    fn missing_votes(&self) -> Option<Finding> {
+        let seats = self.peers.not_voting(&self.cx, &self.membership);
+        if seats.is_empty() || self.peers.has_voting_quorum(&self.cx, &self.membership) {
+            return None;
+        }
+        let text =
+            format!("{} cannot vote: check the logs for a stalled disk or a state transfer", list(&seats));
+        Some(Finding::new("votes", Severity::Background, Some("Timeout"), text))
+    }
+}
+
+fn list(seats: &[Seat]) -> String {
+    let mut text = String::new();
+    for (index, seat) in seats.iter().enumerate() {
+        text += match index {
+            0 => "",
+            _ if index + 1 == seats.len() => " and ",
+            _ => ", ",
+        };
+        text += &seat.to_string();
+    }
+    text
+}
+
+/// Groups the seats by a description, in the order of first appearance. Stores without one are left out.
+fn group(stores: &[Store<'_>], describe: &dyn Fn(&Store<'_>) -> Option<String>) -> Vec<(String, Vec<Seat>)> {
+    let mut groups: Vec<(String, Vec<Seat>)> = Vec::new();
+    for store in stores {
+        let Some(text) = describe(store) else { continue };
+        match groups.iter_mut().find(|(other, _)| *other == text) {
+            Some((_, seats)) => seats.push(store.seat),
+            None => groups.push((text, vec![store.seat])),
+        }
+    }
+    groups
+}
