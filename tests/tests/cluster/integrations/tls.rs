@@ -192,14 +192,68 @@ fn clients_reject_and_explain_invalid_certificates() {
 }
 
 #[test]
+fn both_sides_name_what_is_wrong_with_an_issuer() {
+    for (options, why) in [
+        ("ec -pkeyopt ec_paramgen_curve:P-521", "P-521"),
+        ("rsa:1024", "2048 bits"),
+        ("ed25519 -addext nameConstraints=excluded;DNS:localhost", "nameConstraints"),
+    ] {
+        let (authority, cluster) = (Authority::new(), Cluster::default());
+        authority
+            .openssl(&format!("req -x509 -noenc -subj /CN=ca -out ca.pem -keyout ca.key -newkey {options}"));
+        let (issued, ca) = (authority.issue("node", "IP:127.0.0.1,DNS:localhost"), authority.ca_file());
+        let node = single(&cluster, &issued).with("--ca-file", &ca).start();
+        let logged = node.logs("clients will reject");
+        assert!(logged.contains(why), "{logged}");
+        assert_explains(&["--at", &cluster.address(1), "--ca-file", &ca], why);
+    }
+}
+
+/// Returns a node's files, with a complete chain, and the texts of its own and the intermediate certificate.
+fn chained(root: &Authority) -> (Issued, [String; 2]) {
+    let middle = root.self_signed("middle", "DNS:middle -CA ca.pem -CAkey ca.key");
+    let issued = root.issue("node", "IP:127.0.0.1 -CA middle.pem -CAkey middle.key");
+    let texts = [&issued, &middle].map(|one| fs::read_to_string(&one.cert).unwrap());
+    fs::write(&issued.cert, texts.concat()).unwrap();
+    (issued, texts)
+}
+
+#[test]
+fn serves_a_whole_chain_however_it_was_joined() {
+    let root = Authority::new();
+    let (issued, [own, middle]) = chained(&root);
+    for joint in ["", " ", "\r\n\u{feff}", "\n  "] {
+        fs::write(&issued.cert, [own.trim_end(), joint, &middle].concat()).unwrap();
+        assert_eq!(curl(&start(&issued), &root.ca_file(), "/healthz", &[]), "2 200", "{joint:?}");
+    }
+}
+
+#[test]
+fn reports_failed_and_incomplete_renewals() {
+    let root = Authority::new();
+    let (issued, [own, middle]) = chained(&root);
+    let cluster = start(&issued);
+    let status = || cluster.run(1, &["status", "--ca-file", &root.ca_file()]).text();
+    fs::write(&issued.cert, &middle).unwrap();
+    until("a warning", || status().contains("seat 1: keeping the previous certificate").then_some(()));
+    fs::write(&issued.cert, &own).unwrap();
+    cluster.node(1).logs("lacks an intermediate certificate");
+    fs::write(&issued.cert, own + &middle).unwrap();
+    until("no warning", || status().trim_end().ends_with("seat 1  self").then_some(()));
+}
+
+#[test]
 fn unusable_files_are_named_before_a_store_is_created() {
     let (authority, cluster) = (Authority::new(), Cluster::default());
     let [good, other] = ["good", "other"].map(|name| authority.issue(name, LOOPBACK));
     fs::write(&other.cert, &fs::read(&good.cert).unwrap()[..200]).unwrap();
+    authority.openssl("pkey -in good.key -aes128 -passout pass:secret -out good.key.locked");
     for (option, file, why) in [
         ("--tls-key", &*other.key, "does not match"),
         ("--tls-key", &good.cert, "no private key"),
         ("--tls-cert", &other.cert, "truncated"),
+        ("--tls-key", &other.cert, "truncated"),
+        ("--tls-key", &format!("{}.locked", good.key), "has a passphrase"),
         ("--tls-cert", "absent.pem", "No such file"),
         ("--ca-file", &good.key, "no certificate"),
         ("--ca-file", "/dev/zero", "less than 4 MiB"),

@@ -10,7 +10,7 @@ use rustls::{AlertDescription, CertificateError, Error, RootCertStore};
 use webpki::EndEntityCert;
 
 use super::identity::{Identity, date_problem};
-use super::provider;
+use super::{provider, reasons};
 
 type Certificate = CertificateDer<'static>;
 
@@ -81,7 +81,8 @@ pub(super) fn chain_problem(
     let untrusted = "neither --ca-file nor the system trusts its issuer: add the intermediate certificates to \
                      --tls-cert, or the issuer to --ca-file";
     match error? {
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => roots.map(|_| untrusted),
+        CertificateError::UnknownIssuer => roots.map(|_| untrusted),
+        CertificateError::BadSignature => roots.map(|_| reasons::BAD_SIGNATURE),
         CertificateError::Other(other)
             if matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) =>
         {
@@ -92,9 +93,7 @@ pub(super) fn chain_problem(
                 "the certificate is an authority's: issue it with CA:FALSE, or add it to --ca-file",
             )
         }
-        error => date_problem(&error).or(Some(
-            "the certificate is not valid for a server: check its extendedKeyUsage, signature and issuers",
-        )),
+        error => Some(reasons::describe(&error)),
     }
 }
 
@@ -123,11 +122,27 @@ pub(super) fn lost_names(old: &Identity, new: &Identity, hosts: &[String]) -> Ve
     names
 }
 
+/// Whether a chain leads to none of the roots, and lacks an intermediate certificate that an earlier one had. This
+/// shows an incomplete renewal even if only the clients know the root.
+pub(super) fn has_lost_intermediate(old: &[Certificate], new: &[Certificate], roots: &RootCertStore) -> bool {
+    let [before, now] = [old, new]
+        .map(|chain| chain.iter().filter_map(|one| EndEntityCert::try_from(one).ok()).collect::<Vec<_>>());
+    let is_lost = |issuer: &EndEntityCert<'_>| {
+        issuer.subject() != issuer.issuer()
+            && now.iter().any(|one| one.issuer() == issuer.subject())
+            && now.iter().all(|one| one.subject() != issuer.subject())
+    };
+    before.iter().any(is_lost) && verify(&new[0], &new[1..], roots, UnixTime::now()).is_some()
+}
+
 /// The reason that a client gave for ending a handshake, if it concerns the certificate.
 pub(super) fn rejection(error: &io::Error) -> Option<&'static str> {
     let Error::AlertReceived(alert) = error.get_ref()?.downcast_ref::<Error>()? else { return None };
     match *alert {
-        AlertDescription::UnknownCA | AlertDescription::DecryptError => Some("it does not trust the issuer"),
+        AlertDescription::UnknownCA => Some("it does not trust the issuer"),
+        AlertDescription::DecryptError => {
+            Some("it does not trust the issuer's key, or does not support its algorithm")
+        }
         AlertDescription::CertificateExpired => {
             Some("by its clock, the certificate is outside its validity period")
         }

@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -24,6 +23,13 @@ pub(super) static RELOAD: Notify = Notify::const_new();
 
 /// The size limit of a file, in MiB. A bundle of all public authorities takes a quarter of one.
 const MAX_MIB: u64 = 4;
+
+const BYTE_ORDER_MARK: char = '\u{feff}';
+const UTF16_MARKS: [[u8; 2]; 2] = [[0xff, 0xfe], [0xfe, 0xff]];
+
+/// What surrounds the label in the last line of a PEM section.
+const END: &str = "-----END ";
+const DASHES: &str = "-----";
 
 /// A file and its contents.
 #[derive(PartialEq, Eq)]
@@ -46,14 +52,28 @@ impl Pem {
         TlsError(format!("cannot use {} for TLS: {reason}", self.path.display()))
     }
 
-    /// The contents without a byte order mark, which would hide the first section.
-    pub(super) fn text(&self) -> &[u8] {
-        self.bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.bytes)
+    /// The contents with each marker at the start of a line. The parser silently skips a section that is indented,
+    /// follows a byte order mark, or was appended to a file without a final newline.
+    pub(super) fn text(&self) -> Result<String, TlsError> {
+        if UTF16_MARKS.iter().any(|mark| self.bytes.starts_with(mark)) {
+            return Err(self.error("it is saved as UTF-16: save it as UTF-8"));
+        }
+        let mut text = String::new();
+        for line in String::from_utf8_lossy(&self.bytes).split(['\n', '\r']) {
+            let mut line = line.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
+            // A marker after any other text, such as `#`, stays a comment.
+            if let Some((label, rest)) = line.strip_prefix(END).and_then(|rest| rest.split_once(DASHES)) {
+                text.extend([END, label, DASHES, "\n"]);
+                line = rest.trim_start().trim_start_matches(BYTE_ORDER_MARK);
+            }
+            text.extend([line, "\n"]);
+        }
+        Ok(text)
     }
 
     /// Returns at least one certificate.
     pub(super) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-        match CertificateDer::pem_slice_iter(self.text()).collect::<Result<Vec<_>, _>>() {
+        match CertificateDer::pem_slice_iter(self.text()?.as_bytes()).collect::<Result<Vec<_>, _>>() {
             Ok(all) if all.is_empty() => {
                 Err(self.error("it has no certificate: expected PEM (BEGIN CERTIFICATE)"))
             }
@@ -77,7 +97,7 @@ type Parse<T> = fn(&[Pem], Load) -> Result<T, TlsError>;
 #[derive(Debug)]
 pub(super) struct Reloaded<T> {
     value: Mutex<Arc<T>>,
-    is_current: AtomicBool,
+    failure: Mutex<Option<TlsError>>,
 }
 
 impl<T: Send + Sync + 'static> Reloaded<T> {
@@ -85,7 +105,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
     pub(super) async fn load(paths: Vec<PathBuf>, parse: Parse<T>) -> Result<Arc<Self>, TlsError> {
         let files = read(paths.clone()).await?;
         let value = Mutex::new(Arc::new(parse(&files, Load::First)?));
-        let loaded = Arc::new(Self { value, is_current: true.into() });
+        let loaded = Arc::new(Self { value, failure: Mutex::default() });
         // A pipe can be read only once.
         if paths.iter().all(|path| path.is_file()) {
             tokio::spawn(Self::follow(Arc::downgrade(&loaded), paths, files, parse));
@@ -97,9 +117,9 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
         Arc::clone(&lock(&self.value))
     }
 
-    /// False while the files hold something that cannot be used.
-    pub(super) fn is_current(&self) -> bool {
-        self.is_current.load(Ordering::Relaxed)
+    /// Why the files' present contents cannot be used.
+    pub(super) fn failure(&self) -> Option<TlsError> {
+        lock(&self.failure).clone()
     }
 
     async fn follow(loaded: Weak<Self>, paths: Vec<PathBuf>, mut in_use: Vec<Pem>, parse: Parse<T>) {
@@ -118,7 +138,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
                 Ok(())
             });
             let failure = reloaded.err();
-            loaded.is_current.store(failure.is_none(), Ordering::Relaxed);
+            lock(&loaded.failure).clone_from(&failure);
             if let Some(error) = failure.as_ref().filter(|_| is_forced || failure != logged) {
                 warn!("keeping the previous certificate: {error}");
             }

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
 
 use super::files::{Load, Pem};
-use super::{TlsError, provider};
+use super::{TlsError, provider, reasons};
 
 #[derive(Debug)]
 pub(super) struct Identity {
@@ -23,20 +23,23 @@ pub(super) struct Identity {
 impl Identity {
     pub(super) fn parse(certificate: &Pem, key: &Pem, load: Load) -> Result<Self, TlsError> {
         let chain = certificate.certificates()?;
-        let private = PrivateKeyDer::from_pem_slice(key.text()).map_err(|_| {
-            key.error("it has no private key: expected PEM (BEGIN PRIVATE KEY) without a passphrase")
+        let text = key.text()?;
+        let private = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| {
+            key.error(match error {
+                _ if text.contains("ENCRYPTED") => "the key has a passphrase: remove it with `openssl pkey`",
+                pem::Error::NoItemsFound => "it has no private key: expected PEM (BEGIN PRIVATE KEY)",
+                _ => "its PEM is truncated or damaged",
+            })
         })?;
         let config = ServerConfig::builder_with_provider(provider().map_err(|why| key.error(why))?)
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain.clone(), private));
         let mut config = config.map_err(|error| match error {
             Error::InconsistentKeys(_) => key.error(format!(
-                "the key does not match the first certificate in {}",
+                "the key does not match the first certificate in {}, which must be the node's own",
                 certificate.path.display()
             )),
-            Error::InvalidCertificate(_) => {
-                certificate.error("expected an X.509 v3 certificate with a subjectAltName")
-            }
+            Error::InvalidCertificate(why) => certificate.error(reasons::describe(&why)),
             _ => key.error("unsupported key: use ECDSA P-256 or P-384, Ed25519, or RSA of 2048 to 4096 bits"),
         })?;
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec(), b"http/1.0".to_vec()];

@@ -6,6 +6,7 @@ mod fallback;
 mod files;
 mod identity;
 mod monitor;
+mod reasons;
 pub(super) mod trust;
 
 use std::io;
@@ -86,6 +87,13 @@ impl Tls {
     #[must_use]
     pub fn certificate_status(&self) -> Option<CertificateStatus> {
         *lock(&self.monitor.status)
+    }
+
+    /// Returns why the certificate's status is not valid. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn problems(&self) -> Vec<String> {
+        lock(&self.monitor.problems).clone()
     }
 
     /// Keeps checking the listener's certificate, if there is one.

@@ -18,6 +18,8 @@ const DAY: u64 = 24 * 60 * 60;
 /// A certificate with fewer days left is logged daily.
 const WARN_DAYS: u64 = 7;
 
+const INCOMPLETE: &str = "it lacks an intermediate certificate that the previous file had: append that";
+
 /// What is known about the listener's certificate. This is not a stable API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -33,6 +35,8 @@ pub(super) struct Monitor {
     /// The certificate must be valid for one of these, if there are any.
     pub(super) hosts: Mutex<Vec<String>>,
     pub(super) status: Mutex<Option<CertificateStatus>>,
+    /// Why the status is not valid.
+    pub(super) problems: Mutex<Vec<String>>,
     rejections: ThrottledLog,
 }
 
@@ -45,6 +49,7 @@ impl Monitor {
     ) {
         let (mut previous, mut logged, mut logged_days) = (files.get(), None, None);
         let (mut authorities, mut roots, mut system) = (Arc::default(), None, None);
+        let mut complete = files.get();
         loop {
             if let Some(new) = ca_file.map(Reloaded::get).filter(|new| !Arc::ptr_eq(new, &authorities)) {
                 roots.insert(trust::system_roots().await).add_parsable_certificates(new.iter().cloned());
@@ -66,11 +71,20 @@ impl Monitor {
             let trusted = roots.as_ref().or(system.as_ref());
             let chain = trusted.map_or(&identity.chain[..], |roots| audit::needed(&identity.chain, roots));
             let problem = audit::chain_problem(chain, &authorities, roots.as_ref());
+            let is_incomplete = trusted
+                .is_some_and(|roots| audit::has_lost_intermediate(&complete.chain, &identity.chain, roots));
+            if !is_incomplete {
+                complete = Arc::clone(&identity);
+            }
+            let problem = is_incomplete.then_some(INCOMPLETE).or(problem);
             let problem = problem.map(str::to_owned).or_else(|| name_problem(&identity, &hosts));
             let expiry = audit::expiry(chain, &authorities).unwrap_or(0);
-            let is_valid =
-                problem.is_none() && files.is_current() && ca_file.is_none_or(Reloaded::is_current);
-            *lock(&self.status) = Some(CertificateStatus { expiry, is_valid });
+            let failures = files.failure().into_iter().chain(ca_file.and_then(Reloaded::failure));
+            let mut problems: Vec<_> =
+                failures.map(|error| format!("keeping the previous certificate: {error}")).collect();
+            problems.extend(problem.iter().map(|why| format!("clients will reject {path}: {why}")));
+            *lock(&self.status) = Some(CertificateStatus { expiry, is_valid: problems.is_empty() });
+            *lock(&self.problems) = problems;
             match &problem {
                 _ if problem == logged => {}
                 Some(why) => error!("clients will reject {path}: {why}"),

@@ -10,8 +10,7 @@ use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use tokio_rustls::TlsConnector;
 
-use super::identity::date_problem;
-use super::provider;
+use super::{provider, reasons};
 
 /// Loads the system's root certificates, or those in `SSL_CERT_FILE` if it is set.
 pub(in crate::native) async fn system_roots() -> RootCertStore {
@@ -48,13 +47,16 @@ pub(in crate::native) fn explain(error: &io::Error) -> Option<String> {
         Error::InvalidMessage(_) => {
             "the node does not use TLS: connect with ws://, or start it with --tls-cert and --tls-key".into()
         }
-        Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+        Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
             "the certificate is not trusted: give its issuer's certificate with --ca-file".into()
         }
         Error::InvalidCertificate(why @ CertificateError::NotValidForNameContext { .. }) => {
             format!("{why}: connect by a name in its subjectAltName")
         }
-        Error::InvalidCertificate(why) => certificate_problem(why).into(),
+        Error::InvalidCertificate(why) => {
+            tracing::debug!(%why, "rejected a certificate");
+            reasons::describe(why).into()
+        }
         Error::AlertReceived(alert) => format!(
             "the node ended the TLS handshake with alert {}: check its log, and any proxy in front of it",
             u8::from(*alert)
@@ -67,14 +69,6 @@ pub(in crate::native) fn explain(error: &io::Error) -> Option<String> {
             "the TLS handshake failed: check any proxy in front of the node, or enable debug logs for the cause".into()
         }
     })
-}
-
-/// rustls displays most of these as the names of its variants.
-fn certificate_problem(why: &CertificateError) -> &'static str {
-    tracing::debug!(%why, "rejected a certificate");
-    date_problem(why).unwrap_or(
-        "the certificate is not valid for a server: it must be X.509 v3 and allow server authentication",
-    )
 }
 
 /// The standard verifier, except that a server may present a configured certificate that is marked as an authority.
