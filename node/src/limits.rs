@@ -19,6 +19,11 @@ pub(crate) fn memory_quota() -> u64 {
     (memory.saturating_sub(BASE_MEMORY) / 4).max(memory / 16)
 }
 
+/// The most that an operator can raise the quota to, in bytes. Only on Linux is the memory measured.
+pub(crate) fn memory_capacity() -> Option<u64> {
+    cfg!(target_os = "linux").then(|| memory_quota().saturating_mul(2))
+}
+
 /// The lowest of the machine's memory, the cgroups' limits and the rlimits, in bytes.
 pub(crate) fn memory_limit() -> u64 {
     let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();

@@ -24,6 +24,9 @@ pub(super) async fn status(State(served): State<Served>, rights: Rights) -> Resu
     if let Ok(Ok(Some(health))) = timeout(within(None), served.cluster.health(false)).await {
         objects::add_health(&mut status, &health);
     }
+    if let Ok(Ok(warnings)) = timeout(within(None), served.cluster.warnings()).await {
+        objects::add_warnings(&mut status, &warnings);
+    }
     Ok(Json(status).into_response())
 }
 

@@ -5,7 +5,7 @@
 
 use futures::FutureExt;
 use futures::channel::oneshot;
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
+use paxoskv_core::storage::{Batch, Capacity, Loaded, StorageError};
 use paxoskv_core::{Error, Storage};
 
 /// Fewer records take only milliseconds.
@@ -48,6 +48,10 @@ impl Loader {
 impl<S: Storage> Storage for Announcing<S> {
     fn default_quota(&self) -> u64 {
         self.storage.default_quota()
+    }
+
+    fn max_quota(&self) -> Option<Capacity> {
+        self.storage.max_quota()
     }
 
     async fn open(&mut self) -> Result<Loaded, StorageError> {

@@ -7,6 +7,7 @@ mod folder;
 mod identity;
 mod links;
 mod loading;
+mod problems;
 mod running;
 mod shutdown;
 mod start;
@@ -192,7 +193,8 @@ impl NativeBuilder {
 
     /// Sets the seat's [quota](crate::Builder::quota) in bytes.
     ///
-    /// Defaults to about a fifth of its disk space or its memory limit, whichever is less.
+    /// Defaults to about a fifth of its disk space or its memory limit, whichever is less. A higher quota is capped at
+    /// that share of the disk, and at twice that share of the memory.
     pub fn quota(mut self, bytes: u64) -> Self {
         self.quota = Some(bytes);
         self

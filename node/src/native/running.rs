@@ -17,7 +17,7 @@ use axum::response::Response;
 use futures::StreamExt;
 use paxoskv_core::Transport;
 use paxoskv_core::memory::MemoryStorage;
-use paxoskv_core::storage::{Batch, Loaded, NoStorage, StorageError};
+use paxoskv_core::storage::{Batch, Capacity, Loaded, NoStorage, StorageError};
 use paxoskv_core::transport::NoTransport;
 use paxoskv_core::{Builder, Cluster, Error, NoTimer, Seat, Storage};
 use paxoskv_transport_ws::{Guard, Tls, WsConfig, WsTransport};
@@ -30,6 +30,7 @@ use tracing::info;
 use super::budget::Budget;
 use super::links::{Known, Libp2pTransport, Links, TlsFailures};
 use super::loading::Loader;
+use super::problems;
 use super::shutdown::{LeaveOnDrop, Resources};
 use super::start_error::StartError;
 #[cfg(feature = "disk")]
@@ -91,10 +92,7 @@ impl NativeNode {
             true => transport.addresses(),
             false => address.iter().map(ToString::to_string).collect(),
         };
-        let mut entropy = [0; 32];
-        getrandom::fill(&mut entropy).map_err(|e| StartError::Entropy { reason: e.to_string() })?;
-        let guard = transport.guard();
-        let folder = kept.path().map(Path::to_path_buf);
+        let (guard, folder) = (transport.guard(), kept.path().map(Path::to_path_buf));
         #[cfg(feature = "_http")]
         let outstanding = {
             #[cfg(feature = "libp2p")]
@@ -108,7 +106,7 @@ impl NativeNode {
         let given = join.iter().cloned().collect();
         let transport = Links::new(transport, by_ws, libp2p, given, known.clone());
         let tls_failures = transport.tls_failures.clone();
-        let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy);
+        let builder = builder.dial(join).transport(transport).timer(TokioTimer::new()).entropy(entropy()?);
         let (loader, kept) = Loader::new(kept);
         let (cluster, driver) = builder.storage(kept).build()?;
         #[cfg(feature = "_http")]
@@ -126,6 +124,8 @@ impl NativeNode {
         let doors = Arc::new(Doors { guard, requests: Semaphore::new(REQUESTS as usize) });
         // Merge the routes last, so that their fallback handles unknown paths.
         let app = route.merge(routes.layer(from_fn_with_state(Arc::clone(&doors), check)));
+        let reporter =
+            tls.has_certificate().then(|| tokio::spawn(problems::report(cluster.clone(), tls.clone())));
         let server = listener.map(|listener| tokio::spawn(budget.server(tls).serve(listener, app)));
         let (ended, end) = watch::channel(None);
         let resources = Resources { server, multiaddrs: multiaddrs.clone(), folder: folder.clone() };
@@ -133,6 +133,7 @@ impl NativeNode {
         tokio::spawn(async move {
             // The result is sent even if the driver panics. The node then counts as closed.
             let result = tokio::spawn(loader.drive(Box::pin(driver))).await.unwrap_or(Err(Error::Closed));
+            reporter.inspect(|task| task.abort());
             resources.free(&handle).await;
             ended.send_replace(Some(result));
         });
@@ -255,6 +256,12 @@ impl NativeNode {
     }
 }
 
+fn entropy() -> Result<[u8; 32], StartError> {
+    let mut entropy = [0; 32];
+    getrandom::fill(&mut entropy).map_err(|e| StartError::Entropy { reason: e.to_string() })?;
+    Ok(entropy)
+}
+
 /// How long opening the store may take before a progress message is logged.
 #[cfg(feature = "disk")]
 const SLOW: Duration = Duration::from_secs(2);
@@ -343,6 +350,17 @@ impl Storage for Kept {
             Self::Memory(_) => crate::limits::memory_quota() / 2,
             #[cfg(feature = "disk")]
             Self::Folder(storage, _) => storage.default_quota(),
+        }
+    }
+
+    fn max_quota(&self) -> Option<Capacity> {
+        match self {
+            Self::Nothing => None,
+            Self::Memory(_) => {
+                crate::limits::memory_capacity().map(|bytes| Capacity::Memory { bytes: bytes / 2 })
+            }
+            #[cfg(feature = "disk")]
+            Self::Folder(storage, _) => storage.max_quota(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use paxoskv_core::storage::Capacity;
 use paxoskv_core::{Cluster, Error, Seat, Storage};
 use paxoskv_links::LinkSettings;
 use paxoskv_transport_ws::{Tls, WsConfig};
@@ -250,8 +251,14 @@ impl NativeBuilder {
 
 fn warn_if_unsafe(quota: u64, kept: &Kept) {
     let safe = kept.default_quota();
-    if quota > safe && !matches!(kept, Kept::Nothing) {
-        tracing::warn!("the quota is {quota} bytes, but disk or memory may run out above {safe}");
+    if let Some(capacity) = kept.max_quota().filter(|capacity| capacity.bytes() < quota) {
+        let resource = if matches!(capacity, Capacity::Disk { .. }) { "disk" } else { "memory" };
+        let bytes = capacity.bytes();
+        tracing::warn!(
+            "the quota of {quota} bytes is capped at {bytes}, above which the {resource} may run out"
+        );
+    } else if quota > safe && !matches!(kept, Kept::Nothing) {
+        tracing::warn!("the quota is {quota} bytes, but memory may run out above {safe}");
     }
 }
 

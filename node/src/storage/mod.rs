@@ -231,6 +231,14 @@ impl paxoskv_core::Storage for LogStorage {
         crate::limits::memory_quota().min(self.worker.disk_quota())
     }
 
+    fn max_quota(&self) -> Option<Capacity> {
+        let disk = self.worker.disk_quota();
+        Some(match crate::limits::memory_capacity() {
+            Some(bytes) if bytes < disk => Capacity::Memory { bytes },
+            _ => Capacity::Disk { bytes: disk },
+        })
+    }
+
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         let loaded = self.run(Job::Open).await?;
         self.opening = Some(loaded.opening);

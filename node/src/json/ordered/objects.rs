@@ -118,6 +118,13 @@ pub fn status_with_usage(status: &Status, usage: Option<Usage>) -> Json {
     object
 }
 
+/// Adds the cluster's warnings to a status, if there are any.
+pub fn add_warnings(status: &mut Json, warnings: &[String]) {
+    if !warnings.is_empty() {
+        status["warnings"] = Json::of(&warnings);
+    }
+}
+
 /// Adds the problems that a seat reports to a status.
 pub fn add_health(status: &mut Json, health: &Health) {
     if !health.not_voting.is_empty() {
