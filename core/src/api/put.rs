@@ -11,7 +11,7 @@ use super::call::{
     unexpected,
 };
 use super::found::{Chosen, Found};
-use super::renewal::read_for_swap;
+use super::renewal;
 use super::session::Session;
 use crate::settings::millis;
 use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, Value, each_once};
@@ -176,15 +176,14 @@ impl Put {
         self.erasable()
     }
 
-    /// Fails, without any effect, if a parent is vacant or a session is known to have ended. After a later
+    /// Fails, without any effect, if a parent is vacant or a session has ended. After a later
     /// [`Error::LeaseEnded`], the value may have been visible. For the HTTP API and the CLI, which report the two apart.
     #[doc(hidden)]
     pub async fn check_leases(mut self) -> Result<Self, Error> {
         let call = self.caller.clone().begin();
         for session in self.leases.iter().filter_map(Lease::session) {
             let has_ended = match session.has_ttl() {
-                // A seat uses its own copy, because a quorum read would double the time of the put.
-                true => read_for_swap(&call, session, true).await?.is_none(),
+                true => renewal::read(&call, session).await?.is_none(),
                 false => call.state(Op::Get { id: session.lease().end() }).await?.found.is_some(),
             };
             if has_ended {
