@@ -198,7 +198,7 @@ impl Listing {
 /// The warning for an error after which a listing falls back to one seat.
 fn stale_warning(error: &Error) -> Option<&'static str> {
     match error {
-        Error::NoQuorum { .. } | Error::Timeout { .. } => Some(
+        Error::NoQuorum { .. } | Error::Timeout { .. } | Error::Refused { .. } => Some(
             "the listing may be stale, because no quorum answered: use the option `consistent` to wait for one",
         ),
         Error::Unsupported { .. } => {

@@ -168,7 +168,7 @@ pub enum Op {
         after: Option<Key>,
         /// The process that sent the previous page of this listing, and so need not sync again.
         synced: Option<Incarnation>,
-        /// Whether a seat without a quorum waits for one. Otherwise it fails at once, as if it had timed out.
+        /// Whether a seat without a quorum waits for one. Otherwise it soon fails, as if it had timed out.
         waits: bool,
     },
 }

@@ -145,6 +145,9 @@ fn an_observer_is_stale_if_no_seat_has_a_quorum() {
     fleet.world.run(observer.put("key", &1)).unwrap();
     fleet.world.pass(SECOND);
     (1..=3).for_each(|seat| fleet.isolate(seat));
+    // These fill the window for overdue calls.
+    (0..100).for_each(|key| drop(fleet.world.begin(observer.get(&key))));
+    fleet.world.pass(10 * SECOND);
     for node in [observer, fleet.start(OBSERVER + 1)] {
         assert_eq!(fleet.world.run(count(node.keys(""))), Ok((1, true)));
     }
@@ -154,6 +157,7 @@ fn an_observer_is_stale_if_no_seat_has_a_quorum() {
 fn a_new_observer_waits_for_its_links_to_other_seats() {
     let mut world = World::new();
     write_unseen(&mut world, "key");
+    world.pass(3);
     world.start(4);
     world.link(3, 4);
     let op = Op::List {
@@ -167,6 +171,16 @@ fn a_new_observer_waits_for_its_links_to_other_seats() {
     world.pass_milliseconds(100);
     world.link(1, 4);
     assert!(matches!(world.outcome(call), Some(Outcome::List { items, .. }) if items.len() == 1));
+}
+
+#[test]
+fn a_restarted_seat_waits_for_its_links() {
+    let mut fleet = fleet();
+    fleet.crash(3);
+    let put = fleet.node(1).put("key", &1);
+    fleet.world.run(put).unwrap();
+    let keys = fleet.start(3).keys("");
+    assert_eq!(fleet.world.run(count(keys)), Ok((1, false)));
 }
 
 #[test]

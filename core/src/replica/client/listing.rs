@@ -1,5 +1,7 @@
 //! Reads that one seat answers from what it has learned, without a quorum.
 
+use std::time::Duration;
+
 use crate::codec::Reader;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Page, Slot};
@@ -33,6 +35,7 @@ pub(super) enum Freshness {
     Syncing {
         request: u64,
         waits: bool,
+        since: Duration,
     },
     Synced,
 }

@@ -147,7 +147,7 @@ impl Remote {
         let Some(call) = self.calls.get(&id) else { return };
         let is_exempt = waits_by_design(&call.op) || is_local(&call.op) || is_renewal(&call.op);
         if is_exempt
-            || matches!(call.op, Op::End { .. })
+            || matches!(call.op, Op::End { .. } | Op::List { waits: false, .. })
             || id.0 >= FIRST_INTERNAL
             || !cx.rules.retries_have_a_window()
             || self.window.admits(id, cx.now.saturating_sub(call.created))
@@ -183,7 +183,9 @@ impl Remote {
             matches!(call.op, Op::Backup { number: Some(wanted), .. } if wanted == *number)
                 && seats.iter().any(|(_, other)| other == link)
         };
-        if !uses_first_link {
+        // A listing gives up after one round of the seats, so that must include the slow ones.
+        let tries_each_seat = call.refused > 0 && matches!(call.op, Op::List { waits: false, .. });
+        if !uses_first_link && !tries_each_seat {
             let has_failed = call.timeouts > 0 || call.refused > 0;
             call.next_seat = best_seat(cx, electorate.claimant_links(), call.next_seat, &call.op, has_failed);
         }

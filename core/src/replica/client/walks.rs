@@ -9,12 +9,13 @@ use std::mem::take;
 use std::time::Duration;
 
 use super::listing::{self, Freshness, Listing, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
+use super::routing::is_still_linking;
 use crate::replica::compat;
 use crate::replica::durability::{CatchUp, Syncs};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Event, Origin, Page, Slot};
-use crate::types::{Bucket, Error, Incarnation, Key};
+use crate::types::{Bucket, Incarnation, Key};
 use crate::wire::{Change, Cursor, Outcome};
 
 /// The work for watchers and listings after which a turn does no more, in bytes sent.
@@ -112,7 +113,7 @@ impl Walks {
                 listing(after, Freshness::Synced)
             }
             Start::List { after, waits, .. } => {
-                listing(after, Freshness::Syncing { request: self.syncs.request(cx), waits })
+                listing(after, Freshness::Syncing { request: self.syncs.request(cx), waits, since: cx.now })
             }
             Start::Changes(None) => (Stage::Replying, first),
             // Compaction may have deleted the rest of a listing since its last page.
@@ -133,11 +134,16 @@ impl Walks {
         }
     }
 
-    /// Fails the listings that lack a sync and do not wait for a quorum.
-    pub(crate) fn decline_listings(&mut self, cx: &mut Context, error: &Error) {
+    /// Fails the listings that do not wait for a quorum. Call this while too few seats can vote.
+    pub(crate) fn decline_listings(&mut self, cx: &mut Context, electorate: &Electorate) {
+        // Linked seats usually vote again soon, after a reconfiguration or a compaction.
+        let may_recover = electorate.has_quorum() || is_still_linking(cx);
+        let grace = if may_recover { cx.settings.peer_timeout } else { Duration::ZERO };
         self.all.retain(|walk| match walk.stage {
-            Stage::Keys(Listing { freshness: Freshness::Syncing { waits: false, .. }, .. }) => {
-                cx.emit(Event::Answer(walk.origin, Outcome::Failed { error: error.clone() }));
+            Stage::Keys(Listing { freshness: Freshness::Syncing { waits: false, since, .. }, .. })
+                if cx.now.saturating_sub(since) >= grace =>
+            {
+                cx.emit(Event::Answer(walk.origin, Outcome::Failed { error: electorate.timed_out() }));
                 false
             }
             _ => true,

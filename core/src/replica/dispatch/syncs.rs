@@ -44,7 +44,7 @@ impl Replica {
             return;
         }
         if !self.peers.has_voting_quorum(cx, &self.membership) {
-            walks.decline_listings(cx, &electorate.timed_out());
+            walks.decline_listings(cx, electorate);
         }
         let query = walks.syncs.next_report_query(cx, electorate);
         if let Some(query) = query {
