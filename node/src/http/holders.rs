@@ -3,18 +3,20 @@
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
-use futures::StreamExt;
+use futures::future::join_all;
+use futures::{StreamExt, stream};
 use paxoskv_core::codec::Reader;
 use paxoskv_core::{Keys, Listed};
 use serde::Deserialize;
 
 use super::access::{Need, Rights};
+use super::listing::{Options, stale_member};
 use super::locks::named;
 use super::problem::Problem;
 use super::sessions::TimeoutQuery;
 use super::warning::warn;
-use super::{MOST_BYTES, Served, TIMEOUT, body, within};
-use crate::json::ordered::{object, objects};
+use super::{Flag, MOST_BYTES, Served, Time, body, within};
+use crate::json::ordered::objects;
 use crate::pass::Action;
 
 #[derive(Default, Deserialize)]
@@ -22,6 +24,9 @@ use crate::pass::Action;
 struct SessionsQuery {
     bucket: String,
     prefix: String,
+    consistent: Flag,
+    local: Flag,
+    timeout: Option<Time>,
 }
 
 /// Other parameters only get a warning, because existing clients may send them.
@@ -29,7 +34,20 @@ struct SessionsQuery {
 #[serde(default)]
 struct ClaimsQuery {
     prefix: String,
+    consistent: Flag,
+    local: Flag,
+}
+
+#[derive(Deserialize)]
+struct LeaderQuery {
     name: Option<String>,
+}
+
+/// A malformed timeout only gets a warning, because existing clients may send one.
+fn lenient_timeout(uri: &Uri) -> Option<Time> {
+    let query =
+        body::query::<TimeoutQuery>(uri).inspect_err(|_| warn("timeout", "not a duration such as 30s"));
+    query.ok()?.timeout
 }
 
 /// Lists the held locks with their fencing tokens.
@@ -53,12 +71,15 @@ pub(super) async fn elections(
 }
 
 async fn list(claims: Keys, what: &'static str, rights: &Rights, uri: &Uri) -> Result<Response, Problem> {
-    let ClaimsQuery { prefix, .. } = body::query(uri)?;
+    let ClaimsQuery { prefix, consistent, local } = body::query(uri)?;
     rights.require(Need::Claim(Action::Read, &prefix))?;
-    let mut scan = Scan { prefix: &prefix, bytes: 0 };
-    let (held, more) = (scan.read(claims).await?, scan.is_truncated());
-    let write =
-        move || format!(r#"{{"{what}":{},"more":{more}}}"#, body::array(held.iter().map(objects::held)));
+    let options = Options { consistent, local, timeout: lenient_timeout(uri) };
+    let scan = Scan::read(vec![(what, claims)], &prefix, options).await?;
+    let (more, stale) = (scan.is_truncated(), stale_member(scan.is_stale));
+    let write = move || {
+        let held = body::array(scan.held.iter().map(|(_, listed)| objects::held(listed)));
+        format!(r#"{{"{what}":{held},"more":{more}{stale}}}"#)
+    };
     Ok(body::large_json(scan.bytes, write).await)
 }
 
@@ -68,7 +89,7 @@ pub(super) async fn sessions(
     rights: Rights,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let SessionsQuery { bucket, prefix } = body::query(&uri)?;
+    let SessionsQuery { bucket, prefix, consistent, local, timeout } = body::query(&uri)?;
     rights.require(Need::Prefix { bucket: &bucket, prefix: &prefix })?;
     let _room = served.room.for_request()?;
     let mut sources = Vec::new();
@@ -77,39 +98,53 @@ pub(super) async fn sessions(
     }
     // Keys without an owner count towards the limit, because scanning them takes time too.
     sources.push(("key", served.cluster.keys(&prefix).bucket(&bucket)));
-    let (mut scan, mut held) = (Scan { prefix: &prefix, bytes: 0 }, Vec::new());
-    for (kind, keys) in sources {
-        held.extend(scan.read(keys).await?.into_iter().map(|listed| (kind, listed)));
-    }
-    let more = scan.is_truncated();
-    let write = move || object!({ "sessions": objects::sessions(held), "more": more }).to_string();
+    let scan = Scan::read(sources, &prefix, Options { consistent, local, timeout }).await?;
+    let (more, stale) = (scan.is_truncated(), stale_member(scan.is_stale));
+    let write = move || {
+        let sessions = body::array(objects::sessions(scan.held).into_iter());
+        format!(r#"{{"sessions":{sessions},"more":{more}{stale}}}"#)
+    };
     Ok(body::large_json(scan.bytes, write).await)
 }
 
-/// Collects the held entries whose names have a prefix, until it has read `MOST_BYTES` of such names and their values.
-struct Scan<'a> {
-    prefix: &'a str,
+/// The held entries whose names have a prefix, each with its kind.
+#[derive(Default)]
+struct Scan {
+    held: Vec<(&'static str, Listed)>,
+    /// The size of the names and values that were read. The scan stops at `MOST_BYTES`.
     bytes: usize,
+    is_stale: bool,
 }
 
-impl Scan<'_> {
-    async fn read(&mut self, keys: Keys) -> Result<Vec<Listed>, Problem> {
-        let (mut keys, mut held) = (keys.timeout(TIMEOUT), Vec::new());
-        while let Some(listed) = keys.next().await.transpose()? {
-            if !Reader::new(listed.key.cbor()).text().unwrap_or_default().starts_with(self.prefix) {
-                continue;
+impl Scan {
+    async fn read(
+        sources: Vec<(&'static str, Keys)>,
+        prefix: &str,
+        options: Options,
+    ) -> Result<Self, Problem> {
+        let (kinds, listings): (Vec<_>, Vec<_>) = sources.into_iter().unzip();
+        // The listings start together, so that they share one round trip.
+        let started = join_all(listings.into_iter().map(|keys| options.apply(keys).into_future())).await;
+        let mut scan = Self::default();
+        for (kind, (first, mut keys)) in kinds.into_iter().zip(started) {
+            let mut items = stream::iter(first).chain(&mut keys);
+            while let Some(listed) = items.next().await.transpose()? {
+                if !Reader::new(listed.key.cbor()).text().unwrap_or_default().starts_with(prefix) {
+                    continue;
+                }
+                scan.bytes += listed.key.cbor().len() + listed.found.cbor().len();
+                if scan.is_truncated() {
+                    warn(
+                        "prefix",
+                        format_args!("the list stops at {} MiB: use a longer prefix", MOST_BYTES >> 20),
+                    );
+                    break;
+                }
+                scan.held.extend(listed.found.owner().map(|_| (kind, listed)));
             }
-            self.bytes += listed.key.cbor().len() + listed.found.cbor().len();
-            if self.is_truncated() {
-                warn(
-                    "prefix",
-                    format_args!("the list stops at {} MiB: use a longer prefix", MOST_BYTES >> 20),
-                );
-                break;
-            }
-            held.extend(listed.found.owner().map(|_| listed));
+            scan.is_stale |= keys.is_stale();
         }
-        Ok(held)
+        Ok(scan)
     }
 
     fn is_truncated(&self) -> bool {
@@ -124,12 +159,10 @@ pub(super) async fn leader(
     Path(name): Path<String>,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let name = named(name, body::query::<ClaimsQuery>(&uri)?.name.as_deref());
+    let name = named(name, body::query::<LeaderQuery>(&uri)?.name.as_deref());
     rights.require(Need::Claim(Action::Read, &name))?;
     let _room = served.room.for_request()?;
-    let query =
-        body::query::<TimeoutQuery>(&uri).inspect_err(|_| warn("timeout", "not a duration such as 30s"));
-    let timeout = within(query.ok().and_then(|query| query.timeout));
+    let timeout = within(lenient_timeout(&uri));
     let found = served.cluster.election(&name).leader().timeout(timeout).await?;
     let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;
     Ok(body::entry(&served.texts, &found, None).await)

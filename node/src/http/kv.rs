@@ -11,6 +11,7 @@ use serde::Deserialize;
 use super::access::{Need, Rights};
 use super::body;
 use super::condition::{Attempt, Condition, tagged};
+use super::listing::{Options, stale_member};
 use super::problem::Problem;
 use super::swap::Conditional;
 use super::warning::{clamp, warn};
@@ -207,6 +208,8 @@ struct KeysQuery {
     bucket: String,
     after: Option<String>,
     limit: Option<usize>,
+    consistent: Flag,
+    local: Flag,
     timeout: Option<Time>,
 }
 
@@ -220,7 +223,8 @@ pub(super) async fn keys(
     rights.require(Need::Prefix { bucket: &query.bucket, prefix: &query.prefix })?;
     let _room = served.room.for_request()?;
     let limit = clamp("limit", query.limit.unwrap_or(PAGE), 1, PAGE);
-    let mut keys = served.cluster.keys(&query.prefix).bucket(&query.bucket).timeout(within(query.timeout));
+    let options = Options { consistent: query.consistent, local: query.local, timeout: query.timeout };
+    let mut keys = options.apply(served.cluster.keys(&query.prefix).bucket(&query.bucket));
     if let Some(after) = &query.after {
         keys = keys.after(Key::from_cbor(&body::json_or_text("after", after)?)?);
     }
@@ -235,9 +239,10 @@ pub(super) async fn keys(
         page.push(listed);
     }
     bytes += page.iter().map(|listed| listed.key.cbor().len()).sum::<usize>();
+    let stale = stale_member(keys.is_stale());
     let write = move || {
         let (keys, next) = (body::array(page.iter().map(objects::listed)), serde_json::json!(next));
-        format!(r#"{{"keys":{keys},"next":{next}}}"#)
+        format!(r#"{{"keys":{keys},"next":{next}{stale}}}"#)
     };
     Ok(body::large_json(bytes, write).await)
 }

@@ -28,6 +28,7 @@ mod holders;
 mod keep_alive;
 mod kv;
 mod label;
+mod listing;
 mod locks;
 mod metrics;
 mod middleware;

@@ -43,8 +43,9 @@ pub(crate) use lock::KeepArgs;
 pub(crate) use lock::LockArgs;
 pub(crate) use node::{BootstrapArgs, DemoArgs, NodeArgs, SeatArg, TransportArg};
 pub(crate) use operation::{
-    BackupArgs, CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, LocksArgs, OneShot, Operation,
-    OwnerArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs, WatchArgs,
+    BackupArgs, CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, ListingArgs, LocksArgs, OneShot,
+    Operation, OwnerArgs, ReplaceArgs, ResizeArgs, SeatsArgs, SessionArgs, SessionsArgs, StatusArgs,
+    WatchArgs,
 };
 pub(crate) use parse::Condition;
 pub(crate) use relay::RelayArgs;

@@ -162,6 +162,16 @@ pub(crate) struct SessionArgs {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct ListingArgs {
+    /// Wait for a quorum or fail, instead of printing a stale list with a warning
+    #[arg(long, env = "PAXOSKV_CONSISTENT", action = ArgAction::SetTrue, conflicts_with = "local")]
+    pub(crate) consistent: bool,
+    /// Read from one seat without a quorum; the result can be stale
+    #[arg(long, env = "PAXOSKV_LOCAL", action = ArgAction::SetTrue)]
+    pub(crate) local: bool,
+}
+
+#[derive(Args, Debug)]
 pub(crate) struct KeysArgs {
     /// List only string keys with this prefix
     #[arg(default_value = "", hide_default_value = true)]
@@ -170,11 +180,15 @@ pub(crate) struct KeysArgs {
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
     #[command(flatten)]
+    pub(crate) listing: ListingArgs,
+    #[command(flatten)]
     pub(crate) call: CallArgs,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct LocksArgs {
+    #[command(flatten)]
+    pub(crate) listing: ListingArgs,
     #[command(flatten)]
     pub(crate) call: CallArgs,
 }
@@ -184,6 +198,8 @@ pub(crate) struct SessionsArgs {
     /// Bucket whose keys are listed besides locks and elections
     #[arg(long, env = "PAXOSKV_BUCKET", value_name = "NAME", default_value = "")]
     pub(crate) bucket: String,
+    #[command(flatten)]
+    pub(crate) listing: ListingArgs,
     #[command(flatten)]
     pub(crate) call: CallArgs,
 }

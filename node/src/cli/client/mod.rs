@@ -9,14 +9,14 @@
 //! | `value` | Reading the value of a write |
 //! | `misread` | Warnings about keys and values |
 //! | `watch` | `watch` and its quorum notices |
-//! | `holders` | `locks` and `sessions` |
+//! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
 //! | `deadline` | A command's time limit |
 //! | `unreachable` | Diagnosing addresses at which no node answered |
 
 pub(super) mod backup;
 pub(super) mod deadline;
-mod holders;
+mod listings;
 mod misread;
 pub(super) mod oneshot;
 pub(super) mod operation;

@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use futures::StreamExt;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, SeatState, SeatStatus, Value};
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Dash, key};
-use super::{backup, holders, update, watch, write};
+use super::{backup, listings, update, watch, write};
 use crate::cli::args::{
-    CreateBucketArgs, DropBucketArgs, GetArgs, KeysArgs, Operation, OwnerArgs, PutArgs, SeatsArgs,
-    SessionArgs, SetArgs, StatusArgs, SwapArgs, UpdateArgs,
+    CreateBucketArgs, DropBucketArgs, GetArgs, Operation, OwnerArgs, PutArgs, SeatsArgs, SessionArgs,
+    SetArgs, StatusArgs, SwapArgs, UpdateArgs,
 };
 use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::{self, Style};
@@ -73,9 +72,9 @@ pub(crate) async fn run(
         Operation::Get(args) => get(cluster, args, deadline).await,
         Operation::Erase(args) => write::erase(cluster, args, deadline).await,
         Operation::Owner(args) => owner(cluster, args, deadline).await,
-        Operation::Keys(args) => keys(cluster, args, deadline).await,
-        Operation::Locks(args) => holders::locks(cluster, args, deadline).await,
-        Operation::Sessions(args) => holders::sessions(cluster, args, deadline).await,
+        Operation::Keys(args) => listings::keys(cluster, args, deadline).await,
+        Operation::Locks(args) => listings::locks(cluster, args, deadline).await,
+        Operation::Sessions(args) => listings::sessions(cluster, args, deadline).await,
         Operation::CreateBucket(args) => create_bucket(cluster, args, deadline).await,
         Operation::DropBucket(args) => drop_bucket(cluster, args, deadline).await,
         Operation::Session(args) => session(cluster, args, deadline).await,
@@ -190,14 +189,6 @@ async fn drop_bucket(cluster: &Cluster, args: &DropBucketArgs, deadline: Deadlin
 async fn session(cluster: &Cluster, args: &SessionArgs, deadline: Deadline) -> Result<(), Failure> {
     let session = timed!(cluster.session(), deadline).await?;
     output::line(&output::session(session.id(), args.call.json))
-}
-
-async fn keys(cluster: &Cluster, args: &KeysArgs, deadline: Deadline) -> Result<(), Failure> {
-    let mut keys = timed!(cluster.keys(&args.prefix), deadline).bucket(&args.bucket);
-    while let Some(listed) = keys.next().await {
-        output::line(&output::listed(&listed?, args.call.json))?;
-    }
-    Ok(())
 }
 
 async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Result<(), Failure> {

@@ -4,6 +4,7 @@ mod damage;
 mod ephemeral;
 mod goodbye;
 pub(crate) mod kill;
+mod listings;
 mod quorum;
 mod rolling;
 mod slow_handshakes;

@@ -1,0 +1,122 @@
+//! `keys`, `locks` and `sessions`.
+
+use futures::TryStreamExt;
+use futures::future::try_join_all;
+use paxoskv::json;
+use paxoskv::json::ordered::{Json, objects};
+use paxoskv::{Cluster, Keys, Listed};
+
+use super::deadline::{Deadline, timed};
+use crate::cli::args::{KeysArgs, ListingArgs, LocksArgs, SessionsArgs};
+use crate::cli::failure::Failure;
+use crate::cli::output;
+use crate::cli::system::warnings;
+
+/// Prints the keys with a prefix.
+pub(crate) async fn keys(cluster: &Cluster, args: &KeysArgs, deadline: Deadline) -> Result<(), Failure> {
+    let keys = with_warnings(cluster).keys(&args.prefix).bucket(&args.bucket);
+    let mut keys = configure(keys, &args.listing, deadline);
+    while let Some(listed) = keys.try_next().await? {
+        match args.call.json {
+            true => print_json(objects::listed(&listed), keys.is_stale())?,
+            false => output::line(&json::display_key(listed.key.cbor()))?,
+        }
+    }
+    Ok(())
+}
+
+/// Prints all held locks and all elections that have a leader.
+pub(crate) async fn locks(cluster: &Cluster, args: &LocksArgs, deadline: Deadline) -> Result<(), Failure> {
+    let cluster = with_warnings(cluster);
+    let sources = [("lock", cluster.locks()), ("election", cluster.elections())];
+    let Collected { items, is_stale } = collect(sources, &args.listing, deadline).await?;
+    for (kind, held) in items {
+        let mut held = objects::held(&held);
+        if args.call.json {
+            held[kind] = held["name"].clone();
+            if let Json::Object(members) = &mut held {
+                members.swap_remove("name");
+            }
+            print_json(held, is_stale)?;
+        } else {
+            let session = held["session"].as_str().unwrap_or("no session");
+            output::line(&format!("{kind} {}  {session}", describe(&held, "name")))?;
+        }
+    }
+    Ok(())
+}
+
+/// Prints what each session holds.
+pub(crate) async fn sessions(
+    cluster: &Cluster,
+    args: &SessionsArgs,
+    deadline: Deadline,
+) -> Result<(), Failure> {
+    let cluster = with_warnings(cluster);
+    let keys = cluster.keys("").bucket(&args.bucket);
+    let sources = [("lock", cluster.locks()), ("election", cluster.elections()), ("key", keys)];
+    let Collected { items, is_stale } = collect(sources, &args.listing, deadline).await?;
+    for session in objects::sessions(items) {
+        if args.call.json {
+            print_json(session, is_stale)?;
+            continue;
+        }
+        output::line(session["session"].as_str().unwrap_or_default())?;
+        for held in session["holds"].as_array().into_iter().flatten() {
+            let kind = ["lock", "election", "key"].into_iter().find(|kind| held.get(kind).is_some());
+            let kind = kind.unwrap_or_default();
+            output::line(&format!("  {kind} {}", describe(held, kind)))?;
+        }
+    }
+    Ok(())
+}
+
+fn with_warnings(cluster: &Cluster) -> Cluster {
+    cluster.warn_with(|text| warnings::warn(text.into()))
+}
+
+fn configure(keys: Keys, args: &ListingArgs, deadline: Deadline) -> Keys {
+    let keys = if args.consistent { keys.consistent() } else { keys };
+    let keys = if args.local { keys.local() } else { keys };
+    timed!(keys, deadline)
+}
+
+/// The items of several listings, each with its kind.
+struct Collected {
+    items: Vec<(&'static str, Listed)>,
+    is_stale: bool,
+}
+
+/// Runs the listings together, so that they share one round trip.
+async fn collect<const N: usize>(
+    sources: [(&'static str, Keys); N],
+    args: &ListingArgs,
+    deadline: Deadline,
+) -> Result<Collected, Failure> {
+    let mut sources = sources.map(|(kind, keys)| (kind, configure(keys, args, deadline)));
+    let lists: Vec<Vec<Listed>> =
+        try_join_all(sources.each_mut().map(|(_, keys)| keys.try_collect())).await?;
+    let items = sources.iter().zip(lists).flat_map(|((kind, _), list)| std::iter::repeat(*kind).zip(list));
+    Ok(Collected { items: items.collect(), is_stale: sources.iter().any(|(_, keys)| keys.is_stale()) })
+}
+
+fn print_json(mut object: Json, is_stale: bool) -> Result<(), Failure> {
+    if is_stale {
+        object["stale"] = Json::Bool(true);
+    }
+    output::line(&object.to_string())
+}
+
+/// Formats a holder as `printer  token 4  anna@laptop  since 2026-12-20T07:25:00Z`. `name` is the field that has the
+/// name. The value `true` means an anonymous holder, and is omitted.
+fn describe(held: &Json, name: &str) -> String {
+    let mut words = vec![display_json(&held[name]), format!("token {}", held["token"])];
+    words.extend(Some(display_json(&held["value"])).filter(|_| held["value"] != Json::Bool(true)));
+    words.extend(held["since"].as_str().map(|since| format!("since {since}")));
+    words.join("  ")
+}
+
+/// Formats a name or a holder's value as `keys` formats a key.
+fn display_json(json: &Json) -> String {
+    json.to_cbor().map_or_else(|_| json.to_string(), |cbor| json::display_key(&cbor))
+}
