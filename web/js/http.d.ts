@@ -1,4 +1,4 @@
-import type { Disposes } from "./types/cluster.js";
+import type { Disposes, ListOptions, MaybeStale } from "./types/cluster.js";
 import type { Resets } from "./types/reset.js";
 
 /** A key: most are strings. */
@@ -224,11 +224,11 @@ export interface Client extends Disposes {
   get<T = unknown>(key: Key, options?: GetOptions): Promise<Found<T> | undefined>;
   /** Erases an erasable or mutable key. Resolves to `false` if it is vacant or does not have `ifVersion`. */
   erase(key: Key, options?: EraseOptions): Promise<boolean>;
-  /** The text keys that begin with `prefix`, or all keys. */
+  /** The text keys that begin with `prefix`, or all keys. Text sorts by length first. */
   keys<T = unknown>(
     prefix?: string,
-    options?: KeyOptions,
-  ): AsyncGenerator<Found<T> & { key: Key; owner?: string }, void>;
+    options?: KeyOptions & ListOptions,
+  ): AsyncGenerator<Found<T> & { key: Key; owner?: string }, void> & MaybeStale;
   /** The states of a key, now and as they change. Connects again when the connection breaks. */
   watch<T = unknown>(key: Key, options?: WatchOptions & { from?: number | undefined }): AsyncGenerator<State<T>, never>;
   /** The states of all keys that begin with `prefix`. */

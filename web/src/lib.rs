@@ -25,6 +25,7 @@
 //! | `node` | Operations on a node |
 //! | `backup` | Backups of Durable Objects (the `ws` build only) |
 //! | `claim` | Requests for locks, leaderships and names |
+//! | `listing` | Listings of keys and locks |
 //! | `owned` | Handles for sessions, holdings and received messages |
 //! | `call` | Cancellable futures and streams for JavaScript |
 //! | `answer` | CBOR encoding of results and errors |
@@ -47,6 +48,8 @@ mod claim;
 mod entries;
 #[cfg(all(target_family = "wasm", feature = "library"))]
 mod library;
+#[cfg(all(target_family = "wasm", not(feature = "library")))]
+mod listing;
 #[cfg(all(target_family = "wasm", feature = "ws", not(feature = "library")))]
 mod native;
 #[cfg(all(target_family = "wasm", not(feature = "library")))]

@@ -13,6 +13,7 @@ use wasm_bindgen::prelude::*;
 use crate::answer::{Answer, Thrown, bytes};
 use crate::call::{Call, Items};
 use crate::claim::{Claim, Otherwise, Wanted};
+use crate::listing::{self, Freshness};
 use crate::owned::Holding;
 use crate::ports::duration;
 
@@ -273,8 +274,8 @@ impl Node {
     }
 
     /// Streams the keys that start with `prefix`.
-    pub fn keys(&self, bucket: &str, prefix: &str, timeout: f64) -> Items {
-        Items::new(self.cluster.keys(prefix).bucket(bucket).timeout(duration(timeout)))
+    pub fn keys(&self, bucket: &str, prefix: &str, timeout: f64, freshness: Freshness) -> Items {
+        listing::items(self.cluster.keys(prefix).bucket(bucket).timeout(duration(timeout)), freshness)
     }
 
     /// Streams a key's states, skipping generations before `from`.
@@ -380,9 +381,9 @@ impl Node {
     }
 
     /// Streams the current lock holders, or only the holders of shared locks if `shared` is set.
-    pub fn locks(&self, shared: bool, timeout: f64) -> Items {
+    pub fn locks(&self, shared: bool, timeout: f64, freshness: Freshness) -> Items {
         let holders = if shared { self.cluster.shared_locks() } else { self.cluster.locks() };
-        Items::new(holders.timeout(duration(timeout)))
+        listing::items(holders.timeout(duration(timeout)), freshness)
     }
 
     /// Prepares a campaign with `value`, which deposes the leader if `steal` is set.

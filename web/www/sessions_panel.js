@@ -15,8 +15,8 @@ const MOST = 50;
 export async function showSessions(cluster, scope) {
   const list = $("sessions");
   try {
-    /** @type {{ sessions: { session: string, holds: Hold[] }[], more: boolean }} */
-    const { sessions, more } = await cluster.read("v1/sessions", scope);
+    /** @type {{ sessions: { session: string, holds: Hold[] }[], more: boolean, stale?: boolean }} */
+    const { sessions, more, stale } = await cluster.read("v1/sessions", scope);
     const items = sessions.slice(0, MOST).map(({ session, holds }) => {
       return el("li", {}, ...holds.slice(0, MOST).map(describe), el("p", { class: "hint" }, code(session)));
     });
@@ -25,7 +25,8 @@ export async function showSessions(cluster, scope) {
     const isCut = more || sessions.length > MOST || sessions.some(({ holds }) => holds.length > MOST);
     const note = `${items.length ? "Held" : "No held"} locks, leaderships or keys`;
     const where = scope.prefix ? " with this prefix" : "";
-    setText($("sessions-note"), isCut ? "This list is incomplete. Enter a prefix under “Keys”." : note + where);
+    const summary = isCut ? "This list is incomplete. Enter a prefix under “Keys”." : note + where;
+    setText($("sessions-note"), stale ? "This list may be outdated, because the node has no quorum." : summary);
   } catch (error) {
     list?.replaceChildren();
     setText($("sessions-note"), `Not available: ${Object(error).message}`);

@@ -56,6 +56,7 @@ const KINDS = {
   },
   boundToBucket: TEXT,
   local: FLAG,
+  consistent: FLAG,
   wait: FLAG,
   from: COUNT,
   onReset: kind("a function", (value) => typeof value === "function"),

@@ -5,14 +5,15 @@ import { PaxosError } from "../common/errors.js";
 import { warnAllIgnored } from "../common/ignored.js";
 import { warn } from "../common/warn.js";
 import { call } from "./call.js";
-import { erase, get, keys, put, swap, update } from "./keys.js";
+import { erase, get, put, swap, update } from "./keys.js";
+import { keys } from "./listing.js";
 import { election, lock } from "./locks.js";
 import { Nodes } from "./nodes.js";
 import { lacking, read, readPrefix } from "./options.js";
 import { invalid } from "./request.js";
 import { end, idOf, open, renew, resume } from "./session.js";
 import { SharedSocket } from "./socket.js";
-import { Watch, iteration } from "./watch.js";
+import { Watch } from "./watch.js";
 
 export { PaxosError };
 
@@ -60,7 +61,7 @@ class Client {
   }
 
   keys(prefix, options) {
-    return iteration(keys(this.#nodes, readPrefix(prefix), read("keys", options)));
+    return keys(this.#nodes, readPrefix(prefix), read("keys", options));
   }
 
   watch(key, options) {

@@ -217,19 +217,3 @@ export async function erase(nodes, key, options) {
   const request = { method: "DELETE", path: pathOf(nodes, key), parameters, headers };
   return (await (headers ? callOnce : call)(nodes, request, options).catch(ignoreAbsent))?.erased === true;
 }
-
-/**
- * @param {Nodes} nodes
- * @param {string} prefix
- * @param {Options} options
- */
-export async function* keys(nodes, prefix, options) {
-  /** @type {string | undefined} */
-  let after;
-  do {
-    const parameters = { prefix, bucket: options.bucket, after };
-    const page = await call(nodes, { method: "GET", path: "/v1/keys", parameters }, options);
-    for (const listed of page.keys) yield nodes.codec.entry(listed);
-    after = page.next ?? undefined;
-  } while (after !== undefined);
-}

@@ -235,6 +235,33 @@ export class Nodes {
   }
 
   /**
+   * Sends a read to all nodes at once, if there are several, and moves to the first whose answer it `accepts`.
+   *
+   * @param {Request} request
+   * @param {number} time What is left of the call's time, in milliseconds.
+   * @param {(body: any) => boolean} accepts
+   * @returns {Promise<any>} That answer, or `undefined` if none comes within the time of a readiness check.
+   */
+  async race(request, time, accepts) {
+    if (this.#addresses.length === 1) return;
+    const done = new AbortController();
+    const stopped = either(request.signal, this.#left.signal);
+    const timer = after(Math.min(time, SLOW), () => done.abort());
+    let accepted;
+    const ask = async (/** @type {number} */ at) => {
+      const body = await this.#attempt(at, { ...request, signal: either(stopped, done.signal) });
+      if (done.signal.aborted || !accepts(body)) return;
+      [this.#current, accepted] = [at, body];
+      done.abort();
+    };
+    await Promise.allSettled([...this.#addresses.keys()].map(ask));
+    clearTimeout(timer);
+    done.abort();
+    stopped.throwIfAborted();
+    return accepted;
+  }
+
+  /**
    * Moves to a node that has a quorum after a transient error. Resolves to `false` if there is none.
    *
    * @param {HttpError} error

@@ -11,7 +11,8 @@ import { HttpError, invalid } from "./request.js";
  * @typedef {Partial<
  *   Record<"timeout" | "wait" | "ttl" | "expiresIn" | "from", number> &
  *   Record<"until", number | Date> &
- *   Record<"erasable" | "mutable" | "local" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
+ *   Record<"erasable" | "mutable" | "ifAvailable" | "steal" | "typed" | "throwOnLeave", boolean> &
+ *   Record<"consistent" | "local", boolean> &
  *   Record<"bucket" | "boundToBucket" | "by" | "pass", string> &
  *   Record<"session" | "boundTo" | "ifVersion", unknown> &
  *   { mode: "exclusive" | "shared", signal: AbortSignal, onQuorum: (hasQuorum: boolean) => void, onReset: () => void }
@@ -33,7 +34,7 @@ const OPTIONS = {
   swap: KEY,
   update: `${LEASES} ${KEY}`,
   erase: `ifVersion ${KEY}`,
-  keys: KEY,
+  keys: `consistent local ${KEY}`,
   watch: "bucket from onQuorum signal",
   watchPrefix: "bucket onQuorum onReset signal",
   lock: `mode ifAvailable by ${HOLD}`,
@@ -57,7 +58,7 @@ const LENIENT = {
   put: ["expiresIn", "boundToBucket", "mutable"],
   get: ["local"],
   erase: [],
-  keys: ["timeout"],
+  keys: ["timeout", "consistent", "local"],
   watch: ["from", "onQuorum"],
   watchPrefix: ["onQuorum"],
   lock: ["mode", "ifAvailable", "steal", "timeout"],
@@ -92,6 +93,7 @@ const KINDS = {
   erasable: FLAG,
   mutable: FLAG,
   local: FLAG,
+  consistent: FLAG,
   ifAvailable: FLAG,
   steal: FLAG,
   typed: FLAG,

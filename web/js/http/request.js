@@ -16,6 +16,7 @@ import { warn } from "../common/warn.js";
  * @property {() => number} [lifetime] Returns how long the entry is to last from now on, in milliseconds.
  * @property {() => Record<string, string>} [identify] Returns the headers for the next attempt of a conditional write.
  * @property {(response: Response) => Promise<Response>} [unwrap] Reads the actual response from a stream.
+ * @property {(text: string) => void} [onWarning] Gets the node's warnings instead of the console.
  */
 
 /** Failures to connect, as Node and Bun name them. Browsers do not reveal whether a request was sent. */
@@ -143,7 +144,7 @@ export async function attempt(address, request, { check, parse, read }) {
     check(response);
     // An older node warns of the parameter that it refuses, which is none of the caller's.
     const warnings = unwrap && response.status === 400 ? null : response.headers.get("paxoskv-warning");
-    warnings?.match(/"[^"]*"/g)?.forEach((text) => warn(text.slice(1, -1)));
+    warnings?.match(/"[^"]*"/g)?.forEach((text) => (request.onWarning ?? warn)(text.slice(1, -1)));
     if (unwrap) response = await unwrap(response);
     if (response.ok && read) return await read(response);
     if (response.status === 204) return undefined;

@@ -14,13 +14,14 @@ import { unlessAborted } from "../common/waiting.js";
 import { retryOverloaded, timed } from "./calls.js";
 import { Handle } from "./handle.js";
 import { fromCluster, hold, holdingOf } from "./held.js";
+import { listing, readListOptions } from "./listings.js";
 import { holders, lock, query } from "./locks.js";
 import { swap, update } from "./mutable.js";
 import { withQuorum } from "./quorum.js";
 import { withReset } from "./reset.js";
 import { isUp } from "./seats.js";
 import { adoptSession, markClosed, openSession } from "./session.js";
-import { listing, ownMessages, untilLeave } from "./streams.js";
+import { ownMessages, untilLeave } from "./streams.js";
 
 /** @typedef {import("../types/cluster.js").Cluster} Promised */
 
@@ -143,8 +144,8 @@ export class Cluster extends Handle {
   }
 
   keys(prefix, options) {
-    const { bucket, ...limits } = read("keys", options, KEY);
-    return listing(this.#tab, limits, (core, left) => core.keys(bucket, text(prefix ?? "", "prefix"), left));
+    const { bucket, ...limits } = readListOptions("keys", options, KEY);
+    return listing(this.#tab, limits, (core, ...how) => core.keys(bucket, text(prefix ?? "", "prefix"), ...how));
   }
 
   watch(key, options) {

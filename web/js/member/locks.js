@@ -8,9 +8,9 @@ import { warnAllIgnored } from "../common/ignored.js";
 import { read, text } from "../common/options.js";
 import { Iteration, retryOverloaded } from "./calls.js";
 import { fromCluster, hold } from "./held.js";
+import { listing, readListOptions } from "./listings.js";
 import { listQueue, takeInTurn } from "./queue_port.js";
 import { openSession } from "./session.js";
-import { listing } from "./streams.js";
 
 /** A request that has waited for so many milliseconds is shown to other tabs. Most are over before, and cost nothing more. */
 const SHOWN = 50;
@@ -65,30 +65,34 @@ function show(tab, request, over) {
 
 /** Who holds locks. */
 export function holders(tab, options) {
-  const { timeout, signal } = read("locks", options, "timeout signal");
-  if (!tab.plan.queues) return listing(tab, { timeout, signal }, (core, left) => core.locks(false, left));
+  const { timeout, signal, ...mode } = readListOptions("locks", options, "timeout signal");
+  if (!tab.plan.queues) return listing(tab, { timeout, signal, ...mode }, (core, ...how) => core.locks(false, ...how));
   let rows;
-  return new Iteration(async (...signals) => {
+  const queued = new Iteration(async (...signals) => {
     rows ??= (await listQueue(tab, timeout, ...signals)).held;
     const row = rows.shift();
     return row && { key: row.name, value: row.by, generation: row.token, owner: row.session };
   }, signal);
+  return Object.assign(queued, { stale: false });
 }
 
 /** Who holds locks, and who waits for them. */
 export async function query(tab, options) {
-  const { timeout, signal } = read("query", options, "timeout signal");
-  if (!tab.plan.queues) return retryOverloaded(tab, { timeout, signal }, (left) => queryCluster(tab, left, signal));
+  const { timeout, signal, ...mode } = readListOptions("query", options, "timeout signal");
+  if (!tab.plan.queues) return retryOverloaded(tab, { timeout, signal }, (left) => queryCluster(tab, left, signal, mode));
   const { held, pending } = await listQueue(tab, timeout, signal);
   const describe = ({ name, mode, session }) => ({ name, mode, clientId: session ? clientOf(session) : tab.id });
   return { held: held.map((row) => ({ ...describe(row), fencingToken: row.token })), pending: pending.map(describe) };
 }
 
-async function queryCluster(tab, timeout, signal) {
+async function queryCluster(tab, timeout, signal, options) {
   const own = [...tab.lockRequests].flatMap(({ lock }) => lock ?? []);
+  let stale = false;
   const list = async (shared) => {
     const all = [];
-    for await (const holder of tab.iterate((core) => core.locks(shared, timeout), signal)) all.push(holder);
+    const listed = listing(tab, { timeout, signal, ...options }, (core, ...how) => core.locks(shared, ...how));
+    for await (const holder of listed) all.push(holder);
+    stale ||= listed.stale;
     return all;
   };
   const id = tab.id ?? clientOf((await openSession(tab, true, { timeout, signal })).session.id);
@@ -98,5 +102,5 @@ async function queryCluster(tab, timeout, signal) {
   const describe = (mode) => ({ key, owner, generation }) => ({ name: key, mode, clientId: clientOf(owner), fencingToken: generation });
   // A caller that wants a lock alone is listed while it waits for those that share it to leave.
   const alone = holders.filter(({ key }) => !sharers.some((sharer) => sharer.key === key));
-  return { held: [...alone.map(describe("exclusive")), ...sharers.map(describe("shared"))], pending };
+  return { held: [...alone.map(describe("exclusive")), ...sharers.map(describe("shared"))], pending, ...(stale && { stale }) };
 }

@@ -1,8 +1,7 @@
 // Streams that restart, or that last as long as their member.
 
-import { anySignal } from "../common/signals.js";
 import { unlessAborted } from "../common/waiting.js";
-import { Iteration, retryOverloaded } from "./calls.js";
+import { Iteration } from "./calls.js";
 import { messages, openSession } from "./session.js";
 
 /** @import { Tab } from "./tab.js" */
@@ -63,27 +62,4 @@ export function ownMessages(tab, { signal, endWithSession }) {
     }
   };
   return new Iteration(take, signal, () => void mailbox?.received?.return(undefined));
-}
-
-/**
- * A listing that starts again after `Overloaded`, unless that would repeat an item.
- *
- * @param {Tab} tab
- * @param {{ timeout: number, signal?: AbortSignal }} limits
- * @param {(core: Tab["node"]["core"], left: number) => any} begin
- */
-export function listing(tab, { timeout, signal }, begin) {
-  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left), signal);
-  let [items, hasStarted] = [open(timeout), false];
-  if (timeout === Infinity) return items;
-  const start = (/** @type {number} */ left) => {
-    if (hasStarted) items = open(left);
-    hasStarted = true;
-    return items.next();
-  };
-  const take = async (/** @type {AbortSignal} */ ended) => {
-    const next = hasStarted ? items.next() : retryOverloaded(tab, { timeout, signal: anySignal(signal, ended) }, start);
-    return (await next).value;
-  };
-  return new Iteration(take, signal, () => void items.return(undefined));
 }

@@ -206,6 +206,19 @@ export interface Iteration<T> extends AsyncIterableIterator<T, undefined, unknow
   [Symbol.asyncIterator](): Iteration<T>;
 }
 
+/** By default, a listing includes every write that was acknowledged before it began, or is marked as `stale`. */
+export interface ListOptions {
+  /** Waits for a quorum or fails, like `get`, instead of returning a stale listing. */
+  consistent?: boolean | undefined;
+  /** Lists what one seat has learned, without a quorum. */
+  local?: boolean | undefined;
+}
+
+export interface MaybeStale {
+  /** True if no quorum answered, so that acknowledged writes may be missing. Read it after the last item. */
+  readonly stale?: boolean;
+}
+
 /**
  * A session of this node. Keys that are bound to it become vacant, all in one instant, when it ends: it is closed, its node
  * leaves, or a quorum of seats has suspected the node for as long as `sessionGrace`.
@@ -368,8 +381,8 @@ export interface Cluster extends Disposes {
   update<T>(key: Key, change: (value: T | undefined) => T | PromiseLike<T>, options?: SetOptions): Promise<Revised<T>>;
   /** The `id` of the session that a key is bound to, if any. */
   owner(key: Key, options?: KeyOptions): Promise<string | undefined>;
-  /** The text keys that begin with `prefix`, or all keys, as far as one seat has learned them. */
-  keys<T = unknown>(prefix?: string, options?: PrefixOptions & TimedOptions): Iteration<Listed<T>>;
+  /** The text keys that begin with `prefix`, or all keys. Text sorts by length first. */
+  keys<T = unknown>(prefix?: string, options?: PrefixOptions & TimedOptions & ListOptions): Iteration<Listed<T>> & MaybeStale;
   /**
    * The states of a key, now and as they change, each later than the one before. A slow reader skips states, but never the
    * last.
@@ -405,15 +418,15 @@ export interface Cluster extends Disposes {
   /** @deprecated `held` may be `null` with these options. Declare them with `satisfies`, or set `ifAvailable`. */
   lock<R>(name: string, options: LockOptions | undefined, task: (held: HeldLock) => R | PromiseLike<R>): Promise<R>;
   /**
-   * The locks that are held, as far as one seat has learned: `key` is a lock's name, `value` is what its holder gave as `by`, or
+   * The locks that are held: `key` is a lock's name, `value` is what its holder gave as `by`, or
    * `true`, `generation` is its fencing token, and `owner` is its holder's session. A shared lock is there once for each holder.
    */
-  locks(options?: TimedOptions): Iteration<Listed<string | true>>;
+  locks(options?: TimedOptions & ListOptions): Iteration<Listed<string | true>> & MaybeStale;
   /**
    * Like `navigator.locks.query()`. `held` are the holders in the whole cluster, and `pending` the requests that wait in this browser. With
-   * native nodes or `memory`, that is as far as one seat has learned, and a request of another tab is there once it has waited for 50 ms.
+   * native nodes or `memory`, a request of another tab is there once it has waited for 50 ms.
    */
-  query(options?: TimedOptions): Promise<{ held: (LockInfo & { fencingToken: number })[]; pending: LockInfo[] }>;
+  query(options?: TimedOptions & ListOptions): Promise<{ held: (LockInfo & { fencingToken: number })[]; pending: LockInfo[] } & MaybeStale>;
   /** The election of that name. */
   election<T = unknown>(name: string): Election<T>;
   /**

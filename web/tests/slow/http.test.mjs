@@ -35,6 +35,15 @@ describe("paxoskv/http", { concurrency: true, timeout: 120_000 }, () => {
     assert.deepEqual(await client.get("k"), FOUND);
   });
 
+  test("lists at a node that has a quorum, and is stale only if none has", async (t) => {
+    const page = (key, stale) => () => ({ keys: [{ key, ...FOUND }], next: null, stale });
+    const unready = (answer) => (url) => (url === "/readyz" ? NO_QUORUM : answer());
+    for (const [other, expected] of [[page("new"), ["new", false]], [never, ["old", true]]]) {
+      const listing = (await clientOf(t, page("old", true), unready(other))).keys();
+      assert.deepEqual([(await listing.next()).value.key, listing.stale], expected);
+    }
+  });
+
   test("continues a wait once a slow node is ready", async (t) => {
     const answers = [{ status: 404, code: "Absent" }, NO_QUORUM, FOUND];
     const client = await clientOf(t, slowlyReady(() => answers.shift()));

@@ -264,7 +264,10 @@ async fn request_once(call: &Call<'_>) -> Result<Json, Error> {
     let Call { cluster, args, .. } = *call;
     let name = || args[0].as_str().unwrap();
     let number = |at: usize| u8::try_from(args[at].as_u64().unwrap()).unwrap();
-    let list = |keys: Keys| keys.map_ok(|listed| objects::listed(&listed)).try_collect::<Vec<_>>();
+    let list = |keys: Keys| {
+        let keys = with!(call, keys, "consistent" => consistent(), "local" => local());
+        keys.map_ok(|listed| objects::listed(&listed)).try_collect::<Vec<_>>()
+    };
     Ok(match call.method {
         "keys" => list(keyed!(call, cluster.keys(name()))).await?.into(),
         "locks" => list(timed!(call, cluster.locks())).await?.into(),

@@ -1,0 +1,50 @@
+// Listings of keys and locks.
+
+import { invalid } from "../common/errors.js";
+import { read } from "../common/options.js";
+import { anySignal } from "../common/signals.js";
+import { Iteration, retryOverloaded } from "./calls.js";
+
+/** @import { Tab } from "./tab.js" */
+/** @typedef {{ timeout: number, signal?: AbortSignal, consistent?: boolean, local?: boolean }} ListOptions */
+
+/**
+ * Checks the options of a method that lists.
+ *
+ * @param {string} method
+ * @param {unknown} options
+ * @param {string} names Its other options.
+ * @returns {ListOptions & { bucket: string }}
+ */
+export function readListOptions(method, options, names) {
+  const checked = read(method, options, `consistent local ${names}`);
+  if (checked.consistent && checked.local) throw invalid(`${method}: consistent cannot be used with local`);
+  return checked;
+}
+
+/**
+ * A listing that starts again after `Overloaded`, unless that would repeat an item.
+ *
+ * @param {Tab} tab
+ * @param {ListOptions} options
+ * @param {(core: Tab["node"]["core"], left: number, freshness: object) => any} begin
+ * @returns {Iteration & { stale: boolean }}
+ */
+export function listing(tab, { timeout, signal, consistent = false, local = false }, begin) {
+  const freshness = { consistent, local, markStale: () => void (result.stale = true) };
+  const open = (/** @type {number} */ left) => tab.iterate((core) => begin(core, left, freshness), signal);
+  let [items, hasStarted] = [open(timeout), false];
+  const start = (/** @type {number} */ left) => {
+    if (hasStarted) items = open(left);
+    hasStarted = true;
+    return items.next();
+  };
+  const take = async (/** @type {AbortSignal} */ ended) => {
+    const next = hasStarted ? items.next() : retryOverloaded(tab, { timeout, signal: anySignal(signal, ended) }, start);
+    return (await next).value;
+  };
+  const all = timeout === Infinity ? items : new Iteration(take, signal, () => void items.return(undefined));
+  /** @type {Iteration & { stale: boolean }} */
+  const result = Object.assign(all, { stale: false });
+  return result;
+}
