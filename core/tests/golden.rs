@@ -256,6 +256,7 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("probe", Message::Probe {}),
         ("isolated", Message::Isolated {}),
         ("receiving", Message::Receiving {}),
+        ("runs", Message::Runs { nonce: 5, linked: vec![paxoskv_core::wire::Run { claim, nonce: 6 }] }),
     ]
 }
 

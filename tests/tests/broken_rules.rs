@@ -75,6 +75,8 @@ const BY_STEPS: &[&str] = &[
     "any_voter_confirms",
     "starved_seats_suspect",
     "late_clock_replies_count",
+    "durations_count_from_quorum",
+    "refuse_copies",
     "timeouts_follow_pace",
     "link_timeouts_grow",
     "overload_is_not_slow",

@@ -74,6 +74,9 @@ use runtime::{Context, Event, Outbox, Pace, Probes};
 pub use runtime::{Input, Output, Setup};
 pub(crate) use runtime::{Liveness, Timer, Timers};
 
+/// The random stream of the nonce that identifies this process. The replica uses stream 0, and its handle stream 1.
+const NONCE_STREAM: u64 = 2;
+
 /// The state machine of one node. See the [module documentation](self) for how to drive it.
 #[derive(Clone)]
 pub struct Replica {
@@ -175,10 +178,17 @@ impl Replica {
             without_listings: Vec::new(),
             settings,
         };
-        Ok(Self::assemble(cx, membership, store, registers))
+        let peers = Peers::new(Random::new(entropy, NONCE_STREAM).number());
+        Ok(Self::assemble(cx, membership, peers, store, registers))
     }
 
-    fn assemble(cx: Context, membership: Membership, store: Store, registers: Registers) -> Self {
+    fn assemble(
+        cx: Context,
+        membership: Membership,
+        peers: Peers,
+        store: Store,
+        registers: Registers,
+    ) -> Self {
         let rules = cx.rules;
         let mut replica = Self {
             transfer: StateTransfer::restored(&membership, &cx.me),
@@ -186,7 +196,7 @@ impl Replica {
             membership,
             bootstrapper: Bootstrapper::default(),
             spare: Spare::default(),
-            peers: Peers::default(),
+            peers,
             store,
             registers,
             round_zero: RoundZero::default(),

@@ -97,6 +97,10 @@ super::group::group! { $ leases:
     starved_seats_suspect: StarvedSeatsSuspect,
     /// A clock's reading counts even if the query has been repeated since.
     late_clock_replies_count: LateClockRepliesCount,
+    /// A duration counts from the latest clock of a quorum.
+    ///
+    /// Counterexample: a seat whose clock is an hour behind puts a key for 30 minutes, which the others expire at once.
+    durations_count_from_quorum: DurationsCountFromQuorum,
     /// Timeouts and backoff last at least a few times as long as a quorum currently takes to reply.
     ///
     /// Counterexample: syncs take a second, and three seats outbid one another for ever to finish one swap.

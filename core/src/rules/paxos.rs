@@ -93,4 +93,8 @@ super::group::group! { $ paxos:
     adopted_votes_are_not_shared: AdoptedVotesAreNotShared,
     /// A quorum is computed from the cluster's size, not from the number of connected seats.
     quorum_of_size: QuorumOfSize,
+    /// Seats refuse a second process on a copy of a store.
+    ///
+    /// Counterexample: each copy forms a quorum with a different seat, and one key gets two winners.
+    refuse_copies: RefuseCopies,
 }

@@ -69,4 +69,14 @@ pub struct Counters {
     pub ended: u64,
     /// Decisions that this node knows it has missed and is currently fetching.
     pub missed: u64,
+    /// Whether this seat has stopped because another process runs on a copy of its store. Do not start it again: it
+    /// would pass for a restart of that process.
+    pub is_copied: bool,
+    /// The largest difference between this seat's wall clock and that of a linked seat. 0 at an observer.
+    pub clock_skew: Duration,
+}
+
+impl Counters {
+    /// The [`clock_skew`](Self::clock_skew) above which a seat warns.
+    pub const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 }

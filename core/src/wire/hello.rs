@@ -54,3 +54,14 @@ pub struct Claim {
 }
 
 wire_struct!(Claim { seat, store, opening });
+
+/// One process that runs on a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Run {
+    /// Its claim, which a process on a copy of the store can share.
+    pub claim: Claim,
+    /// A random number that it drew when it started.
+    pub nonce: u64,
+}
+
+wire_struct!(Run { claim, nonce });

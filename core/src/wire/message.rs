@@ -501,4 +501,11 @@ pub enum Message {
         /// The first 16 keys in listing order, or all if there are fewer.
         keys: Vec<KeyId>,
     },
+    /// Identifies the sender's process and those of its peers, so that seats notice a copied store. Since version 10.
+    Runs {
+        /// The nonce of the sender's own run.
+        nonce: u64,
+        /// The seats that it is linked to, or only a run because of which another has to stop.
+        linked: Vec<super::Run>,
+    },
 }

@@ -74,4 +74,5 @@ wire_enum!(Message, "a message" {
     141 => Digests { page },
     190 => ShareVote { register, to },
     191 => Voted { register, revision, ballot, flagged },
+    210 => Runs { nonce, linked },
 });

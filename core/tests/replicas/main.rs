@@ -16,6 +16,8 @@ mod backup;
 mod bootstraps;
 mod caches;
 mod catch_up;
+mod clocks;
+mod copies;
 mod distance;
 mod duplicate_links;
 mod extensions;

@@ -49,6 +49,8 @@ pub struct World {
     links: BTreeMap<LinkId, (u8, u8)>,
     links_so_far: u64,
     now: Duration,
+    /// How far the wall clocks of nodes are ahead of the steady clock.
+    pub ahead: BTreeMap<u8, Duration>,
     /// Whether a message from one node to another arrives; all do where this is left open.
     pub arrives: Option<fn(u8, u8, &Message) -> bool>,
     /// The node with slow links, and how many bytes a millisecond each of them carries in each direction.
@@ -150,6 +152,11 @@ impl World {
         others.into_iter().for_each(|other| self.unlink(name, other));
     }
 
+    pub fn copy_disk(&mut self, from: u8, to: u8) {
+        self.disks.insert(to, self.disks[&from].clone());
+        self.openings.insert(to, self.openings[&from]);
+    }
+
     /// Loses what a node that does not run had on disk.
     pub fn forget(&mut self, name: u8) {
         self.disks.remove(&name);
@@ -199,7 +206,8 @@ impl World {
             let Some((at, input)) = waiting.pop_front() else { return };
             assert!(steps < 1_000_000, "it never ends");
             let Some(node) = self.nodes.get_mut(&at) else { continue };
-            node.handle(Moment { steady: self.now, unix: self.now }, input);
+            let unix = self.now + self.ahead.get(&at).copied().unwrap_or_default();
+            node.handle(Moment { steady: self.now, unix }, input);
             node.end_turn();
             let outputs: Vec<Output> = std::iter::from_fn(|| node.next_output()).collect();
             for output in outputs {

@@ -12,7 +12,7 @@ use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::storage::Capacity;
 use paxoskv_core::wire::{
     Change, Claim, Cursor, Decision, EndedLeases, Hello, Limits, Listed, Mail, Message, Op, Outcome,
-    PROTOCOL, Quota, Terms, Turn, Undecided, Version, write_frame,
+    PROTOCOL, Quota, Run, Terms, Turn, Undecided, Version, write_frame,
 };
 use paxoskv_core::{
     Ballot, Bucket, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId, Lease,
@@ -71,6 +71,8 @@ fn links() -> impl Strategy<Value = Message> {
         Just(Message::Probe {}),
         Just(Message::Isolated {}),
         Just(Message::Receiving {}),
+        (number(), vec((claim(), number()).prop_map(|(claim, nonce)| Run { claim, nonce }), 0..4))
+            .prop_map(|(nonce, linked)| Message::Runs { nonce, linked }),
         any::<bool>().prop_map(|votes| Message::Voting { votes }),
         (number(), number()).prop_map(|(number, learned)| Message::Ping { number, learned }),
         number().prop_map(|number| Message::Pong { number }),

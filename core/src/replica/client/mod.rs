@@ -11,9 +11,11 @@
 //! | `scans` | Quorum reads of the keys that are attached to a session |
 //! | `watches` | Requests that wait for a key to change |
 //! | `walks` | Prefix watches and listings, which can take many turns |
+//! | `clock` | The time from which a duration counts |
 //! | `status` | The cluster's status as this node sees it |
 
 mod checks;
+mod clock;
 mod forwarded;
 mod listing;
 mod recall;

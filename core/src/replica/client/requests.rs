@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::checks::{check_end, check_entry, check_id, check_size, check_swap};
+use super::clock::QuorumClock;
 use super::listing;
 use super::routing::{request_limit, upload_size};
 use super::scans::Scans;
@@ -35,6 +36,7 @@ enum Action {
     Watch(KeyId, Seen),
     Walk(Bucket, String, Start),
     Scan(SessionId, Option<KeyId>),
+    Clock,
     Backup,
 }
 
@@ -55,6 +57,7 @@ pub(crate) struct Requests {
     /// The bytes of observers' large values among the waiting requests.
     uploads: u64,
     pub(crate) scans: Scans,
+    pub(crate) clock: QuorumClock,
     /// The next name for an observer's lease.
     next_name: Option<u128>,
 }
@@ -66,6 +69,7 @@ enum Waiting {
     /// With its share of `uploads`.
     Key(KeyId, u32),
     Scan(u64),
+    Clock,
     Backup,
 }
 
@@ -150,6 +154,10 @@ impl Requests {
                 self.waiting
                     .insert(origin, Waiting::Scan(self.scans.start(cx, electorate, origin, session, after)));
             }
+            Action::Clock => {
+                self.waiting.insert(origin, Waiting::Clock);
+                self.clock.waiting.push(origin);
+            }
             Action::Backup => {
                 self.waiting.insert(origin, Waiting::Backup);
                 cx.emit(Event::BackupWanted(origin));
@@ -227,7 +235,7 @@ impl Requests {
             }
             Op::Attached { session, after } => Ok(Action::Scan(session, after)),
             Op::Names { count } => Err(Box::new(self.issue_names(cx, count))),
-            Op::Clock {} => Err(Box::new(Outcome::Clock { unix_ms: cx.unix_ms() })),
+            Op::Clock {} => Ok(Action::Clock),
             Op::Backup { number: None, .. } => Ok(Action::Backup),
             // `dispatch` answers some of these, and the others are only for this node's own handle.
             Op::Status {}
@@ -238,6 +246,17 @@ impl Requests {
             | Op::Answer { .. } => {
                 Err(failed(Error::invalid("a seat does not execute this operation for other nodes")))
             }
+        }
+    }
+
+    /// Answers the requests for the time, once the clocks of a quorum are known.
+    pub(crate) fn answer_clocks(&mut self, cx: &mut Context, electorate: &Electorate) {
+        if self.clock.waiting.is_empty() {
+            return;
+        }
+        let Some(unix_ms) = self.clock.now(cx, electorate) else { return self.clock.hurry(cx, electorate) };
+        for origin in std::mem::take(&mut self.clock.waiting) {
+            self.answer(cx, origin, Outcome::Clock { unix_ms });
         }
     }
 
@@ -306,6 +325,7 @@ impl Requests {
         }
         let waiting = self.waiting.remove(&origin);
         match waiting {
+            Some(Waiting::Clock) => self.clock.waiting.retain(|other| *other != origin),
             Some(Waiting::Scan(number)) => self.scans.cancel(number),
             Some(Waiting::Key(_, upload)) => self.uploads -= u64::from(upload),
             _ => {}
@@ -363,7 +383,7 @@ impl Requests {
             cx.timers.cancel(timer);
         }
         match waiting {
-            Waiting::Backup | Waiting::Scan(_) => {}
+            Waiting::Backup | Waiting::Clock | Waiting::Scan(_) => {}
             Waiting::Walk => watches.walks.forget(origin),
             Waiting::Key(id, _) => {
                 self.gated.retain(|(gated, ..)| *gated != origin);

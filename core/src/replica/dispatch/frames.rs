@@ -74,6 +74,9 @@ impl Replica {
                 self.handle_refusal(link, peer, reason, may_mean_removed);
             }
             Message::Removed { reason } => self.handle_refusal(link, peer, reason, true),
+            Message::Runs { nonce, linked } => {
+                self.peers.handle_runs(&mut self.cx, &mut self.membership, link, nonce, &linked);
+            }
             // Everything else is ignored until the peer's Hello is accepted.
             _ => {
                 if let Some(peer) = peer {

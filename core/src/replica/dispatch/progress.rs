@@ -40,6 +40,7 @@ impl Replica {
         self.advance_upgrade();
         self.advance_maintenance();
         let (cx, electorate, catch_up) = (&mut self.cx, self.peers.electorate(), &self.catch_up);
+        self.requests.answer_clocks(cx, electorate);
         if self.round_zero.check(cx, electorate, catch_up) {
             self.registers.attempts.allow_round_zero();
         }

@@ -336,7 +336,9 @@ impl Replica {
                 let unix_ms = cx.unix_ms();
                 cx.outbox.send(&[link], &Message::ClockReply { query, unix_ms });
             }
-            Message::ClockReply { query, unix_ms } => {
+            Message::ClockReply { query, unix_ms }
+                if !self.requests.clock.record(cx, seat, query, unix_ms) =>
+            {
                 self.detector.handle_clock_reply(cx, electorate, registers, seat, query, unix_ms);
             }
             Message::Waiting { id, oldest } => {

@@ -1,10 +1,11 @@
 //! Stopping a node, and handling the inputs that arrive afterwards.
 
 use crate::replica::Replica;
+use crate::replica::peers::runs_twice;
 use crate::replica::runtime::{Input, Output};
 use crate::transport::CloseReason;
 use crate::types::Error;
-use crate::wire::Outcome;
+use crate::wire::{Message, Outcome};
 
 impl Replica {
     /// Fails all pending local calls.
@@ -43,6 +44,14 @@ impl Replica {
             self.stop(error.clone());
             self.cx.outbox.output(Output::Refused(error));
         }
+    }
+
+    /// Stops a seat because another process runs on a copy of its store.
+    pub(super) fn stop_as_copy(&mut self, report: &Message) {
+        let Some(seat) = self.cx.me.seat else { return };
+        self.peers.send_last_report(&mut self.cx, report);
+        self.cx.counters.is_copied = true;
+        self.stop_refused(Error::Refused { why: runs_twice(seat) });
     }
 
     pub(in crate::replica) fn handle_stopped(&mut self, input: Input) {

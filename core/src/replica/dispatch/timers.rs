@@ -48,7 +48,10 @@ impl Replica {
     fn handle_timer(&mut self, timer: Timer) {
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         match timer {
-            Timer::Ping => self.peers.ping(cx, &self.membership, self.registers.table.journal.last_batched()),
+            Timer::Ping => {
+                self.peers.ping(cx, &self.membership, self.registers.table.journal.last_batched());
+                self.requests.clock.refresh(cx, self.peers.electorate());
+            }
             Timer::Housekeeping => self.housekeeping(),
             Timer::Call(call) => {
                 self.time_out(Origin::Own(call));

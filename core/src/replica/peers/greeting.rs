@@ -240,6 +240,9 @@ impl Peers {
             Some(Link { hello: Some(_), .. }) => return self.greet_again(cx, membership, link, &hello),
             Some(_) => {}
         }
+        if hello.node == cx.me.node && self.defer_greeting(cx, link, &hello) {
+            return;
+        }
         if hello.node == cx.me.node && hello.boot == cx.me.boot {
             return self.close(cx, membership, link, CloseReason::Itself);
         }
@@ -256,6 +259,9 @@ impl Peers {
                 self.refused_by(cx, membership, refusal.reason.clone(), membership.is_left_out());
             }
             return self.refuse_in(cx, membership, link, hello.newest, refusal);
+        }
+        if self.defer_greeting(cx, link, &hello) {
+            return;
         }
         match self.check_duplicates(cx, membership, link, &hello) {
             Ok(()) => {}
@@ -274,6 +280,7 @@ impl Peers {
             link.hello = Some(hello.clone());
             link.heard = cx.now;
         }
+        self.send_runs(cx, &[link]);
         if hello.newest < HAS_SWAPS {
             cx.without_swaps.push(link);
         }

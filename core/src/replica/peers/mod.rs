@@ -4,6 +4,7 @@
 //! count as those of a *seat* only while the roster assigns that seat to its store (`electorate`).
 
 mod addresses;
+mod copies;
 mod electorate;
 mod greeting;
 mod membership;
@@ -25,12 +26,18 @@ pub(crate) use membership::Membership;
 
 use addresses::Addresses;
 pub(crate) use addresses::SeatAddresses;
+use copies::Report;
+pub(crate) use copies::runs_twice;
 pub(crate) use electorate::Electorate;
 use silence::{Growth, shortest_timeout};
 use voting::Voting;
 
 #[derive(Clone, Default)]
 pub(crate) struct Peers {
+    /// Distinguishes this process from one that runs on a copy of its store.
+    nonce: u64,
+    /// Whether a seat has ever reported this process as its peer.
+    was_accepted: bool,
     links: Map<LinkId, Link>,
     electorate: Electorate,
     addresses: Addresses,
@@ -55,6 +62,9 @@ struct Link {
     attested: bool,
     /// The peer's `Hello`, once it has been accepted.
     hello: Option<Hello>,
+    /// A `Hello` that waits for the peer's `report`.
+    deferred: Option<Hello>,
+    report: Option<Report>,
     up_since: Duration,
     growth: Growth,
     /// When the last frame arrived. Frames before the `Hello` do not count.
@@ -90,6 +100,10 @@ pub(crate) struct GreetedAs {
 }
 
 impl Peers {
+    pub(crate) fn new(nonce: u64) -> Self {
+        Self { nonce, ..Self::default() }
+    }
+
     pub(crate) fn electorate(&self) -> &Electorate {
         &self.electorate
     }
@@ -163,6 +177,8 @@ impl Peers {
             relayed: false,
             attested,
             hello: None,
+            deferred: None,
+            report: None,
             up_since: cx.now,
             growth: self.growth,
             heard,
@@ -213,6 +229,9 @@ impl Peers {
 
     fn lost(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, old: &Link) {
         cx.outbox.forget(link);
+        if old.report.is_some() {
+            self.send_runs(cx, &self.greeted_links());
+        }
         // A peer whose link broke gets the whole grace period to reconnect, and so does one that is known to be alive.
         let timed_out = !old.attested && cx.now >= old.heard.saturating_add(shortest_timeout(&cx.settings));
         let silent_since = if timed_out && cx.rules.silence_from_last_frame() { old.heard } else { cx.now };
@@ -435,6 +454,7 @@ impl Peers {
             }
         }
         self.refresh_voting(cx);
+        self.send_runs(cx, &pinged);
         let number = millis(cx.now);
         cx.outbox.send(&pinged, &Message::Ping { number, learned: durably_learned });
     }

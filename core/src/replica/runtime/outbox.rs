@@ -179,8 +179,7 @@ impl Outbox {
             | Message::RelayedHeartbeatAck { .. }
             // The asking seat counts its own suspicion.
             | Message::SuspicionQuery { .. }
-            | Message::SuspicionReply { .. }
-            | Message::ClockReply { .. } => self.rules.persist_before_answer(),
+            | Message::SuspicionReply { .. } => self.rules.persist_before_answer(),
             Message::Voted { .. } => self.rules.shared_votes_are_durable(),
             Message::State { .. } => self.rules.persist_before_answer() && self.rules.seal_before_state(),
             Message::ReadReply { .. } => self.rules.persist_before_answer() && self.rules.durable_reads(),
@@ -191,6 +190,7 @@ impl Outbox {
             Message::Hello { .. }
             | Message::Refuse { .. }
             | Message::Removed { .. }
+            | Message::Runs { .. }
             | Message::Waiting { .. }
             | Message::Copying {}
             | Message::Voting { .. }
@@ -234,6 +234,7 @@ impl Outbox {
             | Message::RelayedHeartbeat { .. }
             | Message::Left { .. }
             | Message::ClockQuery { .. }
+            | Message::ClockReply { .. }
             | Message::Request { .. }
             | Message::Cancel { .. } => false,
         }

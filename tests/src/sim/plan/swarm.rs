@@ -66,6 +66,7 @@ impl Class {
             | M::Probe {}
             | M::Isolated {}
             | M::Receiving {}
+            | M::Runs { .. }
             | M::Voting { .. }
             | M::Part { .. } => Self::Link,
             M::Prepare { .. } | M::PrepareRevision { .. } | M::Read { .. } => Self::Query,

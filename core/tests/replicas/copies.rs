@@ -1,0 +1,129 @@
+//! Two processes on copies of seat 3's store.
+
+use paxoskv_core::transport::CloseReason;
+use paxoskv_core::wire::Message;
+
+use crate::rules::needs;
+use crate::stepped::{World, key, put};
+
+const COPY: u8 = 4;
+
+/// Seats 1 and 2 are linked. Both copies run at the same opening, and have no links.
+fn copied(world: World) -> World {
+    let mut world = world.begin();
+    world.copy_disk(3, COPY);
+    world.start(3);
+    world.start_duplicate(COPY, 3);
+    world
+}
+
+fn refused(world: &mut World) -> Vec<u8> {
+    world.pass(3);
+    world.refused.sort_unstable();
+    world.refused.clone()
+}
+
+#[test]
+fn the_later_copy_is_refused_whichever_node_it_meets() {
+    fn keeps_first(world: World, (dialer, listener): (u8, u8)) -> bool {
+        let mut world = copied(world);
+        world.link(3, 1);
+        world.link(dialer, listener);
+        refused(&mut world) == [COPY] && world.put_number(3, "key", 3) == Some((3, true))
+    }
+    needs!(RefuseCopies, |world| keeps_first(world, (COPY, 1)));
+    needs!(RefuseCopies, |world| keeps_first(world, (1, COPY)));
+    needs!(RefuseCopies, |world| keeps_first(world, (COPY, 2)));
+    needs!(RefuseCopies, |world| keeps_first(world, (COPY, 3)));
+}
+
+#[test]
+fn copies_that_different_seats_accepted_both_stop() {
+    fn stops_both(world: World, (one, other): (u8, u8)) -> bool {
+        let mut world = copied(world);
+        world.unlink(1, 2);
+        world.link(3, 1);
+        world.link(COPY, 2);
+        world.link(one, other);
+        refused(&mut world) == [3, COPY]
+    }
+    needs!(RefuseCopies, |world| stops_both(world, (1, 2)));
+    needs!(RefuseCopies, |world| stops_both(world, (3, COPY)));
+}
+
+#[test]
+fn at_most_one_of_two_simultaneous_copies_stays() {
+    for distant in [1, 2, 3, COPY] {
+        let mut world = copied(World::default());
+        world.distant = Some((distant, 40));
+        for (copy, seat) in [(3, 1), (COPY, 2), (3, 2), (COPY, 1)] {
+            world.link(copy, seat);
+        }
+        assert!(matches!(refused(&mut world)[..], [3 | COPY] | [3, COPY]), "{distant}");
+        assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
+    }
+}
+
+#[test]
+fn an_old_copy_stops_alone() {
+    for met in [1, 2, 3] {
+        let mut world = copied(World::default());
+        world.start(3);
+        world.link(3, 1);
+        world.link(COPY, met);
+        assert_eq!(refused(&mut world), [COPY], "{met}");
+    }
+}
+
+#[test]
+fn a_copy_of_a_running_store_stops_with_its_original() {
+    fn stops_both(world: World, met: u8) -> bool {
+        let mut world = world.begin();
+        world.copy_disk(3, COPY);
+        world.start_duplicate(COPY, 3);
+        world.link(COPY, met);
+        world.link_all(&[1, 2, 3]);
+        refused(&mut world) == [3, COPY]
+    }
+    needs!(RefuseCopies, |world| stops_both(world, 1));
+    needs!(RefuseCopies, |world| stops_both(world, 2));
+    needs!(RefuseCopies, |world| stops_both(world, 3));
+}
+
+#[test]
+fn a_copy_does_not_count_while_its_reports_are_lost() {
+    let mut world = copied(World::default());
+    world.link(3, 1);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Runs { .. }));
+    world.link(COPY, 2);
+    let put = world.call(COPY, put(&key("key"), "value", Vec::new()), None);
+    world.pass(1);
+    world.arrives = None;
+    assert_eq!(refused(&mut world), [COPY]);
+    assert!(!world.has_value(put));
+}
+
+#[test]
+fn restarts_and_duplicate_links_are_not_refused() {
+    let mut world = World::new();
+    // Seat 2 still reports the previous run when the next one connects.
+    world.distant = Some((2, 100));
+    for _ in 0..3 {
+        world.start(3);
+        for (dialer, listener) in [(3, 1), (1, 3), (3, 1), (3, 2), (2, 3)] {
+            world.link(dialer, listener);
+        }
+        assert!(refused(&mut world).is_empty());
+        assert!(world.are_linked(3, 1) && world.are_linked(3, 2));
+    }
+    assert_eq!(world.closed.len(), 9);
+    assert!(world.closed.iter().all(|(_, reason)| matches!(reason, CloseReason::Duplicate { .. })));
+}
+
+#[test]
+fn a_link_to_itself_is_not_a_copy() {
+    let mut world = World::new();
+    world.link(3, 3);
+    assert!(refused(&mut world).is_empty());
+    assert_eq!(world.closed, [(3, CloseReason::Itself)]);
+}
