@@ -254,6 +254,7 @@ fn swap_messages() -> Vec<(&'static str, Message)> {
         ("quotas", Message::Quotas { quotas: vec![Quota { claim, bytes: 9 }], size: 7 }),
         ("response store full", fail(Error::StoreFull { size: 7, quota: 9 })),
         ("probe", Message::Probe {}),
+        ("copy age", Message::CopyAge { age: 9 }),
         ("isolated", Message::Isolated {}),
         ("receiving", Message::Receiving {}),
         ("runs", Message::Runs { nonce: 5, linked: vec![paxoskv_core::wire::Run { claim, nonce: 6 }] }),

@@ -95,6 +95,19 @@ export interface Presence {
   watch<T = unknown>(options?: QuorumOptions): Iteration<Member<T>[]>;
 }
 
+/** The data from which `recover` has started a room. */
+export interface Recovered {
+  /**
+   * How long before the recovery the data was last known to be current. Later writes may be missing, as may those of
+   * about one `heartbeat` before. It is `undefined` if no copy has a date, as with those of earlier releases.
+   */
+  readonly age: Milliseconds | undefined;
+  /** The number of other devices whose data was merged into this one's. */
+  readonly merged: number;
+  /** The number of connected devices that were left out because copying from them stalled. */
+  readonly skipped: number;
+}
+
 /** A cluster of devices. */
 export interface Room extends Cluster {
   /** Gives full access to the room. It is URL-safe: put it in a link's fragment, which servers do not receive. */
@@ -102,6 +115,8 @@ export interface Room extends Cluster {
   /** Whether this tab has its device's store, and so can hold a seat. Only one tab of a device does at a time. */
   readonly hasStore: boolean;
   readonly presence: Presence;
+  /** Set on the result of `recover`. */
+  readonly recovered?: Recovered;
   /**
    * Sends a message to every other member that is registered: by `presence.set`, or shortly after it first calls
    * `messages`. Resolves to the number that confirmed it within `timeout`. It needs a quorum, and delivers as `send`
@@ -119,8 +134,8 @@ export interface Room extends Cluster {
   /** Ends this member at once, and resolves when its seat has moved, or after 10 to 30 s without progress. */
   leave(): Promise<void>;
   /**
-   * Starts a new room, with a new ticket, from this device's copy of a room that has no quorum, and leaves the old one.
-   * The options default to the old room's, except `signalling`.
+   * Starts a new room, with a new ticket, from all reachable copies of a room that has no quorum, and leaves the old
+   * one. The options default to the old room's, except `signalling`.
    */
   recover(options?: HostOptions): Promise<Room>;
   /** Rejects with `InvalidArgument`: a room chooses its own size. */

@@ -76,7 +76,7 @@ impl Plain for (Action, Summary) {
             Action::Stop => ("stop", 0),
             Action::Finish => ("finish", 0),
         };
-        let Summary { store, holds_seat, has_copy, has_arrived, absent } = self.1;
+        let Summary { store, holds_seat, has_copy, has_arrived, absent, current_at, gathered } = self.1;
         object(
             w,
             &[
@@ -86,6 +86,10 @@ impl Plain for (Action, Summary) {
                 ("holdsSeat", &holds_seat),
                 ("hasCopy", &has_copy),
                 ("hasArrived", &has_arrived),
+                ("currentAt", &current_at),
+                ("linked", &gathered.linked),
+                ("merged", &gathered.merged),
+                ("changes", &gathered.changes),
                 ("absent", &absent.map(|store| store.to_string())),
             ],
         );
@@ -93,6 +97,7 @@ impl Plain for (Action, Summary) {
 }
 
 /// Makes `to` the only seat of a new cluster that has the keys of `from`. Resolves to `false` if `to` is not empty.
+/// `partial` is a later store of the same device, which may be incomplete.
 #[wasm_bindgen]
 pub fn restore(
     #[wasm_bindgen(unchecked_param_type = "object")] from: Disk,
@@ -100,11 +105,17 @@ pub fn restore(
     name: String,
     entropy: &[u8],
     unix: f64,
+    #[wasm_bindgen(unchecked_param_type = "object | undefined")] partial: Option<Disk>,
 ) -> Call {
     let entropy = entropy.try_into().unwrap_or_default();
     let failed = |error: StorageError| Error::Storage { why: error.to_string() };
     Call::new(async move {
-        let contents = Contents::read(Log::new(from).open().await.map_err(failed)?.records)?;
+        let mut contents = Contents::read(Log::new(from).open().await.map_err(failed)?.records)?;
+        if let Some(partial) = partial {
+            let records = Log::new(partial).open().await.map_err(failed)?.records;
+            let later = (!records.is_empty()).then(|| Contents::read(records)).transpose()?;
+            later.filter(|later| later.cluster_id.is_some()).map_or(Ok(()), |later| contents.add(later))?;
+        }
         let mut log = Log::new(to);
         let loaded = log.open().await.map_err(failed)?;
         if !loaded.records.is_empty() {

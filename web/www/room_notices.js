@@ -76,6 +76,13 @@ function noMajority({ seats, clusterSize }) {
   return { tone: "error", title: "No majority", text: `${text} ${restart}` };
 }
 
+/** @param {import("../js/webrtc.js").Recovered | undefined} recovered */
+export function recoveryNotice(recovered) {
+  if (recovered?.age === undefined) return "This room continues from a copy of unknown age. Changes may be missing.";
+  const time = new Date(Date.now() - recovered.age).toLocaleString();
+  return `This room continues from the data of ${time}. Any later changes may be missing.`;
+}
+
 /** @param {Network} network */
 export function relayNotice({ signalling, reason, peers }) {
   if (signalling === "connected") return "";

@@ -3,7 +3,7 @@
 import { $, each, el, isUsable, setText, setUsable } from "./dom.js";
 import { showInvitation } from "./invitation.js";
 import * as address from "./room_address.js";
-import { CONNECTING, LEAVING, failureNotice, relayNotice, roomNotice } from "./room_notices.js";
+import { CONNECTING, LEAVING, failureNotice, recoveryNotice, relayNotice, roomNotice } from "./room_notices.js";
 import { ownSeats } from "./seats.js";
 import { showError } from "./timeline.js";
 
@@ -12,9 +12,6 @@ const GRACE = 3000;
 
 /** The timeout for taking a seat, in milliseconds. */
 const REPLACE_TIMEOUT = 60_000;
-
-/** The history state of a page that reloads into a room that it has recovered. */
-const RECOVERED = "recovered";
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ ($(id));
@@ -48,7 +45,10 @@ export class RoomPanel {
   async enter({ createRoom, join }, signal) {
     this.isLeaving = false;
     const isNew = address.isNewRoom();
-    const invites = isNew || history.state === RECOVERED;
+    // A page that has recovered a room reloads into it with this notice.
+    const recovery = history.state?.recovery ?? "";
+    setText($("recovery-notice"), recovery);
+    const invites = isNew || Boolean(recovery);
     const options = { persist: false, replaceAfter: address.isManual() ? /** @type {const} */ (false) : undefined };
     const room = await (isNew
       ? createRoom({ ...options, relay: address.relayAddress(), shrink: true })
@@ -135,8 +135,8 @@ export class RoomPanel {
     if (!this.#room || this.isLeaving) return;
     this.isLeaving = true;
     try {
-      const { ticket } = await this.#room.recover();
-      history.replaceState(RECOVERED, "", address.invitationLink(ticket));
+      const { ticket, recovered } = await this.#room.recover();
+      history.replaceState({ recovery: recoveryNotice(recovered) }, "", address.invitationLink(ticket));
       location.reload();
     } catch (error) {
       this.isLeaving = false;

@@ -47,6 +47,10 @@ pub(crate) const HAS_OLDER_SEATS: u32 = 9;
 /// The first protocol version with `Message::Runs`. Two older copies of a store can pass for one process.
 pub(crate) const HAS_RUNS: u32 = 10;
 
+/// The first protocol version with `Message::CopyAge`.
+#[cfg(feature = "rooms")]
+pub(crate) const HAS_COPY_AGE: u32 = 10;
+
 pub(crate) fn swaps_unsupported(obstacle: &str) -> Error {
     let why = format!(
         "mutable keys and TTL sessions are not available while {obstacle}: upgrade and start all seats"

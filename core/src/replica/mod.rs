@@ -108,6 +108,8 @@ pub struct Replica {
     quotas: Vec<dispatch::KnownQuota>,
     #[cfg(feature = "rooms")]
     notices: dispatch::Notices,
+    #[cfg(feature = "rooms")]
+    freshness: dispatch::Freshness,
     /// Why the node has stopped, or `None` while it runs.
     stopped: Option<Error>,
 }
@@ -217,6 +219,8 @@ impl Replica {
             quotas: Vec::new(),
             #[cfg(feature = "rooms")]
             notices: dispatch::Notices::default(),
+            #[cfg(feature = "rooms")]
+            freshness: dispatch::Freshness::default(),
             stopped: None,
             cx,
         };

@@ -17,6 +17,7 @@ mod machine;
 mod seating;
 mod seats;
 
+pub use crate::types::Gathered;
 pub use machine::{Action, Host, Policy, Summary};
 pub use seating::Seating;
 

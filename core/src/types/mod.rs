@@ -47,7 +47,9 @@ pub(crate) use roster::{RetiringRoster, home_of};
 pub use saved::SavedKey;
 pub use session::{Grant, Loss, SessionState};
 #[cfg(feature = "rooms")]
-pub(crate) use standing::Standing;
+pub use standing::Gathered;
+#[cfg(feature = "rooms")]
+pub(crate) use standing::{Inquiry, Standing};
 pub use status::{SeatState, SeatStatus, Status, Usage};
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};

@@ -20,17 +20,54 @@ pub(crate) struct Standing {
     pub(crate) responsive: u32,
     /// The stores that have announced that their devices leave, on links that were up since the last report.
     pub(crate) leaving: Vec<StoreId>,
+    /// When the store was last known to be current, in milliseconds since 1970.
+    pub(crate) current_at: Option<u64>,
+    pub(crate) gathered: Gathered,
 }
 
-wire_struct!(Standing { status, store, seat, is_removed, is_settled, has_copy, responsive, leaving });
+wire_struct!(Standing {
+    status,
+    store,
+    seat,
+    is_removed,
+    is_settled,
+    has_copy,
+    responsive,
+    leaving,
+    current_at,
+    gathered
+});
+
+/// How far a recovery has got with merging other devices' stores into this one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Gathered {
+    /// The number of linked stores.
+    pub linked: u32,
+    /// The number of those whose decisions this store has.
+    pub merged: u32,
+    /// This store's change number, which grows while data arrives.
+    pub changes: u64,
+}
+
+wire_struct!(Gathered { linked, merged, changes });
+
+/// The arguments of a request for a [`Standing`].
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Inquiry {
+    /// For how many milliseconds a ping is recent. Any time but 0 means that the device is leaving.
+    pub(crate) within: u64,
+    /// Whether to merge the linked stores into this one.
+    pub(crate) is_recovering: bool,
+}
+
+wire_struct!(Inquiry { within, is_recovering });
 
 impl Standing {
     pub(crate) const BUCKET: &str = "$standing";
 
-    /// The key at which a node reports this to its own handle. It is never decided. A ping is recent if it was
-    /// sent in the last `within` milliseconds. Any time but 0 means that the device is leaving.
-    pub(crate) fn key(within: u64) -> KeyId {
-        KeyId::new(Bucket::system(Self::BUCKET), Key::from_canonical(encode(&within)))
+    /// The key at which a node reports this to its own handle. It is never decided.
+    pub(crate) fn key(inquiry: Inquiry) -> KeyId {
+        KeyId::new(Bucket::system(Self::BUCKET), Key::from_canonical(encode(&inquiry)))
     }
 
     pub(crate) fn is_responsive(&self, store: StoreId) -> bool {

@@ -382,6 +382,11 @@ pub enum Message {
         /// The stores that were last seen with a release without swaps.
         stores: Vec<StoreId>,
     },
+    /// Precedes the reply to a `Pull` in a room, so that a recovery can report the age of its data. Since version 10.
+    CopyAge {
+        /// The milliseconds since the sender's store was last known to be current.
+        age: u64,
+    },
     /// Announces quotas, of which the smallest limits all writes. Since version 9.
     Quotas {
         /// The quotas that the sender knows, including its own.

@@ -70,6 +70,7 @@ fn links() -> impl Strategy<Value = Message> {
         Just(Message::Copying {}),
         Just(Message::Probe {}),
         Just(Message::Isolated {}),
+        number().prop_map(|age| Message::CopyAge { age }),
         Just(Message::Receiving {}),
         (number(), vec((claim(), number()).prop_map(|(claim, nonce)| Run { claim, nonce }), 0..4))
             .prop_map(|(nonce, linked)| Message::Runs { nonce, linked }),

@@ -23,6 +23,7 @@ import { SLOT, deleteDatabases } from "./store.js";
 import { newTicket, readTicket } from "./ticket.js";
 
 /** @import { Tab } from "../member/tab.js" */
+/** @import { Recovered } from "../webrtc.js" */
 /** @import { Ticket } from "./ticket.js" */
 
 /** Standbys wait for higher numbers, which statuses leave out. */
@@ -61,12 +62,12 @@ async function recover(tab, inherited, given) {
   return room;
 }
 
-/** @type {(options: Record<string, any>, fillStore?: (name: string) => Promise<void>) => Promise<Room>} */
+/** @type {(options: Record<string, any>, fillStore?: (name: string) => Promise<Recovered>) => Promise<Room>} */
 async function create(options, fillStore) {
   const ticket = await newTicket(withSessionTimes(options));
   try {
-    await fillStore?.(ticket.name);
-    return await enter(ticket, withTicket(options, ticket), true);
+    const recovered = await fillStore?.(ticket.name);
+    return Object.assign(await enter(ticket, withTicket(options, ticket), true), recovered && { recovered });
   } catch (error) {
     if (!options.storage) await deleteDatabases(ticket.name).catch(ignore);
     throw error;

@@ -55,6 +55,11 @@ export class Transports {
     return holdsSeat ? "seat" : this.#seat ? "spare" : "observer";
   }
 
+  /** The number of other devices' stores in reach: an observer is linked to nothing else. */
+  get otherStores() {
+    return this.#observer.peers.filter(({ label }) => !label.startsWith(this.#id)).length;
+  }
+
   get isSeatConnected() {
     return this.#seat?.signalling === "connected";
   }

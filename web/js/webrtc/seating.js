@@ -16,16 +16,23 @@ import { StoreNode } from "./store_node.js";
 /** @import { Status } from "../webrtc.js" */
 /** @import { Transports } from "./network.js" */
 
+/**
+ * @typedef {Record<"store" | "absent", string> & Record<"holdsSeat" | "hasCopy" | "hasArrived", boolean> &
+ *   Record<"linked" | "merged" | "changes", number>} Summary See `Summary` in `core/src/room`.
+ */
+
 /** How often `take` checks whether another device has the seat, in milliseconds. */
 const POLL = 100;
 
 /** Takes the place of a tab's `Spare`. */
 export class Seating {
-  /** @type {{ store?: string, holdsSeat?: boolean, hasCopy?: boolean, hasArrived?: boolean, absent?: string }} */
+  /** @type {Partial<Summary>} */
   summary = {};
+  /** @type {number | undefined} The `Date.now()` at which the device's data was last known to be current. */
+  currentAt;
   /** Whether `join` waits for `summary.hasArrived`. */
   isJoining = false;
-  /** Whether `recover` waits for `summary.hasCopy`. */
+  /** Whether `recover` waits for `unmerged` to reach 0. */
   wantsCopy = false;
   /** Whether the seat moves to another device when the tab leaves. A page that is hidden may be reloading. */
   handsOver = false;
@@ -56,6 +63,12 @@ export class Seating {
   /** The entries of a complete copy that was removed from the room, until the store has a new one. */
   get removed() {
     return this.#turn?.removed;
+  }
+
+  /** During a recovery: the number of other devices' stores in reach whose data this one may lack. */
+  get unmerged() {
+    const { linked = 0, merged = 0 } = this.summary;
+    return Math.max(linked, this.#room.transports.otherStores) - merged;
   }
 
   get nodes() {
@@ -173,12 +186,14 @@ export class Seating {
     if (!turn.node && this.#room.mayBootstrap) await turn.bootstrap();
     if (turn.node) machine.attach(turn.node.core);
     const { version } = tab;
-    const { action, argument, ...summary } = await settle(() => machine.step(this.#host()), signal).catch((error) => {
+    const step = await settle(() => machine.step(this.#host()), signal).catch((error) => {
       if (signal.aborted || !turn.node) throw error;
       turn.node.leave(error);
       return { ...this.summary, action: "stop" };
     });
-    turn.keepsRemoved = summary.hasCopy && this.#room.options.shrink;
+    const { action, argument, currentAt, ...summary } = step;
+    this.currentAt = currentAt ?? this.currentAt;
+    turn.keepsRemoved = summary.hasCopy && (this.#room.options.shrink || this.wantsCopy);
     if (summary.hasCopy) turn.removed = undefined;
     if (JSON.stringify(summary) !== JSON.stringify(this.summary)) {
       this.summary = summary;

@@ -180,6 +180,12 @@ impl Replica {
 
     /// Handles a message that only a seat may send. A peer has no seat before its Hello is accepted.
     fn handle_if_authorised(&mut self, link: LinkId, message: &mut Message) {
+        #[cfg(feature = "rooms")]
+        match *message {
+            Message::CopyAge { age } => return self.record_copy_age(link, age),
+            Message::Pull { .. } => self.send_copy_age(link),
+            _ => {}
+        }
         if let Some(seat) = self.authorised_seat(link, message) {
             self.handle_seat(Sender { seat, link: Some(link) }, message);
         }
@@ -212,6 +218,8 @@ impl Replica {
             None => held,
         };
         let needs_no_seat = match message {
+            #[cfg(feature = "rooms")]
+            _ if self.is_gathered(link, message) => true,
             Message::Chosen { .. } => id.is_some_and(Bootstrap::decides_seats),
             // A spare catches up in advance, so that it can vote as soon as it gets a seat.
             Message::Pull { .. } | Message::Fetch { .. } => true,

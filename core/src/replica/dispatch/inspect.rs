@@ -61,6 +61,8 @@ impl Replica {
             remote: _,
             #[cfg(feature = "rooms")]
                 notices: _,
+            #[cfg(feature = "rooms")]
+                freshness: _,
         } = self;
         let Context {
             outbox,

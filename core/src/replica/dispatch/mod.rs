@@ -18,6 +18,7 @@
 //! | `quotas` | The quotas that seats announce |
 //! | `findings` | The report on seats that limit the cluster |
 //! | `standing` | The report on which a room's seating relies |
+//! | `freshness` | The age of a room's copy, and the pulls before a recovery |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
@@ -27,6 +28,8 @@ mod echoes;
 mod events;
 mod findings;
 mod frames;
+#[cfg(feature = "rooms")]
+mod freshness;
 mod health;
 mod hedging;
 mod inspect;
@@ -41,6 +44,8 @@ mod stopping;
 mod syncs;
 mod timers;
 
+#[cfg(feature = "rooms")]
+pub(super) use freshness::Freshness;
 pub(super) use quotas::KnownQuota;
 #[cfg(feature = "rooms")]
 pub(super) use standing::Notices;

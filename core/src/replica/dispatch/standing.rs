@@ -8,7 +8,7 @@ use crate::replica::client::{self, status};
 use crate::replica::runtime::Origin;
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::types::{CallId, Entry, Generation, Standing, Status, StoreId, Value};
+use crate::types::{CallId, Entry, Generation, Inquiry, Standing, Status, StoreId, Value};
 use crate::wire::{Message, Op, Outcome};
 
 /// How many received notices are kept at most. A missing one only makes a device wait longer when it leaves.
@@ -32,11 +32,15 @@ impl Replica {
         let Op::Peek { id } = op else { return false };
         let Some(seat) = self.cx.me.seat.filter(|_| id.is_in(Standing::BUCKET)) else { return false };
         let status = status::current(&self.cx, &self.membership, &self.peers);
-        let within = decode(id.key()).unwrap_or(0);
+        let Inquiry { within, is_recovering } = decode(id.key()).unwrap_or_default();
         if within > 0 {
             self.send_notices();
         }
+        self.check_freshness();
+        let gathered = self.gather(is_recovering);
         let standing = Standing {
+            gathered,
+            current_at: self.current_at(),
             leaving: self.notices.received.iter().map(|(_, store)| *store).collect(),
             responsive: self.check_responsive(&status, within),
             status,
@@ -56,7 +60,7 @@ impl Replica {
     fn send_notices(&mut self) {
         let links = self.peers.seat_links();
         for link in links.iter().filter(|link| !self.notices.sent.contains(link)) {
-            let op = Op::Peek { id: Standing::key(0) };
+            let op = Op::Peek { id: Standing::key(Inquiry::default()) };
             self.cx.outbox.send(&[*link], &Message::Request { number: u64::MAX, op, patience: None });
         }
         self.notices.sent = links;

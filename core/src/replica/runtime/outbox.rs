@@ -207,7 +207,7 @@ impl Outbox {
             | Message::DecidedRevision { .. }
             | Message::SwapsEnabled {}
             | Message::OlderSeats { .. }
-            | Message::Quotas { .. }
+            | Message::Quotas { .. } | Message::CopyAge { .. }
             | Message::Limits { .. }
             | Message::Contended { .. } | Message::Queued { .. }
             | Message::Accept { .. }

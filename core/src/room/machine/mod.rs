@@ -15,7 +15,7 @@ mod tests;
 use super::absence::Absence;
 use super::company::Company;
 use super::{Millis, seats};
-use crate::types::{Epoch, NextRoster, Seat, Standing, Status, StoreId};
+use crate::types::{Epoch, Gathered, NextRoster, Seat, Standing, Status, StoreId};
 
 /// The time between steps while somebody waits for the outcome, while a seat is absent, and otherwise.
 const BUSY: Millis = 50;
@@ -52,7 +52,7 @@ pub struct Host {
     pub is_offline: bool,
     /// Whether the application has asked to replace [`Summary::absent`] now.
     pub is_urged: bool,
-    /// Whether the application is waiting for [`Summary::has_copy`], to recover a room without a quorum.
+    /// Whether the application is waiting for [`Summary::gathered`], to recover a room without a quorum.
     pub wants_copy: bool,
 }
 
@@ -87,6 +87,10 @@ pub struct Summary {
     pub has_arrived: bool,
     /// The store of the seat that is absent.
     pub absent: Option<StoreId>,
+    /// When the device's data was last known to be current, in milliseconds since 1970.
+    pub current_at: Option<u64>,
+    /// The progress of [`Host::wants_copy`].
+    pub gathered: Gathered,
 }
 
 pub(super) enum Decision {
@@ -158,6 +162,8 @@ pub(super) struct Machine {
     resumed_at: Option<Millis>,
     /// When that node last had a link to another store.
     linked_at: Option<Millis>,
+    /// The latest [`Standing::current_at`] of any node on the store.
+    current_at: Option<u64>,
     departure: Departure,
 }
 
@@ -249,6 +255,7 @@ impl Machine {
         if report.status.up() > 1 || seats::standbys(&report.status).next().is_some() {
             self.linked_at = Some(self.host.now);
         }
+        self.current_at = self.current_at.max(report.current_at);
         self.company.record(&report, self.host.now);
         self.own = Some(report);
     }
@@ -284,6 +291,11 @@ impl Machine {
             Some(_) => self.resize(own),
             None if self.host.is_leaving => self.withdraw(own, remote),
             None if self.node == Node::Unlinked => Some(Decision::Act(Action::Stop)),
+            None if self.host.wants_copy && self.node == Node::None => {
+                // The devices that are left may be unable to report a current status.
+                let seat = staying::next_in_line(remote.unwrap_or(&own.status))?;
+                Some(Decision::Act(Action::Start(seat)))
+            }
             None => self.seek_seat(own, remote?),
         }
     }
@@ -294,7 +306,9 @@ impl Machine {
         let is_alert =
             self.given.is_none() && self.node == Node::Linked && seats::lost(&own.status).is_some();
         let interval = match self.host {
-            host if host.is_joining || host.is_leaving || host.is_urged || is_growing => BUSY,
+            host if host.is_joining || host.is_leaving || host.is_urged || host.wants_copy || is_growing => {
+                BUSY
+            }
             _ if is_alert => ALERT,
             _ => IDLE,
         };
@@ -330,6 +344,8 @@ impl Machine {
             has_copy: own.has_copy,
             has_arrived,
             absent: self.absence.store(),
+            current_at: self.current_at,
+            gathered: own.gathered,
         }
     }
 }

@@ -45,8 +45,9 @@ impl Machine {
             // The seats refuse a spare whose seat has gone to another store, and this status may be that spare's.
             let is_displaced =
                 seats::roster(status).iter().any(|of| Some(of.seat) == running && of.store.is_some());
-            let starts = is_displaced || self.host.wants_copy && running.is_none();
-            return next_in_line(status).filter(|_| starts).map(|seat| Decision::Act(Action::Start(seat)));
+            return next_in_line(status)
+                .filter(|_| is_displaced)
+                .map(|seat| Decision::Act(Action::Start(seat)));
         }
         let rank = seats::rank(status, own.store).min(STANDBYS);
         let excess = self.absence.excess(self.policy.replace_after);
@@ -55,7 +56,7 @@ impl Machine {
             added_seat(own, status, running)
         } else if let Some(empty) = seats::roster(status).iter().find(|of| of.store.is_none()) {
             Some(empty.seat)
-        } else if self.may_stand_by(rank) || is_due {
+        } else if self.may_stand_by(rank) || is_due || self.host.wants_copy {
             running.filter(|seat| seat.get() > SEATS).or_else(|| next_in_line(status))
         } else {
             None
@@ -88,7 +89,7 @@ fn added_seat(own: &Standing, status: &Status, running: Option<Seat>) -> Option<
 }
 
 /// A number behind those of all standbys, so that every seat lists them in the same order.
-fn next_in_line(status: &Status) -> Option<Seat> {
+pub(super) fn next_in_line(status: &Status) -> Option<Seat> {
     let last = seats::standbys(status).last().map_or(SEATS, |of| of.seat.get());
     Seat::new(last + 1).or(Seat::new(SEATS + 1))
 }

@@ -26,6 +26,8 @@ fn standing(own: u8, stores: u8) -> Standing {
         has_copy: true,
         responsive: !(1 << own),
         leaving: Vec::new(),
+        current_at: None,
+        gathered: Gathered::default(),
     }
 }
 

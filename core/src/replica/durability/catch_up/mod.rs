@@ -256,6 +256,15 @@ impl CatchUp {
         }
     }
 
+    pub(crate) fn is_pulling(&self, link: LinkId) -> bool {
+        self.pulls.contains_key(&link)
+    }
+
+    /// Whether this store has pulled every change that the store on a link has announced.
+    pub(crate) fn is_level_with(&self, link: LinkId, store: StoreId) -> bool {
+        self.caught_up.contains_key(&store) && !self.is_pulling(link)
+    }
+
     fn check_copy(&self, cx: &Context, store: &mut Store) {
         if self.complete_at.iter().any(|(voter, learned)| self.has_caught_up(*voter, *learned)) {
             store.record_copy(cx.now);

@@ -40,6 +40,14 @@ const STORE_ID: u8 = 0x50;
 /// Durable Objects pay for each write.
 const CURSOR_DELAY: Duration = Duration::from_secs(if cfg!(target_family = "wasm") { 5 } else { 0 });
 
+/// The mark of a complete copy of unknown age. A higher one is the time at which the copy was current.
+#[cfg(feature = "rooms")]
+const UNDATED_COPY: u64 = 1;
+
+/// How often that time is written, in milliseconds. An idle room has no other writes.
+#[cfg(feature = "rooms")]
+const DATE_EVERY: u64 = 60_000;
+
 /// The store's identity: the record under the key `"meta"`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Meta {
@@ -270,8 +278,22 @@ impl Store {
     #[cfg(feature = "rooms")]
     pub(crate) fn record_copy(&mut self, now: Duration) {
         if !self.has_copy() {
-            self.see(now, self.meta.store, 1);
+            self.see(now, self.meta.store, UNDATED_COPY);
             self.lazy_since = Some(now); // Recovery needs this mark, so it does not wait like a cursor.
+        }
+    }
+
+    /// A time at which this store's copy was current, in milliseconds since 1970.
+    #[cfg(feature = "rooms")]
+    pub(crate) fn current_at(&self) -> Option<u64> {
+        Some(self.seen(self.meta.store)).filter(|mark| *mark > UNDATED_COPY)
+    }
+
+    /// Sets [`current_at`](Self::current_at), unless that is recent. The store must have a copy.
+    #[cfg(feature = "rooms")]
+    pub(crate) fn record_current(&mut self, now: Duration, unix_ms: u64) {
+        if unix_ms.abs_diff(self.seen(self.meta.store)) >= DATE_EVERY {
+            self.see(now, self.meta.store, unix_ms.max(UNDATED_COPY));
         }
     }
 
