@@ -35,12 +35,12 @@ groups:
         expr: max by (job, namespace, cluster) (paxoskv_store_bytes / (paxoskv_quota_bytes > 0)) > 0.8
         for: 10m
         annotations:
-          summary: The store has used 80 % of its quota. Erase keys or raise the quota.
+          summary: The store has used 80 % of its quota. `paxoskv status` names the seat and the remedy.
       - alert: StoreFull
         expr: max by (job, namespace, cluster) (paxoskv_store_bytes / (paxoskv_quota_bytes > 0)) > 0.98
         for: 30s
         annotations:
-          summary: The store is at its quota, beyond which writes that add data fail. Erase keys or raise the quota.
+          summary: The store is at its quota, beyond which writes that add data fail. Run `paxoskv status`.
       - alert: CertificateExpiring
         expr: paxoskv_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m
