@@ -1,11 +1,11 @@
-//! Lets today's code stand in for the previous release, in the simulation and the model check.
+//! Lets today's code stand in for a previous release, in the simulation and the model check.
 //!
 //! Both ends of a link to such a node take the other for older. The process tests run the real binary.
 
 use paxoskv_core::Entry;
 use paxoskv_core::wire::{Message, Op, Outcome};
 
-/// The protocol version of the previous release.
+/// The last protocol version with another write path.
 const VERSION: u32 = 8;
 
 /// Adapts a message to a link of that version. Fails if it needs turns, combined swaps or shared votes.

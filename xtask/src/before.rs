@@ -6,19 +6,31 @@ use std::process::Command;
 use std::time::SystemTime;
 
 use crate::files::failed;
-use crate::run::{cargo_command, command, git, run, target};
+use crate::run::{cargo_command, command, git, root, run, target};
 use crate::setup;
 use crate::tools::WASM_BINDGEN;
 use crate::web;
 
-/// The previous release. It speaks protocol versions 6 to 8.
-pub const PREVIOUS: &str = "ebff1d10e7c0c6acce8cac1946c67e649227e08a";
+/// The previous release. It speaks protocol versions 6 to 9.
+pub const PREVIOUS: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
+
+/// The last release without quotas, expiring receipts and rooms that shrink. It speaks versions 6 to 8.
+pub const BEFORE_QUOTAS: &str = "ebff1d10e7c0c6acce8cac1946c67e649227e08a";
 
 /// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
 pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
 
 /// The last commit that speaks only version 6. Its tabs do not use the lock queue.
 pub const BEFORE_QUEUE: &str = "2b876408e7cc1630c2fe099695dd16d5c4536872";
+
+/// The variable that makes tests take their scripts from another release's tree.
+pub(crate) const SCRIPTS_VARIABLE: &str = "PAXOSKV_TEST_SCRIPTS";
+
+/// The path of a test script, given from the project's root. `PAXOSKV_TEST_SCRIPTS` names another root.
+pub fn script(path: &str) -> String {
+    let root = std::env::var_os(SCRIPTS_VARIABLE).map_or_else(|| root().to_owned(), PathBuf::from);
+    root.join(path).display().to_string()
+}
 
 /// Builds the binary of a commit, with WebSocket links only, unless it exists. Returns its path.
 ///
@@ -62,17 +74,17 @@ pub fn package(commit: &str) -> Result<(), String> {
     package_from(&check_out(commit)?, &package_folder(commit), "")
 }
 
-/// Where the previous release's package with `paxoskv/webrtc` is once it has been built.
-pub fn rooms_folder() -> PathBuf {
-    folder().join(PREVIOUS).join("rooms")
+/// Where a commit's package with `paxoskv/webrtc` is once it has been built.
+pub fn rooms_folder(commit: &str) -> PathBuf {
+    folder().join(commit).join("rooms")
 }
 
 /// Builds that package, unless it exists.
-pub(crate) fn rooms() -> Result<(), String> {
-    if rooms_folder().join("webrtc/paxoskv_bg.wasm").exists() {
+pub(crate) fn rooms(commit: &str) -> Result<(), String> {
+    if rooms_folder(commit).join("webrtc/paxoskv_bg.wasm").exists() {
         return Ok(());
     }
-    package_from(&check_out(PREVIOUS)?, &rooms_folder(), "webrtc")
+    package_from(&check_out(commit)?, &rooms_folder(commit), "webrtc")
 }
 
 /// Builds one entry from a copy of the project. That for tabs has the empty name.
@@ -80,8 +92,7 @@ pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result
     setup::target()?;
     setup::tools(&[WASM_BINDGEN])?;
     let made = package.with_file_name("made");
-    // Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.
-    fs::remove_dir_all(source.join(".cargo")).ok();
+    remove_cargo_configuration(source);
     force_rebuild(&source.join("web/src/lib.rs"))?;
     // These packages serve a few short tests, so optimising their own crates would take longer than it saves.
     let unoptimised =
@@ -90,6 +101,11 @@ pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result
     web::compile_in(source, &arguments, &[], &made)?;
     web::copy_all(&source.join("web/js"), package)?;
     web::lay_out_glue(&made, &package.join(entry))
+}
+
+/// Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.
+pub(crate) fn remove_cargo_configuration(source: &Path) {
+    fs::remove_dir_all(source.join(".cargo")).ok();
 }
 
 /// All releases write the same output file, so a build that Cargo skips could yield that of another release.
@@ -115,13 +131,19 @@ pub(crate) fn tag_version(manifest: &str, tag: &str) -> Result<String, String> {
     Ok(format!("{head}{start}{}", rest.replacen('"', &format!("+{tag}\""), 1)))
 }
 
-/// Extracts the files of a commit, and returns their directory.
-fn check_out(commit: &str) -> Result<PathBuf, String> {
-    let [source, archive] = ["source", "source.tar"].map(|name| folder().join(commit).join(name));
-    fs::create_dir_all(&source).map_err(failed(&source))?;
+/// Extracts the files of a commit into a directory.
+pub(crate) fn extract(commit: &str, directory: &Path) -> Result<(), String> {
+    let archive = directory.with_extension("tar");
+    fs::create_dir_all(directory).map_err(failed(directory))?;
     run(git().args(["archive", "--output"]).arg(&archive).arg(commit))
         .map_err(|error| format!("{error}; `git fetch --unshallow` fetches the history that this needs"))?;
-    run(command("tar").arg("-xf").arg(&archive).arg("-C").arg(&source))?;
+    run(command("tar").arg("-xf").arg(&archive).arg("-C").arg(directory))
+}
+
+/// Extracts the files of a commit for Cargo, and returns their directory.
+pub(crate) fn check_out(commit: &str) -> Result<PathBuf, String> {
+    let source = folder().join(commit).join("source");
+    extract(commit, &source)?;
     let manifest = source.join("Cargo.toml");
     let text = fs::read_to_string(&manifest).map_err(failed(&manifest))?;
     fs::write(&manifest, tag_version(&text, &commit[..7])?).map_err(failed(&manifest))?;

@@ -19,6 +19,7 @@ pub mod parts;
 pub mod release;
 pub mod run;
 pub mod rust_tabs;
+mod semver;
 pub mod serve;
 pub mod setup;
 mod shrink;

@@ -120,6 +120,11 @@ fn install(name: &str, version: &str) -> Result<(), String> {
         .args(["install", "--locked", "--debug", "--quiet", "--force", "--root"])
         .arg(&root)
         .args([name, "--version", version])
+        // A crate's own profile may optimise its dependencies.
+        .args(
+            ["opt-level=0", "debug-assertions=false"]
+                .map(|set| format!("--config=profile.dev.package.'*'.{set}")),
+        )
         .env("CARGO_TARGET_DIR", root.join("build"))
         .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .env("CARGO_PROFILE_DEV_DEBUG_ASSERTIONS", "false")

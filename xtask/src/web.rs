@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -268,15 +269,26 @@ fn shorter_paths() -> Vec<String> {
 ///
 /// The types are wrong.
 pub fn examples_of_package() -> Result<(), String> {
-    setup::tools(&[NODE, NPM])?;
+    install_examples()?;
     let npm = NPM.need()?;
-    run(command(&npm).args(["ci", "--no-audit", "--no-fund"]).current_dir(folder().join("examples")))?;
     let prefix = ["--prefix", "web/examples/typescript"];
     run(command(&npm).args(prefix).args(["run", "check"]))?;
     run(command(&npm)
         .args(prefix)
         .args(["run", "bundle", "--"])
         .arg(format!("--outdir={}", examples().display())))
+}
+
+/// Installs the dependencies of the examples, which include a copy of the package, once per run.
+pub(crate) fn install_examples() -> Result<(), String> {
+    static INSTALLED: OnceLock<Result<(), String>> = OnceLock::new();
+    let install = || {
+        setup::tools(&[NODE, NPM])?;
+        run(command(NPM.need()?)
+            .args(["ci", "--no-audit", "--no-fund"])
+            .current_dir(folder().join("examples")))
+    };
+    INSTALLED.get_or_init(install).clone()
 }
 
 /// Where the bundled example is.

@@ -80,7 +80,8 @@ impl Site {
             ("before", before::package_folder(before::PREVIOUS)),
             ("before-swaps", before::package_folder(before::BEFORE_SWAPS)),
             ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
-            ("previous-rooms", before::rooms_folder()),
+            ("previous-rooms", before::rooms_folder(before::PREVIOUS)),
+            ("rooms-before-shrink", before::rooms_folder(before::BEFORE_QUOTAS)),
             ("later", later::package_folder()),
         ] {
             let page = BARE.replace("/pkg/", &format!("/{name}/"));

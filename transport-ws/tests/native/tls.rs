@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use paxoskv_core::Transport;
 use paxoskv_core::transport::Event;
-use paxoskv_transport_ws::WsConfig;
+use paxoskv_transport_ws::{Server, Tls, WsConfig, WsTransport};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio_rustls::TlsAcceptor;
 
@@ -48,6 +48,25 @@ async fn a_trusted_certificate_lets_frames_through() {
     let b_link = b.up().await;
     a.transport.send(a_link, vec![5; 3 << 20]);
     assert_eq!(b.frame().await, (b_link, vec![5; 3 << 20]));
+}
+
+/// The long tier also runs this without the crate's default features.
+#[tokio::test]
+async fn a_listener_serves_its_own_certificate() {
+    let made = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
+    let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("listener.pem");
+    std::fs::write(&file, made.cert.pem() + &made.signing_key.serialize_pem()).unwrap();
+    let mut server = Server::default();
+    server.tls = Tls::default().with_certificate(file.clone(), file).await.unwrap();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let at = listener.local_addr().unwrap();
+    let config = WsConfig { listen: Some(at), ..quick() };
+    let (_transport, routes) = WsTransport::with_tls(config, server.tls.clone()).unwrap();
+    tokio::spawn(server.serve(listener, routes));
+
+    let mut dialer = Node::dialing(WsConfig { extra_roots: vec![made.cert.der().to_vec()], ..quick() });
+    dialer.transport.dial(&[format!("wss://{at}")]);
+    dialer.up().await;
 }
 
 #[tokio::test]

@@ -2,16 +2,16 @@
 
 use super::builds::Build;
 use super::native::{self, BROWSER, CLUSTER, INSTRUCTIONS, NETWORK};
-use super::wasm;
-use crate::before::{BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS};
+use super::{previous, wasm};
+use crate::before::{BEFORE_QUEUE, BEFORE_QUOTAS, BEFORE_SWAPS, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
     BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL,
-    PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SYSTEMD_ANALYZE, VALGRIND, WASM_BINDGEN, WASM_PACK,
-    WASM_TEST_RUNNER, WEBKIT,
+    PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
+    WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
-use crate::{check, consumer, dist, fuzz, web};
+use crate::{check, consumer, dist, fuzz, semver, web};
 
 /// The native test binaries that a part runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,6 +139,36 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/consumer", Binaries::None, |_| consumer::test())
         .needs(&[Commit("HEAD")])
         .after(&[Build::Consumer]),
+    Part::new("previous/types", Binaries::None, previous::types)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
+        .after(&[Build::Package])
+        .long(),
+    Part::new("previous/node", Binaries::One(BROWSER), previous::under_node)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
+        .after(&[Build::Package])
+        .long(),
+    Part::new("previous/http-client", Binaries::One(CLUSTER), previous::http_client)
+        .needs(&[Tools(&[NODE, NGINX, OPENSSL]), Commit(PREVIOUS)])
+        .long(),
+    Part::new("previous/workerd", Binaries::One(BROWSER), previous::workerd)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM]), Commit(PREVIOUS)])
+        .after(&[Build::Package])
+        .long(),
+    Part::new("previous/bindings", Binaries::None, previous::bindings)
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
+        .long(),
+    Part::new("previous/conformance", Binaries::One(BROWSER), previous::conformance)
+        .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(BROWSERS), PAGES, Commit(PREVIOUS)])
+        .after(&[Build::Package])
+        .long(),
+    Part::new("previous/rust-tabs", Binaries::One(BROWSER), previous::conformance_of_rust_tabs)
+        .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
+        .after(&[Build::Package, Build::RustTabs])
+        .long(),
+    Part::new("cluster/before-quotas", Binaries::One(CLUSTER), native::upgrade_before_quotas)
+        .needs(&[Commit(BEFORE_QUOTAS)])
+        .after(&[Build::BeforeQuotas])
+        .long(),
     Part::new("cluster/before-swaps", Binaries::One(CLUSTER), native::upgrade_before_swaps)
         .needs(&[Tools(&[NODE]), Commit(BEFORE_SWAPS)])
         .after(&[Build::BeforeSwaps])
@@ -156,7 +186,7 @@ pub(super) const PARTS: &[Part] = &[
         .after(&[Build::Package, Build::BeforeQueue])
         .long(),
     Part::new("browser/previous-rooms", Binaries::One(BROWSER), native::previous_rooms)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS), Commit(BEFORE_QUOTAS)])
         .after(&[Build::Package, Build::PreviousRooms])
         .long(),
     Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)
@@ -183,6 +213,10 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("native/dist", Binaries::None, |_| dist::build(&[]))
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM, MUSL_GCC, READELF])])
         .after(&[Build::Package])
+        .long(),
+    Part::new("native/tls-fallback", Binaries::None, native::tls_without_features).long(),
+    Part::new("previous/crates", Binaries::None, |_| semver::check())
+        .needs(&[Wasm, Tools(&[SEMVER_CHECKS]), Commit(PREVIOUS)])
         .long(),
     Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
         .needs(&[Wasm, Tools(&[PROTOC])])

@@ -5,6 +5,7 @@
 mod builds;
 mod list;
 mod native;
+mod previous;
 mod slow_tabs;
 mod wasm;
 
@@ -23,7 +24,7 @@ use crate::summary::Summary;
 /// What to run.
 #[derive(clap::Args)]
 pub struct Options {
-    /// Parts, or groups of them: native, cluster, network, wasm, browser [default: all]
+    /// Parts, or groups of them: native, cluster, network, wasm, browser, and with --long, previous [default: all]
     parts: Vec<String>,
     /// Leave out this part or group.
     #[arg(long, value_name = "PART")]
@@ -34,6 +35,9 @@ pub struct Options {
     /// Also run `cargo xtask check`, in the CPU time that the tests leave idle.
     #[arg(long)]
     check: bool,
+    /// Use the npm package and the other background builds of an earlier run, even if they are out of date.
+    #[arg(long, conflicts_with = "check")]
+    reuse_builds: bool,
 }
 
 /// Runs the parts that the options select.
@@ -66,7 +70,8 @@ pub fn test(options: &Options) -> Result<Summary, String> {
     };
     // The previous release needs no tools, so it uses the time that their downloads take.
     let in_background = |build: Build| {
-        if build == Build::Previous || is_needed(build) { build.run_in_background(&xtask) } else { Ok(()) }
+        let is_due = !options.reuse_builds && (build == Build::Previous || is_needed(build));
+        if is_due { build.run_in_background(&xtask) } else { Ok(()) }
     };
     std::thread::scope(|scope| {
         let build_and_start = || {
@@ -139,13 +144,10 @@ mod tests {
     }
 
     #[test]
-    fn the_five_groups_are_all_parts() {
-        for long in [false, true] {
-            assert_eq!(
-                selected(&["native", "cluster", "network", "wasm", "browser"], long),
-                selected(&[], long)
-            );
-        }
+    fn the_groups_are_all_parts() {
+        let groups = ["native", "cluster", "network", "wasm", "browser"];
+        assert_eq!(selected(&groups, false), selected(&[], false));
+        assert_eq!(selected(&[&groups[..], &["previous"]].concat(), true), selected(&[], true));
         assert_eq!(selected(&[], true).unwrap().len(), PARTS.len());
     }
 

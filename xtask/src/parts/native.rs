@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::slow_tabs::{SLOW, SLOW_DEVICES};
 use crate::binaries::{self, Binary, Kind};
-use crate::run::{all_errors, both, cargo_for_tests, command, root, run, run_all, rust_files};
+use crate::run::{all_errors, both, cargo_command, cargo_for_tests, command, root, run, run_all, rust_files};
 use crate::{before, tools, web};
 
 /// The test binary whose tests start processes of `paxoskv`. It has one module per subject, in groups.
@@ -35,8 +35,10 @@ const CLUSTERS_AT_A_TIME: usize = 2;
 
 /// Filter for the rolling restarts, which are more numerous in the long tier.
 const ROLLING: &str = "faults::rolling::";
-/// Filter for the rolling upgrade, which the long tier also starts from the last release without swaps.
+/// Filter for the rolling upgrade, which the long tier also starts from older releases.
 const ROLLING_UPGRADE: &str = "upgrade::seats::";
+/// Filter for the upgrade with mutable keys and TTL locks.
+const TTL_UPGRADE: &str = "upgrade::ttl::";
 /// Filter for the network test that needs the previous release.
 const NEMESIS: &str = "nemesis::";
 /// Filter for the network test that needs nginx and the npm package.
@@ -55,7 +57,7 @@ const VERSIONS: &str = "versions::";
 const BEFORE_QUEUE: &str = "without_the_queue";
 /// Filter for the browser tests that need the last package without swaps.
 const BEFORE_SWAPS: &str = "without_swaps";
-/// Filter for the browser test that needs the previous release's rooms.
+/// Filter for the browser tests that need the rooms of earlier releases.
 const PREVIOUS_ROOMS: &str = "devices_of_two_releases";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
@@ -97,6 +99,12 @@ pub(super) fn tests(binaries: &[Binary]) -> Result<(), String> {
         Ok(command)
     });
     run_all(commands.collect::<Result<_, String>>()?, 1)
+}
+
+/// In the workspace, other packages always select a TLS provider.
+pub(super) fn tls_without_features(_: &[Binary]) -> Result<(), String> {
+    let package = ["-p", "paxoskv-transport-ws", "--no-default-features"];
+    run(cargo_command().args(["test", "--locked", "--test", "native"]).args(package).arg("tls::"))
 }
 
 pub(super) fn long_searches(binaries: &[Binary]) -> Result<(), String> {
@@ -142,8 +150,12 @@ pub(super) fn upgrade(binaries: &[Binary]) -> Result<(), String> {
     clusters(binaries, within(&[UPGRADE]), &["ws"])
 }
 
+pub(super) fn upgrade_before_quotas(binaries: &[Binary]) -> Result<(), String> {
+    run(test_from(before::BEFORE_QUOTAS, binaries, CLUSTER)?.args([ROLLING_UPGRADE, TTL_UPGRADE]))
+}
+
 pub(super) fn upgrade_before_swaps(binaries: &[Binary]) -> Result<(), String> {
-    let rolling = run(test_from_before_swaps(binaries, CLUSTER)?.arg(ROLLING_UPGRADE));
+    let rolling = run(test_from(before::BEFORE_SWAPS, binaries, CLUSTER)?.arg(ROLLING_UPGRADE));
     all_errors([rolling, clusters(binaries, within(&[SWAPS_UPGRADE]), &["ws"])])
 }
 
@@ -158,7 +170,7 @@ pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn nemesis_before_swaps(binaries: &[Binary]) -> Result<(), String> {
-    run(test_from_before_swaps(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
+    run(test_from(before::BEFORE_SWAPS, binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
 }
 
 pub(super) fn counters(binaries: &[Binary]) -> Result<(), String> {
@@ -199,10 +211,14 @@ fn device_tests(binaries: &[Binary]) -> Result<Command, String> {
     Ok(tests)
 }
 
-pub(super) fn workerd(binaries: &[Binary], arguments: &[&str]) -> Result<(), String> {
+pub(super) fn install_workerd() -> Result<(), String> {
     crate::npm::install_tools()?;
     let install = ["--prefix=web/examples/workers", "ci", "--ignore-scripts", "--no-audit", "--no-fund"];
-    run(command(tools::NPM.need()?).args(install))?;
+    run(command(tools::NPM.need()?).args(install))
+}
+
+pub(super) fn workerd(binaries: &[Binary], arguments: &[&str]) -> Result<(), String> {
+    install_workerd()?;
     run(test(binaries, BROWSER)?.arg(WORKERD).args(arguments))
 }
 
@@ -282,15 +298,15 @@ fn is_named(binary: &Binary, name: &str) -> bool {
 }
 
 /// The command for a test binary of `tests/tests`.
-fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
+pub(super) fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
     let binary = binaries.iter().find(|binary| is_named(binary, name));
     command_of(binaries, binary.ok_or_else(|| format!("Cargo did not build the test {name}"))?)
 }
 
-/// Like [`test()`], but upgrades start from the last release without swaps.
-fn test_from_before_swaps(binaries: &[Binary], name: &str) -> Result<Command, String> {
+/// Like [`test()`], but upgrades start from this commit.
+fn test_from(commit: &str, binaries: &[Binary], name: &str) -> Result<Command, String> {
     let mut command = test(binaries, name)?;
-    command.env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(before::BEFORE_SWAPS));
+    command.env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(commit));
     Ok(command)
 }
 
@@ -348,7 +364,7 @@ mod tests {
     /// A filter that matches nothing would pass silently.
     #[test]
     fn every_filter_names_something() {
-        let cluster = [INTEGRATIONS, UPGRADE, SWAPS_UPGRADE, ROLLING, ROLLING_UPGRADE];
+        let cluster = [INTEGRATIONS, UPGRADE, SWAPS_UPGRADE, ROLLING, ROLLING_UPGRADE, TTL_UPGRADE];
         for filter in [&cluster, TRANSPORTS, MORE_TRANSPORTS].concat() {
             assert!(subjects(CLUSTER).unwrap().iter().any(|subject| subject.starts_with(filter)), "{filter}");
         }

@@ -1,6 +1,7 @@
 //! Tests that are compiled for wasm32, and run under Node or in browsers.
 
 use std::io::{BufRead, BufReader};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::binaries::{self, Binary, Kind};
@@ -51,6 +52,18 @@ pub(super) fn bindings(_: &[Binary]) -> Result<(), String> {
     let mut words = shown.unwrap_or_default().split_whitespace().take_while(|word| *word != "#");
     let directory = words.next().ok_or("README.md has no line `wasm-pack test --headless --chrome DIR`")?;
     wasm_pack_test(directory, &words.collect::<Vec<_>>())
+}
+
+/// The command for a test of the bindings in Chromium. The runner serves the scripts of `directory`.
+pub(super) fn bindings_serving(directory: &Path, test: &str) -> Result<Command, String> {
+    let runner = ["env".into(), "-C".into(), directory.to_owned(), WASM_TEST_RUNNER.need()?];
+    let mut command = cargo_command();
+    command
+        .args(["test", "--target", WASM, "-p", "paxoskv-web", "--test", test])
+        .args(UNOPTIMISED)
+        .args([&format!("--config=target.{WASM}.runner={runner:?}"), "--"])
+        .env("CHROMEDRIVER", CHROMEDRIVER.need()?);
+    Ok(command)
 }
 
 /// The WebRTC transport, with the relay that its tests expect.

@@ -84,7 +84,7 @@ fn run(surface: &str, browser: Option<Kind>) {
         "origin": browser.as_ref().map(|_| origin),
     });
     let mut interpreter = crate::support::bounded::bounded(&Command::new("node"))
-        .args([concat!(env!("CARGO_MANIFEST_DIR"), "/conformance/run.mjs"), &setup.to_string()])
+        .args([xtask::before::script("tests/conformance/run.mjs"), setup.to_string()])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()

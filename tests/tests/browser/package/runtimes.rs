@@ -160,7 +160,7 @@ fn node_tests(path: PathBuf) -> Vec<PathBuf> {
 
 #[test]
 fn node_tests_pass() {
-    let files = node_tests(crate::releases::frozen::root().join("web/tests"));
+    let files = node_tests(xtask::before::script("web/tests").into());
     assert!(!files.is_empty());
     // Node names a file whose process does not exit in time, but still waits for the children of that process.
     let output = bounded(&Command::new("node"))

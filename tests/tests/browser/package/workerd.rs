@@ -9,7 +9,7 @@ use crate::releases::frozen::root;
 use crate::support::bounded::bounded;
 
 fn run(subject: &str) {
-    let script = root().join(format!("web/tests/workerd/{subject}.test.mjs"));
+    let script = xtask::before::script(&format!("web/tests/workerd/{subject}.test.mjs"));
     let output =
         bounded(Command::new("node").arg(script)).env("PAXOSKV_TEST_PROGRAM", program()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));

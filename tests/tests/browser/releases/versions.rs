@@ -212,16 +212,27 @@ fn a_tab_without_swaps_cannot_break_a_ttl_lock(kind: Kind) {
     assert_eq!(seats.run("return cluster.lock('door', Boolean)"), true);
 }
 
-/// Each origin is a device.
 #[test]
 fn seats_move_between_devices_of_two_releases() {
+    move_seats("previous-rooms", |old, join| drop(old.run(join)));
+}
+
+#[test]
+fn devices_of_two_releases_share_no_room_that_only_one_can_shrink() {
+    move_seats("rooms-before-shrink", |old, join| {
+        assert!(old.throws(join).message.contains("newer release"))
+    });
+}
+
+/// Each origin is a device. `join_shrinking` gets the older one, and a script that joins a room with `shrink`.
+fn move_seats(older: &str, join_shrinking: fn(&Tab, &str)) {
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
     let sites = [(); 4].map(|()| Site::new());
     let [old, a, b, c] = sites.each_ref().map(|site| browser.tab(site));
     let call = |package: &str, call: &str| {
         format!("return (window.cluster = await (await import('/{package}/webrtc.js')).{call}).ticket")
     };
-    let ticket = old.run(&call("previous-rooms", &format!("createRoom({{ relay: '{address}' }})")));
+    let ticket = old.run(&call(older, &format!("createRoom({{ relay: '{address}' }})")));
     old.put("k", json!(1));
     for tab in [&a, &b, &c] {
         tab.run(&call("pkg", &format!("join({ticket})")));
@@ -232,14 +243,12 @@ fn seats_move_between_devices_of_two_releases() {
     a.run(&call("pkg", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
     a.sits(1);
     b.close();
-    old.run(&call("previous-rooms", &format!("join({ticket}, {{ replaceAfter: 0 }})")));
+    old.run(&call(older, &format!("join({ticket}, {{ replaceAfter: 0 }})")));
     old.sits(3);
     c.close();
     assert_eq!(old.put("k", json!(2))["value"], 1);
     assert_eq!(a.put("later", json!(2))["won"], true);
 
     let shrinking = a.run(&call("pkg", &format!("createRoom({{ relay: '{address}', shrink: true }})")));
-    assert!(
-        old.throws(&call("previous-rooms", &format!("join({shrinking})"))).message.contains("newer release")
-    );
+    join_shrinking(&old, &call(older, &format!("join({shrinking})")));
 }
