@@ -218,11 +218,11 @@ pub(super) async fn holders(call: &Call, name: &str, mut state: State) -> Result
     Ok(holders)
 }
 
-/// Whether any of a lock's places is taken.
-pub(super) async fn has_sharers(call: &Call, name: &str) -> Result<bool, Error> {
+/// Reads the entries in a lock's places.
+pub(super) async fn sharers(call: &Call, name: &str) -> Result<Vec<Found>, Error> {
     let gate = call.state(Op::Get { id: gate(name)? }).await?;
     let at_gate = usize::from(gate.found.is_some());
-    Ok(holders(call, name, gate).await?.len() > at_gate)
+    Ok(holders(call, name, gate).await?.split_off(at_gate))
 }
 
 /// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.

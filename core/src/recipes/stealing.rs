@@ -7,7 +7,7 @@
 //! granted in the meantime.
 
 use super::delegated::is_remote;
-use super::shared::{gate, has_sharers, holders};
+use super::shared::{gate, holders, sharers};
 use crate::api::Found;
 use crate::api::call::Call;
 use crate::rules::Rules;
@@ -47,12 +47,18 @@ impl<'a> Thief<'a> {
         else {
             return self.evict_holder(call, rival).await;
         };
-        call.end(latch).await?;
-        // If a shared holder has outlasted this exclusive request, that was never granted.
-        if is_remote(call, rival).await? && !has_sharers(call, name).await? {
-            end_session(call, rival).await?;
+        if !is_remote(call, rival).await? {
+            return call.end(latch).await;
         }
-        Ok(())
+        let before = sharers(call, name).await?;
+        if !before.is_empty() {
+            call.end(latch).await?;
+            // The request was never granted if a shared holder has outlasted it. One that came later proves nothing.
+            if sharers(call, name).await?.iter().any(|sharer| before.contains(sharer)) {
+                return Ok(());
+            }
+        }
+        end_session(call, rival).await
     }
 
     /// Ends an entry whose request waits for nobody.
