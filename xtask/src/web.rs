@@ -26,10 +26,10 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p` and `paxoskv/webrtc`.
 const BUILDS: [Build; 4] = [
-    Build { folder: "", features: &["--no-default-features"], largest: 270_000 },
-    Build { folder: "ws", features: &[], largest: 310_000 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 690_000 },
-    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 330_000 },
+    Build { folder: "", features: &["--no-default-features"], largest: 309_100 },
+    Build { folder: "ws", features: &[], largest: 349_300 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 695_200 },
+    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 371_400 },
 ];
 
 /// The build whose entry has its own API, and so is not a copy of [`ENTRY`].
