@@ -118,6 +118,8 @@ impl World {
     pub(super) fn carry_out(&mut self, model: &Small, seat: u8, mut done: Done) {
         self.record_written(seat, &mut done);
         let mut late = false;
+        // Lost: no store is copied here, and a restarted seat is accepted without them.
+        done.sent.retain(|(_, message)| !matches!(message, Message::Runs { .. }));
         for (link, mut message) in done.sent {
             let to = link.0 as u8;
             if self.older(model).is_some_and(|older| [seat, to].contains(&older))

@@ -386,6 +386,10 @@ impl World {
         let hedged = node.counters().hedged;
         node.handle(now, input);
         node.end_turn();
+        // No disk is ever copied, but a shared one without its opening checks behaves like two.
+        if node.counters().is_copied && self.rules == Rules::default() {
+            return Err(format!("host {host} is refused as a copy"));
+        }
         self.has_hedged = node.counters().hedged > hedged;
         while let Some(output) = self.hosts[host].node.as_mut().and_then(Replica::next_output) {
             self.output(host, output)?;
