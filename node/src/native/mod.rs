@@ -2,6 +2,8 @@
 
 mod addresses;
 pub(crate) mod budget;
+#[cfg(feature = "disk")]
+mod copied;
 mod folder;
 #[cfg(feature = "libp2p")]
 mod identity;

@@ -327,6 +327,7 @@ impl Kept {
     #[cfg(feature = "disk")]
     pub(crate) async fn folder(path: PathBuf) -> Result<Self, StorageError> {
         let opened = tokio::task::spawn_blocking(move || {
+            super::copied::check(&path)?;
             let storage = LogStorage::open(&path)?;
             Ok(Self::Folder(storage, path))
         });

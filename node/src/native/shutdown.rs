@@ -29,6 +29,12 @@ pub(crate) struct Resources {
 impl Resources {
     /// The node's driver must have stopped.
     pub(crate) async fn free(self, node: &Cluster) {
+        #[cfg(feature = "disk")]
+        if let (Some(refusal), Some(folder)) = (node.refused().now_or_never(), self.folder.clone())
+            && node.counters().is_copied
+        {
+            tokio::task::spawn_blocking(move || super::copied::mark(&folder, &refusal)).await.ok();
+        }
         if let Some(server) = self.server {
             server.abort();
             server.await.ok();

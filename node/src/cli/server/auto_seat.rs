@@ -81,8 +81,9 @@ pub(super) async fn serve(
             let stopped = wait(&node, &mut signals::listen()?, leaves).await;
             stopped.map(|conflict| conflict.is_none().then_some(Exit::Done))
         };
-        // A node that was removed from its seat exits permanently.
-        let is_refused = matches!(node.cluster().refused().now_or_never(), Some(Error::Refused { .. }));
+        // A node that was removed from its seat, or whose store was copied, exits permanently.
+        let is_refused = matches!(node.cluster().refused().now_or_never(), Some(Error::Refused { .. }))
+            && !node.cluster().counters().is_copied;
         let seat = node.seat().map_or(0, Seat::get);
         match done {
             Ok(Some(exit)) => return Ok(exit),

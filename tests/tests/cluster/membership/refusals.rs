@@ -53,8 +53,8 @@ fn a_second_process_for_a_taken_seat() {
     cluster.unharmed();
 }
 
-#[test]
-fn an_older_copy_of_a_seats_folder() {
+/// Starts a copy of seat 2's directory after the original has been opened this many more times.
+fn copy_is_refused(openings: usize) {
     let mut cluster = Cluster::up(&[]);
     cluster.kill(2);
     let copy = cluster.folder().join("copy");
@@ -64,18 +64,28 @@ fn an_older_copy_of_a_seats_folder() {
         std::fs::copy(file.path(), copy.join(file.file_name())).expect("a copy");
     }
     cluster.start_all();
-    cluster.kill(2);
-    cluster.start_all();
-    // The store has been opened twice since, its copy once: only the later opening counts.
+    for _ in 1..openings {
+        cluster.kill(2);
+        cluster.start_all();
+    }
     let copied =
-        cluster.arguments(2).with("--data", copy.display()).elsewhere().with("--join", all(&cluster)).start();
-    copied.logs("its data directory was copied");
-    copied.seats(false, 1);
+        cluster.arguments(2).with("--data", copy.display()).elsewhere().with("--join", all(&cluster));
+    reports(&copied.start().end(), "its data directory was copied");
+    // Restarts by a supervisor must not raise its opening above the original's.
+    for _ in 0..openings {
+        reports(&copied.start().end(), "another copy of it was running");
+    }
     cluster.unharmed();
-    // It was a member once, so it goes on trying.
-    assert!(copied.is_running());
-    drop(copied);
-    cluster.unharmed();
+}
+
+#[test]
+fn an_equal_copy_of_a_seats_folder() {
+    copy_is_refused(1);
+}
+
+#[test]
+fn an_older_copy_of_a_seats_folder() {
+    copy_is_refused(2);
 }
 
 #[test]
