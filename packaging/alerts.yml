@@ -31,6 +31,11 @@ groups:
         expr: max by (job, namespace, cluster) (paxoskv_differing_keys) > 0
         annotations:
           summary: Seats have decided differently, because a disk lost durable writes. Run `paxoskv check`.
+      - alert: ClocksDiffer
+        expr: max by (job, namespace, cluster) (paxoskv_clock_skew_seconds) > 5
+        for: 1m
+        annotations:
+          summary: The seats' clocks differ, so keys can expire at the wrong time. Their logs name the seat.
       - alert: StoreAlmostFull
         expr: max by (job, namespace, cluster) (paxoskv_store_bytes / (paxoskv_quota_bytes > 0)) > 0.8
         for: 10m

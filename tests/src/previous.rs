@@ -25,6 +25,7 @@ fn is_newer(message: &Message) -> bool {
         Message::ShareVote { .. }
         | Message::Voted { .. }
         | Message::Queued { .. }
+        | Message::Runs { .. }
         | Message::Waiting { .. } => true,
         Message::Request { op, .. } => matches!(op, Op::Update { .. } | Op::Set { .. } | Op::Combine {}),
         Message::Accept { entry, .. }

@@ -254,7 +254,7 @@ impl Call {
         }
     }
 
-    /// Reads a seat's clock, in milliseconds since the Unix epoch.
+    /// Reads the latest clock of a quorum, in milliseconds since the Unix epoch.
     pub(super) async fn clock(&self) -> Result<u64, Error> {
         match self.run(Op::Clock {}).await? {
             Outcome::Clock { unix_ms } => Ok(unix_ms),

@@ -45,7 +45,7 @@ pub struct Put {
     /// The TTL sessions among the leases that were given by ID, and so may not exist.
     unchecked: Vec<SessionId>,
     parents: Vec<Target>,
-    /// The time to live, measured from when a seat's clock is read.
+    /// The time to live, measured from when the seats' time is read.
     lasts: Option<Duration>,
     turn: Option<Turn>,
     mode: Mode,
@@ -156,8 +156,8 @@ impl Put {
 
     /// Expires the entry after `time`.
     ///
-    /// This is like [`until`](Self::until), with the deadline computed from a seat's clock. On an observer, reading
-    /// that clock costs an extra round trip.
+    /// This is like [`until`](Self::until), with the deadline computed from the clocks of a quorum of seats, so one
+    /// wrong clock does not shorten it. On an observer, that costs an extra round trip.
     pub fn expires_in(mut self, time: Duration) -> Self {
         self.name_request();
         self.lasts = Some(time);

@@ -71,7 +71,7 @@ pub enum Op {
         /// Only changes after this cursor, or `None` for all keys.
         after: Option<Cursor>,
     },
-    /// Requests the seat's wall-clock time, so that a time to live becomes a deadline on the seats' clocks.
+    /// Requests the time from which a duration counts: a quorum's latest clock, or before version 10 the seat's own.
     Clock {},
     /// Sends a message to a session of any node.
     Send {

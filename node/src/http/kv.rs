@@ -5,7 +5,7 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
 use futures::StreamExt;
 use paxoskv_core::codec::{Hex, Reader};
-use paxoskv_core::{Error, Generation, Key, Listed, SessionId};
+use paxoskv_core::{Counters, Error, Generation, Key, Listed, SessionId};
 use serde::Deserialize;
 
 use super::access::{Need, Rights};
@@ -99,6 +99,13 @@ pub(super) async fn put(
     }
     if let Some(Time(until)) = query.until {
         put = put.expires_in(until);
+        let skew = cluster.counters().clock_skew;
+        if skew > Counters::MAX_CLOCK_SKEW {
+            warn(
+                "until",
+                format_args!("the seats' clocks differ by {} s, so the key may expire late", skew.as_secs()),
+            );
+        }
     }
     if let Some(session) = query.session {
         put = put.bound_to_peer(session.parse::<SessionId>()?);

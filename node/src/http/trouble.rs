@@ -1,4 +1,4 @@
-//! The metrics that show a stalled disk, stores that differ, and a bad certificate.
+//! The metrics that show a stalled disk, stores that differ, clock skew, and a bad certificate.
 
 use std::fmt;
 
@@ -28,6 +28,8 @@ impl Collector for Trouble {
             "Keys whose decided entries differ from another seat's.",
             counters.differing,
         )?;
+        let help = "The largest difference between this seat's clock and that of a linked seat.";
+        gauge("clock_skew_seconds", help, counters.clock_skew.as_secs())?;
         if let Some(certificate) = self.tls.certificate_status() {
             let help = "When the certificate or one of its issuers expires.";
             gauge("certificate_expiry_timestamp_seconds", help, certificate.expiry)?;

@@ -66,8 +66,8 @@ export interface PutOptions extends KeyOptions {
   /** The key is vacant once this session has ended; `cluster.session` may be passed as it is. */
   session?: SessionLike | Promise<SessionLike> | undefined;
   /**
-   * The key is vacant once the clocks of a quorum of seats are past that moment: a `Date`, or milliseconds since 1970,
-   * as in `Date.now() + 30_000`.
+   * The key is vacant once the clocks of a quorum of seats are past that moment: a `Date`, or milliseconds since 1970.
+   * For a duration use `expiresIn`, because `Date.now()` may be wrong.
    */
   until?: Date | Milliseconds | undefined;
   /** The key is vacant after so many milliseconds, by the clocks of the seats: this machine's may be wrong. */
