@@ -9,7 +9,7 @@ use futures::{FutureExt, StreamExt};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use paxoskv::backup::{BackupReader, BackupWriter, try_restore};
 use paxoskv::json::ordered::{Json, object};
-use paxoskv::storage::LogStorage;
+use paxoskv::storage::{LogStorage, StorageError};
 use paxoskv::{Cluster, Contents, Error, SavedKey, Seat, data_folder};
 
 use super::deadline::{Deadline, TIMEOUT, timed};
@@ -133,6 +133,12 @@ fn failed(path: &Path, error: &io::Error) -> Failure {
 }
 
 fn open(file: &Path) -> Result<BackupReader<impl BufRead + use<>>, Failure> {
+    if file.is_dir() {
+        let shown = file.display();
+        return Err(Failure::error(format!(
+            "{shown} is a directory: give a backup file, or use --from-stores"
+        )));
+    }
     let from: Box<dyn Read> = match file == Path::new("-") {
         true => Box::new(io::stdin()),
         false => Box::new(File::open(file).map_err(|e| failed(file, &e))?),
@@ -144,7 +150,13 @@ fn open(file: &Path) -> Result<BackupReader<impl BufRead + use<>>, Failure> {
 fn read_stores(dirs: &[PathBuf]) -> Result<Contents, Failure> {
     let mut all: Option<Contents> = None;
     for dir in dirs {
-        let records = LogStorage::read(dir).map_err(|e| Failure::error(e.to_string()))?;
+        let records = LogStorage::read(dir).map_err(|error| match error {
+            StorageError::InUse(_) => Failure::error(format!(
+                "the store {} is in use by another process: stop that node, or use `paxoskv backup`",
+                dir.display()
+            )),
+            error => Failure::error(error.to_string()),
+        })?;
         let named = |error: Error| Failure::error(format!("{}: {error}", dir.display()));
         let contents = Contents::read(records).map_err(named)?;
         match &mut all {
@@ -196,8 +208,8 @@ pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
     output::line(&match args.json {
         true => object!({ "cluster": cluster, "keys": count, "data": dir.display().to_string() }).to_string(),
         false => {
-            let named = if cluster == "default" { String::new() } else { format!(" --cluster {cluster}") };
-            let data = args.data.map_or_else(String::new, |data| format!(" --data {}", data.display()));
+            let named = if cluster == "default" { String::new() } else { option("--cluster", &cluster) };
+            let data = args.data.map_or_else(String::new, |data| option("--data", &data.to_string_lossy()));
             format!(
                 "{}; start the new cluster with: paxoskv node 1{named}{data}",
                 format_key_count(count as u64)
@@ -205,6 +217,11 @@ pub(crate) async fn run_restore(args: RestoreArgs) -> Result<Exit, Failure> {
         }
     })?;
     Ok(Exit::Done)
+}
+
+/// An option of a command that the user will paste into a shell.
+fn option(name: &str, value: &str) -> String {
+    format!(" {name} {}", shlex::try_quote(value).unwrap_or(value.into()))
 }
 
 /// Warns that a restore from these stores may lose values, or keep unacknowledged ones.

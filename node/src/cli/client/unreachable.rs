@@ -12,8 +12,8 @@ use tokio::time::timeout;
 /// The time limit for each step. It is short because the command has already waited.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A request that every node answers.
-const REQUEST: &[u8] = b"GET /healthz HTTP/1.0\r\n\r\n";
+/// How much of a response is read, in bytes.
+const MAX_RESPONSE: usize = 4096;
 
 /// The result of probing an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,9 @@ enum Diagnosis {
     Unresolved,
     NoListener,
     TimedOut,
-    /// Something answers. A node with a compatible version would have connected.
+    /// A node answers over HTTP, but no link to a seat came up.
+    Unlinked,
+    /// Something else answers.
     NotANode,
     /// Any other error from the operating system.
     Other(String),
@@ -35,6 +37,7 @@ impl fmt::Display for Diagnosis {
             Self::Unresolved => " (cannot resolve the host name)",
             Self::NoListener => " (connection refused)",
             Self::TimedOut => " (timed out)",
+            Self::Unlinked => " (a node is running, but no seat answered in time)",
             Self::NotANode => " (not a node, or an incompatible release)",
             Self::Other(error) => return write!(f, " ({error})"),
             Self::NotProbed => "",
@@ -62,7 +65,10 @@ impl Unreachable {
     /// Whether any address may belong to a node that refuses this one.
     pub(crate) fn may_refuse(&self) -> bool {
         self.0.iter().any(|(_, diagnosis)| {
-            matches!(diagnosis, Diagnosis::NotANode | Diagnosis::TimedOut | Diagnosis::NotProbed)
+            matches!(
+                diagnosis,
+                Diagnosis::Unlinked | Diagnosis::NotANode | Diagnosis::TimedOut | Diagnosis::NotProbed
+            )
         })
     }
 }
@@ -81,7 +87,10 @@ impl fmt::Display for Unreachable {
                 f.write_str(", ")?;
             }
         }
-        f.write_str(": start one with `paxoskv node 1`, or give its address with --at")
+        f.write_str(match self.0.iter().any(|(_, diagnosis)| *diagnosis == Diagnosis::Unlinked) {
+            true => ": increase --timeout, or see that node's log",
+            false => ": start one with `paxoskv node 1`, or give its address with --at",
+        })
     }
 }
 
@@ -97,12 +106,23 @@ async fn probe(address: &str) -> Diagnosis {
         Ok(Err(error)) => return Diagnosis::Other(error.to_string()),
         Err(_) => return Diagnosis::TimedOut,
     };
+    let mut response = Vec::with_capacity(MAX_RESPONSE);
     let answer = async {
-        stream.write_all(REQUEST).await?;
-        stream.read(&mut [0]).await
+        let request = format!("GET /readyz HTTP/1.0\r\nHost: {}\r\n\r\n", stream.peer_addr()?);
+        stream.write_all(request.as_bytes()).await?;
+        stream.read_buf(&mut response).await
     };
     // Closing the connection counts as an answer.
-    if timeout(PROBE_TIMEOUT, answer).await.is_ok() { Diagnosis::NotANode } else { Diagnosis::TimedOut }
+    match timeout(PROBE_TIMEOUT, answer).await {
+        Ok(_) if is_from_node(&String::from_utf8_lossy(&response)) => Diagnosis::Unlinked,
+        Ok(_) => Diagnosis::NotANode,
+        Err(_) => Diagnosis::TimedOut,
+    }
+}
+
+/// Whether a response to a plain request for `/readyz` is a PaxosKV node's.
+pub(crate) fn is_from_node(response: &str) -> bool {
+    response.contains("[quorum:") || response.contains("this node uses TLS")
 }
 
 #[cfg(test)]

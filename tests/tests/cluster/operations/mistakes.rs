@@ -156,3 +156,15 @@ fn bootstrap_takes_the_options_of_a_node_from_the_file_and_the_environment() {
         node.end();
     }
 }
+
+#[test]
+fn inspect_and_restore_give_advice_that_works() {
+    let mut cluster = Cluster::default();
+    cluster.start_by(&cluster.arguments(1).with("--cluster-size", 1)).seats(true, 1);
+    let [file, data] = ["backup", "new data"].map(|name| cluster.folder().join(name).display().to_string());
+    let store = cluster.data(1).display().to_string();
+    assert!(run(&["inspect", &store]).failed(1).contains("paxoskv backup"));
+    assert!(run(&["restore", &store, "--data", &data]).failed(1).contains("--from-stores"));
+    cluster.run(1, &["backup", &file]).done();
+    assert!(run(&["restore", &file, "--data", &data]).done().line().ends_with(&format!("--data '{data}'")));
+}

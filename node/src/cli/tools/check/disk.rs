@@ -13,13 +13,27 @@ const WRITES: u32 = 20;
 /// A higher median latency than this is reported as a problem.
 const SLOW: Duration = Duration::from_millis(20);
 
+/// With fewer free bytes, a new store cannot take one value of the default maximum size.
+const MIN_FREE: u64 = 5 << 20;
+
 /// Measures the latency of a small synced write, which every put waits for.
 pub(super) fn check(dir: Option<PathBuf>) -> Finding {
     let dir = dir.ok_or("cannot determine a default data directory; use --data DIR")?;
-    let existing = dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("/"));
+    // The ancestors of a relative path do not include the working directory.
+    let existing = dir.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
     let shown = existing.display();
+    if !existing.is_dir() {
+        return Err(format!("{shown} is not a directory; choose another with --data"));
+    }
+    let free = free_bytes(existing);
+    if let Some(free @ ..MIN_FREE) = free {
+        return Err(format!(
+            "{shown} has only {} KiB free: free space on that disk, or enlarge it",
+            free >> 10
+        ));
+    }
     let took = time_write(existing).map_err(|error| format!("cannot write to {shown}: {error}"))?;
-    let free = free_bytes(existing).map_or(String::new(), |free| format!(", {} MiB free", free >> 20));
+    let free = free.map_or(String::new(), |free| format!(", {} MiB free", free >> 20));
     check_latency(format!("{shown} syncs a write in {:.1} ms{free}", took.as_secs_f64() * 1e3), took)
 }
 
@@ -51,7 +65,7 @@ fn time_write(dir: &Path) -> io::Result<Duration> {
 
 #[cfg(unix)]
 fn free_bytes(dir: &Path) -> Option<u64> {
-    let stats = nix::sys::statvfs::statvfs(dir).ok()?;
+    let stats = nix::sys::statvfs::statvfs(dir).ok().filter(|stats| stats.blocks() > 0)?;
     Some(stats.blocks_available() as u64 * stats.fragment_size() as u64)
 }
 
@@ -63,6 +77,14 @@ fn free_bytes(_: &Path) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn checks_the_directory_that_a_node_would_use() {
+        let (Ok(found) | Err(found)) = check(Some("absent/data".into()));
+        assert!(found.starts_with(". "), "{found}");
+        let file = tempfile::NamedTempFile::new().unwrap();
+        assert!(check(Some(file.path().join("data"))).unwrap_err().contains("is not a directory"));
+    }
 
     #[test]
     fn reports_slow_disk() {
