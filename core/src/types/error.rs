@@ -121,7 +121,8 @@ pub enum Error {
         why: String,
     },
     /// The write would exceed a seat's [quota](crate::Builder::quota), and has had no effect.
-    #[error("the store is full ({size} of {quota} bytes are used): erase keys, or raise the quota")]
+    /// [`Cluster::explain`](crate::Cluster::explain) names the seat and the remedy.
+    #[error("the store is full ({size} of {quota} bytes are used): a seat lacks disk space, memory or quota")]
     StoreFull {
         /// The store's size without this write, in bytes.
         size: u64,

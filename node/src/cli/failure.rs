@@ -7,7 +7,7 @@ use paxoskv::json::ordered::{Json, object};
 #[cfg(feature = "libp2p")]
 use paxoskv::libp2p::SetupError;
 use paxoskv::storage::StorageError;
-use paxoskv::{Error, StartError};
+use paxoskv::{Cluster, Error, StartError};
 
 /// The prefix of a ticket, in lower case. The rest contains the cluster's secret.
 const TICKET_PREFIX: &str = "paxoskv:";
@@ -72,6 +72,11 @@ impl Failure {
     pub(crate) fn cannot_run(program: &OsStr, error: &io::Error) -> Self {
         let exit = if error.kind() == io::ErrorKind::NotFound { Exit::NoCommand } else { Exit::CannotRun };
         Self::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
+    }
+
+    /// Adds the seats whose disk or settings can cause this failure.
+    pub(crate) async fn with_cause(self, cluster: &Cluster) -> Self {
+        Self { message: cluster.explain_code(self.code, self.message).await, ..self }
     }
 
     /// Formats the line for standard error, or returns `None` if the status is success. Only JSON has `warnings`.

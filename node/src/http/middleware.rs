@@ -48,7 +48,8 @@ pub(super) async fn serve(
                 operation.enforce(&served.access, &mut request).await?;
                 handle(route, request, next).await
             });
-            let mut response = warning::collect(checked).instrument(span.clone()).await;
+            let response = warning::collect(checked).instrument(span.clone()).await;
+            let mut response = problem::add_cause(&served.cluster, response).await;
             cluster_id::add(&served.cluster, response.headers_mut());
             response
         }

@@ -2,7 +2,7 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use paxoskv_core::{Effect, Error};
+use paxoskv_core::{Cluster, Effect, Error};
 
 use crate::json::ordered::{Json, object};
 use crate::pass::BadPass;
@@ -11,7 +11,7 @@ use crate::pass::BadPass;
 const TRY_AGAIN: HeaderValue = HeaderValue::from_static("1");
 
 /// An error response.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Problem {
     status: StatusCode,
     code: &'static str,
@@ -153,6 +153,16 @@ impl IntoResponse for Problem {
         if matches!(self.status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE) {
             response.headers_mut().insert(header::RETRY_AFTER, TRY_AGAIN);
         }
+        response.extensions_mut().insert(self);
         response
     }
+}
+
+/// If the response is a problem, adds the seats whose disk or settings can cause it.
+pub(super) async fn add_cause(cluster: &Cluster, mut response: Response) -> Response {
+    let Some(mut problem) = response.extensions_mut().remove::<Problem>() else { return response };
+    // Boxed, so that the future of every request does not grow.
+    problem.detail = Box::pin(cluster.explain_code(problem.code, problem.detail)).await;
+    response.headers_mut().remove(header::CONTENT_LENGTH);
+    response.map(|_| problem.to_json().to_string().into())
 }

@@ -11,9 +11,11 @@
 //! | `watch` | `watch` and its quorum notices |
 //! | `listings` | `keys`, `locks` and `sessions` |
 //! | `backup` | `backup`, and its offline counterparts `restore` and `inspect` |
+//! | `aftermath` | Warnings after a backup or a change of the seats |
 //! | `deadline` | A command's time limit |
 //! | `unreachable` | Diagnosing addresses at which no node answered |
 
+mod aftermath;
 pub(super) mod backup;
 pub(super) mod deadline;
 mod listings;

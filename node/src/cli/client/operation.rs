@@ -7,7 +7,7 @@ use paxoskv::{Bucket, BucketKind, ChangeSeats, Cluster, Error, SeatState, SeatSt
 
 use super::deadline::{Deadline, timed};
 use super::value::{self, Dash, key};
-use super::{backup, listings, update, watch, write};
+use super::{aftermath, backup, listings, update, watch, write};
 use crate::cli::args::{
     CreateBucketArgs, DropBucketArgs, GetArgs, Operation, OwnerArgs, PutArgs, SeatsArgs, SessionArgs,
     SetArgs, StatusArgs, SwapArgs, UpdateArgs,
@@ -59,6 +59,23 @@ pub(crate) async fn read_input(operation: &Operation, dash: Dash) -> Result<Inpu
 
 /// Runs one operation and prints its result.
 pub(crate) async fn run(
+    cluster: &Cluster,
+    operation: &Operation,
+    input: Input,
+    deadline: Deadline,
+) -> Result<(), Failure> {
+    if let Err(failure) = execute(cluster, operation, input, deadline).await {
+        return Err(failure.with_cause(cluster).await);
+    }
+    match operation {
+        Operation::Replace(_) | Operation::Resize(_) => aftermath::of_new_seats(cluster).await,
+        Operation::Backup(_) => aftermath::of_backup(cluster).await,
+        _ => {}
+    }
+    Ok(())
+}
+
+async fn execute(
     cluster: &Cluster,
     operation: &Operation,
     input: Input,
@@ -200,7 +217,9 @@ async fn status(cluster: &Cluster, args: &StatusArgs, deadline: Deadline) -> Res
     let health = async { cluster.health(false).await.unwrap_or_default() };
     let health =
         tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), health).await.unwrap_or_default();
-    output::line(&output::status(&status, vacant, usage, health.as_ref(), args.call.json))
+    let warnings = tokio::time::timeout(deadline.left().unwrap_or(Duration::MAX), cluster.warnings()).await;
+    let warnings = warnings.ok().and_then(Result::ok).unwrap_or_default();
+    output::line(&output::status(&status, vacant, usage, health.as_ref(), &warnings, args.call.json))
 }
 
 async fn seats(cluster: &Cluster, args: &SeatsArgs, deadline: Deadline) -> Result<(), Failure> {

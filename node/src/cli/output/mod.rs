@@ -125,12 +125,14 @@ pub(crate) fn status(
     vacant: u64,
     usage: Option<Usage>,
     health: Option<&Health>,
+    warnings: &[String],
     as_json: bool,
 ) -> String {
     if as_json {
         let mut object = objects::status_with_usage(status, usage);
         object["vacant_keys"] = vacant.into();
         health.inspect(|health| objects::add_health(&mut object, health));
+        objects::add_warnings(&mut object, warnings);
         return object.to_string();
     }
     let Status { cluster, epoch, observers, seats, .. } = status;
@@ -147,6 +149,9 @@ pub(crate) fn status(
         if let Some(health) = health.filter(|_| seat.state != paxoskv::SeatState::Waiting) {
             text += &problems(seat, health);
         }
+    }
+    for warning in warnings {
+        text += &format!("\nwarning: {warning}");
     }
     text
 }

@@ -61,6 +61,7 @@ fn first_version(message: &Message) -> u32 {
         Message::AskReport { .. } | Message::Report { .. } => 10,
         Message::Waiting { .. } => 9,
         Message::Quotas { .. } => 9,
+        Message::Limits { .. } => 10,
         Message::CopyAge { .. } => 10,
         Message::Runs { .. } => 10,
         Message::Removed { .. } | Message::Copying {} | Message::Bind { .. } => 7,

@@ -50,6 +50,9 @@ fn hung_disks_are_reported_and_do_not_prevent_a_stop() {
         assert_eq!([get(seat, "/readyz").status, get(seat, "/healthz").status], [503, 200]);
     }
 
+    let late = ask(&cluster.address(1), "PUT /v1/kv/late?timeout=100ms", &[], b"1").json();
+    assert!(late["detail"].to_string().contains("seat 2 and seat 3 cannot vote"), "{late}");
+
     fs::remove_file(switch(2)).unwrap();
     put.end().done();
     until("readiness", || (get(2, "/readyz").status == 200).then_some(()));
@@ -136,4 +139,15 @@ fn a_metrics_pass_permits_nothing_else() {
     assert_eq!(Pass::verify(&pass, &secret, 0), Err(BadPass::Forged));
     assert_eq!(status("GET /metrics", &MetricsPass { until: Some(1) }.sign(&secret)), 401);
     assert!(run(&[&ticket[..], &["--prefix", "a"]].concat()).failed(2).contains("--prefix"));
+}
+
+#[test]
+fn a_running_node_is_not_blamed_for_a_short_timeout() {
+    let mut cluster = Cluster::default();
+    cluster.start(1).logs("listening on");
+    until("a timeout before the link is up", || {
+        let message = cluster.run(1, &["get", "key", "--timeout", "1ms"]).err.concat();
+        assert!(!message.contains("not a node"), "{message}");
+        message.contains("a node is running").then_some(())
+    });
 }

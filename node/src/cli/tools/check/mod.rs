@@ -1,6 +1,7 @@
 //! `check`: finds problems that would stop or slow down a node on this machine.
 
 mod disk;
+mod limits;
 mod nodes;
 mod stores;
 

@@ -10,10 +10,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::{Finding, stores};
+use super::{Finding, limits, stores};
 use crate::cli::args::ConnectionArgs;
 use crate::cli::client::deadline::TIMEOUT;
 use crate::cli::client::oneshot;
+use crate::cli::client::unreachable::is_from_node;
 use crate::cli::tools::ticket;
 
 /// How long a node may take to answer on a fast network.
@@ -65,7 +66,9 @@ pub(super) async fn check(connection: &ConnectionArgs, secret: &Option<Secret>) 
         )),
     };
     all.push(("seats".to_owned(), found));
-    all.extend(stores::Client { connection, secret, limit }.check(&given).await);
+    let client = stores::Client { connection, secret, limit };
+    all.extend(client.check(&given).await);
+    all.extend(limits::check(&client, &given).await);
     all
 }
 
@@ -225,9 +228,7 @@ async fn remote_time(address: &str) -> Option<SystemTime> {
 
 /// Whether the listener at `address` is a PaxosKV node.
 pub(super) async fn is_node(address: &str) -> bool {
-    http_get(address, "/readyz")
-        .await
-        .is_some_and(|response| response.contains("[quorum:") || response.contains("this node uses TLS"))
+    http_get(address, "/readyz").await.is_some_and(|response| is_from_node(&response))
 }
 
 /// Returns the response to a GET request, including its headers.

@@ -58,7 +58,11 @@ impl Client<'_> {
     }
 
     /// Runs `ask` in an observer whose local reads go to one of these addresses.
-    async fn at<T>(&self, addresses: &[String], ask: impl AsyncFnOnce(&Cluster) -> Option<T>) -> Option<T> {
+    pub(super) async fn at<T>(
+        &self,
+        addresses: &[String],
+        ask: impl AsyncFnOnce(&Cluster) -> Option<T>,
+    ) -> Option<T> {
         // An observer without addresses would try the default ones.
         addresses.first()?;
         let node = oneshot::observer_with(self.connection, self.secret.clone(), addresses).await.ok()?;

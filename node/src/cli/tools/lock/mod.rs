@@ -56,6 +56,7 @@ pub(crate) async fn run(args: LockArgs) -> Result<i32, Failure> {
         Err(failure) if failure.exit == Exit::Unavailable => {
             Err(oneshot::explain(&node, failure, &addresses).await)
         }
+        Err(failure) => Err(failure.with_cause(node.cluster()).await),
         done => done,
     };
     // Leaving does not end a TTL session, and even a cancelled request may have been granted the lock.
