@@ -96,7 +96,6 @@ plain! {
     Value: |value, w| w.raw(value.cbor());
     Generation: |generation, w| w.uint(generation.0);
     SessionId: |id, w| w.text(&id.to_string());
-    Usage: |usage, w| object(w, &[("storeBytes", &usage.store_bytes), ("quotaBytes", &usage.quota_bytes)]);
     BucketKind: |kind, w| w.text(if *kind == BucketKind::Plain { "plain" } else { "droppable" });
     Loss: |loss, w| w.text(if *loss == Loss::Ended { "ended" } else { "suspended" });
 }
@@ -111,6 +110,16 @@ impl<T: Plain> Plain for Vec<T> {
     fn write(&self, w: &mut Writer) {
         w.array(self.len());
         self.iter().for_each(|plain| plain.write(w));
+    }
+}
+
+/// The store's usage and the cluster's warnings, which are omitted if there are none.
+impl Plain for (Usage, Vec<String>) {
+    fn write(&self, w: &mut Writer) {
+        let (usage, warnings) = self;
+        let all: [(&str, &dyn Plain); 3] =
+            [("storeBytes", &usage.store_bytes), ("quotaBytes", &usage.quota_bytes), ("warnings", warnings)];
+        object(w, &all[..all.len() - usize::from(warnings.is_empty())]);
     }
 }
 

@@ -84,10 +84,19 @@ impl Node {
         Call::new(self.cluster.status().timeout(duration(timeout)))
     }
 
-    /// Resolves to the store's size and quota, if the seat reports them.
+    /// Resolves to the store's size, its quota and any warnings, if the seat reports them.
     pub fn usage(&self) -> Call {
         let cluster = self.cluster.clone();
-        Call::new(async move { cluster.usage().await })
+        Call::new(async move {
+            let (usage, warnings) = futures::future::join(cluster.usage(), cluster.warnings()).await;
+            Ok(usage?.zip(Some(warnings?)))
+        })
+    }
+
+    /// Resolves to an error's message, followed by any seats whose limits can cause it.
+    pub fn explain(&self, code: String, message: String) -> Call {
+        let cluster = self.cluster.clone();
+        Call::new(async move { Ok(cluster.explain_code(&code, message).await) })
     }
 
     /// Streams the cluster's status as this node sees it.

@@ -7,7 +7,7 @@ import { clock } from "../common/clock.js";
 import { decode } from "../common/decode.js";
 import { PaxosError, closed, ignore, messageOf, refused } from "../common/errors.js";
 import { unlessAborted } from "../common/waiting.js";
-import { defaultQuota } from "../storage/quota.js";
+import { defaultQuota, diskCapacity } from "../storage/quota.js";
 import { storageFor } from "../storage/stores.js";
 import { iterate, settle } from "./calls.js";
 import { LinkPort } from "./link_port.js";
@@ -48,6 +48,7 @@ export class Node {
     if (plan.isJoiner && seat === 1) setup.spare = true;
     try {
       if (seat && !setup.quota) node.#disk.quota = await unlessAborted(defaultQuota(plan), ...unwanted);
+      if (seat && plan.data) node.#disk.capacity = diskCapacity(plan.data);
       if (tabs || plan.links) await node.#startLinks(plan, unwanted);
       node.core = await settle(() => wasm.start(name, setup, entropy, node.#links, node.#disk, clock));
       // A page that is left has released the seat, and must not open its store.

@@ -17,6 +17,8 @@ export class StorePort {
   closed;
   /** Returns the default quota in bytes. It is set for a seat without a quota of its own. */
   quota = () => 0;
+  /** @type {() => number | undefined} Returns the most bytes that the data directory allows, if there is one. */
+  capacity = () => undefined;
 
   #create;
 

@@ -10,6 +10,7 @@ import { Changes } from "../common/waiting.js";
 import { Room } from "../storage/room.js";
 import { SiteData } from "../storage/site_data.js";
 import { follow, iterate, settle, toError } from "./calls.js";
+import { addCause, isAboutLimit } from "./causes.js";
 import { abandon } from "./held.js";
 import { Node } from "./node.js";
 import { Seats } from "./seats.js";
@@ -202,6 +203,7 @@ export class Tab {
   fail = async (error) => {
     // A node that has failed refuses calls a few microtasks before the tab learns why.
     if (error?.code === "Closed" && !this.leaving.aborted) await clock.sleep(0, this.leaving);
+    if (isAboutLimit(error)) await addCause(this.node?.core, error);
     if (this.#restored) await this.#restored;
     throw this.#explain(error);
   };

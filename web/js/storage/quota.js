@@ -1,9 +1,15 @@
-// The default quota of a seat (`docs/reference/limits.md#quota`).
+// The default quota of a seat, and the cap on any quota (`docs/reference/limits.md#quota`).
 //
 // A log reaches four times the size of its data. A seat reads all of it into memory, and copies it when it opens.
 
 /** What WebAssembly can address, in bytes. Also assumed where a browser does not report its memory. */
 const MEMORY = 2 ** 32;
+
+/** A store may take one part in this many of its disk. */
+const DISK_SHARE = 10;
+
+/** Each change is announced to all seats, so those of up to one part in this many are ignored. */
+const SMALL_CHANGE = 16;
 
 /** @type {any} */
 const runtime = globalThis;
@@ -18,43 +24,53 @@ async function fromMemory() {
   return (navigator?.deviceMemory * 2 ** 30 || MEMORY) / 48;
 }
 
-/** @type {(directory: string) => Promise<number>} The bytes that are free, or that the store has already. */
-async function spaceIn(directory) {
+/** @type {(directory: string) => number} The bytes that are free, or that the store has already. */
+function spaceIn(directory) {
   const fs = builtin("fs");
   let existing = builtin("path").resolve(directory);
   const names = fs.existsSync(existing) ? fs.readdirSync(existing) : [];
   for (let depth = 0; depth < 64 && !fs.existsSync(existing); depth++) existing = builtin("path").dirname(existing);
-  const { bavail, bsize } = fs.statfsSync(existing);
+  const { bavail, blocks, bsize } = fs.statfsSync(existing);
+  if (blocks === 0) throw new Error("the file system reports no size");
   let bytes = bavail * bsize;
   for (const name of names) bytes += fs.statSync(`${existing}/${name}`, { throwIfNoEntry: false })?.size ?? 0;
   return bytes;
 }
 
-/** @typedef {{ data?: string, dials?: boolean, usesSiteData?: boolean }} Plan */
+/** @typedef {{ dials?: boolean, usesSiteData?: boolean }} Plan */
 
 /** @param {Plan} plan */
-async function fromDisk({ data, dials, usesSiteData }) {
-  if (data !== undefined) return (await spaceIn(data)) / 10;
+async function fromSite({ dials, usesSiteData }) {
   // Where all writers are tabs of this browser, `room.js` tests the actual space for each write.
-  return dials && usesSiteData ? (await runtime.navigator.storage.estimate()).quota / 10 : Infinity;
-}
-
-/** @param {Plan} plan A limit that the runtime does not report is left out. */
-async function measure(plan) {
-  const limits = await Promise.all([fromMemory(), fromDisk(plan)].map((limit) => limit.catch(() => 0)));
-  return Math.ceil(Math.min(MEMORY / 16, ...limits.filter(Boolean)));
+  return dials && usesSiteData ? (await runtime.navigator.storage.estimate()).quota / DISK_SHARE : Infinity;
 }
 
 /**
- * Resolves to a function that returns the last measurement and, for a data directory, starts the next.
+ * Resolves to a function that returns the default quota. A limit that the runtime does not report is left out.
  *
  * @param {Plan} plan
  */
 export async function defaultQuota(plan) {
-  let bytes = await measure(plan);
+  const limits = await Promise.all([fromMemory(), fromSite(plan)].map((limit) => limit.catch(() => 0)));
+  const bytes = Math.ceil(Math.min(MEMORY / 16, ...limits.filter(Boolean)));
+  return () => bytes;
+}
+
+/**
+ * Returns a function that measures the largest store that fits in a data directory.
+ *
+ * @param {string} directory
+ */
+export function diskCapacity(directory) {
+  /** @type {number | undefined} */
+  let bytes;
   return () => {
-    // Each change is announced to all seats, so small ones are ignored.
-    if (plan.data) measure(plan).then((next) => Math.abs(next - bytes) > bytes / 16 && (bytes = next));
+    try {
+      const next = Math.ceil(spaceIn(directory) / DISK_SHARE);
+      if (bytes === undefined || Math.abs(next - bytes) > bytes / SMALL_CHANGE) bytes = next;
+    } catch {
+      // The runtime or the file system reports no space, so any earlier measurement stands.
+    }
     return bytes;
   };
 }

@@ -36,4 +36,6 @@ export interface Status {
   storeBytes?: number;
   /** The smallest quota among the seats, likewise. */
   quotaBytes?: number;
+  /** The seats whose disk, memory or settings limit the cluster, with remedies, likewise. Absent if there are none. */
+  warnings?: string[];
 }

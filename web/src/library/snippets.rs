@@ -43,6 +43,7 @@ ship! {
     "/js/common/waiting.js"
     "/js/common/warn.js"
     "/js/member/calls.js"
+    "/js/member/causes.js"
     "/js/member/cleanup.js"
     "/js/member/handle.js"
     "/js/member/held.js"

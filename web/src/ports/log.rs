@@ -6,7 +6,7 @@
 
 use js_sys::{Array, Promise, Uint8Array};
 use paxoskv_core::Opening;
-use paxoskv_core::storage::{Batch, Loaded, Record, Storage, StorageError};
+use paxoskv_core::storage::{Batch, Capacity, Loaded, Record, Storage, StorageError};
 use sha2::{Digest, Sha256};
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::JsFuture;
@@ -38,6 +38,9 @@ extern "C" {
     /// The default quota in bytes, as last measured.
     #[wasm_bindgen(method)]
     fn quota(this: &Disk) -> u32;
+    /// The largest store that fits in the data directory, in bytes, as last measured.
+    #[wasm_bindgen(method)]
+    fn capacity(this: &Disk) -> Option<f64>;
 
     type Failure;
 
@@ -104,6 +107,10 @@ impl Log {
 impl Storage for Log {
     fn default_quota(&self) -> u64 {
         self.disk.quota().into()
+    }
+
+    fn max_quota(&self) -> Option<Capacity> {
+        self.disk.capacity().map(|bytes| Capacity::Disk { bytes: bytes as u64 })
     }
 
     async fn open(&mut self) -> Result<Loaded, StorageError> {

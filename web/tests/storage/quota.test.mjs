@@ -56,6 +56,19 @@ test("the default follows a disk whose free space changes", { timeout: 60_000 },
   }
 });
 
+test("a small disk caps an explicit quota, and the error and the status name it", async (t) => {
+  t.mock.method(fs, "statfsSync", () => ({ bavail: 1e6, bsize: 1 }));
+  const cluster = await seatFor(t)(2 ** 30);
+  try {
+    const message = /seat 1 limits the store .* by disk space/;
+    await assert.rejects(cluster.put(1, new Uint8Array(5e5)), { code: "StoreFull", message });
+    await assert.rejects(cluster.set(1, new Uint8Array(5e5)), { code: "StoreFull", message });
+    assert.match((await cluster.status()).warnings[0], message);
+  } finally {
+    await cluster.leave();
+  }
+});
+
 test("a quota must be a positive number of bytes", async (t) => {
   for (const quota of [0, -1, 1.5, "1MB"]) await assert.rejects(seatFor(t)(quota), /options\.quota/);
 });
