@@ -15,7 +15,7 @@ const FROZEN = fileURLToPath(new URL("../../tests/frozen", import.meta.url));
 /** It has a copy of today's package, React and TypeScript. */
 const MODULES = fileURLToPath(new URL("../examples/node_modules", import.meta.url));
 
-for (const release of ["c282ff8", "32a7b04", "ebff1d1"]) {
+for (const release of ["c282ff8", "32a7b04", "ebff1d1", "25931697"]) {
   const api = JSON.parse(fs.readFileSync(`${FROZEN}/${release}/javascript/api.json`));
   const entries = Object.entries(api.entries).map(([name, entry]) => [name, api.entries[entry.sameAs] ?? entry]);
 

@@ -1,5 +1,6 @@
 //! The frozen lists of commands, options, settings, routes and Cargo features.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
 
@@ -29,6 +30,7 @@ fn commands_options_and_variables_remain() {
     for line in list!("c282ff8/commands.txt")
         .chain(list!("32a7b04/commands.txt"))
         .chain(list!("ebff1d1/commands.txt"))
+        .chain(list!("25931697/commands.txt"))
     {
         let (command, options) = line.split_once(':').unwrap();
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).collect();
@@ -55,6 +57,7 @@ fn shell_commands_remain() {
     let commands: Vec<&str> = list!("c282ff8/shell.txt")
         .chain(list!("32a7b04/shell.txt"))
         .chain(list!("ebff1d1/shell.txt"))
+        .chain(list!("25931697/shell.txt"))
         .collect();
     let help = succeeds(&["demo", "--cluster-size", "1"], "help\n");
     for command in commands {
@@ -73,7 +76,9 @@ fn configuration_keys_remain() {
         paxoskv(&["completions", "bash", "--config", file.to_str().unwrap()], "").status.success()
     };
     assert!(!is_known("no-such-option"));
-    for key in list!("32a7b04/config.txt").chain(list!("ebff1d1/config.txt")) {
+    let keys =
+        list!("32a7b04/config.txt").chain(list!("ebff1d1/config.txt")).chain(list!("25931697/config.txt"));
+    for key in keys.collect::<BTreeSet<_>>() {
         assert!(is_known(key), "a file can no longer set {key}");
     }
 }
@@ -96,18 +101,28 @@ fn http_routes_remain() {
         }
     };
     assert!(!is_routed("GET /v1/nothing") && !is_routed("DELETE /v1/status"));
-    for route in list!("32a7b04/routes.txt").chain(list!("ebff1d1/routes.txt")) {
+    for route in
+        list!("32a7b04/routes.txt").chain(list!("ebff1d1/routes.txt")).chain(list!("25931697/routes.txt"))
+    {
         assert!(is_routed(route), "{route} is gone");
     }
 }
 
-/// Reads the manifest, because other packages of the workspace can enable features for a test build.
+/// A line is `DIRECTORY: FEATURE +DEFAULT_FEATURE …`. Reads the manifests, because other packages of the workspace can
+/// enable features for a test build.
 #[test]
-fn default_features_include_the_redb_conversion_and_quic() {
-    let manifest: toml::Table = include_str!("../../Cargo.toml").parse().unwrap();
-    let default = manifest["features"]["default"].as_array().unwrap();
-    for feature in ["ws", "libp2p", "quic", "disk", "redb", "http", "cli"] {
-        assert!(default.contains(&feature.into()), "{feature} is off by default");
+fn cargo_features_and_their_defaults_remain() {
+    for line in list!("25931697/features.txt") {
+        let (directory, listed) = line.split_once(':').unwrap();
+        let file = format!("{}/../{directory}/Cargo.toml", env!("CARGO_MANIFEST_DIR"));
+        let manifest: toml::Table = std::fs::read_to_string(file).unwrap().parse().unwrap();
+        let features = &manifest["features"];
+        for feature in listed.split_whitespace() {
+            let remains = match feature.strip_prefix('+') {
+                Some(name) => features["default"].as_array().unwrap().contains(&name.into()),
+                None => features.get(feature).is_some(),
+            };
+            assert!(remains, "{directory} has lost {feature}");
+        }
     }
-    assert!(manifest["features"].get("axum").is_some());
 }

@@ -5,18 +5,32 @@
 
 mod interfaces;
 
+/// The `own_storage` examples of all releases use the same directory, which is named after the process.
+static ONE_AT_A_TIME: std::sync::Mutex<()> = std::sync::Mutex::new(());
+
 macro_rules! frozen {
-    ($($kind:ident $name:ident = $path:literal;)*) => {$(
+    ($($kind:ident $(($entry:ident))? $name:ident = $path:literal;)*) => {$(
         #[allow(deprecated, dead_code, unused_imports, clippy::all)]
         #[path = $path]
         mod $name;
-        frozen!(@$kind $name);
+        frozen!(@$kind $name $($entry)?);
     )*};
     (@compile $name:ident) => {};
     (@run $name:ident) => {
+        frozen!(@call $name main);
+    };
+    // These two bypass a `main` that exits the process on an error.
+    (@call $name:ident $entry:ident) => {
         #[test]
         fn $name() {
-            $name::main().unwrap();
+            let _turn = ONE_AT_A_TIME.lock();
+            $name::$entry().unwrap();
+        }
+    };
+    (@block_on $name:ident) => {
+        #[tokio::test(flavor = "multi_thread")]
+        async fn $name() {
+            $name::run().await.unwrap();
         }
     };
 }
@@ -52,4 +66,19 @@ frozen! {
     run own_storage_ebff1d1 = "../../../tests/frozen/ebff1d1/own_storage.rs";
     run own_transport_ebff1d1 = "../../../tests/frozen/ebff1d1/own_transport.rs";
     run single_threaded_ebff1d1 = "../../../tests/frozen/ebff1d1/single_threaded.rs";
+
+    // `readme_test` and `service` bring their own tests.
+    compile readme_25931697 = "../../../tests/frozen/25931697/readme.rs";
+    compile readme_test_25931697 = "../../../tests/frozen/25931697/readme_test.rs";
+    compile exports_25931697 = "../../../tests/frozen/25931697/exports.rs";
+    compile service_25931697 = "../../../tests/frozen/25931697/service.rs";
+    compile echo_25931697 = "../../../tests/frozen/25931697/echo.rs";
+    run crate_doc_25931697 = "../../../tests/frozen/25931697/crate_doc.rs";
+    call(demonstrate) own_storage_25931697 = "../../../tests/frozen/25931697/own_storage.rs";
+    call(run) own_transport_25931697 = "../../../tests/frozen/25931697/own_transport.rs";
+    call(run) single_threaded_25931697 = "../../../tests/frozen/25931697/single_threaded.rs";
+    block_on cache_25931697 = "../../../tests/frozen/25931697/cache.rs";
+    block_on election_axum_25931697 = "../../../tests/frozen/25931697/election_axum.rs";
+    block_on embed_25931697 = "../../../tests/frozen/25931697/embed.rs";
+    block_on lock_25931697 = "../../../tests/frozen/25931697/lock.rs";
 }

@@ -7,3 +7,6 @@ mod example_ebff1d1;
 #[rustfmt::skip]
 #[path = "../../frozen/ebff1d1/web_exports.rs"]
 mod exports_ebff1d1;
+#[rustfmt::skip]
+#[path = "../../frozen/25931697/web_exports.rs"]
+mod exports_25931697;

@@ -13,6 +13,10 @@
 mod example;
 #[allow(unused_imports)]
 #[rustfmt::skip]
+#[path = "../../../tests/frozen/25931697/webrtc_exports.rs"]
+mod exports_25931697;
+#[allow(unused_imports)]
+#[rustfmt::skip]
 #[path = "../../../tests/frozen/ebff1d1/webrtc_exports.rs"]
 mod exports_ebff1d1;
 mod harness;

@@ -12,6 +12,7 @@ const SAMPLES = {
   ...{ autoReplace: 100, memory: true, data: "d", persist: false, sessionSilence: 100, sessionGrace: 100 },
   ...{ suspendAfter: 100, peerTimeout: 100, heartbeat: 100, maxKey: 100, maxValue: 100 },
   ...{ mutable: true, ifVersion: "0.0", ttl: 5000, onQuorum() {}, links() {}, storage() {} },
+  ...{ quota: 1 << 30, onReset() {} },
 };
 
 /** The arguments before the options, where they are not just one name. */

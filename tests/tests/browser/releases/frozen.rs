@@ -13,7 +13,10 @@ use crate::support::bounded::bounded;
 in_both_browsers!(released_members_and_options_exist, the_entry_for_tabs_takes_ws);
 
 /// The releases that have examples for members and bundlers.
-const RELEASES: [&str; 2] = ["32a7b04", "ebff1d1"];
+const RELEASES: [&str; 3] = ["32a7b04", "ebff1d1", "25931697"];
+
+/// Those that also have examples for hooks and rooms.
+const WITH_ROOMS: [&str; 2] = ["ebff1d1", "25931697"];
 
 /// A page that only exposes the entry `paxoskv`.
 const PAGE: &str = r#"import { join } from "paxoskv";
@@ -82,6 +85,8 @@ fn released_members_and_options_exist(kind: Kind) {
         ("32a7b04", "paxoskv/lite", "lite.js"),
         ("ebff1d1", "paxoskv", "paxoskv.js"),
         ("ebff1d1", "paxoskv/lite", "lite.js"),
+        ("25931697", "paxoskv", "paxoskv.js"),
+        ("25931697", "paxoskv/lite", "lite.js"),
     ] {
         let checked = tab.run_with(
             "return api.check(await import(`/pkg/${given.file}`), given.release, given.listed)",
@@ -101,8 +106,12 @@ fn released_members_and_options_exist(kind: Kind) {
 }
 
 #[test]
-fn the_hooks_examples_of_ebff1d1_run() {
-    let project = project("ebff1d1", "members");
+fn the_hooks_examples_run() {
+    WITH_ROOMS.into_iter().for_each(hooks_examples_run);
+}
+
+fn hooks_examples_run(release: &str) {
+    let project = project(release, "members");
     let printed = succeed(Command::new("node").arg("hooks/cluster.mjs").current_dir(project.path()));
     assert!(printed.contains("two of three seats still agree"), "{printed}");
     let mut deno = Command::new(root().join("web/examples/node_modules/.bin/deno"));
@@ -168,8 +177,12 @@ fn the_page_examples_run() {
 }
 
 #[test]
-fn the_room_example_of_ebff1d1_runs() {
-    let (project, (_relay, relay)) = (project("ebff1d1", "bundlers"), crate::tabs::rooms::relay(&[]));
+fn the_room_examples_run() {
+    WITH_ROOMS.into_iter().for_each(room_example_runs);
+}
+
+fn room_example_runs(release: &str) {
+    let (project, (_relay, relay)) = (project(release, "bundlers"), crate::tabs::rooms::relay(&[]));
     let page = std::fs::read_to_string(project.path().join("room/page.js")).unwrap();
     std::fs::write(project.path().join("page.js"), page.replace("ws://127.0.0.1:7400", &relay)).unwrap();
     let (browser, site) = (Browser::start(Kind::Chromium), Site::of(bundle("vite", project.path())));

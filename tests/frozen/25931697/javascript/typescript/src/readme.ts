@@ -1,0 +1,11 @@
+// The code of README.md.
+
+import { join } from "paxoskv";
+const cluster = await join("demo", { transport: "tabs" });
+const { value, won } = await cluster.put("leader", { name: "anna", since: new Date() }, { session: cluster.session });
+console.log(won ? "I lead" : `${value.name} leads`);
+for await (const { vacant } of cluster.watch("leader")) if (vacant) location.reload();
+
+await cluster.lock("printer", async (held) => { await print({ token: held.fencingToken, signal: held.signal }); });
+
+declare function print(how: { token: number; signal: AbortSignal }): Promise<void>;

@@ -1,0 +1,37 @@
+// The code of docs/recipes/tabs.md.
+
+import { PaxosError, join } from "paxoskv";
+
+let cluster = await join("app");
+let hidden;
+addEventListener("pagehide", () => (hidden = cluster));
+const news = new BroadcastChannel("news");
+news.onmessage = ({ data }) => document.body.append(data);
+
+for (;;) {
+  try {
+    // The first ID wins, and lasts exactly as long as the stored tokens.
+    const { value: store } = await cluster.put("store-id", crypto.randomUUID());
+    await cluster.lock("socket", async (held) => {
+      const socket = new WebSocket(`wss://example.org/news?store=${store}&token=${held.fencingToken}`);
+      socket.onmessage = ({ data }) => {
+        document.body.append(data); // a channel does not deliver to the tab that posts
+        news.postMessage(data);
+      };
+      await new Promise((done) => {
+        socket.onclose = done;
+        held.signal.onabort = done;
+      });
+      socket.close();
+    });
+  } catch (error) {
+    if (!(error instanceof PaxosError)) throw error;
+    if (error.code === "Closed" && cluster !== hidden) break; // your own leave()
+    if (error.code !== "LeaseEnded") {
+      console.warn(error); // the browser may have deleted the site's data
+      await cluster.leave();
+      cluster = await join("app");
+    }
+  }
+  await new Promise((done) => setTimeout(done, 1000)); // the server may be down
+}

@@ -1,0 +1,78 @@
+//! A service with live configuration, a job that only its leader runs, and a graceful shutdown.
+//!
+//! Run three instances, with the arguments 1, 2 and 3. `docs/start/rust.md` explains the code.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use paxoskv::{Cluster, Error};
+use serde::Deserialize;
+
+#[derive(Deserialize)]
+struct Config {
+    collector: SocketAddr,
+}
+
+async fn report(cluster: &Cluster, token: u64) -> Result<(), Error> {
+    let config = cluster.get_or("config", Config { collector: ([127, 0, 0, 1], 9000).into() }).await?;
+    let count = cluster.update("reports", |count: Option<u64>| count.unwrap_or(0) + 1).await?;
+    println!("report {} to {} with token {token}", count.value::<u64>()?, config.collector);
+    Ok(())
+}
+
+async fn lead(cluster: Cluster, name: u8) -> Result<(), Error> {
+    loop {
+        let leadership = cluster.election("reporter").campaign(&name).await?;
+        let job = async {
+            loop {
+                if let Err(error) = report(&cluster, leadership.token().0).await {
+                    eprintln!("no report: {error}");
+                }
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            loss = leadership.lost() => eprintln!("no longer the leader: {loss}"),
+            () = job => {}
+        }
+    }
+}
+
+#[tokio::main]
+async fn main() {
+    if let Err(error) = run().await {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+async fn run() -> Result<(), Box<dyn std::error::Error>> {
+    let seat =
+        std::env::args().nth(1).and_then(|seat| seat.parse().ok()).ok_or("expected a seat: 1, 2 or 3")?;
+    let node = paxoskv::native("service").seat(seat).data(format!("data/{seat}")).start().await?;
+    let result = tokio::select! {
+        result = lead(node.cluster().clone(), seat) => result,
+        result = node.stopped() => result,
+        _ = tokio::signal::ctrl_c() => Ok(()),
+    };
+    node.leave().await;
+    Ok(node.stopped().await.and(result)?)
+}
+
+#[tokio::test(start_paused = true)]
+async fn reports_continue_after_a_partition() -> Result<(), Error> {
+    let cluster = paxoskv::testing::TestCluster::new(3).await;
+    for name in 1..=3 {
+        tokio::spawn(lead(cluster.node(name), name));
+    }
+    let Some(leader) = cluster.node(1).election("reporter").leader().wait().await? else { unreachable!() };
+    let leader: u8 = leader.value()?;
+
+    cluster.partition(&[leader]);
+    tokio::time::sleep(Duration::from_secs(60)).await;
+
+    let reports = cluster.node(leader % 3 + 1).get_or("reports", 0).await?;
+    assert!((55..=60).contains(&reports), "{reports} reports in a minute");
+    Ok(())
+}
