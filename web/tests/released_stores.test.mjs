@@ -1,4 +1,4 @@
-// The stores that ebff1d1 wrote in Node: see `tests/fixtures/javascript.md`.
+// The stores that releases wrote in Node: see `tests/fixtures/javascript.md`.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -9,7 +9,7 @@ import { join } from "../pkg/paxoskv.js";
 import { fakeStorage } from "./hooks/fakes.mjs";
 import { check, fromJson } from "./releases/data.js";
 
-const FIXTURES = new URL("../../tests/fixtures/ebff1d1/", import.meta.url);
+const FIXTURES = new URL("../../tests/fixtures/", import.meta.url);
 const read = (name) => JSON.parse(fs.readFileSync(new URL(name, FIXTURES)));
 
 async function opensWhole(options, expected) {
@@ -17,14 +17,16 @@ async function opensWhole(options, expected) {
   assert.deepEqual(await check(cluster, expected).finally(() => cluster.leave()), []);
 }
 
-test("a file store of ebff1d1 opens whole", async (t) => {
-  const data = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
-  t.after(() => fs.rmSync(data, { recursive: true }));
-  fs.cpSync(new URL("file-store", FIXTURES), data, { recursive: true });
-  await opensWhole({ data }, read("file-store.json").expected);
-});
+for (const release of ["ebff1d1", "25931697"]) {
+  test(`a file store of ${release} opens whole`, async (t) => {
+    const data = fs.mkdtempSync(`${tmpdir()}/paxoskv-`);
+    t.after(() => fs.rmSync(data, { recursive: true }));
+    fs.cpSync(new URL(`${release}/file-store`, FIXTURES), data, { recursive: true });
+    await opensWhole({ data }, read(`${release}/file-store.json`).expected);
+  });
 
-test("a custom store of ebff1d1 opens whole", async () => {
-  const { expected, disk } = read("custom-store.json");
-  await opensWhole({ storage: fakeStorage((store) => void Object.assign(store.disk, fromJson(disk))) }, expected);
-});
+  test(`a custom store of ${release} opens whole`, async () => {
+    const { expected, disk } = read(`${release}/custom-store.json`);
+    await opensWhole({ storage: fakeStorage((store) => void Object.assign(store.disk, fromJson(disk))) }, expected);
+  });
+}

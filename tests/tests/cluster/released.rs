@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use paxoskv::json::from_cbor;
+use paxoskv::storage::LogStorage;
 use paxoskv_links::ticket::Ticket;
 use paxoskv_tests::http::ask;
 use paxoskv_tests::processes::{Cluster, run, write_secret};
@@ -162,8 +164,30 @@ fn opens_the_stores_of_ebff1d1() {
 }
 
 #[test]
-fn the_revisions_and_the_ttl_lock_of_ebff1d1_continue() {
-    let (mut cluster, expected) = unpack("ebff1d1", "cluster.tar.gz");
+fn opens_the_stores_of_25931697() {
+    assert_opens("25931697", "cluster.tar.gz");
+}
+
+#[test]
+fn opens_stores_of_record_format_7() {
+    let (cluster, _) = unpack("25931697", "expired.tar.gz");
+    for seat in 1..=3 {
+        let records = LogStorage::read(&cluster.data(seat)).unwrap();
+        let meta = records.iter().find(|record| from_cbor(&record.key) == "meta").unwrap();
+        assert_eq!(from_cbor(&meta.value)[0], 7);
+    }
+    assert_opens("25931697", "expired.tar.gz");
+}
+
+#[test]
+fn released_revisions_and_ttl_locks_continue() {
+    assert_continues("ebff1d1", "cluster.tar.gz");
+    assert_continues("25931697", "cluster.tar.gz");
+    assert_continues("25931697", "expired.tar.gz");
+}
+
+fn assert_continues(commit: &str, archive: &str) {
+    let (mut cluster, expected) = unpack(commit, archive);
     start_all(&mut cluster);
     for key in keys(&expected, false) {
         assert_eq!(call(&cluster, 1, "get", key, &[])["revision"], key["revision"], "{}", key["key"]);
@@ -188,9 +212,13 @@ fn the_revisions_and_the_ttl_lock_of_ebff1d1_continue() {
 
 #[test]
 fn inspects_and_restores_released_backups() {
-    for (commit, archive) in
-        [("32a7b04", "cluster.tar.gz"), ("32a7b04", "compacted.tar.gz"), ("ebff1d1", "cluster.tar.gz")]
-    {
+    for (commit, archive) in [
+        ("32a7b04", "cluster.tar.gz"),
+        ("32a7b04", "compacted.tar.gz"),
+        ("ebff1d1", "cluster.tar.gz"),
+        ("25931697", "cluster.tar.gz"),
+        ("25931697", "expired.tar.gz"),
+    ] {
         let (mut cluster, expected) = unpack(commit, archive);
         let backup = cluster.folder().join("backup");
         assert_inspected(&backup, &expected);
@@ -225,7 +253,7 @@ fn cluster_for(credentials: &Json) -> Cluster {
 
 #[test]
 fn accepts_the_tickets_of_all_releases() {
-    for commit in ["c282ff8", "32a7b04", "ebff1d1"] {
+    for commit in ["c282ff8", "32a7b04", "ebff1d1", "25931697"] {
         let credentials = read_json(&fixture(commit, "credentials.json"));
         let text = credentials["ticket"].as_str().unwrap();
         let ticket: Ticket = text.parse().unwrap();
@@ -238,7 +266,17 @@ fn accepts_the_tickets_of_all_releases() {
 
 #[test]
 fn released_passes_permit_what_they_did() {
-    ["32a7b04", "ebff1d1"].into_iter().for_each(assert_passes);
+    ["32a7b04", "ebff1d1", "25931697"].into_iter().for_each(assert_passes);
+}
+
+#[test]
+fn a_released_metrics_pass_permits_only_metrics() {
+    let credentials = read_json(&fixture("25931697", "credentials.json"));
+    let cluster = cluster_for(&credentials);
+    let bearer = format!("Bearer {}", credentials["passes"]["metrics"].as_str().unwrap());
+    for (request, status) in [("GET /metrics", 200), ("GET /v1/kv/k", 403), ("DELETE /v1/kv/k", 403)] {
+        ask(&cluster.address(1), request, &[("authorization", &bearer)], b"").is(status);
+    }
 }
 
 fn assert_passes(commit: &str) {

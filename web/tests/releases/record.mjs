@@ -31,7 +31,11 @@ const PAGE = `<script type="module">
   try {
     const fixtures = { "indexed-db": await record("/paxoskv.js", "paxoskv/", 3) };
     if (${has("lite.js")}) fixtures.lite = await record("/lite.js", "paxoskv-lite/", 1);
-    if (${has("webrtc.js")}) fixtures.room = await (await import("/room.js")).record(${JSON.stringify(relay)});
+    if (${has("webrtc.js")}) {
+      const rooms = await import("/room.js");
+      fixtures.room = await rooms.record(${JSON.stringify(relay)}, false);
+      fixtures["shrunk-room"] = await rooms.record(${JSON.stringify(relay)}, true);
+    }
     report({ fixtures });
   } catch (error) {
     report({ error: error.stack ?? String(error) });
@@ -89,7 +93,7 @@ async function recordCustomStore() {
 
 const fixtures = await recordInBrowser();
 if (has("testing.js")) fixtures["custom-store"] = await recordCustomStore();
-if (has("lib/files.js")) fixtures["file-store"] = await recordFileStore();
+fixtures["file-store"] = await recordFileStore();
 fs.mkdirSync(out, { recursive: true });
 for (const [name, fixture] of Object.entries(fixtures)) {
   fs.writeFileSync(`${out}/${name}.json`, `${JSON.stringify(fixture)}\n`);

@@ -4,25 +4,29 @@ import { createRoom, join } from "/webrtc.js";
 
 import { dump, fill } from "./data.js";
 
-const PREFIX = "paxoskv/room-";
+const snapshot = async (room) => ({ seat: room.seat, databases: await dump(`paxoskv/${room.name}`) });
 
 const nextMessage = () => new Promise((resolve) => addEventListener("message", resolve, { once: true }));
 
-/** @param {string} relay */
-export async function record(relay) {
-  const room = await createRoom({ relay, iceServers: [], sessionGrace: 20_000, maxValue: 100_000 });
+/**
+ * @param {string} relay
+ * @param {boolean} shrink Whether all but the last guest leave, so that it has the only seat.
+ */
+export async function record(relay, shrink) {
+  const room = await createRoom({ relay, shrink, iceServers: [], sessionGrace: 20_000, maxValue: 100_000 });
   const guests = document.querySelectorAll("iframe");
   for (const guest of guests) {
-    guest.src = `${guest.dataset.src}#${room.ticket}`;
+    guest.src = `${guest.dataset.src}?${room.name}#${room.ticket}`;
     await nextMessage();
   }
   for await (const { seats } of room.statuses()) {
     if (seats.filter(({ state }) => ["self", "connected"].includes(state)).length === 3) break;
   }
   const expected = await fill(room);
-  const devices = [{ seat: room.seat, databases: await dump(PREFIX) }];
+  if (shrink) await room.leave();
+  const devices = [await snapshot(room)];
   for (const guest of guests) {
-    guest.contentWindow.postMessage("dump", "*");
+    guest.contentWindow.postMessage({ leaves: shrink && guest === guests[0] }, "*");
     devices.push((await nextMessage()).data);
   }
   return { ticket: room.ticket, name: room.name, expected, devices };
@@ -31,6 +35,6 @@ export async function record(relay) {
 export async function attend() {
   const room = await join(location.hash.slice(1), { iceServers: [] });
   parent.postMessage("joined", "*");
-  await nextMessage();
-  parent.postMessage({ seat: room.seat, databases: await dump(PREFIX) }, "*");
+  if ((await nextMessage()).data.leaves) await room.leave();
+  parent.postMessage(await snapshot(room), "*");
 }

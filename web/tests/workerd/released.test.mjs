@@ -1,4 +1,4 @@
-// The Durable Object storage and the examples of ebff1d1, with today's package.
+// The Durable Object storage and the examples of releases, with today's package.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -10,20 +10,12 @@ import { Nodes, Runtime, SECRET, TOKEN, bundle, eventually, killAll, newDirector
 
 afterEach(killAll);
 
-const FROZEN = path("../../../tests/frozen/ebff1d1/javascript");
-
-test("three objects of ebff1d1 resume their seats, and have all data", async () => {
-  const probe = new Probe({ objects: true, sessionGrace: 60_000 });
-  await run("tar", ["-xzf", path("../../../tests/fixtures/ebff1d1/objects.tar.gz"), "-C", probe.directory]);
-  await probe.start();
-  await Promise.all([1, 2, 3].map((seat) => probe.reaches(seat, "voting")));
-  assert.deepEqual(await probe.do("check", JSON.parse(readFileSync(`${probe.directory}/expected.json`))), []);
-});
+const frozen = (release) => path(`../../../tests/frozen/${release}/javascript`);
 
 /** Starts the seats of a frozen example, and puts a key. */
-async function serves(example, seats, { query = "", env = {} }) {
+async function serves(release, example, seats, { query = "", env = {} }) {
   const project = newDirectory();
-  cpSync(`${FROZEN}/workers`, project, { recursive: true });
+  cpSync(`${frozen(release)}/workers`, project, { recursive: true });
   mkdirSync(`${project}/node_modules`);
   symlinkSync(path("../../pkg"), `${project}/node_modules/paxoskv`);
   const runtime = new Runtime(bundle(`${project}/${example}/worker.js`), { env: { API_TOKEN: TOKEN, ...env } });
@@ -33,18 +25,29 @@ async function serves(example, seats, { query = "", env = {} }) {
   assert.equal((await runtime.request("PUT", "/keys/k", "v")).won, true);
 }
 
-test("the example of three objects runs", () => serves("three-objects", [1, 2, 3], { query: "?bootstrap" }));
+for (const release of ["ebff1d1", "25931697"]) {
+  test(`three objects of ${release} resume their seats, and have all data`, async () => {
+    const probe = new Probe({ objects: true, sessionGrace: 60_000 });
+    await run("tar", ["-xzf", path(`../../../tests/fixtures/${release}/objects.tar.gz`), "-C", probe.directory]);
+    await probe.start();
+    await Promise.all([1, 2, 3].map((seat) => probe.reaches(seat, "voting")));
+    assert.deepEqual(await probe.do("check", JSON.parse(readFileSync(`${probe.directory}/expected.json`))), []);
+  });
 
-test("the example of a third vote runs", async () => {
-  const { options } = await Nodes.start();
-  await serves("third-vote", [3], { env: { NODES: options.ws.join(), CLUSTER_SECRET: SECRET } });
-});
+  test(`${release}'s example of three objects runs`, () =>
+    serves(release, "three-objects", [1, 2, 3], { query: "?bootstrap" }));
 
-test("the entry has the names of ebff1d1", async () => {
-  const [cwd, { workerd }] = [newDirectory(), JSON.parse(readFileSync(`${FROZEN}/api.json`))];
-  symlinkSync(path("../../node_modules"), `${cwd}/node_modules`);
-  writeFileSync(`${cwd}/api.ts`, programOf([[path("../../pkg/workerd.js"), workerd]]));
-  writeFileSync(`${cwd}/tsconfig.json`, JSON.stringify({ extends: path("tsconfig.json"), include: ["api.ts"] }));
-  const { stdout, code } = await run(path("../../node_modules/.bin/tsc"), [], { cwd }).catch((error) => error);
-  assert.equal(code, undefined, stdout);
-});
+  test(`${release}'s example of a third vote runs`, async () => {
+    const { options } = await Nodes.start();
+    await serves(release, "third-vote", [3], { env: { NODES: options.ws.join(), CLUSTER_SECRET: SECRET } });
+  });
+
+  test(`the entry has the names of ${release}`, async () => {
+    const [cwd, { workerd }] = [newDirectory(), JSON.parse(readFileSync(`${frozen(release)}/api.json`))];
+    symlinkSync(path("../../node_modules"), `${cwd}/node_modules`);
+    writeFileSync(`${cwd}/api.ts`, programOf([[path("../../pkg/workerd.js"), workerd]]));
+    writeFileSync(`${cwd}/tsconfig.json`, JSON.stringify({ extends: path("tsconfig.json"), include: ["api.ts"] }));
+    const { stdout, code } = await run(path("../../node_modules/.bin/tsc"), [], { cwd }).catch((error) => error);
+    assert.equal(code, undefined, stdout);
+  });
+}
