@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use paxoskv_core::wire::{Op, Outcome};
+use paxoskv_core::wire::{Message, Op, Outcome};
 use paxoskv_core::{Error, Lease};
 
 use crate::rules::needs;
@@ -70,6 +70,21 @@ fn readings_survive_a_step_of_the_local_clock_and_a_sleep() {
     let mut slept = with_ahead(World::default(), &[2, 3]);
     (1..=3).for_each(|seat| *slept.ahead.entry(seat).or_default() += 2 * HOUR);
     assert!(lasts_as_requested(slept, 1));
+}
+
+#[test]
+fn a_long_wait_for_a_reading_does_not_lengthen_a_duration() {
+    let mut world = World::new();
+    world.arrives = Some(|_, _, message| !matches!(message, Message::ClockQuery { .. }));
+    world.start(1);
+    world.link_all(&[1, 2, 3]);
+    world.pass(10);
+    world.arrives = None;
+    let first = world.call(1, Op::Clock {}, Some(5));
+    while world.outcome(first).is_none() {
+        world.pass_milliseconds(20);
+    }
+    assert!(lasts_as_requested(world, 1));
 }
 
 #[test]

@@ -36,6 +36,8 @@ struct Voter {
     /// The unanswered query, and when it was first sent. It is repeated unchanged, so that a slow reply still counts.
     query: Option<(QueryId, Moment)>,
     reading: Option<Reading>,
+    /// The uncertainty of its last reply, which is about a round trip.
+    uncertainty: Duration,
     /// Whether its skew has been logged.
     is_skewed: bool,
 }
@@ -108,7 +110,8 @@ impl QuorumClock {
         }
         for &link in electorate.voter_links() {
             if self.voters.iter().all(|voter| voter.link != link) {
-                let mut voter = Voter { link, query: None, reading: None, is_skewed: false };
+                let mut voter =
+                    Voter { link, query: None, reading: None, uncertainty: Duration::ZERO, is_skewed: false };
                 voter.send_query(cx);
                 self.voters.push(voter);
             }
@@ -120,6 +123,13 @@ impl QuorumClock {
         for voter in &mut self.voters {
             let Some((_, asked)) = voter.query.take_if(|(sent, _)| *sent == query) else { continue };
             let reading = Reading { unix: Duration::from_millis(unix_ms), asked, answered: cx.now };
+            let (earliest, latest) = reading.bounds(cx);
+            let usual = std::mem::replace(&mut voter.uncertainty, latest.saturating_sub(earliest));
+            if voter.uncertainty > usual.saturating_mul(2).max(TOLERANCE) {
+                // The query may have gone unanswered for days, as a spare's does, and keys would last that much longer.
+                voter.send_query(cx);
+                return true;
+            }
             let skew = reading.skew(cx);
             let is_skewed = skew > Counters::MAX_CLOCK_SKEW;
             if is_skewed && !voter.is_skewed {
