@@ -165,6 +165,8 @@ const BY_STEPS: &[&str] = &[
     "unknown_sessions_are_gone",
     "claims_avoid_late_ends",
     "releases_end_whole_claims",
+    "thieves_spare_waiters",
+    "remote_holders_learn_of_theft",
     "releases_keep_other_claims",
     "further_claims_renew",
     "requests_announce_intents",

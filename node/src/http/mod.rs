@@ -23,6 +23,8 @@ mod body;
 mod cluster_id;
 mod condition;
 mod cors;
+#[cfg(test)]
+mod ended_writes;
 mod held;
 mod holders;
 mod keep_alive;
