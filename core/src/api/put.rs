@@ -2,8 +2,11 @@
 
 use std::future::IntoFuture;
 use std::mem::take;
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use futures::future::{Either, select};
 
 use super::argument::IntoKey;
 use super::call::{
@@ -184,7 +187,7 @@ impl Put {
         for session in self.leases.iter().filter_map(Lease::session) {
             let has_ended = match session.has_ttl() {
                 true => renewal::read(&call, session).await?.is_none(),
-                false => call.state(Op::Get { id: session.lease().end() }).await?.found.is_some(),
+                false => is_reported_ended(&call, session, call.key_id(self.target.clone())?).await?,
             };
             if has_ended {
                 return Err(Error::LeaseEnded);
@@ -242,6 +245,15 @@ impl Put {
             Mode::Mutable => put(&call, id, entry.into_mutable(), None).await,
             Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable())).await,
         }
+    }
+}
+
+/// The end of a session without a TTL can only be awaited. This waits for as long as a read of `id` takes.
+async fn is_reported_ended(call: &Call, session: SessionId, id: KeyId) -> Result<bool, Error> {
+    let lease = session.lease();
+    match select(pin!(call.ended(&lease)), pin!(call.state(Op::Get { id }))).await {
+        Either::Left((ended, _)) => ended.map(|()| true),
+        Either::Right((read, _)) => read.map(|_| false),
     }
 }
 

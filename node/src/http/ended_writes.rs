@@ -17,7 +17,8 @@ const DELAY: Duration = Duration::from_millis(20);
 
 async fn put(node: Cluster, target: &str) -> StatusCode {
     let budget = Budget::new(1_024, &Settings::default(), Uses { http: true, libp2p: false }).http;
-    let routes = TowerToHyperService::new(super::routes(node, None, 1_024, Vec::new(), budget, Tls::default()));
+    let routes =
+        TowerToHyperService::new(super::routes(node, None, 1_024, Vec::new(), budget, Tls::default()));
     let request = Request::put(format!("/v1/kv/{target}")).header(header::HOST, "localhost");
     routes.call(request.body(Body::from("1")).unwrap()).await.unwrap().status()
 }

@@ -70,7 +70,7 @@ fn lease_failure(error: Error, key: &str, leases: &LeaseArgs) -> Failure {
         _ if error != Error::LeaseEnded => return error.into(),
         None => "its session has ended; use a new one".into(),
         Some(parent) if leases.bound_to_session.is_none() && !leases.ephemeral => {
-            format!("{parent}, the --bound-to key, is vacant or its value has ended; put that key first")
+            format!("{parent}, the key that it is bound to, is vacant; put that key first")
         }
         Some(parent) => format!("its session has ended, or {parent}, the --bound-to key, is vacant"),
     };
