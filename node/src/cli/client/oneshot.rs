@@ -196,5 +196,7 @@ pub(crate) async fn explain(node: &NativeNode, failure: Failure, addresses: &[St
     {
         return refused.into();
     }
-    Failure { message: unreachable.to_string(), code: "NoQuorum", ..failure }
+    // A handshake may have failed during the probes.
+    let message = node.tls_failure().unwrap_or_else(|| unreachable.to_string());
+    Failure { message, code: "NoQuorum", ..failure }
 }

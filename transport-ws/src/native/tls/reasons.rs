@@ -5,8 +5,8 @@ use rustls::CertificateError;
 use super::identity::date_problem;
 
 /// The libraries report a short RSA key like a wrong one.
-pub(super) const BAD_SIGNATURE: &str = "the certificate is not trusted, because no known key of its issuer verifies \
-    it: give the issuer's current certificate with --ca-file; an RSA key needs at least 2048 bits";
+pub(super) const BAD_SIGNATURE: &str = "the certificate is not trusted: neither --ca-file nor the system trusts its \
+    issuer's key, or that is RSA below 2048 bits; give the issuer's current certificate with --ca-file";
 
 const UNSUPPORTED_SIGNATURE: &str = "an issuer signs with an algorithm that PaxosKV does not support, such as ECDSA \
     P-521, Ed448 or SHA-1: have the chain signed with P-256, P-384 or RSA and SHA-256 or SHA-384, or with Ed25519";
