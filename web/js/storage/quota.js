@@ -57,20 +57,25 @@ export async function defaultQuota(plan) {
 }
 
 /**
- * Returns a function that measures the largest store that fits in a data directory.
+ * Measures the largest store that fits in a data directory. The result returns the last measurement and starts the
+ * next, which runs after the replica's turn.
  *
  * @param {string} directory
  */
 export function diskCapacity(directory) {
   /** @type {number | undefined} */
   let bytes;
-  return () => {
+  const measure = () => {
     try {
       const next = Math.ceil(spaceIn(directory) / DISK_SHARE);
       if (bytes === undefined || Math.abs(next - bytes) > bytes / SMALL_CHANGE) bytes = next;
     } catch {
       // The runtime or the file system reports no space, so any earlier measurement stands.
     }
+  };
+  measure();
+  return () => {
+    queueMicrotask(measure);
     return bytes;
   };
 }
