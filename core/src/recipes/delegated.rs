@@ -16,8 +16,7 @@ use super::shared::is_waiting_at_gate;
 pub use super::taking::Otherwise;
 use super::tenure::Tenure;
 use crate::api::call::{Call, Caller, Limit};
-use crate::api::{Attached, Cluster, Found, Session};
-use crate::codec::{Head, Reader};
+use crate::api::{Attached, Cluster, Session};
 use crate::rules::Rules;
 use crate::types::{Effect, Error, Lease, SessionId, Value};
 
@@ -31,9 +30,6 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a
 /// put whose lease has ended cannot win.
 const UNWATCHED: Duration = Duration::from_millis(100);
-
-/// The first field in the label of a session that was opened for a remote client.
-const REMOTE_LABEL: &str = "http";
 
 /// What a client requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -235,19 +231,6 @@ impl Waiter<'_> {
         }
         Ok(false)
     }
-}
-
-/// Whether an entry is attached to a session that was opened for a remote client.
-pub(super) async fn is_remote(call: &Call, found: &Found) -> Result<bool, Error> {
-    let is_enabled = Rules::of_thread().remote_holders_learn_of_theft();
-    let Some(session) = found.owner().filter(|session| session.has_ttl() && is_enabled) else {
-        return Ok(false);
-    };
-    let info = call.cluster.session_info(session).due(call.due).await?;
-    Ok(info.and_then(|info| info.label).is_some_and(|label| {
-        let mut label = Reader::new(label.cbor());
-        matches!(label.head(), Ok(Head::Map(_))) && label.text().is_ok_and(|field| field == REMOTE_LABEL)
-    }))
 }
 
 /// Closes a client's TTL session. Returns `false` if there is none.

@@ -6,13 +6,16 @@
 //! A remote client learns of a loss only when a renewal fails. So its session also ends if its request may have been
 //! granted in the meantime.
 
-use super::delegated::is_remote;
 use super::shared::{gate, holders, sharers};
 use crate::api::Found;
 use crate::api::call::Call;
+use crate::codec::{Head, Reader};
 use crate::rules::Rules;
 use crate::types::{Error, KeyId, Lease};
 use crate::wire::Op;
+
+/// The first field in the label of a session that was opened for a remote client.
+const REMOTE_LABEL: &str = "http";
 
 /// One request's right to evict others.
 pub(super) struct Thief<'a> {
@@ -78,6 +81,19 @@ impl<'a> Thief<'a> {
         let opener = found.owner()?.opener_latch();
         found.claim_latch().filter(|latch| Some(latch) != opener.as_ref())
     }
+}
+
+/// Whether an entry is attached to a session that was opened for a remote client.
+async fn is_remote(call: &Call, found: &Found) -> Result<bool, Error> {
+    let is_enabled = Rules::of_thread().remote_holders_learn_of_theft();
+    let Some(session) = found.owner().filter(|session| session.has_ttl() && is_enabled) else {
+        return Ok(false);
+    };
+    let info = call.cluster.session_info(session).due(call.due).await?;
+    Ok(info.and_then(|info| info.label).is_some_and(|label| {
+        let mut label = Reader::new(label.cbor());
+        matches!(label.head(), Ok(Head::Map(_))) && label.text().is_ok_and(|field| field == REMOTE_LABEL)
+    }))
 }
 
 /// Ends a holder's session, and the stand-in that may hold the claim for it.

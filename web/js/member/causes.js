@@ -8,7 +8,7 @@ export const isAboutLimit = (error) => ["StoreFull", "TooLarge"].includes(error?
 /**
  * Extends an error's message. If the node cannot answer, the error stays as it is.
  *
- * @param {import("../glue.js").Node} core
+ * @param {{ explain(code: string, message: string): unknown }} core
  * @param {Error & { code: string }} error
  */
 export async function addCause(core, error) {

@@ -13,7 +13,7 @@ use std::io::{self, Write};
 use bytesize::ByteSize;
 use paxoskv::json;
 use paxoskv::json::ordered::{Json, object, objects};
-use paxoskv::{Chosen, Found, Listed, SavedKey, SeatStatus, SessionId, Status, Usage};
+use paxoskv::{Chosen, Found, SavedKey, SeatStatus, SessionId, Status, Usage};
 use paxoskv_core::Health;
 
 use super::args::CallArgs;
@@ -90,14 +90,6 @@ pub(crate) fn default(cbor: &[u8], as_json: bool) -> String {
         return json::display(cbor);
     }
     object!({ "value": Json::from_cbor(cbor), "generation": Json::Null }).to_string()
-}
-
-/// A key in a listing.
-pub(crate) fn listed(listed: &Listed, as_json: bool) -> String {
-    if !as_json {
-        return json::display_key(listed.key.cbor());
-    }
-    objects::listed(listed).to_string()
 }
 
 /// A key in a backup.

@@ -9,7 +9,7 @@ use rustls::server::ParsedCertificate;
 use rustls::{AlertDescription, CertificateError, Error, RootCertStore};
 use webpki::EndEntityCert;
 
-use super::identity::{Identity, date_problem};
+use super::identity::Identity;
 use super::{provider, reasons};
 
 type Certificate = CertificateDer<'static>;
@@ -68,7 +68,8 @@ pub(super) fn chain_problem(
 ) -> Option<&'static str> {
     let (now, certificate) = (UnixTime::now(), &chain[0]);
     let error = verify(certificate, &chain[1..], roots.unwrap_or(&RootCertStore::empty()), now);
-    if let Some(why) = verify(certificate, &[], &RootCertStore::empty(), now).as_ref().and_then(date_problem)
+    if let Some(why) =
+        verify(certificate, &[], &RootCertStore::empty(), now).as_ref().and_then(reasons::date_problem)
     {
         return Some(why);
     }

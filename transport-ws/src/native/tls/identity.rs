@@ -7,7 +7,7 @@ use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_na
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
+use rustls::{Error, RootCertStore, ServerConfig};
 
 use super::files::{Load, Pem};
 use super::{TlsError, provider, reasons};
@@ -64,20 +64,7 @@ fn check_dates(certificate: &CertificateDer<'_>) -> Result<(), &'static str> {
         verify_server_cert_signed_by_trust_anchor(&parsed, &RootCertStore::empty(), &[], UnixTime::now(), &[])
     });
     match verified {
-        Err(Error::InvalidCertificate(error)) => date_problem(&error).map_or(Ok(()), Err),
+        Err(Error::InvalidCertificate(error)) => reasons::date_problem(&error).map_or(Ok(()), Err),
         _ => Ok(()),
-    }
-}
-
-/// Describes an error about the validity period, without the current time, so that repeats can be recognised.
-pub(super) fn date_problem(error: &CertificateError) -> Option<&'static str> {
-    match error {
-        CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-            Some("the certificate has expired: renew it")
-        }
-        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-            Some("the certificate is not valid yet: check the clocks")
-        }
-        _ => None,
     }
 }

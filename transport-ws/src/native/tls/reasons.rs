@@ -2,8 +2,6 @@
 
 use rustls::CertificateError;
 
-use super::identity::date_problem;
-
 /// The libraries report a short RSA key like a wrong one.
 pub(super) const BAD_SIGNATURE: &str = "the certificate is not trusted: neither --ca-file nor the system trusts its \
     issuer's key, or that is RSA below 2048 bits; give the issuer's current certificate with --ca-file";
@@ -27,6 +25,19 @@ pub(super) fn describe(error: &CertificateError) -> &'static str {
         }
         CertificateError::Other(other) => other.0.downcast_ref().map_or(UNKNOWN, describe_webpki),
         _ => date_problem(error).unwrap_or(UNKNOWN),
+    }
+}
+
+/// Describes an error about the validity period, without the current time, so that repeats can be recognised.
+pub(super) fn date_problem(error: &CertificateError) -> Option<&'static str> {
+    match error {
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
+            Some("the certificate has expired: renew it")
+        }
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+            Some("the certificate is not valid yet: check the clocks")
+        }
+        _ => None,
     }
 }
 
