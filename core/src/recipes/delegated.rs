@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use futures::future::{Either, select};
 
+use super::holders::is_waiting_at_gate;
 use super::holding::Holding;
 use super::intent::is_intent;
-use super::shared::is_waiting_at_gate;
 pub use super::taking::Otherwise;
 use super::tenure::Tenure;
 use crate::api::call::{Call, Caller, Limit};

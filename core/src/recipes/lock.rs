@@ -3,10 +3,11 @@
 use std::future::IntoFuture;
 use std::pin::pin;
 
+use super::holders::{BUCKET, holder, sharer};
 use super::holding::{Holding, Try, holding};
 use super::release::release;
-use super::shared::{Shareable, holder, sharer};
-use super::taking::{BUCKET, Otherwise, request, take};
+use super::shared::Shareable;
+use super::taking::{Otherwise, request, take};
 use super::tenure::{Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Cluster, IntoValue, Keys, Put};

@@ -27,6 +27,7 @@ mod barrier;
 #[doc(hidden)]
 pub mod delegated;
 mod election;
+mod holders;
 mod holding;
 mod intent;
 mod lock;

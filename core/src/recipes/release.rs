@@ -1,7 +1,7 @@
 //! Releasing a lock or leadership on behalf of a session, from any node.
 
+use super::holders::{gate, holders};
 use super::intent::withdraw;
-use super::shared::{gate, holders};
 use crate::api::call::Call;
 use crate::api::{Found, release_opener};
 use crate::types::{Bucket, Error, Generation, Key, KeyId, SessionId};

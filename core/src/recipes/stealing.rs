@@ -6,7 +6,7 @@
 //! A remote client learns of a loss only when a renewal fails. So its session also ends if its request may have been
 //! granted in the meantime.
 
-use super::shared::{gate, holders, sharers};
+use super::holders::{gate, holders, sharers};
 use crate::api::Found;
 use crate::api::call::Call;
 use crate::codec::{Head, Reader};

@@ -8,6 +8,7 @@ use std::task::Poll;
 use futures::StreamExt;
 use futures::future::{Either, select};
 
+use super::holders::BUCKET;
 use super::holding::{Holding, Opened, Try, wait_for};
 use super::stealing::Thief;
 use super::tenure::Tenure;
@@ -15,9 +16,6 @@ use crate::api::Put;
 use crate::api::call::Call;
 use crate::types::{Bucket, Effect, Error, Key, KeyId, Value};
 use crate::wire::{Op, Turn};
-
-/// The system bucket for locks.
-pub(super) const BUCKET: &str = "$lock";
 
 /// What to do if someone else holds the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
