@@ -42,6 +42,10 @@ impl Message {
         )
     }
 
+    pub(crate) fn is_of_sync(&self) -> bool {
+        matches!(self, Self::Sync { .. } | Self::Synced { .. } | Self::AskReport { .. } | Self::Report { .. })
+    }
+
     /// Returns the query that this message answers, if it is an acceptor's reply.
     pub fn replies_to(&self) -> Option<QueryId> {
         match self {

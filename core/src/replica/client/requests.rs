@@ -84,6 +84,16 @@ fn runs_once(cx: &Context, op: &Op) -> bool {
     }
 }
 
+/// Only a first try gets an offer, so that only one seat gives out the spare revisions.
+fn spare_revisions(cx: &Context, op: &Op) -> Option<u16> {
+    match *op {
+        Op::Set { is_retry, skipped, spare, .. } if !is_retry || !cx.rules.only_first_tries_carry() => {
+            Some(spare.min(skipped))
+        }
+        _ => None,
+    }
+}
+
 impl Requests {
     /// Validates a request and starts to execute it.
     pub(crate) fn start(
@@ -181,13 +191,7 @@ impl Requests {
         if self.waiting.len() >= request_limit(cx, &op) {
             return Err(failed(Error::Overloaded { limit: cx.settings.max_requests as u64 }));
         }
-        // Only a first try gets an offer, so that only one seat gives out the spare revisions.
-        let spare = match op {
-            Op::Set { is_retry, skipped, spare, .. } if !is_retry || !cx.rules.only_first_tries_carry() => {
-                Some(spare.min(skipped))
-            }
-            _ => None,
-        };
+        let spare = spare_revisions(cx, &op);
         match op {
             Op::Put { id, entry, within, turn } => {
                 check_id(cx, &id).map_err(failed)?;

@@ -76,13 +76,7 @@ impl Replica {
             self.handle_pause(from, message);
         } else if matches!(message, Message::Scan { .. } | Message::Scanned { .. }) {
             self.handle_scan(from, message);
-        } else if matches!(
-            message,
-            Message::Sync { .. }
-                | Message::Synced { .. }
-                | Message::AskReport { .. }
-                | Message::Report { .. }
-        ) {
+        } else if message.is_of_sync() {
             self.handle_sync(from, message);
         } else if let Some(link) = from.link {
             match replace(message, Message::Goodbye {}) {

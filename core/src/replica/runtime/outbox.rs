@@ -165,21 +165,6 @@ impl Outbox {
     /// Whether a message is a statement of this seat that must be held until the state behind it is durable.
     pub(crate) fn needs_durability(&self, message: &Message) -> bool {
         match message {
-            Message::Promise { .. }
-            | Message::Accepted { .. }
-            | Message::Fenced { .. }
-            | Message::Synced { .. }
-            | Message::Report { .. }
-            | Message::Scanned { .. }
-            | Message::Paused { .. }
-            | Message::LearnedPage { .. }
-            | Message::RevisedPage { .. }
-            | Message::Digests { .. }
-            | Message::HeartbeatAck { .. }
-            | Message::RelayedHeartbeatAck { .. }
-            // The asking seat counts its own suspicion.
-            | Message::SuspicionQuery { .. }
-            | Message::SuspicionReply { .. } => self.rules.persist_before_answer(),
             Message::Voted { .. } => self.rules.shared_votes_are_durable(),
             Message::State { .. } => self.rules.persist_before_answer() && self.rules.seal_before_state(),
             Message::ReadReply { .. } => self.rules.persist_before_answer() && self.rules.durable_reads(),
@@ -187,56 +172,7 @@ impl Outbox {
             Message::Accept { register, .. } if Bootstrap::decides(&register.id) => {
                 self.rules.one_bootstrap_per_founder()
             }
-            Message::Hello { .. }
-            | Message::Refuse { .. }
-            | Message::Removed { .. }
-            | Message::Runs { .. }
-            | Message::Waiting { .. }
-            | Message::Copying {}
-            | Message::Voting { .. }
-            | Message::Goodbye {}
-            | Message::Ping { .. }
-            | Message::Pong { .. }
-            | Message::Probe {}
-            | Message::Isolated {}
-            | Message::Receiving {}
-            | Message::Addresses { .. }
-            | Message::Part { .. }
-            | Message::Prepare { .. }
-            | Message::PrepareRevision { .. }
-            | Message::DecidedRevision { .. }
-            | Message::SwapsEnabled {}
-            | Message::OlderSeats { .. }
-            | Message::Quotas { .. } | Message::CopyAge { .. }
-            | Message::Limits { .. }
-            | Message::Contended { .. } | Message::Queued { .. }
-            | Message::Accept { .. }
-            | Message::ShareVote { .. }
-            | Message::Read { .. }
-            | Message::Scan { .. }
-            | Message::Rejected { .. }
-            | Message::Stale { .. }
-            | Message::Decided { .. }
-            | Message::Chosen { .. }
-            | Message::Forward { .. }
-            | Message::Fence { .. }
-            | Message::Sync { .. }
-            | Message::AskReport { .. }
-            | Message::AskState {}
-            | Message::AskStatePart { .. }
-            | Message::Pause { .. }
-            | Message::Bind { .. }
-            | Message::Response { .. }
-            | Message::Pull { .. }
-            | Message::Compare { .. }
-            | Message::Fetch { .. }
-            | Message::Heartbeat { .. }
-            | Message::RelayedHeartbeat { .. }
-            | Message::Left { .. }
-            | Message::ClockQuery { .. }
-            | Message::ClockReply { .. }
-            | Message::Request { .. }
-            | Message::Cancel { .. } => false,
+            _ => depends_on_store(message) && self.rules.persist_before_answer(),
         }
     }
 
@@ -368,5 +304,81 @@ impl Outbox {
 
     pub(crate) fn next(&mut self) -> Option<Output> {
         self.outputs.pop_front()
+    }
+}
+
+/// Whether a message always says something about its sender's store. There is no wildcard, so that each new message
+/// needs a decision.
+fn depends_on_store(message: &Message) -> bool {
+    match message {
+        Message::Promise { .. }
+        | Message::Accepted { .. }
+        | Message::Voted { .. }
+        | Message::ReadReply { .. }
+        | Message::State { .. }
+        | Message::Fenced { .. }
+        | Message::Synced { .. }
+        | Message::Report { .. }
+        | Message::Scanned { .. }
+        | Message::Paused { .. }
+        | Message::LearnedPage { .. }
+        | Message::RevisedPage { .. }
+        | Message::Digests { .. }
+        | Message::HeartbeatAck { .. }
+        | Message::RelayedHeartbeatAck { .. }
+        // The asking seat counts its own suspicion.
+        | Message::SuspicionQuery { .. }
+        | Message::SuspicionReply { .. } => true,
+        Message::Hello { .. }
+        | Message::Refuse { .. }
+        | Message::Removed { .. }
+        | Message::Runs { .. }
+        | Message::Waiting { .. }
+        | Message::Copying {}
+        | Message::Voting { .. }
+        | Message::Goodbye {}
+        | Message::Ping { .. }
+        | Message::Pong { .. }
+        | Message::Probe {}
+        | Message::Isolated {}
+        | Message::Receiving {}
+        | Message::Addresses { .. }
+        | Message::Part { .. }
+        | Message::Prepare { .. }
+        | Message::PrepareRevision { .. }
+        | Message::DecidedRevision { .. }
+        | Message::SwapsEnabled {}
+        | Message::OlderSeats { .. }
+        | Message::Quotas { .. }
+        | Message::CopyAge { .. }
+        | Message::Limits { .. }
+        | Message::Contended { .. } | Message::Queued { .. }
+        | Message::Accept { .. }
+        | Message::ShareVote { .. }
+        | Message::Read { .. }
+        | Message::Scan { .. }
+        | Message::Rejected { .. }
+        | Message::Stale { .. }
+        | Message::Decided { .. }
+        | Message::Chosen { .. }
+        | Message::Forward { .. }
+        | Message::Fence { .. }
+        | Message::Sync { .. }
+        | Message::AskReport { .. }
+        | Message::AskState {}
+        | Message::AskStatePart { .. }
+        | Message::Pause { .. }
+        | Message::Bind { .. }
+        | Message::Response { .. }
+        | Message::Pull { .. }
+        | Message::Compare { .. }
+        | Message::Fetch { .. }
+        | Message::Heartbeat { .. }
+        | Message::RelayedHeartbeat { .. }
+        | Message::Left { .. }
+        | Message::ClockQuery { .. }
+        | Message::ClockReply { .. }
+        | Message::Request { .. }
+        | Message::Cancel { .. } => false,
     }
 }
