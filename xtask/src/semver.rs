@@ -64,7 +64,7 @@ pub(crate) fn check() -> Result<(), String> {
             comparisons.push(compare);
         }
     }
-    run_all(comparisons, 1)
+    run_all(comparisons, std::thread::available_parallelism().map_or(1, usize::from))
 }
 
 impl Platform {
