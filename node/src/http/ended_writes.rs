@@ -27,15 +27,21 @@ async fn put(node: Cluster, target: &str) -> StatusCode {
 async fn a_set_that_races_an_erase_is_no_conflict() {
     let cluster = TestCluster::with_settings(3, 1, Settings::default()).await;
     cluster.delay(DELAY);
-    for step in 0..16 {
-        let key = format!("k{step}");
-        cluster.node(3).set(&key, &0).await.unwrap();
-        let set = async {
-            sleep(DELAY * step / 4).await;
-            put(cluster.node(1), &format!("{key}?set")).await
-        };
-        let (status, _) = tokio::join!(set, cluster.node(2).erase(&key).into_future());
-        assert!(matches!(status, StatusCode::OK | StatusCode::GATEWAY_TIMEOUT), "step {step}: {status}");
+    let sets = async |seat| {
+        for step in 0..30 {
+            sleep(DELAY * (step % 5) / 2).await;
+            let status = put(cluster.node(seat), "k?set").await;
+            assert!(matches!(status, StatusCode::OK | StatusCode::GATEWAY_TIMEOUT), "{status}");
+        }
+    };
+    let erases = async {
+        for seat in (1..=3).cycle() {
+            cluster.node(seat).erase("k").await.unwrap();
+        }
+    };
+    tokio::select! {
+        _ = futures::future::join_all([1, 2, 3].map(sets)) => {}
+        () = erases => {}
     }
 }
 
