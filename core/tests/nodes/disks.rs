@@ -71,7 +71,7 @@ fn every_node_names_the_seat_whose_disk_is_full() {
     let observer = world.observer();
     disk.quota.set(1_000);
     world.pass(Duration::from_secs(2));
-    for node in seats.iter().chain([&observer]).cloned() {
+    for node in seats.iter().cloned().chain([observer.clone()]) {
         let error = world.run(node.put("key", &"x".repeat(2_000))).unwrap_err();
         let text = world.run(async move { node.explain(&error).await });
         assert!(text.contains("seat 3 limits") && text.contains("free space on that disk"), "{text}");
