@@ -295,3 +295,25 @@ fn an_isolated_seat_delays_an_observers_ballot_once() {
         !at_once.iter().any(is_prepare) && later.iter().any(is_prepare)
     });
 }
+
+#[test]
+fn an_erase_that_its_second_seat_refuses_has_an_unknown_outcome() {
+    use paxoskv_core::wire::{Op, Outcome, write_frame};
+    use paxoskv_core::{Effect, Error, Lease};
+
+    let mut world = World::new();
+    world.start(4);
+    world.link_all(&[1, 2, 3, 4]);
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Response { .. }));
+    let call = world.call(4, Op::End { lease: Lease::Latch { nonce: [1; 16] } }, None);
+    for message in crate::rules::sent_by(&mut world, 4, |world| world.pass(3)) {
+        let Message::Request { number, .. } = message else { continue };
+        let outcome = Outcome::Failed { error: Error::Overloaded { limit: 1 } };
+        let refusal = write_frame(&[Message::Response { number, outcome }]);
+        (1..=3).for_each(|seat| world.frame(seat, 4, refusal.clone()));
+    }
+    assert_eq!(
+        world.outcome(call),
+        Some(&Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } })
+    );
+}

@@ -176,6 +176,7 @@ impl Call {
                 Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { .. },
                 Outcome::Failed { error: Error::Overloaded { .. } },
             ) => self.hedges > 0 || self.sent > self.void.saturating_add(1) || compat::needs_swaps(&self.op),
+            (Op::End { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => true,
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
                 self.sent > self.void.saturating_add(1) && cx.rules.full_means_no_effect()
             }
