@@ -35,7 +35,7 @@
 //! bootstrap, even if the only alternative is a slow seat. A seat with a hung disk still answers pings, so a seat also
 //! sends Isolated to observers once no quorum has acknowledged an echo for 5 s plus four recent reply times.
 //!
-//! A seat that receives hundreds of messages during a probe gives the quorum at least 64 ms.
+//! A seat that receives hundreds of messages during a probe gives the quorum at least 64 ms beyond its distance.
 
 use std::time::Duration;
 
@@ -349,8 +349,9 @@ impl Probes {
             return None;
         }
         if !self.has_witnesses() && self.rules.slow_needs_witnesses() {
-            if self.received >= BACKLOG && now < self.started + BACKLOG_GRACE {
-                self.due = Some(self.started + BACKLOG_GRACE);
+            let backlog_until = self.started + self.quorum_distance().map_or(0, micros) + BACKLOG_GRACE;
+            if self.received >= BACKLOG && now < backlog_until {
+                self.due = Some(backlog_until);
                 return None;
             }
             self.lacks_answers = true;
