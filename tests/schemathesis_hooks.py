@@ -22,6 +22,10 @@ def filter_failure(context, failure, case, response):
     # Nor that a claim takes `timeout` only with a short `wait`.
     if "timeout" in (case.query or {}) and response.status_code == 400 and "use wait to limit" in response.text:
         return False
+    # Nor that a listing takes only one of these.
+    has_both = all(name in (case.query or {}) for name in ("consistent", "local"))
+    if has_both and response.status_code == 400 and "both consistent and local" in response.text:
+        return False
     if not any(name in (case.headers or {}) for name in ("If-Match", "If-None-Match")):
         return True
     # OpenAPI cannot express that parameters exclude each other.

@@ -1,7 +1,7 @@
 //! Requests go around slow seats, and only around those. Node 4 is an observer. Time passes in steps of 20 ms.
 
 use paxoskv_core::wire::{Message, Op, Outcome, Turn, write_frame};
-use paxoskv_core::{CallId, Entry, Lease, RequestId, Roster, Value};
+use paxoskv_core::{CallId, Effect, Entry, Error, Lease, RequestId, Roster, Value};
 
 use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get, key, key_at, put};
@@ -298,15 +298,12 @@ fn an_isolated_seat_delays_an_observers_ballot_once() {
 
 #[test]
 fn an_erase_that_its_second_seat_refuses_has_an_unknown_outcome() {
-    use paxoskv_core::wire::{Op, Outcome, write_frame};
-    use paxoskv_core::{Effect, Error, Lease};
-
     let mut world = World::new();
     world.start(4);
     world.link_all(&[1, 2, 3, 4]);
     world.arrives = Some(|_, _, message| !matches!(message, Message::Response { .. }));
     let call = world.call(4, Op::End { lease: Lease::Latch { nonce: [1; 16] } }, None);
-    for message in crate::rules::sent_by(&mut world, 4, |world| world.pass(3)) {
+    for message in sent_by(&mut world, 4, |world| world.pass(3)) {
         let Message::Request { number, .. } = message else { continue };
         let outcome = Outcome::Failed { error: Error::Overloaded { limit: 1 } };
         let refusal = write_frame(&[Message::Response { number, outcome }]);

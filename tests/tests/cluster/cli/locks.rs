@@ -281,7 +281,8 @@ fn a_command_that_does_not_end_is_killed_before_the_next_holder_can_start() {
     let grace = ["--session-grace", "300ms"];
     let mut cluster = Cluster::up(&grace);
     let at = [1, 2, 3].map(|seat| cluster.address(seat)).join(",");
-    let script = "trap 'echo asked' TERM; echo ready; while :; do echo; sleep 0.01; done";
+    // The shell would report that its `sleep` was terminated.
+    let script = "exec 2>/dev/null; trap 'echo asked' TERM; echo ready; while :; do echo; sleep 0.01; done";
     let command = ["--", "sh", "-c", script];
     let lock = [&["lock", "printer", "--at", &at], grace.as_slice(), &command].concat();
     let lock = Process::start(&lock, b"");

@@ -43,7 +43,7 @@ fn listings_without_a_quorum_are_marked_or_fail() {
             "{stale:?}"
         );
         assert!(!local.out[0].contains("stale") && local.err.is_empty(), "{local:?}");
-        stale.done();
+        assert_eq!(stale.status, Some(0));
         consistent.failed(4);
     }
 }
