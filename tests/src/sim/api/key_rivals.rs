@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::pin::pin;
 
 use futures::future::{Either, select, try_join_all};
+use futures::{FutureExt, StreamExt};
+use paxoskv_core::SeatState;
 
 use super::{Checked, Run, SECOND};
 
@@ -28,6 +30,13 @@ impl Run {
 
     /// Clients that never pause get even shares of sets.
     pub(super) async fn check_set_rivals(&self) -> Checked {
+        // After a cut, a half-open link blocks a new one until it times out. Clients are not equal before that.
+        let is_linked = |seat| {
+            let status = self.at(seat).statuses().next().now_or_never().flatten();
+            status.is_some_and(|status| status.seats.iter().all(|seat| seat.state != SeatState::Lost))
+        };
+        self.bounded("the links between seats", 0, self.until(|| (1..=self.scenario.seats).all(is_linked)))
+            .await?;
         let shares = <[Cell<u64>; 5]>::default();
         // Only one of two regions has a quorum, so their clients are not equal.
         let mut equal = self.scenario.served();
