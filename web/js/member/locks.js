@@ -102,5 +102,6 @@ async function queryCluster(tab, timeout, signal, options) {
   const describe = (mode) => ({ key, owner, generation }) => ({ name: key, mode, clientId: clientOf(owner), fencingToken: generation });
   // A caller that wants a lock alone is listed while it waits for those that share it to leave.
   const alone = holders.filter(({ key }) => !sharers.some((sharer) => sharer.key === key));
-  return { held: [...alone.map(describe("exclusive")), ...sharers.map(describe("shared"))], pending, ...(stale && { stale }) };
+  const result = { held: [...alone.map(describe("exclusive")), ...sharers.map(describe("shared"))], pending };
+  return stale ? { ...result, stale } : result;
 }
