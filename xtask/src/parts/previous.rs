@@ -17,7 +17,6 @@ use crate::web;
 
 /// What the release's tree gets from today's: the product, and the installed tools.
 const LINKED: &[&str] = &[
-    "web/js",
     "web/pkg",
     "tests/rust-tabs/pkg",
     "web/node_modules",
@@ -44,6 +43,9 @@ fn tree() -> Result<PathBuf, String> {
             std::fs::remove_dir_all(tree.join(path)).ok();
             run(command("ln").arg("-s").arg(root().join(path)).arg(tree.join(path)))?;
         }
+        // The server of the wasm test runner does not follow links out of its directory.
+        empty_directory(&tree.join("web/js"))?;
+        run(command("cp").arg("-R").arg(root().join("web/js")).arg(tree.join("web")))?;
         Ok(tree)
     };
     TREE.get_or_init(lay_out).clone()
