@@ -1,4 +1,4 @@
-//! Who holds a lock, according to its keys. The module `shared` explains gates and places.
+//! Reads a lock's holders from its keys. The module `shared` explains gates and places.
 
 use crate::api::call::Call;
 use crate::api::{Found, Listed, State};
