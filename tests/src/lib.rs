@@ -18,7 +18,6 @@ mod previous;
 #[cfg(unix)]
 pub mod processes;
 pub mod sim;
-pub mod three;
 pub mod tls;
 
 /// The size of a search: `usual`, or `long` in the long tier, which sets `PAXOSKV_TEST_LONG`.
