@@ -174,22 +174,13 @@ impl Attempts {
     }
 
     /// Removes a request from its attempt. The attempt ends when it next advances, if nothing else needs it.
-    pub(super) fn cancel(&mut self, records: &mut Records, id: &KeyId, origin: Origin) {
+    pub(super) fn cancel(&mut self, records: &Records, id: &KeyId, origin: Origin) {
         let Some(slot) = records.find(id) else { return };
         let Some(attempt) = self.get_mut(slot) else { return };
-        let mut leases = Vec::new();
         for requests in [&mut attempt.pending, &mut attempt.queued] {
-            retain(requests, &mut |pending| {
-                if pending.origin == origin {
-                    leases.extend(pending.entry().into_iter().flat_map(|entry| entry.leases.clone()));
-                }
-                pending.origin != origin
-            });
+            retain(requests, &mut |pending| pending.origin != origin);
         }
         self.wake(slot);
-        for lease in leases {
-            self.stop_awaiting(records, slot, &lease);
-        }
     }
 
     /// Ends an attempt, and closes its key.
@@ -409,7 +400,7 @@ impl Attempts {
         self.end_waiters.of(end)
     }
 
-    /// Has an attempt woken when an end register is decided.
+    /// Has an attempt woken when an end register is decided. See [`release_unused_ends`](Self::release_unused_ends).
     pub(super) fn await_end(&mut self, records: &mut Records, slot: Slot, end: &KeyId) {
         let end = records.open(end);
         match self.running_mut(slot).filter(|attempt| !attempt.ends.contains(&end)) {
@@ -421,15 +412,31 @@ impl Attempts {
         }
     }
 
-    /// Stops waiting for the end of a lease, unless another request or the key's own entry names it.
-    fn stop_awaiting(&mut self, records: &mut Records, slot: Slot, lease: &Lease) {
-        let Some((end, attempt)) = records.find(&lease.end()).zip(self.running_mut(slot)) else { return };
+    /// Stops waiting for the ends of leases that neither a request nor the key's own entry names any more, however those
+    /// requests have left. A busy key's attempt never ends, and would otherwise pin a record for each of them.
+    ///
+    /// A surplus of a quarter is tolerated, so that the searches cost each request the same in a queue of any length.
+    pub(super) fn release_unused_ends(&mut self, records: &mut Records, slot: Slot) {
+        let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
+        // The leases that it is ending need not be named by any entry that this seat has.
+        if attempt.ends.is_empty() || matches!(attempt.stage, Stage::Ending) {
+            return;
+        }
         let held = records.get(slot).and_then(|record| record.held().entry());
         let requested = attempt.pending.iter().chain(&attempt.queued).filter_map(Pending::entry);
-        if !requested.chain(held).any(|entry| entry.leases.contains(lease)) {
-            attempt.ends.retain(|other| *other != end);
-            self.end_waiters.remove(records, end, slot);
+        let named = requested.chain(held).flat_map(|entry| &entry.leases);
+        let count = named.clone().count();
+        if attempt.ends.len() <= count + count / 4 {
+            return;
         }
+        let named: Set<Lease> = named.cloned().collect();
+        attempt.ends.retain(|end| {
+            let is_named = records.lease_of_end(*end).is_some_and(|lease| named.contains(&lease));
+            if !is_named {
+                self.end_waiters.remove(records, *end, slot);
+            }
+            is_named
+        });
     }
 
     /// Proposes the ends of these leases. The attempt waits until one of them is decided.

@@ -165,7 +165,7 @@ impl Registers {
 
     /// Removes a request that has timed out or was cancelled.
     pub(crate) fn cancel(&mut self, id: &KeyId, origin: Origin) {
-        self.attempts.cancel(&mut self.table.records, id, origin);
+        self.attempts.cancel(&self.table.records, id, origin);
     }
 
     /// Puts a permanent value on the cluster's behalf. Nobody is told the outcome.

@@ -52,6 +52,7 @@ enum Step {
 impl ProposerHandler<'_> {
     /// Advances a woken attempt: answers what can be answered, then takes the next step or ends the attempt.
     pub(crate) fn advance(&mut self, slot: Slot) {
+        self.attempts.release_unused_ends(self.records, slot);
         let Some(((attempt, rivals), record)) = self.attempts.with_rivals(slot).zip(self.records.get(slot))
         else {
             return self.records.close(slot);

@@ -17,6 +17,7 @@ use crate::types::{
 };
 use crate::wire::{Message, Outcome, Turn};
 
+mod ends;
 mod large;
 mod late;
 mod slow;
