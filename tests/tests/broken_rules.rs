@@ -137,6 +137,8 @@ const BY_STEPS: &[&str] = &[
     "heartbeats_are_extended",
     "extensions_delay_suspicion",
     "extensions_are_inherited",
+    "episodes_outlast_heartbeats",
+    "grants_match_the_episode",
     "scans_of_one_epoch",
     "scans_need_version",
     "waiters_keep_their_place",

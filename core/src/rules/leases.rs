@@ -85,6 +85,14 @@ super::group::group! { $ leases:
     extensions_delay_suspicion: ExtensionsDelaySuspicion,
     /// After a restart or a reconfiguration, a seat waits for every extension that may have been granted before.
     extensions_are_inherited: ExtensionsAreInherited,
+    /// An owner ends an episode of extended heartbeats only once the last of them has run out.
+    ///
+    /// Counterexample: the seats restart, inherit nothing, and end a session whose owner still relies on a heartbeat.
+    episodes_outlast_heartbeats: EpisodesOutlastHeartbeats,
+    /// A seat grants an extension only if it has learned the entry of the heartbeat's own episode.
+    ///
+    /// Counterexample: the end of an episode is delayed. The seats grant the next one, the end arrives, and they restart.
+    grants_match_the_episode: GrantsMatchTheEpisode,
     /// When a link times out, its peer's silence counts from the last frame.
     silence_from_last_frame: SilenceFromLastFrame,
     /// Silence never counts from before a relayed heartbeat, on whose acknowledgement the owner may rely.

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use paxoskv_core::wire::{Message, write_frame};
-use paxoskv_core::{NextRoster, Rule, Rules, Settings};
+use paxoskv_core::wire::{Message, Op, write_frame};
+use paxoskv_core::{KeyId, NextRoster, Rule, Rules, Settings};
 
 use crate::rules::{needs, sent_by};
 use crate::stepped::{World, key, put};
@@ -50,10 +50,7 @@ fn relayed_heartbeats_are_extended_too() {
 
 #[test]
 fn restarted_seats_wait_for_the_extension() {
-    needs!(ExtensionsAreInherited, |world| gives_up_first(world, &[1, 2, 3], |world| {
-        (1..=3).for_each(|seat| world.start(seat));
-        world.link_all(&[1, 2, 3]);
-    }));
+    needs!(ExtensionsAreInherited, |world| gives_up_first(world, &[1, 2, 3], restart_seats));
 }
 
 #[test]
@@ -66,6 +63,106 @@ fn a_new_quorum_waits_for_an_extension_that_it_never_granted() {
             world.propose_roster(1, &next);
         })
     });
+}
+
+/// A holder whose links were slow, at the moment when its heartbeats stop asking for an extension.
+fn after_slow_links(world: World) -> World {
+    let mut world = world.begin();
+    open(&mut world, &[1, 2, 3]);
+    world.distant = None;
+    world.call(HOLDER, put(&key("lock"), "held", vec![world.session.unwrap().lease()]), None);
+    world.pass(590);
+    let is_plain = |sent: &Message| matches!(sent, Message::Heartbeat { number, .. } if number >> 56 == 0);
+    let mut step = || sent_by(&mut world, HOLDER, |world| world.pass_milliseconds(20)).iter().any(is_plain);
+    assert!((0..1_000).any(|_| step()));
+    world
+}
+
+fn restart_seats(world: &mut World) {
+    (1..=3).for_each(|seat| world.start(seat));
+    world.link_all(&[1, 2, 3]);
+}
+
+/// Whether the holder no longer relies on its session when its key is removed.
+fn has_given_up_at_removal(world: &mut World, id: &KeyId) -> bool {
+    for _ in 0..500 {
+        if !world.knows(1, id) {
+            return !world.is_answered(HOLDER);
+        }
+        world.pass_milliseconds(20);
+    }
+    panic!("the key outlives its holder");
+}
+
+#[test]
+fn an_extension_that_is_over_does_not_delay_failover() {
+    let changes: [fn(&mut World); 2] = [restart_seats, |world| {
+        let next = NextRoster::resized(&world.status(1), 1);
+        world.propose_roster(1, &next);
+    }];
+    for change in changes {
+        let mut world = after_slow_links(World::default());
+        world.pass(10);
+        world.kill(HOLDER);
+        change(&mut world);
+        assert!(world.knows(1, &key("lock")));
+        world.pass(2);
+        assert!(!world.knows(1, &key("lock")));
+    }
+}
+
+#[test]
+fn an_episode_lasts_until_its_heartbeats_have_run_out() {
+    needs!(EpisodesOutlastHeartbeats, |world| {
+        let mut world = after_slow_links(world);
+        world.pass(2);
+        (1..=3).for_each(|seat| world.unlink(HOLDER, seat));
+        restart_seats(&mut world);
+        has_given_up_at_removal(&mut world, &key("lock"))
+    });
+}
+
+#[test]
+fn a_later_episode_is_granted_and_inherited() {
+    let mut world = after_slow_links(World::default());
+    world.pass(10);
+    world.distant = Some((HOLDER, 600));
+    world.pass(10);
+    assert!(world.is_answered(HOLDER));
+    (1..=3).for_each(|seat| world.unlink(HOLDER, seat));
+    restart_seats(&mut world);
+    assert!(has_given_up_at_removal(&mut world, &key("lock")));
+}
+
+#[test]
+fn the_entry_of_an_earlier_episode_allows_no_grant() {
+    needs!(GrantsMatchTheEpisode, |world| {
+        let mut world = after_slow_links(world);
+        let lease = world.stored(1, "$grace").unwrap().entry().unwrap().leases[0].clone();
+        // The request to end the first episode arrives only when the second is under way.
+        world.arrives = Some(|_, _, message| !matches!(message, Message::Request { op: Op::End { .. }, .. }));
+        world.pass(10);
+        world.distant = Some((HOLDER, 600));
+        world.pass(10);
+        world.arrives = Some(|from, _, _| from != HOLDER);
+        world.pass_milliseconds(620);
+        world.call(1, Op::End { lease }, None);
+        world.pass(1);
+        (1..=3).for_each(|seat| world.unlink(HOLDER, seat));
+        restart_seats(&mut world);
+        has_given_up_at_removal(&mut world, &key("lock"))
+    });
+}
+
+#[test]
+fn an_owner_without_episodes_gets_a_permanent_entry() {
+    let mut world = World::new();
+    let frame = write_frame(&[Message::Heartbeat { number: 3 << 56, relay: Vec::new() }]);
+    let sent = sent_by(&mut world, 1, |world| (0..2).for_each(|_| world.frame(2, 1, frame.clone())));
+    let is_granted =
+        |sent: &Message| matches!(sent, Message::HeartbeatAck { terms, .. } if terms.suspend_after == 4_000);
+    assert!(sent.iter().any(is_granted));
+    assert_eq!(world.stored(1, "$grace").unwrap().entry().unwrap().leases, []);
 }
 
 #[test]

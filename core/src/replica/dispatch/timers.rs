@@ -97,6 +97,7 @@ impl Replica {
         self.spare.tick(cx, &self.membership, &self.peers);
         self.transfer.request_states(cx, &self.membership, &self.peers);
         self.snapshots.expire(cx);
+        self.sessions.end_episodes(cx);
         self.detector.prune(cx, &self.registers);
         self.expiry.prune(&self.registers);
         self.remote.leave_stranded(cx, self.peers.electorate());

@@ -1,31 +1,44 @@
 //! Longer session times for a node whose quorum is slow (`docs/internals/protocol.md#extended-heartbeats`).
 //!
 //! A heartbeat can ask to count as if it had been sent and received later. A seat keeps that time only in memory, so it
-//! first has a permanent key decided, from which restarted and new seats know how long to wait.
+//! first has a key decided, from which restarted and new seats know how long to wait.
 //!
 //! 1. After two separate quorum replies within a minute that took over 250 ms, the owner asks for three times the
-//!    shorter one, rounded up. It keeps that level for up to ten minutes after it was last needed.
-//! 2. A seat proposes a permanent `$grace` key for that incarnation and level, and grants a level only once it has
-//!    durably learned a key that covers it. It grants nothing while a seat of an older version is linked.
+//!    shorter one, rounded up. It keeps that level for up to ten minutes after it was last needed. Each heartbeat names
+//!    the owner's current [`Episode`] of its level.
+//! 2. A seat proposes an entry in `$grace` that is attached to the episode's latch, and grants the level only once it
+//!    has durably learned that entry. It grants nothing while a seat of an older version is linked.
 //! 3. The seat postdates the contact by the added time, and acknowledges with the longer `suspend_after`. The owner
 //!    postdates that heartbeat by the longest time that a quorum has granted, so a lock still has one holder.
 //! 4. Contacts are not stored. So a seat that starts, or begins to vote with other stores, assumes that it has just
-//!    granted every level for which it holds a key. State transfer brings those keys to all later voters.
+//!    granted every level for which it holds an entry. State transfer brings those entries to all later voters.
+//! 5. The owner ends the latch once the episode's last heartbeat has run out, and never names that episode again.
+//!    Nobody else ends it, so an entry lasts for as long as the owner can rely on a grant that it has allowed.
+//!
+//! Version 9 has no episodes. Its seats and owners cause permanent entries under keys of their own, which allow a grant
+//! in any episode. Its seats grant nothing for an episode's key, and inherit the highest level from it.
 
 use std::time::Duration;
 
 use crate::codec::{decode, encode};
 use crate::replica::peers::Electorate;
-use crate::replica::registers::{Records, Registers};
-use crate::replica::runtime::Context;
+use crate::replica::registers::{Goal, Records, Registers};
+use crate::replica::runtime::{Context, Origin};
 use crate::settings::{Settings, millis};
-use crate::types::{Bucket, Entry, Incarnation, Key, KeyId, SessionId};
+use crate::types::{Bucket, Entry, Incarnation, Key, KeyId, Lease, SessionId};
 use crate::wire::Terms;
 
 const BUCKET: &str = "$grace";
 
-/// The position of the level in a heartbeat's number.
-const SHIFT: u32 = 56;
+/// The positions of the level and the episode in a heartbeat's number. The bits below them count the heartbeats.
+const LEVEL_SHIFT: u32 = 56;
+const EPISODE_SHIFT: u32 = 32;
+
+/// The first number that no episode can have.
+const EPISODES: u64 = 1 << (LEVEL_SHIFT - EPISODE_SHIFT);
+
+/// What the key of an episode adds to its level.
+const EPISODE_KEYS: u64 = 8;
 
 /// The timeout at level 0, in milliseconds. It is part of the protocol.
 const BASE_MS: u64 = 500;
@@ -47,12 +60,7 @@ impl Level {
     }
 
     pub(super) fn of_heartbeat(number: u64) -> Self {
-        Self((number >> SHIFT) & Self::MAX.0)
-    }
-
-    /// The number of a node's `count`th heartbeat, if that asks for this level.
-    pub(super) fn heartbeat(self, count: u64) -> u64 {
-        (self.0 << SHIFT) | count
+        Self((number >> LEVEL_SHIFT) & Self::MAX.0)
     }
 
     pub(super) fn timeout(self) -> Duration {
@@ -62,9 +70,50 @@ impl Level {
     pub(super) fn extension(self) -> Duration {
         Duration::from_millis((BASE_MS << self.0) - BASE_MS)
     }
+}
 
+/// A period in which one incarnation asks for one level.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Episode {
+    pub(super) level: Level,
+    /// Unique within the incarnation, or 0 for an episode that never ends.
+    number: u64,
+}
+
+impl Episode {
+    /// An incarnation's `n`th episode, counted from 1. A number is never used twice.
+    pub(super) fn nth(n: u64, level: Level) -> Self {
+        Self { level, number: if n < EPISODES { n } else { 0 } }
+    }
+
+    fn of_heartbeat(number: u64) -> Self {
+        Self { level: Level::of_heartbeat(number), number: (number >> EPISODE_SHIFT) % EPISODES }
+    }
+
+    /// The number of a node's `count`th heartbeat, if that belongs to this episode.
+    pub(super) fn heartbeat(self, count: u64) -> u64 {
+        (self.level.0 << LEVEL_SHIFT) | (self.number << EPISODE_SHIFT) | (count % (1 << EPISODE_SHIFT))
+    }
+
+    /// The episodes of one level use successive generations of one key.
     fn key(self, incarnation: Incarnation) -> KeyId {
-        key(encode(&SessionId { incarnation, n: self.0 }))
+        let n = self.level.0 + if self.number == 0 { 0 } else { EPISODE_KEYS };
+        key(encode(&SessionId { incarnation, n }))
+    }
+
+    /// The latch that ends with the episode. Its name is not perishable, so no compaction ends it.
+    pub(super) fn lease(self, incarnation: Incarnation) -> Option<Lease> {
+        let issuer = Self::default().key(incarnation).fnv();
+        let nonce = (u128::from(issuer) << u32::BITS | u128::from(self.number)).to_be_bytes();
+        (self.number > 0).then_some(Lease::Latch { nonce })
+    }
+
+    /// Whether this store has learned the episode's entry. That of an earlier episode may end at any time.
+    fn is_decided(self, cx: &Context, records: &Records, incarnation: Incarnation) -> bool {
+        let held = records.by_id(&self.key(incarnation)).map(|record| record.held());
+        held.and_then(|held| held.learned(held.generation())).is_some_and(|entry| {
+            entry.leases == self.lease(incarnation).as_slice() || !cx.rules.grants_match_the_episode()
+        })
     }
 }
 
@@ -104,29 +153,33 @@ pub(crate) fn grant(
     incarnation: Incarnation,
     number: u64,
 ) -> Granted {
-    let (asked, mut level) = (Level::of_heartbeat(number), Level::NONE);
+    let (asked, mut level) = (Episode::of_heartbeat(number), Level::NONE);
     // Extensions came with scans. An older seat would ignore the keys after a reconfiguration.
     let has_older_seat = || electorate.claimant_links().iter().any(|link| cx.without_scans.contains(link));
-    if asked > Level::NONE && is_enabled(cx) && electorate.hears_sessions() && !has_older_seat() {
-        let is_decided = |level: &Level| registers.records().learned_once(&level.key(incarnation)).is_some();
-        if let Some(decided) = Level::MAX.and_lower().rfind(is_decided) {
+    if asked.level > Level::NONE && is_enabled(cx) && electorate.hears_sessions() && !has_older_seat() {
+        let permanent = Level::MAX.and_lower().rev().map(|level| Episode { level, number: 0 });
+        let is_decided = |episode: &Episode| episode.is_decided(cx, registers.records(), incarnation);
+        if let Some(decided) = std::iter::once(asked).chain(permanent).find(is_decided) {
             // The acknowledgement waits for this write.
             registers.table.write_now(&decided.key(incarnation));
-            level = asked.min(decided);
+            level = asked.level.min(decided.level);
         }
         let id = asked.key(incarnation);
-        if level < asked && !registers.has_attempt(&id) {
-            registers.propose(cx, &id, Entry::of_end().value);
+        if level < asked.level && !registers.has_attempt(&id) {
+            let leases = asked.lease(incarnation).as_slice().to_vec();
+            let entry = Entry { leases, ..cx.entry(Entry::of_end().value) };
+            registers.submit(cx, &id, Origin::Cluster, Goal::Put { entry, within: None, turn: None });
         }
     }
     Granted { incarnation, number, extension: level.extension() }
 }
 
-/// Every extension that this seat, or a seat of an earlier epoch, may have granted.
+/// Every extension that this seat, or a seat of an earlier epoch, may have granted, and on which an owner may still rely.
 pub(super) fn recorded(records: &Records) -> impl Iterator<Item = (Incarnation, Duration)> {
-    let ids = records.keys_from(key(encode(&0u64))).map(|(id, _)| id).take_while(|id| id.is_in(BUCKET));
-    ids.filter_map(|id| {
+    let keys = records.keys_from(key(encode(&0u64))).take_while(|(id, _)| id.is_in(BUCKET));
+    keys.filter_map(|(id, slot)| {
+        records.get(slot)?.held().entry().filter(|entry| !records.is_expired(entry))?;
         let SessionId { incarnation, n } = decode(id.key()).ok()?;
-        Some((incarnation, Level(n).min(Level::MAX).extension()))
+        Some((incarnation, Level(n % EPISODE_KEYS).extension()))
     })
 }

@@ -9,6 +9,7 @@
 //! the greater age counts.
 
 mod demand;
+mod episodes;
 
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use crate::types::{CallId, Epoch, Error, KeyId, Seat, Seats, SessionId, SessionS
 use crate::wire::{Message, Terms};
 
 use demand::Demand;
+use episodes::Episodes;
 
 /// The number of heartbeats per `suspend_after`.
 const HEARTBEATS_PER_TIMEOUT: u32 = 3;
@@ -53,6 +55,7 @@ pub(crate) struct Sessions {
     /// The number of heartbeats sent.
     count: u64,
     demand: Demand,
+    episodes: Episodes,
     heartbeats: Vec<(u64, Heartbeat)>,
     /// The send time of the latest heartbeat that a quorum has acknowledged, plus its extension.
     acknowledged: Option<Moment>,
@@ -108,6 +111,7 @@ impl Sessions {
             next: 0,
             count: 0,
             demand: Demand::default(),
+            episodes: Episodes::default(),
             heartbeats: Vec::new(),
             acknowledged: None,
             suspend_after,
@@ -250,7 +254,7 @@ impl Sessions {
 
     fn send_heartbeat(&mut self, cx: &mut Context, electorate: &Electorate) {
         self.count += 1;
-        let number = self.demand.level(cx.now).heartbeat(self.count);
+        let number = self.episodes.next_heartbeat(cx.now, self.demand.level(cx.now), self.count);
         if extension::is_enabled(cx) {
             self.demand.record_sent(cx.now, number);
         }
@@ -299,6 +303,11 @@ impl Sessions {
         }
     }
 
+    /// Ends the episodes that are over. Call this periodically, even while no session is open.
+    pub(crate) fn end_episodes(&mut self, cx: &mut Context) {
+        self.episodes.end_unused(cx, self.demand.level(cx.now));
+    }
+
     /// Sends a heartbeat at once. The last one may have been lost with a link, and a new seat may complete a quorum.
     pub(crate) fn seats_changed(&mut self, cx: &mut Context, electorate: &Electorate) {
         if !self.open.is_empty() && (self.suspended || cx.rules.heartbeats_follow_links()) {
@@ -336,9 +345,12 @@ impl Sessions {
             return self.record_late_ack(cx);
         };
         let epoch = if cx.rules.heartbeats_of_one_roster() { epoch } else { Epoch(0) };
-        let extension =
-            theirs.saturating_sub(cx.settings.suspend_after).min(Level::of_heartbeat(number).extension());
+        let level = Level::of_heartbeat(number);
+        let extension = theirs.saturating_sub(cx.settings.suspend_after).min(level.extension());
         let Some(extension) = heartbeat.record(Grant { seat, epoch, extension }, quorum) else { return };
+        if extension == level.extension() {
+            self.episodes.record_granted(level, self.demand.level(cx.now));
+        }
         let since =
             if cx.rules.heartbeats_from_sending() { heartbeat.sent.after(extension) } else { moment(cx) };
         if self.acknowledged.is_none_or(|last| (last.steady, last.unix) < (since.steady, since.unix)) {

@@ -24,8 +24,8 @@
 //! Three kinds of record have to stay, because a silent node may only be cut off:
 //!
 //! * The last page of each issuer. Without it, a delayed put could revive an ended lease.
-//! * `$grace` keys. If one seat dropped its key while another still granted that level, the first could pass an
-//!   incomplete state to a successor, which would suspect the owner too early.
+//! * `$grace` keys, whose entries only their owner ends. If one seat dropped an entry while another still granted that
+//!   level, the first could pass an incomplete state to a successor, which would suspect the owner too early.
 //! * The keys of shared locks. A client that has seen the marker uses the gate, while a new one would take the vacant
 //!   key.
 
