@@ -7,7 +7,7 @@ use super::call::{Caller, Limit};
 use crate::codec::decode;
 use crate::driver::Command;
 use crate::types::{Error, Finding, Severity};
-use crate::wire::{Op, Outcome};
+use crate::wire::{Op, Outcome, Report};
 
 /// How long an explanation may delay an error.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -66,7 +66,7 @@ impl Cluster {
     #[doc(hidden)]
     pub async fn findings(&self, timeout: Duration) -> Result<Vec<Finding>, Error> {
         let caller = Caller { limit: Limit::Within(timeout), ..self.caller() };
-        match caller.begin().run_boxed(Op::Peek { id: Finding::key() }).await? {
+        match caller.begin().run_boxed(Op::Report { report: Report::Findings }).await? {
             Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).unwrap_or_default()),
             _ => Ok(Vec::new()),
         }

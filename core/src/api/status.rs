@@ -11,8 +11,8 @@ use super::Cluster;
 use super::call::{BoxFuture, Caller, timeout_method, unexpected};
 use crate::codec::decode;
 use crate::driver::{Command, Waiting};
-use crate::types::{ClusterId, Error, Health, KeyId, Status, StoreId, Usage};
-use crate::wire::{Op, Outcome};
+use crate::types::{ClusterId, Error, Health, Status, StoreId, Usage};
+use crate::wire::{Op, Outcome, Report};
 
 /// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
 #[must_use = "a status request does nothing until it is awaited"]
@@ -49,7 +49,7 @@ impl Cluster {
     /// # Errors
     /// [`Error::Closed`] if this node has left, or [`Error::Overloaded`] if too many requests are in flight.
     pub async fn vacant_keys(&self) -> Result<u64, Error> {
-        match self.caller().begin().run_boxed(Op::Peek { id: KeyId::of_vacancies() }).await? {
+        match self.caller().begin().run_boxed(Op::Report { report: Report::VacantKeys }).await? {
             Outcome::Value { entry, .. } => entry.value.decode(),
             // Seats of earlier releases do not report this count.
             _ => Ok(0),
@@ -61,7 +61,7 @@ impl Cluster {
     /// # Errors
     /// Like [`vacant_keys`](Self::vacant_keys).
     pub async fn usage(&self) -> Result<Option<Usage>, Error> {
-        match self.caller().begin().run_boxed(Op::Peek { id: KeyId::of_usage() }).await? {
+        match self.caller().begin().run_boxed(Op::Report { report: Report::Usage }).await? {
             Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
             _ => Ok(None),
         }
@@ -71,7 +71,7 @@ impl Cluster {
     /// entries with those of the others. This is not a stable API.
     #[doc(hidden)]
     pub async fn health(&self, compare: bool) -> Result<Option<Health>, Error> {
-        match self.caller().begin().run_boxed(Op::Peek { id: Health::key(compare) }).await? {
+        match self.caller().begin().run_boxed(Op::Report { report: Report::Health { compare } }).await? {
             Outcome::Value { entry, .. } => Ok(decode(entry.value.cbor()).ok()),
             _ => Ok(None),
         }

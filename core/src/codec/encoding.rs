@@ -147,8 +147,14 @@ macro_rules! wire_struct {
 }
 
 /// Implements `Wire` for an enum, as an array of the variant's tag and its fields. Tags must never change.
+///
+/// A variant after `written_as` has no tag, and is written as the given other value. The function after `read_by` turns
+/// that value back into it.
 macro_rules! wire_enum {
-    ($name:ident, $what:literal { $($tag:literal => $variant:ident { $($field:ident),* $(,)? }),* $(,)? }) => {
+    (
+        $name:ident, $what:literal { $($tag:literal => $variant:ident { $($field:ident),* $(,)? }),* $(,)? }
+        $(written_as { $($untagged:pat => $written:expr),* $(,)? } read_by $restore:path)?
+    ) => {
         impl $crate::codec::Wire for $name {
             fn write(&self, w: &mut $crate::codec::Writer) {
                 match self {
@@ -158,6 +164,7 @@ macro_rules! wire_enum {
                         w.uint($tag);
                         $($crate::codec::Wire::write($field, w);)*
                     })*
+                    $($($untagged => $crate::codec::Wire::write(&$written, w),)*)?
                 }
             }
             fn read(r: &mut $crate::codec::Reader<'_>) -> Result<Self, $crate::codec::Malformed> {
@@ -174,6 +181,7 @@ macro_rules! wire_enum {
                     $($tag => Ok(Self::$variant { $($field: $crate::codec::Wire::read(r)?),* }),)*
                     _ => Err(r.malformed($what)),
                 }
+                $(.map($restore))?
             }
         }
     };

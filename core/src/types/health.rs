@@ -1,9 +1,7 @@
 //! What a seat reports beyond the status. It is plumbing for the `paxoskv` crate, and not a stable API.
 
-use super::{Bucket, Key, KeyId, Seat};
-use crate::codec::{encode, wire_struct};
-
-const BUCKET: &str = "$health";
+use super::{KeyId, Seat};
+use crate::codec::wire_struct;
 
 /// One seat's report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,17 +18,6 @@ pub struct Health {
 }
 
 wire_struct!(Health { seat, is_stalled, not_voting, comparisons });
-
-impl Health {
-    /// The reserved key at which a seat reports. Reading it with `compare` also starts a new pass over all entries.
-    pub(crate) fn key(compare: bool) -> KeyId {
-        KeyId::new(Bucket::system(BUCKET), Key::from_canonical(encode(&compare)))
-    }
-
-    pub(crate) fn is_key(id: &KeyId) -> bool {
-        id.is_in(BUCKET)
-    }
-}
 
 /// The latest pass over another seat's decided entries.
 #[derive(Clone, Debug, PartialEq, Eq)]

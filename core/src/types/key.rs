@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use super::key_bytes::KeyBytes;
 use super::{Error, Generation};
 use crate::codec::{
-    Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, deserialize, encode, is_canonical, sink,
+    Head, Hex, Malformed, Quoted, Reader, Wire, Writer, canonical, deserialize, is_canonical, sink,
     wire_struct,
 };
 
@@ -203,7 +203,7 @@ impl KeyId {
 
     /// `key` must be in deterministic encoding.
     #[cfg_attr(not(target_family = "wasm"), inline(always))] // Most callers name a constant bucket.
-    pub(super) fn join(bucket: &str, key: &[u8]) -> Self {
+    pub(crate) fn join(bucket: &str, key: &[u8]) -> Self {
         #[cfg(not(target_family = "wasm"))]
         if let Some(bytes) = KeyBytes::inline([&[bucket.len() as u8], bucket.as_bytes(), key]) {
             return Self(bytes);
@@ -254,16 +254,6 @@ impl KeyId {
 
     pub(crate) fn is_in(&self, bucket: &str) -> bool {
         self.parts().0 == bucket.as_bytes()
-    }
-
-    /// The key at which a seat reports its number of vacant keys. It is never decided, and is absent on older releases.
-    pub(crate) fn of_vacancies() -> Self {
-        Self::new(Bucket::system("$vacant"), Key::from_canonical(encode(&0u64)))
-    }
-
-    /// Likewise for the store's size and quota.
-    pub(crate) fn of_usage() -> Self {
-        Self::join("$usage", &[0])
     }
 
     /// Whether the key is in one of the reserved buckets that hold ordinary keys. Callers cannot name these directly.

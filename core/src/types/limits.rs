@@ -1,9 +1,6 @@
 //! What limits a seat, and the findings that follow for the cluster.
 
-use super::{Bucket, Key, KeyId};
-use crate::codec::{encode, wire_enum, wire_struct};
-
-const BUCKET: &str = "$findings";
+use crate::codec::{wire_enum, wire_struct};
 
 /// The largest store that a machine can hold, in bytes, by the resource that runs out first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,14 +76,5 @@ wire_struct!(Finding { topic, severity, causes, text });
 impl Finding {
     pub(crate) fn new(topic: &str, severity: Severity, causes: Option<&str>, text: String) -> Self {
         Self { topic: topic.into(), severity, causes: causes.map(Into::into), text }
-    }
-
-    /// The reserved key at which a seat reports. Seats of earlier releases answer that it is vacant.
-    pub(crate) fn key() -> KeyId {
-        KeyId::new(Bucket::system(BUCKET), Key::from_canonical(encode(&0_u64)))
-    }
-
-    pub(crate) fn is_key(id: &KeyId) -> bool {
-        id.is_in(BUCKET)
     }
 }

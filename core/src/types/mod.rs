@@ -49,7 +49,7 @@ pub use session::{Grant, Loss, SessionState};
 #[cfg(feature = "rooms")]
 pub use standing::Gathered;
 #[cfg(feature = "rooms")]
-pub(crate) use standing::{Inquiry, Standing};
+pub(crate) use standing::Standing;
 pub use status::{SeatState, SeatStatus, Status, Usage};
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};

@@ -1,7 +1,7 @@
 //! What a node knows about its own store.
 
-use super::{Bucket, Key, KeyId, Seat, Status, StoreId};
-use crate::codec::{encode, wire_struct};
+use super::{Seat, Status, StoreId};
+use crate::codec::wire_struct;
 
 /// A store's place in its cluster. A [`Status`] does not say which store is the node's own.
 #[derive(Clone, Debug)]
@@ -51,25 +51,7 @@ pub struct Gathered {
 
 wire_struct!(Gathered { linked, merged, changes });
 
-/// The arguments of a request for a [`Standing`].
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Inquiry {
-    /// For how many milliseconds a ping is recent. Any time but 0 means that the device is leaving.
-    pub(crate) within: u64,
-    /// Whether to merge the linked stores into this one.
-    pub(crate) is_recovering: bool,
-}
-
-wire_struct!(Inquiry { within, is_recovering });
-
 impl Standing {
-    pub(crate) const BUCKET: &str = "$standing";
-
-    /// The key at which a node reports this to its own handle. It is never decided.
-    pub(crate) fn key(inquiry: Inquiry) -> KeyId {
-        KeyId::new(Bucket::system(Self::BUCKET), Key::from_canonical(encode(&inquiry)))
-    }
-
     pub(crate) fn is_responsive(&self, store: StoreId) -> bool {
         self.status
             .seats

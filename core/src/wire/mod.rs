@@ -10,6 +10,7 @@ mod kinds;
 mod message;
 mod numbers;
 mod op;
+mod report;
 mod reservation;
 
 pub(crate) use frame::{Messages, protocol_of};
@@ -18,6 +19,7 @@ pub use hello::{Claim, Hello, Run};
 pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Reported, Terms, Undecided};
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
+pub use report::Report;
 pub use reservation::Reservation;
 
 pub use crate::types::Limits;

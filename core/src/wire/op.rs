@@ -1,5 +1,6 @@
 //! Client operations and their outcomes.
 
+use super::report::{self, Report};
 use crate::codec::{Malformed, Reader, Wire, Writer, wire_enum, wire_struct};
 use crate::types::{
     Bucket, Entry, Error, Generation, Incarnation, Key, KeyId, KeyVersion, Lease, NodeId, RequestId,
@@ -31,6 +32,20 @@ pub enum Op {
     Peek {
         /// The key.
         id: KeyId,
+    },
+    /// Requests one seat's report about itself. The outcome is a value that encodes it.
+    Report {
+        /// The kind of report.
+        report: Report,
+    },
+    /// Announces that the sender's device leaves its room for good, and is not just reloading. It needs no response.
+    LeaveNotice {},
+    /// Requests the place of this node's own store in its room. It is never sent.
+    Standing {
+        /// For how many milliseconds a ping is recent. Any time but 0 means that the device is leaving.
+        within: u64,
+        /// Whether to merge the linked stores into this one.
+        is_recovering: bool,
     },
     /// Ends a latch, or a session of the requesting node.
     End {
@@ -266,7 +281,32 @@ wire_enum!(Op, "an operation" {
     171 => Combine {},
     172 => Set { id, expected, value, request, is_retry, skipped, spare },
     200 => List { bucket, prefix, after, synced, waits },
-});
+    210 => Standing { within, is_recovering },
+} written_as {
+    Self::Report { report } => Self::Peek { id: report.key() },
+    Self::LeaveNotice {} => Self::Peek { id: report::leave_notice_key() },
+} read_by Op::restore);
+
+impl Op {
+    /// Recognises the operations that travel in the form of another.
+    fn restore(self) -> Self {
+        match &self {
+            Self::Peek { id } if !id.is_system() => self,
+            Self::Peek { id } if *id == report::leave_notice_key() => Self::LeaveNotice {},
+            Self::Peek { id } => Report::of_key(id).map_or(self, |report| Self::Report { report }),
+            _ => self,
+        }
+    }
+}
+
+impl Outcome {
+    /// The response that carries a [`Report`].
+    pub(crate) fn report(report: &impl Wire) -> Self {
+        let entry =
+            Entry { value: Value::from_wire(report), leases: Vec::new(), request: RequestId([0; 16]) };
+        Self::Value { entry, generation: Generation(0), won: false }
+    }
+}
 
 /// The result of an [`Op`].
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -12,7 +12,7 @@ use paxoskv_core::paxos::{AcceptorState, QueryId};
 use paxoskv_core::storage::Capacity;
 use paxoskv_core::wire::{
     Change, Claim, Cursor, Decision, EndedLeases, Hello, Limits, Listed, Mail, Message, Op, Outcome,
-    PROTOCOL, Quota, Run, Terms, Turn, Undecided, Version, write_frame,
+    PROTOCOL, Quota, Report, Run, Terms, Turn, Undecided, Version, write_frame,
 };
 use paxoskv_core::{
     Ballot, Bucket, ClusterId, Effect, Entry, Epoch, Error, Generation, Incarnation, Key, KeyId, Lease,
@@ -216,12 +216,23 @@ fn turn() -> impl Strategy<Value = Turn> {
     any::<bool>().prop_map(|first| if first { Turn::First } else { Turn::Last })
 }
 
+fn report() -> impl Strategy<Value = Report> {
+    prop_oneof![
+        Just(Report::Usage),
+        Just(Report::VacantKeys),
+        Just(Report::Findings),
+        any::<bool>().prop_map(|compare| Report::Health { compare }),
+    ]
+}
+
 fn op() -> impl Strategy<Value = Op> {
     prop_oneof![
         (key_id(), entry(), option::of(generation()), option::of(turn()))
             .prop_map(|(id, entry, within, turn)| Op::Put { id, entry, within, turn }),
         key_id().prop_map(|id| Op::Get { id }),
         key_id().prop_map(|id| Op::Peek { id }),
+        report().prop_map(|report| Op::Report { report }),
+        Just(Op::LeaveNotice {}),
         lease().prop_map(|lease| Op::End { lease }),
         (bucket(), text(), option::of(key())).prop_map(|(bucket, prefix, after)| Op::Keys {
             bucket,

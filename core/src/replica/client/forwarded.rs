@@ -7,8 +7,8 @@ use super::routing::{is_hedgeable, seat_timeout};
 use crate::replica::compat;
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
-use crate::types::{Effect, Error, Finding, Generation, KeyId, SESSIONS};
-use crate::wire::{Message, Op, Outcome};
+use crate::types::{Effect, Error, Generation, SESSIONS};
+use crate::wire::{Message, Op, Outcome, Report};
 
 /// This many timeouts lengthen the next one even if they fall into pauses, as they do on a starved CPU.
 const ALWAYS_COUNTED: u32 = 3;
@@ -213,10 +213,10 @@ impl Call {
             | Outcome::Clock { .. }
             | Outcome::Names { .. } => false,
             Outcome::Value { .. } => {
-                !matches!(&self.op, Op::Peek { id } if *id == KeyId::of_usage() || Finding::is_key(id))
+                !matches!(self.op, Op::Report { report: Report::Usage | Report::Findings })
             }
             Outcome::Keys { items, .. } => !items.is_empty(),
-            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. }),
+            Outcome::Absent { .. } => !matches!(self.op, Op::Peek { .. } | Op::Report { .. }),
             _ => true,
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::codec::Reader;
 use crate::replica::registers::Records;
 use crate::replica::runtime::{Page, Slot};
-use crate::types::{Bucket, Entry, Generation, Key, KeyId, RequestId, Usage, Value};
+use crate::types::{Bucket, Entry, Generation, Key, KeyId};
 use crate::wire::{Listed, Outcome};
 
 /// The maximum number of keys on a page of a listing.
@@ -46,15 +46,8 @@ fn known_entry(records: &Records, slot: Slot) -> Option<(&Entry, Generation)> {
     Some((entry?, version.generation))
 }
 
-/// A key's value, as far as this seat has learned. Reserved keys report the usage and the `vacant` keys.
-pub(super) fn peek(records: &Records, id: &KeyId, vacant: usize) -> Outcome {
-    let is_usage = *id == KeyId::of_usage();
-    if is_usage || *id == KeyId::of_vacancies() {
-        let usage = Usage { store_bytes: records.size.used(), quota_bytes: records.size.quota };
-        let value = if is_usage { Value::from_wire(&usage) } else { Value::from_wire(&(vacant as u64)) };
-        let entry = Entry { value, leases: Vec::new(), request: RequestId([0; 16]) };
-        return Outcome::Value { entry, generation: Generation(0), won: false };
-    }
+/// A key's value, as far as this seat has learned.
+pub(super) fn peek(records: &Records, id: &KeyId) -> Outcome {
     let Some(slot) = records.find(id) else {
         return Outcome::Absent { generation: records.floor_of(id) };
     };

@@ -18,7 +18,7 @@ use crate::transport::LinkId;
 use crate::types::{
     Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, SessionId, first_perishable,
 };
-use crate::wire::{Message, Op, Outcome, Version};
+use crate::wire::{Message, Op, Outcome, Report, Version};
 
 /// Observers' large values in flight may take half the quota, and at least this many bytes.
 const MIN_UPLOADS: u64 = 32 << 20;
@@ -230,9 +230,8 @@ impl Requests {
                 check_size(cx, &KeyId::new(bucket.clone(), key)).map_err(failed)?;
                 Ok(Action::Walk(bucket, prefix, Start::Changes(after)))
             }
-            Op::Peek { id } => {
-                Err(Box::new(listing::peek(registers.records(), &id, registers.sweep.vacant())))
-            }
+            Op::Peek { id } => Err(Box::new(listing::peek(registers.records(), &id))),
+            Op::Report { report } => Err(Box::new(report_on_store(registers, report))),
             Op::Keys { bucket, prefix, after } => Ok(Action::Walk(bucket, prefix, Start::Keys(after))),
             Op::List { bucket, prefix, after, synced, waits } => {
                 Ok(Action::Walk(bucket, prefix, Start::List { after, synced, waits }))
@@ -244,12 +243,12 @@ impl Requests {
             // `dispatch` answers some of these, and the others are only for this node's own handle.
             Op::Status {}
             | Op::Combine {}
+            | Op::LeaveNotice {}
+            | Op::Standing { .. }
             | Op::Backup { .. }
             | Op::Send { .. }
             | Op::Receive { .. }
-            | Op::Answer { .. } => {
-                Err(failed(Error::invalid("a seat does not execute this operation for other nodes")))
-            }
+            | Op::Answer { .. } => Err(failed(not_executed())),
         }
     }
 
@@ -486,4 +485,17 @@ pub(crate) fn respond(cx: &mut Context, origin: Origin, mut outcome: Outcome) {
         }
         Origin::Cluster => {}
     }
+}
+
+/// The reports that need only the registers. `dispatch` answers the others.
+fn report_on_store(registers: &Registers, report: Report) -> Outcome {
+    match report {
+        Report::Usage => Outcome::report(&registers.records().size.usage()),
+        Report::VacantKeys => Outcome::report(&(registers.sweep.vacant() as u64)),
+        Report::Findings | Report::Health { .. } => Outcome::Failed { error: not_executed() },
+    }
+}
+
+fn not_executed() -> Error {
+    Error::invalid("a seat does not execute this operation for other nodes")
 }

@@ -81,7 +81,7 @@ pub(super) fn is_renewal(op: &Op) -> bool {
 
 /// Whether a seat answers the operation from its own state, without a quorum.
 pub(crate) fn is_local(op: &Op) -> bool {
-    matches!(op, Op::Status {} | Op::Peek { .. } | Op::Keys { .. } | Op::Backup { .. })
+    matches!(op, Op::Status {} | Op::Peek { .. } | Op::Report { .. } | Op::Keys { .. } | Op::Backup { .. })
 }
 
 /// Whether a seat has turned down an operation that another may execute: it waits for its seat, or lacks the quorum

@@ -6,14 +6,18 @@ use crate::replica::Replica;
 use crate::replica::client::{self, Request, status};
 use crate::replica::liveness::Outgoing;
 use crate::replica::runtime::Origin;
-use crate::types::{CallId, Effect, Error, Finding, Generation, Health, KeyId, SESSIONS};
-use crate::wire::{Op, Outcome};
+use crate::types::{CallId, Effect, Error, Generation, SESSIONS};
+use crate::wire::{Op, Outcome, Report};
 
 /// Whether a node with a store answers this itself, even before it can vote.
 fn is_about_node(op: &Op) -> bool {
-    matches!(op, Op::Status {})
-        || matches!(op, Op::Peek { id } if Finding::is_key(id))
-        || matches!(op, Op::Peek { id } if Health::is_key(id) || id.is_in(SESSIONS) || *id == KeyId::of_usage())
+    match op {
+        Op::Status {} | Op::Report { report: Report::Usage | Report::Findings | Report::Health { .. } } => {
+            true
+        }
+        Op::Peek { id } => id.is_in(SESSIONS),
+        _ => false,
+    }
 }
 
 impl Replica {
@@ -27,8 +31,8 @@ impl Replica {
     /// A call of this node's own handle.
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
         #[cfg(feature = "rooms")]
-        if self.report_standing(call, &op) {
-            return;
+        if let Op::Standing { within, is_recovering } = op {
+            return self.report_standing(call, within, is_recovering);
         }
         let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };

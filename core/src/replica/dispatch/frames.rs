@@ -159,7 +159,7 @@ impl Replica {
                 );
             }
             #[cfg(feature = "rooms")]
-            Message::Request { ref op, .. } if super::standing::is_notice(op) => self.record_notice(link),
+            Message::Request { op: crate::wire::Op::LeaveNotice {}, .. } => self.record_notice(link),
             Message::Request { number, op, patience } => {
                 let timeout = patience.map(Duration::from_millis);
                 self.handle_request(Request { origin: Origin::Observer(link, number), op, timeout });

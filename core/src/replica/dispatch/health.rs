@@ -6,8 +6,8 @@ use crate::replica::client::{self, Request};
 use crate::replica::durability::digests;
 use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Entry, Error, Finding, Generation, Health, Value};
-use crate::wire::{Claim, Message, Op, Outcome};
+use crate::types::{Error, Health};
+use crate::wire::{Claim, Message, Op, Outcome, Report};
 
 /// A seat in wasm has no address at which `paxoskv check` could request its report.
 const IS_NATIVE: bool = cfg!(not(target_family = "wasm"));
@@ -99,25 +99,20 @@ impl Replica {
             (Op::Put { .. }, _) if self.stall.is_withdrawn() && !self.requests.is_repeated(*origin) => {
                 Outcome::Failed { error: Error::Overloaded { limit: self.cx.settings.max_requests as u64 } }
             }
-            (Op::Peek { id }, Some(seat)) if IS_NATIVE && Health::is_key(id) => {
-                if *id == Health::key(true) {
+            (Op::Report { report: Report::Health { compare } }, Some(seat)) if IS_NATIVE => {
+                if *compare {
                     self.compare_stores();
                     self.digests.hurry();
                     self.compare_stores();
                 }
-                let health = Health {
+                Outcome::report(&Health {
                     seat,
                     is_stalled: self.stall.is_stalled(),
                     not_voting: self.peers.not_voting(&self.cx, &self.membership),
                     comparisons: self.digests.report(),
-                };
-                let entry = Entry { value: Value::from_wire(&health), ..Entry::of_end() };
-                Outcome::Value { entry, generation: Generation(0), won: false }
+                })
             }
-            (Op::Peek { id }, Some(_)) if Finding::is_key(id) => {
-                let entry = Entry { value: Value::from_wire(&self.findings()), ..Entry::of_end() };
-                Outcome::Value { entry, generation: Generation(0), won: false }
-            }
+            (Op::Report { report: Report::Findings }, Some(_)) => Outcome::report(&self.findings()),
             _ => return false,
         };
         client::respond(&mut self.cx, *origin, outcome);

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use crate::codec::decode;
 use crate::replica::Replica;
 use crate::replica::client::{self, status};
 use crate::replica::runtime::Origin;
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::types::{CallId, Entry, Generation, Inquiry, Standing, Status, StoreId, Value};
+use crate::types::{CallId, Generation, Standing, Status, StoreId};
 use crate::wire::{Message, Op, Outcome};
 
 /// How many received notices are kept at most. A missing one only makes a device wait longer when it leaves.
@@ -21,18 +20,17 @@ pub(crate) struct Notices {
     received: Vec<(LinkId, StoreId)>,
 }
 
-/// A notice is a request for a peer's [`Standing`]. Earlier releases treat it as a read, whose reply is ignored.
-pub(super) fn is_notice(op: &Op) -> bool {
-    matches!(op, Op::Peek { id } if id.is_in(Standing::BUCKET))
-}
-
 impl Replica {
-    /// Answers the call and returns true if it requests the [`Standing`].
-    pub(super) fn report_standing(&mut self, call: CallId, op: &Op) -> bool {
-        let Op::Peek { id } = op else { return false };
-        let Some(seat) = self.cx.me.seat.filter(|_| id.is_in(Standing::BUCKET)) else { return false };
+    /// Answers [`Op::Standing`].
+    pub(super) fn report_standing(&mut self, call: CallId, within: u64, is_recovering: bool) {
+        let Some(seat) = self.cx.me.seat else {
+            return client::respond(
+                &mut self.cx,
+                Origin::Own(call),
+                Outcome::Absent { generation: Generation(0) },
+            );
+        };
         let status = status::current(&self.cx, &self.membership, &self.peers);
-        let Inquiry { within, is_recovering } = decode(id.key()).unwrap_or_default();
         if within > 0 {
             self.send_notices();
         }
@@ -51,16 +49,13 @@ impl Replica {
             has_copy: self.store.has_copy(),
         };
         self.notices.received.retain(|(link, _)| self.peers.has(*link));
-        let entry = Entry { value: Value::from_wire(&standing), ..Entry::of_end() };
-        let outcome = Outcome::Value { entry, generation: Generation(0), won: false };
-        client::respond(&mut self.cx, Origin::Own(call), outcome);
-        true
+        client::respond(&mut self.cx, Origin::Own(call), Outcome::report(&standing));
     }
 
     fn send_notices(&mut self) {
         let links = self.peers.seat_links();
         for link in links.iter().filter(|link| !self.notices.sent.contains(link)) {
-            let op = Op::Peek { id: Standing::key(Inquiry::default()) };
+            let op = Op::LeaveNotice {};
             self.cx.outbox.send(&[*link], &Message::Request { number: u64::MAX, op, patience: None });
         }
         self.notices.sent = links;

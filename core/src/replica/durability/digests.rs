@@ -15,7 +15,7 @@
 //!
 //! Entries are read from disk only at a start. So a pass begins when either seat starts, and then follows the changes.
 //! It repeats every minute while keys differ. `paxoskv check` restarts the passes, and reads their results, through
-//! local reads of the reserved bucket `$health`.
+//! the seats' health reports.
 //!
 //! A seat requests digests one page of changes at a time. That covers up to about 8,000 small entries or 1 MiB a
 //! second. Above about 500 changes a second, requests take priority and it slows to about 250 entries.

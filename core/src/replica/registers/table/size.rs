@@ -1,7 +1,7 @@
 //! The store's size, as quotas count it (`docs/reference/limits.md#quota`).
 
 use super::held::Held;
-use crate::types::{Entry, Error, KeyId};
+use crate::types::{Entry, Error, KeyId, Usage};
 
 /// The bytes of memory that a row takes besides its key and value. Each of its leases takes about as much again.
 const OVERHEAD: usize = 160;
@@ -61,6 +61,10 @@ impl Size {
     /// What counts towards the quota. Rows that no client can erase take at most half of it.
     pub(crate) fn used(&self) -> u64 {
         self.total - self.internal.saturating_sub(self.quota / 2)
+    }
+
+    pub(crate) fn usage(&self) -> Usage {
+        Usage { store_bytes: self.used(), quota_bytes: self.quota }
     }
 
     /// How much the store may still grow.

@@ -1,0 +1,85 @@
+//! Reports and the leave notice, which travel as Peeks at reserved keys (`docs/internals/formats.md`).
+//!
+//! Nothing is ever decided there, so a seat whose release lacks a report answers that its key is absent.
+
+use crate::codec::encode;
+use crate::types::KeyId;
+
+const USAGE: &str = "$usage";
+const VACANT_KEYS: &str = "$vacant";
+const FINDINGS: &str = "$findings";
+const HEALTH: &str = "$health";
+const LEAVE_NOTICE: &str = "$standing";
+
+/// What one seat reports about itself, without consulting a quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Report {
+    /// Its store's size and quota.
+    Usage,
+    /// The number of vacant keys that await compaction.
+    VacantKeys,
+    /// What it concludes from the limits and settings of all seats.
+    Findings,
+    /// The state of its disk, and of its comparisons with the other stores.
+    Health {
+        /// Whether to start a new comparison of all entries.
+        compare: bool,
+    },
+}
+
+impl Report {
+    pub(super) fn key(self) -> KeyId {
+        let (bucket, key) = match self {
+            Self::Usage => (USAGE, encode(&0u64)),
+            Self::VacantKeys => (VACANT_KEYS, encode(&0u64)),
+            Self::Findings => (FINDINGS, encode(&0u64)),
+            Self::Health { compare } => (HEALTH, encode(&compare)),
+        };
+        KeyId::join(bucket, &key)
+    }
+
+    pub(super) fn of_key(id: &KeyId) -> Option<Self> {
+        let [report, compare] = [false, true].map(|compare| Self::Health { compare });
+        [Self::Usage, Self::VacantKeys, Self::Findings, report, compare]
+            .into_iter()
+            .find(|report| report.key() == *id)
+    }
+}
+
+/// The key is `[0, false]`.
+pub(super) fn leave_notice_key() -> KeyId {
+    KeyId::join(LEAVE_NOTICE, &[0x82, 0x00, 0xf4])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::codec::decode;
+    use crate::wire::Op;
+
+    #[test]
+    fn reports_and_notices_travel_as_peeks() {
+        let report = |report| Op::Report { report };
+        let cases: [(Op, &str, &[u8]); 6] = [
+            (report(Report::Usage), "$usage", &[0]),
+            (report(Report::VacantKeys), "$vacant", &[0]),
+            (report(Report::Findings), "$findings", &[0]),
+            (report(Report::Health { compare: false }), "$health", &[0xf4]),
+            (report(Report::Health { compare: true }), "$health", &[0xf5]),
+            (Op::LeaveNotice {}, "$standing", &[0x82, 0, 0xf4]),
+        ];
+        for (op, bucket, key) in cases {
+            let peek = encode(&Op::Peek { id: KeyId::join(bucket, key) });
+            assert_eq!(encode(&op), peek);
+            assert_eq!(decode::<Op>(&peek).unwrap(), op);
+        }
+    }
+
+    #[test]
+    fn other_peeks_stay_peeks() {
+        for bucket in ["", "usage", "$session"] {
+            let op = Op::Peek { id: KeyId::join(bucket, &[0]) };
+            assert_eq!(decode::<Op>(&encode(&op)).unwrap(), op);
+        }
+    }
+}
