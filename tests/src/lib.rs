@@ -3,7 +3,6 @@
 //!
 //! The tests themselves are in `tests/tests`.
 
-pub mod epochs;
 #[cfg(unix)]
 pub mod guide;
 #[cfg(unix)]
@@ -18,6 +17,7 @@ mod previous;
 #[cfg(unix)]
 pub mod processes;
 pub mod sim;
+pub mod spec;
 pub mod tls;
 
 /// The size of a search: `usual`, or `long` in the long tier, which sets `PAXOSKV_TEST_LONG`.

@@ -1,13 +1,13 @@
-//! The model check: small worlds of real nodes, in every order.
+//! The model checks: small worlds of real nodes, and the specification.
 
 use std::time::{Duration, Instant};
 
 use paxoskv_core::Rules;
 use paxoskv_tests::by_tier;
-use paxoskv_tests::epochs::{self, plans::PLANS};
 use paxoskv_tests::model::broken::BROKEN;
 use paxoskv_tests::model::{Explored, Search, Small, all_worlds, explore, swaps};
 use paxoskv_tests::sim::broken;
+use paxoskv_tests::spec::{Rule, Spec, bounds};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -111,28 +111,23 @@ fn each_broken_rule_is_found() {
 }
 
 #[test]
-fn nothing_goes_wrong_from_epoch_to_epoch() {
-    for plan in PLANS.iter().filter(|plan| wanted(plan.name)) {
+fn the_specification_holds() {
+    let all = bounds::NORMAL.iter().chain(by_tier(&[][..], bounds::LONG));
+    for bounds in all.filter(|bounds| wanted(bounds.name)) {
         let started = Instant::now();
-        let found = epochs::explore(plan, Rules::default());
-        println!("{}", summary(plan.name, &found, started));
-        assert_eq!(found.wrong, None, "{}", plan.name);
-        assert!(found.completes, "{}: nothing completes", plan.name);
+        let report = Spec { bounds, without: None }.check();
+        assert!(report.is_ok(), "{}: {report}", bounds.name);
+        println!("{}: {report}, {:.1?}", bounds.name, started.elapsed());
     }
 }
 
 #[test]
-fn each_broken_rule_of_epochs_is_found() {
-    for plan in PLANS {
-        for rule in plan.needs.iter().filter(|rule| wanted(rule.name())) {
-            let started = Instant::now();
-            let found = epochs::explore(plan, Rules::without(*rule));
-            let summary = summary(rule.name(), &found, started);
-            let Some((what, steps)) = found.wrong else { panic!("{summary}: nothing") };
-            println!("{summary}: {} steps: {what}", steps.len());
-            if std::env::var_os("STEPS").is_some() {
-                println!("  {}", steps.join("\n  "));
-            }
-        }
+fn the_specification_needs_each_rule() {
+    for rule in Rule::ALL.iter().filter(|rule| wanted(&format!("{rule:?}"))) {
+        let bounds = bounds::NORMAL.iter().find(|bounds| bounds.needs.contains(rule));
+        let bounds = bounds.unwrap_or_else(|| panic!("add {rule:?} to the `needs` of some bounds"));
+        let report = Spec { bounds, without: Some(*rule) }.check();
+        assert!(report.violation.is_some(), "no counterexample without {rule:?}: {report}");
+        println!("without {rule:?}: {report}");
     }
 }

@@ -87,9 +87,9 @@ enum Task {
         #[arg(long, value_name = "FILE", requires = "target")]
         input: Option<PathBuf>,
     },
-    /// Explore all schedules of small worlds of real nodes.
+    /// Check the protocol's specification, then explore small worlds of real nodes.
     Model {
-        /// Explore for this many minutes.
+        /// Explore the worlds for this many minutes.
         #[arg(long, default_value_t = 10.0)]
         minutes: f64,
     },

@@ -135,12 +135,6 @@ pub const WORLDS: &[Plan] = &[
         whole: true,
         ..PLAIN
     },
-    Plan {
-        name: "two puts, a get, home",
-        clients: [&[Put(A, 1)], &[Put(A, 2)], &[Get(A)]],
-        home: 1,
-        ..PLAIN
-    },
     Plan { name: "two puts, a get, no home", clients: [&[Put(A, 1)], &[Put(A, 2)], &[Get(A)]], ..PLAIN },
     Plan {
         name: "two puts, retried, all decisions",
@@ -156,20 +150,6 @@ pub const WORLDS: &[Plan] = &[
         tries: [1; 3],
         home: 1,
         give_up: &[2],
-        ..PLAIN
-    },
-    Plan {
-        name: "a leased put, a get, an end",
-        clients: [&[PutLeased(A, 1)], &[Get(A)], &[End]],
-        home: 1,
-        home_of_end: 3,
-        ..PLAIN
-    },
-    Plan {
-        name: "a leased put, a put, an end, home",
-        clients: [&[PutLeased(A, 1)], &[Put(A, 2)], &[End]],
-        home: 1,
-        home_of_end: 3,
         ..PLAIN
     },
     Plan {

@@ -1,0 +1,307 @@
+//! What a seat does for a client.
+
+use super::set::Set;
+use super::store::{Ballot, Entry, Store, Version, Vote};
+use super::{Id, Op, Rule, Spec};
+
+/// What has happened, whether or not any store knows it. Only the properties depend on `timely`, `lost` and `answer`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct History {
+    /// The entries that a quorum has accepted at one ballot, or that a read took to be chosen. Sorted.
+    pub(super) chosen: Vec<Entry>,
+    /// The leases whose ends a quorum has accepted.
+    pub(super) ended: Set,
+    /// The highest round so far. A new ballot takes the next, so ballots are ordered by their starts.
+    round: u8,
+    /// The writes that were proposed before their lease ended.
+    pub(super) timely: Set,
+    /// The swaps whose clients were told that they lost.
+    pub(super) lost: Set,
+    /// What the last step told a client.
+    pub(super) answer: Option<Answer>,
+}
+
+impl History {
+    fn choose(&mut self, entry: Entry) {
+        if let Err(place) = self.chosen.binary_search(&entry) {
+            self.chosen.insert(place, entry);
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Answer {
+    pub(super) request: Id,
+    pub(super) epoch: u8,
+    /// `None` for a get.
+    pub(super) outcome: Option<Outcome>,
+    /// The read that it rests on, with the entry in force. `None` if it rests on votes.
+    pub(super) read: Option<(Read, Option<Entry>)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Outcome {
+    Won,
+    Lost,
+    /// A timeout, Forgotten or `LeaseEnded`.
+    Unknown,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Read {
+    pub(super) generation: u8,
+    /// The entry that the seat had learned. The query names its lease.
+    known: Option<Entry>,
+    /// For the properties: the latest chosen version and the ended leases when the query was sent.
+    pub(super) latest: Option<Version>,
+    pub(super) ended: Set,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct ReadReply {
+    learned: Option<Entry>,
+    vote: Option<Vote>,
+    flags: Set,
+    has_receipt: bool,
+    is_within_horizon: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Query {
+    Prepare { ballot: Ballot, own: Entry, highest: Option<Vote> },
+    Accept { vote: Vote, is_flagged: bool },
+    End { lease: Id },
+    Read { read: Read, replies: Vec<ReadReply> },
+}
+
+/// One try of a call, at one seat.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Request {
+    query: Option<Query>,
+    /// The epoch of the query, and the stores that have replied to it.
+    pub(super) epoch: u8,
+    replied: Set,
+    has_proposed: bool,
+    is_done: bool,
+}
+
+/// The request ID of a call, which a retry shares with its first try, and what it does.
+fn resolve(spec: &Spec, call: Id) -> (Id, Op) {
+    match spec.call(call).op {
+        Op::Retry(first) => resolve(spec, first),
+        other => (call, other),
+    }
+}
+
+/// Whether the client ignores the response to this call.
+fn is_abandoned(spec: &Spec, call: Id) -> bool {
+    let is_retried = spec.bounds.calls.iter().any(|other| other.op == Op::Retry(call));
+    is_retried && spec.keeps(Rule::MatchRequests) || spec.call(call).is_abandoned
+}
+
+impl Request {
+    pub(super) fn awaits(&self, store: Id) -> bool {
+        self.query.is_some() && !self.replied.has(store)
+    }
+
+    pub(super) fn may_propose(&self, spec: &Spec, call: Id, seat: &Store) -> bool {
+        let is_allowed = match resolve(spec, call).1 {
+            Op::Put => seat.learned.is_none(),
+            Op::Swap(expected) => {
+                seat.learned.is_some_and(|base| base.version == expected || !spec.keeps(Rule::BindToRevision))
+            }
+            // An end is pursued until it is chosen.
+            Op::End(_) => return !self.is_done && (self.query.is_none() || self.epoch < seat.epoch),
+            Op::Get | Op::Retry(_) => false,
+        };
+        is_allowed && !self.is_done && !self.has_proposed && self.query.is_none()
+    }
+
+    pub(super) fn may_read(&self, spec: &Spec, call: Id) -> bool {
+        !self.is_done && matches!(resolve(spec, call).1, Op::Get | Op::Swap(_)) && !is_abandoned(spec, call)
+    }
+
+    fn send(&mut self, epoch: u8, query: Query) {
+        (self.query, self.epoch, self.replied) = (Some(query), epoch, Set::default());
+    }
+
+    pub(super) fn drop_query(&mut self) {
+        (self.query, self.epoch, self.replied) = Default::default();
+    }
+
+    /// Starts phase 1 in the seat's open register, or phase 2 if it may use round 0.
+    pub(super) fn propose(&mut self, spec: &Spec, call: Id, seat: &mut Store, history: &mut History) {
+        let (writer, op) = resolve(spec, call);
+        if let Op::End(lease) = op {
+            return self.send(seat.epoch, Query::End { lease });
+        }
+        let own =
+            Entry { version: seat.open(), lease: seat.learned.map_or(writer, |base| base.lease), writer };
+        self.has_proposed = true;
+        if !history.ended.has(own.lease) {
+            history.timely.insert(writer);
+        }
+        let id = spec.call(call).seat;
+        let ballot = Ballot { epoch: seat.epoch, round: 0, seat: id, opening: seat.opening };
+        let is_home = spec.roster(seat.epoch).stores[0] == id || !spec.keeps(Rule::HomeOnly);
+        if is_home && seat.may_use_round_zero(spec) {
+            seat.has_used_round_zero = true;
+            self.send(seat.epoch, Query::Accept { vote: (ballot, own), is_flagged: false });
+        } else {
+            history.round += 1;
+            let ballot = Ballot { round: history.round, ..ballot };
+            self.send(seat.epoch, Query::Prepare { ballot, own, highest: None });
+        }
+    }
+
+    /// Starts a read, and gives up on any earlier query.
+    pub(super) fn read(&mut self, seat: &Store, history: &History) {
+        let latest = history.chosen.last().map(|entry| entry.version);
+        let read = Read { generation: seat.generation, known: seat.learned, latest, ended: history.ended };
+        self.send(seat.epoch, Query::Read { read, replies: Vec::new() });
+    }
+
+    /// The query reaches a store, and the seat counts the reply. Returns `None` if the store refuses it.
+    pub(super) fn deliver(
+        &mut self,
+        spec: &Spec,
+        call: Id,
+        (id, store): (Id, &mut Store),
+        history: &mut History,
+    ) -> Option<()> {
+        match self.query.as_mut()? {
+            Query::Prepare { ballot, own, highest } => {
+                *highest = store.promise(spec, own.version, *ballot)?.max(*highest);
+            }
+            Query::Accept { vote, is_flagged } => *is_flagged |= store.accept(spec, *vote)?,
+            Query::End { lease } => store.accept_end(spec, *lease)?,
+            Query::Read { read, replies } => replies.push(read.reply(spec, call, store)?),
+        }
+        self.replied.insert(id);
+        if self.replied.len() == spec.roster(self.epoch).quorum()
+            && let Some(answer) = self.conclude(spec, call, history)
+            && !is_abandoned(spec, call)
+        {
+            *self = Self { is_done: true, ..Self::default() };
+            if answer.outcome == Some(Outcome::Lost) {
+                history.lost.insert(answer.request);
+            }
+            history.answer = Some(answer);
+        }
+        Some(())
+    }
+
+    /// A quorum has replied. Returns the answer for the client, if there is one yet.
+    fn conclude(&mut self, spec: &Spec, call: Id, history: &mut History) -> Option<Answer> {
+        let ((request, op), epoch, query) = (resolve(spec, call), self.epoch, self.query.take()?);
+        self.drop_query();
+        match query {
+            Query::Prepare { ballot, own, highest } => {
+                let adopted = highest.filter(|_| spec.keeps(Rule::HighestAcceptedWins));
+                let vote = (ballot, adopted.map_or(own, |(_, entry)| entry));
+                self.send(epoch, Query::Accept { vote, is_flagged: false });
+                None
+            }
+            Query::Accept { vote: (_, entry), is_flagged } => {
+                history.choose(entry);
+                let has_won = entry.writer == request && (!is_flagged || !spec.keeps(Rule::WinMustBeInForce));
+                has_won.then_some(Answer { request, epoch, outcome: Some(Outcome::Won), read: None })
+            }
+            Query::End { lease } => {
+                history.ended.insert(lease);
+                self.is_done = true;
+                None
+            }
+            Query::Read { read, replies } => {
+                let found = read.verdict(spec, epoch, &replies, history)?;
+                let answer = Answer { request, epoch, outcome: None, read: Some((read, found)) };
+                let Op::Swap(expected) = op else { return Some(answer) };
+                let is_marked = request != call && spec.keeps(Rule::RetriesAreMarked);
+                let swap = Swap { request, expected, may_be_proposed: self.has_proposed || is_marked };
+                let outcome = swap.outcome(spec, read.generation, found, &replies)?;
+                Some(Answer { outcome: Some(outcome), ..answer })
+            }
+        }
+    }
+}
+
+impl Read {
+    fn reply(&self, spec: &Spec, call: Id, store: &mut Store) -> Option<ReadReply> {
+        store.enter(spec, self.generation)?;
+        let Store { learned, vote, .. } = *store;
+        let entries = [self.known, learned, vote.map(|(_, entry)| entry)].into_iter().flatten();
+        let flags = entries.map(|entry| entry.lease).filter(|lease| store.flags.has(*lease)).collect();
+        let (request, op) = resolve(spec, call);
+        let is_within_horizon = matches!(op, Op::Swap(expected) if store.horizon > Some(expected));
+        Some(ReadReply { learned, vote, flags, has_receipt: store.receipts.has(request), is_within_horizon })
+    }
+
+    /// The entry in force, if any, or `None` if a quorum's replies are inconclusive.
+    fn verdict(
+        &self,
+        spec: &Spec,
+        epoch: u8,
+        replies: &[ReadReply],
+        history: &mut History,
+    ) -> Option<Option<Entry>> {
+        let learned = replies.iter().map(|reply| reply.learned).fold(self.known, Option::max);
+        let highest = replies.iter().filter_map(|reply| reply.vote).max();
+        let entry = match (learned, highest) {
+            (None, None) => return Some(None),
+            (Some(entry), _) => entry,
+            (None, Some((ballot, entry))) => {
+                let is_vote = ballot.epoch == epoch || !spec.keeps(Rule::TakenOverIsNoVote);
+                let is_chosen = is_vote && replies.iter().all(|reply| reply.vote == highest);
+                (is_chosen || !spec.keeps(Rule::FinishMinority)).then_some(entry)?
+            }
+        };
+        history.choose(entry);
+        let shows_in_force = |reply: &ReadReply| {
+            let voted = reply.vote.map(|(_, voted)| voted);
+            let may_be_replaced = voted.is_some_and(|voted| voted.version > entry.version);
+            let is_informed = [self.known, reply.learned, voted].contains(&Some(entry));
+            (!may_be_replaced || !spec.keeps(Rule::VotesFlagReads))
+                && (is_informed || !spec.keeps(Rule::FlagsFromKnowers))
+                && (!reply.flags.has(entry.lease) || !spec.keeps(Rule::GetChecksFlags))
+        };
+        replies.iter().all(shows_in_force).then_some(Some(entry))
+    }
+}
+
+struct Swap {
+    request: Id,
+    expected: Version,
+    /// Whether any seat may have proposed it, or may still do so.
+    may_be_proposed: bool,
+}
+
+impl Swap {
+    /// The outcome after a read has `found` the key in `generation`, or `None` if the swap can still be proposed.
+    fn outcome(
+        &self,
+        spec: &Spec,
+        generation: u8,
+        found: Option<Entry>,
+        replies: &[ReadReply],
+    ) -> Option<Outcome> {
+        let (version, expected) = (found.map(|entry| entry.version), self.expected);
+        let is_unknown = if version == Some(expected) {
+            return None;
+        } else if found.is_some_and(|entry| entry.writer == self.request) {
+            return Some(Outcome::Won);
+        } else if !self.may_be_proposed {
+            false
+        } else if generation > expected.generation {
+            // The last receipt of a generation need not be on a quorum, and its revision may never have been in force.
+            spec.keeps(Rule::UnknownAfterEnd)
+        } else if version < Some(expected) {
+            spec.keeps(Rule::UnknownBeforeVersion)
+        } else if replies.iter().any(|reply| reply.has_receipt) {
+            return Some(Outcome::Won);
+        } else {
+            // Each voter for a later revision had learned the one that this swap competed for, with its receipt.
+            version > Some(expected.next()) && replies.iter().any(|reply| reply.is_within_horizon)
+        };
+        Some(if is_unknown { Outcome::Unknown } else { Outcome::Lost })
+    }
+}

@@ -1,0 +1,209 @@
+//! The state of the whole model, and its steps.
+
+use super::request::{History, Request};
+use super::set::Set;
+use super::store::{Entry, Mode, Store, Version};
+use super::{Call, Id, Rule, Spec};
+
+/// The request ID and the lease of the entry that a key may have at the start.
+pub(super) const FIRST: Id = 7;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct World {
+    pub(super) stores: Vec<Store>,
+    /// One for each call.
+    requests: Vec<Request>,
+    /// The epoch of the latest chosen roster, and whether a quorum has frozen in it.
+    epoch: u8,
+    is_frozen: bool,
+    pub(super) history: History,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// A seat sends Prepare, Accept in round 0, or the end of a lease.
+    Propose { call: Id },
+    /// A seat sends Read.
+    Read { call: Id },
+    /// A store receives the query of a call, and its seat receives the reply.
+    Deliver { call: Id, store: Id },
+    /// A store learns a chosen entry.
+    Learn { store: Id, entry: Entry },
+    /// A store learns that its entry's lease has ended.
+    Vacate { store: Id },
+    /// A store drops its vacant row.
+    Forget { store: Id },
+    /// A store drops the receipt of an entry.
+    ExpireReceipt { store: Id, entry: Entry },
+    /// A seat crashes and reopens its store.
+    Crash { store: Id },
+    /// A quorum drains, catches up and freezes.
+    Freeze { quorum: Set },
+    /// A store learns the roster of an epoch. For the first store, this step also chooses that roster.
+    Seal { store: Id, epoch: u8 },
+    /// A sealed store completes its state transfer.
+    TakeOver { store: Id, sources: Set },
+}
+
+impl World {
+    pub(super) fn new(spec: &Spec) -> Self {
+        let last = spec.bounds.rosters.iter().flat_map(|roster| roster.stores).max().unwrap_or(&0);
+        let mut stores = vec![Store::default(); usize::from(*last) + 1];
+        let mut history = History::default();
+        if spec.bounds.has_entry {
+            let entry =
+                Entry { version: Version { generation: 0, revision: 0 }, lease: FIRST, writer: FIRST };
+            spec.roster(0).stores.iter().for_each(|id| stores[usize::from(*id)].learn(spec, entry));
+            history.chosen.push(entry);
+            history.timely.insert(FIRST);
+        }
+        let requests = vec![Request::default(); spec.bounds.calls.len()];
+        Self { stores, requests, epoch: 0, is_frozen: false, history }
+    }
+
+    /// The stores of an epoch's roster that meet a condition.
+    fn members(&self, spec: &Spec, epoch: u8, condition: impl Fn(&Store) -> bool) -> Set {
+        let ids = spec.roster(epoch).stores.iter().copied();
+        ids.filter(|id| condition(&self.stores[usize::from(*id)])).collect()
+    }
+
+    /// The stores that reply to a query of an epoch.
+    fn voters(&self, spec: &Spec, epoch: u8) -> Set {
+        self.members(spec, epoch, |store| {
+            (store.epoch == epoch || !spec.keeps(Rule::EpochsMatch))
+                && (store.mode != Mode::Sealed || !spec.keeps(Rule::SealedSeatsAreSilent))
+        })
+    }
+
+    /// Lists the steps that can happen next.
+    pub(super) fn steps(&self, spec: &Spec, steps: &mut Vec<Step>) {
+        for (call, request) in (0..).zip(&self.requests) {
+            let Call { seat: id, epoch, .. } = spec.call(call);
+            let seat = &self.stores[usize::from(id)];
+            if epoch.is_none_or(|epoch| epoch == seat.epoch) && self.voters(spec, seat.epoch).has(id) {
+                steps.extend(request.may_propose(spec, call, seat).then_some(Step::Propose { call }));
+                steps.extend(request.may_read(spec, call).then_some(Step::Read { call }));
+            }
+            let awaited = self.voters(spec, request.epoch).iter().filter(|store| request.awaits(*store));
+            steps.extend(awaited.map(|store| Step::Deliver { call, store }));
+        }
+        for (store, state) in (0..).zip(&self.stores) {
+            if spec.roster(state.epoch).stores.contains(&store) {
+                self.background_steps(spec, (store, state), steps);
+            }
+        }
+        self.epoch_steps(spec, steps);
+    }
+
+    fn background_steps(&self, spec: &Spec, (store, state): (Id, &Store), steps: &mut Vec<Step>) {
+        for &entry in &self.history.chosen {
+            if entry.version >= state.open() {
+                steps.push(Step::Learn { store, entry });
+            }
+            if spec.bounds.has_expiry && state.receipts.has(entry.writer) {
+                steps.push(Step::ExpireReceipt { store, entry });
+            }
+        }
+        let ended = if spec.keeps(Rule::FinishEnds) { self.history.ended } else { state.flags };
+        match state.learned {
+            Some(entry) if ended.has(entry.lease) => steps.push(Step::Vacate { store }),
+            None if state.may_forget(spec) => steps.push(Step::Forget { store }),
+            _ => {}
+        }
+        if spec.bounds.crashes.contains(&store) && state.opening == 0 {
+            steps.push(Step::Crash { store });
+        }
+    }
+
+    fn epoch_steps(&self, spec: &Spec, steps: &mut Vec<Step>) {
+        let quorum_if = |rule, epoch| if spec.keeps(rule) { spec.roster(epoch).quorum() } else { 1 };
+        let (mut latest, voters) = (self.epoch, self.voters(spec, self.epoch));
+        match spec.bounds.rosters.get(usize::from(self.epoch) + 1) {
+            Some(next) if next.floor > 0 && !self.is_frozen => {
+                let is_drained = |id: &Id| self.stores[usize::from(*id)].vote.is_none();
+                let ready = voters.iter().filter(|id| is_drained(id) || !spec.keeps(Rule::DrainBeforeFreeze));
+                let quorums =
+                    ready.collect::<Set>().subsets(quorum_if(Rule::CompactionNeedsQuorum, self.epoch));
+                steps.extend(quorums.map(|quorum| Step::Freeze { quorum }));
+            }
+            Some(_) if voters.len() >= spec.roster(self.epoch).quorum() => latest += 1,
+            _ => {}
+        }
+        for (store, state) in (0..).zip(&self.stores) {
+            let has_seat = |epoch| spec.roster(epoch).stores.contains(&store);
+            let epochs = (state.epoch + 1..=latest).filter(|epoch| has_seat(epoch - 1) || has_seat(*epoch));
+            steps.extend(epochs.map(|epoch| Step::Seal { store, epoch }));
+            let epoch = state.epoch;
+            if state.mode == Mode::Sealed && has_seat(epoch) {
+                let is_sealed =
+                    |source: &Store| source.epoch == epoch || !spec.keeps(Rule::TakeOverFromSealed);
+                let sealed = self.members(spec, epoch - 1, is_sealed);
+                let voting =
+                    self.members(spec, epoch, |source| source.epoch == epoch && source.mode != Mode::Sealed);
+                let sources =
+                    sealed.subsets(quorum_if(Rule::TakeOverFromQuorum, epoch - 1)).chain(voting.subsets(1));
+                steps.extend(sources.map(|sources| Step::TakeOver { store, sources }));
+            }
+        }
+    }
+
+    /// Saves states: a query no longer matters once all its stores have left its epoch.
+    fn drop_dead_queries(&mut self, spec: &Spec) {
+        for call in 0..self.requests.len() {
+            let epoch = self.requests[call].epoch;
+            if self.members(spec, epoch, |store| store.epoch <= epoch).is_empty()
+                && spec.keeps(Rule::EpochsMatch)
+            {
+                self.requests[call].drop_query();
+            }
+        }
+    }
+
+    /// The state after a step, or `None` if a store refuses a query.
+    pub(super) fn after(&self, spec: &Spec, step: Step) -> Option<Self> {
+        let mut next = self.clone();
+        let Self { stores, requests, history, .. } = &mut next;
+        let seat = |call: Id| usize::from(spec.call(call).seat);
+        let states = |ids: Set| ids.iter().map(|id| self.stores[usize::from(id)]);
+        history.answer = None;
+        match step {
+            Step::Propose { call } => {
+                requests[usize::from(call)].propose(spec, call, &mut stores[seat(call)], history);
+            }
+            Step::Read { call } => requests[usize::from(call)].read(&stores[seat(call)], history),
+            Step::Deliver { call, store } => {
+                let acceptor = (store, &mut stores[usize::from(store)]);
+                requests[usize::from(call)].deliver(spec, call, acceptor, history)?;
+            }
+            Step::Learn { store, entry } => stores[usize::from(store)].learn(spec, entry),
+            Step::Vacate { store } => {
+                let store = &mut stores[usize::from(store)];
+                store.advance(store.generation + 1);
+            }
+            Step::Forget { store } => stores[usize::from(store)].forget(),
+            Step::ExpireReceipt { store, entry } => stores[usize::from(store)].expire(spec, entry),
+            Step::Crash { store } => stores[usize::from(store)].crash(spec),
+            Step::Freeze { quorum } => {
+                for id in quorum.iter() {
+                    let store = &mut stores[usize::from(id)];
+                    if spec.keeps(Rule::CatchUpBeforeFreeze) {
+                        states(quorum).for_each(|source| store.catch_up(spec, &source));
+                    }
+                    store.mode = Mode::Frozen;
+                }
+                next.is_frozen = true;
+            }
+            Step::Seal { store, epoch } => {
+                stores[usize::from(store)].seal(epoch);
+                if epoch > self.epoch {
+                    (next.epoch, next.is_frozen) = (epoch, false);
+                }
+                next.drop_dead_queries(spec);
+            }
+            Step::TakeOver { store, sources } => {
+                stores[usize::from(store)].take_over(spec, &states(sources).collect::<Vec<_>>());
+            }
+        }
+        Some(next)
+    }
+}
