@@ -12,7 +12,7 @@ use crate::files::failed;
 use crate::run::{cargo_command, command, output, root, run, target};
 use crate::setup::{self, WASM};
 use crate::tools::{NODE, NPM, WASM_BINDGEN};
-use crate::{shrink, workerd};
+use crate::{wasm_opt, workerd};
 
 /// A build of the crate: an entry of the package, with a folder of its own.
 struct Build {
@@ -26,10 +26,10 @@ struct Build {
 
 /// The entries `paxoskv`, `paxoskv/ws`, `paxoskv/libp2p` and `paxoskv/webrtc`.
 const BUILDS: [Build; 4] = [
-    Build { folder: "", features: &["--no-default-features"], largest: 309_100 },
-    Build { folder: "ws", features: &[], largest: 349_300 },
-    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 695_200 },
-    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 371_400 },
+    Build { folder: "", features: &["--no-default-features"], largest: 340_000 },
+    Build { folder: "ws", features: &[], largest: 382_000 },
+    Build { folder: "libp2p", features: &["--features", "libp2p"], largest: 740_000 },
+    Build { folder: WEBRTC, features: &["--no-default-features", "--features", "webrtc"], largest: 408_000 },
 ];
 
 /// The build whose entry has its own API, and so is not a copy of [`ENTRY`].
@@ -70,7 +70,7 @@ pub fn folder() -> PathBuf {
 /// A step failed, or a build is too large.
 pub fn build() -> Result<(), String> {
     assemble()?;
-    if !shrink::is_available() {
+    if !wasm_opt::is_available() {
         println!(
             "Install Node.js and npm to shrink the WebAssembly, check its size, and use workerd without wrangler."
         );
@@ -114,8 +114,8 @@ fn compile(wanted: &Build) -> Result<PathBuf, String> {
     // Data lies above the stack, so a small stack also shortens its addresses.
     let flags: &[&str] = if ["", "ws"].contains(&wanted.folder) { &[workerd::SMALL_STACK] } else { &[] };
     compile_in(root(), &[&["--locked"], wanted.features].concat(), flags, &made)?;
-    if shrink::is_available() {
-        shrink::shrink(&made.join("paxoskv_bg.wasm"))?;
+    if wasm_opt::is_available() {
+        wasm_opt::shrink(&made.join("paxoskv_bg.wasm"))?;
     }
     Ok(made)
 }
@@ -170,8 +170,8 @@ fn build_qr_encoder(package: &Path) -> Result<(), String> {
 fn bind(built: &Path, made: &Path) -> Result<(), String> {
     run(command(WASM_BINDGEN.need()?)
         .args(["--target", "web", "--out-name", "paxoskv"])
-        // With the names of functions the download would be half as large again. Shrinking needs them first.
-        .args((!shrink::is_available()).then_some("--remove-name-section"))
+        // With the names of functions the download would be half as large again. `wasm-opt` first sorts by them.
+        .args((!wasm_opt::is_available()).then_some("--remove-name-section"))
         .args(["--remove-producers-section", "--out-dir"])
         .arg(made)
         .arg(built))?;
@@ -316,7 +316,7 @@ fn lay_out(builds: &[(&str, PathBuf)], written: &Path, package: &Path) -> Result
     }
     build_qr_encoder(&fresh)?;
     workerd::lay_out(&fresh)?;
-    if shrink::is_available() {
+    if wasm_opt::is_available() {
         workerd::bundle(&fresh)?;
     }
     for name in LICENCES {
