@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use crate::wire::OLDEST_PROTOCOL;
-
 /// The limits and timeouts of a node.
 ///
 /// Use the same sizes on all nodes of a cluster, and the same session timeouts on all seats.
@@ -121,8 +119,7 @@ pub struct Settings {
     ///
     /// Default: `false`.
     pub yields_to_newer: bool,
-    /// Whether this node supports protocol version 6, in addition to the later ones. Disable it if your program
-    /// cannot work alongside nodes of version 6. They are then refused, or [stop](Self::yields_to_newer).
+    /// Has no effect: a node always supports the protocol of the previous release, and none before it.
     ///
     /// Default: `true`.
     pub speaks_version_before: bool,
@@ -177,11 +174,6 @@ impl Settings {
     /// unauthenticated ones, so that a seat can still connect and identify itself when the limit is reached.
     pub fn links_with_unauthenticated(&self) -> usize {
         self.max_links.saturating_add(UNAUTHENTICATED)
-    }
-
-    /// The oldest version of the protocol that this node speaks.
-    pub(crate) fn oldest_protocol(&self) -> u32 {
-        if self.speaks_version_before { OLDEST_PROTOCOL } else { OLDEST_PROTOCOL + 1 }
     }
 
     /// How often a seat checks for expired leases.

@@ -429,7 +429,7 @@ fn swaps_write_their_bytes() {
     if let Some(path) = std::env::var_os("PAXOSKV_WRITE_GOLDEN_SWAPS") {
         std::fs::write(path, &written).unwrap();
     }
-    assert_eq!(written, include_str!("golden-store-receipts.txt"), "the records of swaps have changed");
+    assert_eq!(written, include_str!("golden-store-7-swaps.txt"), "the records of swaps have changed");
 }
 
 /// A cluster of one puts one erasable key; what is then in its store, in the order of keys.
@@ -442,13 +442,17 @@ fn a_store_has_its_bytes() {
     }
     assert_eq!(
         written,
-        include_str!("golden-store.txt"),
+        include_str!("golden-store-7.txt"),
         "the disk format has changed: raise FORMAT, or change it back"
     );
 }
 
 /// Opens a store that has these records, of which later ones replace earlier ones, and reads the golden key.
 fn peek<'a>(lines: impl Iterator<Item = &'a str>) -> Option<Outcome> {
+    execute(lines, Op::Peek { id: register().id })
+}
+
+fn execute<'a>(lines: impl Iterator<Item = &'a str>, op: Op) -> Option<Outcome> {
     let bytes = |hex: &str| Hex::decode(hex).unwrap();
     let rows: std::collections::BTreeMap<_, _> = lines.map(|line| line.split_once(": ").unwrap()).collect();
     let records =
@@ -462,13 +466,30 @@ fn peek<'a>(lines: impl Iterator<Item = &'a str>) -> Option<Outcome> {
     };
     let mut node = Replica::new(setup, Loaded { opening: Opening(2), records }).unwrap();
     assert!(node.votes(), "it knows which cluster it is in, and that it holds its seat");
-    let call = Input::Call { call: CallId(1), op: Op::Peek { id: register().id }, timeout: None };
-    node.handle(Moment::default(), call);
-    node.end_turn();
-    std::iter::from_fn(|| node.next_output()).find_map(|output| match output {
-        Output::Reply { outcome, .. } => Some(outcome),
-        _ => None,
-    })
+    node.handle(Moment::default(), Input::Call { call: CallId(1), op, timeout: None });
+    loop {
+        node.end_turn();
+        match node.next_output()? {
+            Output::Reply { outcome, .. } => return Some(outcome),
+            Output::Persist(_) => node.handle(Moment::default(), Input::Persisted),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn the_receipts_of_record_format_6_answer_a_retry() {
+    for swapped in [include_str!("golden-store-lanes.txt"), include_str!("golden-store-receipts.txt")] {
+        let has_won = [11, 12].map(|lane| {
+            let mut erase = swap(1, None, lane);
+            if let Op::Swap { is_retry, .. } = &mut erase {
+                *is_retry = true;
+            }
+            execute(include_str!("golden-store.txt").lines().chain(swapped.lines()), erase).unwrap()
+                == Outcome::Ended {}
+        });
+        assert_eq!(has_won, [true, false]);
+    }
 }
 
 #[test]

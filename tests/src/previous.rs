@@ -1,17 +1,17 @@
-//! Lets today's code stand in for a previous release, in the simulation and the model check.
+//! Lets today's code stand in for the previous release in the simulation.
 //!
 //! Both ends of a link to such a node take the other for older. The process tests run the real binary.
 
 use paxoskv_core::Entry;
-use paxoskv_core::wire::{Message, Op, Outcome};
+use paxoskv_core::wire::{Message, OLDEST_PROTOCOL};
 
-/// The last protocol version with another write path.
-const VERSION: u32 = 8;
+/// The version that the previous release names as its oldest.
+const HELLO_VERSION: u32 = 6;
 
-/// Adapts a message to a link of that version. Fails if it needs turns, combined swaps or shared votes.
+/// Adapts a message to a link of the previous release. Fails if that cannot decode it.
 pub(crate) fn translate(message: &mut Message) -> Result<(), String> {
     if let Message::Hello { hello } = message {
-        hello.newest = VERSION;
+        (hello.protocol, hello.newest) = (HELLO_VERSION, OLDEST_PROTOCOL);
     }
     if is_newer(message) { Err(format!("the previous release receives {message:?}")) } else { Ok(()) }
 }
@@ -21,23 +21,12 @@ pub(crate) fn is_combined(entry: &Entry) -> bool {
 }
 
 fn is_newer(message: &Message) -> bool {
-    match message {
-        Message::ShareVote { .. }
-        | Message::Voted { .. }
-        | Message::Queued { .. }
-        | Message::Runs { .. }
-        | Message::Waiting { .. } => true,
-        Message::Request { op, .. } => matches!(op, Op::Update { .. } | Op::Set { .. } | Op::Combine {}),
-        Message::Accept { entry, .. }
-        | Message::Chosen { entry, .. }
-        | Message::Forward { entry, .. }
-        | Message::PrepareRevision { base: entry, .. }
-        | Message::Response { outcome: Outcome::Value { entry, .. }, .. } => is_combined(entry),
-        Message::Promise { state, .. } | Message::ReadReply { state, .. } => {
-            state.learned().is_some_and(is_combined)
-                || state.vote().is_some_and(|(_, entry)| is_combined(entry))
-        }
-        Message::State { undecided, .. } => undecided.iter().any(|vote| is_combined(&vote.entry)),
-        _ => false,
-    }
+    matches!(
+        message,
+        Message::AskReport { .. }
+            | Message::Report { .. }
+            | Message::Limits { .. }
+            | Message::CopyAge { .. }
+            | Message::Runs { .. }
+    )
 }

@@ -50,7 +50,6 @@ impl Setup {
             auto_replace: self.number("autoReplace").map(duration),
             first_seat_founds: self.flag("firstSeatFounds"),
             yields_to_newer: true,
-            speaks_version_before: !self.flag("queues"),
             ..Settings::default()
         };
         for (name, setting) in [

@@ -14,9 +14,6 @@ use crate::web;
 /// The previous release. It speaks protocol versions 6 to 9.
 pub const PREVIOUS: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
 
-/// The last release without quotas, expiring receipts and rooms that shrink. It speaks versions 6 to 8.
-pub const BEFORE_QUOTAS: &str = "ebff1d10e7c0c6acce8cac1946c67e649227e08a";
-
 /// The last release without mutable keys and TTL sessions. It speaks versions 6 and 7.
 pub const BEFORE_SWAPS: &str = "32a7b04ebd700614db423a985c4b1e5f3f5388fb";
 

@@ -22,13 +22,11 @@ pub(crate) struct Attached<'a> {
     page: Vec<KeyId>,
     after: Option<KeyId>,
     more: bool,
-    /// False if seats of an older release could not list the keys.
-    is_complete: bool,
 }
 
 impl<'a> Attached<'a> {
     pub(crate) fn new(call: &'a Call, session: SessionId) -> Self {
-        Self { call, session, page: Vec::new(), after: None, more: true, is_complete: true }
+        Self { call, session, page: Vec::new(), after: None, more: true }
     }
 
     /// Skips the keys up to and including `id`.
@@ -37,8 +35,6 @@ impl<'a> Attached<'a> {
     }
 
     /// The next key that may have an entry of the session, unless it is not `wanted`.
-    ///
-    /// Seats of an older release cannot tell. There are then no keys, and a warning.
     pub(crate) async fn next_key(
         &mut self,
         wanted: &(dyn Fn(&KeyId) -> bool + Sync),
@@ -52,14 +48,9 @@ impl<'a> Attached<'a> {
             if !std::mem::take(&mut self.more) {
                 return Ok(None);
             }
-            match self.call.run(Op::Attached { session: self.session, after: self.after.clone() }).await {
-                Ok(Outcome::Attached { keys, more }) => (self.page, self.more) = (keys, more),
-                Ok(other) => return Err(unexpected(&other)),
-                Err(Error::Unsupported { why }) => {
-                    self.is_complete = false;
-                    self.call.cluster.warn(&why);
-                }
-                Err(error) => return Err(error),
+            match self.call.run(Op::Attached { session: self.session, after: self.after.clone() }).await? {
+                Outcome::Attached { keys, more } => (self.page, self.more) = (keys, more),
+                other => return Err(unexpected(&other)),
             }
         }
     }
@@ -108,6 +99,5 @@ async fn has_further_claims(call: &Call, session: SessionId) -> Result<bool, Err
             }
         }
     }
-    // A claim without a latch, which an older release has granted, would otherwise have no way to be released.
-    Ok(!attached.is_complete && opener.is_some())
+    Ok(false)
 }

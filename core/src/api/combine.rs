@@ -8,15 +8,11 @@
 //!   continues alone.
 //! * The node starts from the version that it wrote last, for up to a minute. An Update that has certainly lost gets
 //!   its seat's learned entry without a read. Both are guesses, so a function that fails on one runs again after a
-//!   read. A wrong guess needs alibis, so the node reads first beside a seat of version 8, and once after each new link
+//!   read. A wrong guess needs alibis, so the node reads first once after each new link
 //!   or epoch. The home seat keeps its own alibi by voting for its clients' Updates only after another seat has.
 //! * A seat finishes any end that its acceptor flags before it proposes an Update, which then finds the key vacant.
 //!
 //! JavaScript runs a client's updates of a key one after another instead. In wasm, sets only take turns.
-//!
-//! Protocol version 8 cannot decode entries that skip revisions. A node first sends Combine, which makes a seat refuse
-//! that version as for horizons, on the same condition (`replica::durability::retention`). Other seats follow with the
-//! first such entry.
 
 use std::future::poll_fn;
 use std::pin::pin;

@@ -24,8 +24,7 @@ impl Erase {
     /// Erases the entry only if it has this generation, and otherwise resolves to `false`.
     ///
     /// Of all conditional erases of an entry, only one resolves to `true`. It is safe to retry one whose outcome is
-    /// unknown. While a seat is known to run a release without [swaps](crate::Cluster::swap), several can win, and
-    /// the node logs a warning.
+    /// unknown.
     pub fn only(mut self, generation: Generation) -> Self {
         self.generation = Some(generation);
         self
@@ -53,18 +52,11 @@ impl Erase {
             if self.generation.is_none() {
                 return call.end(latch).await.map(|()| true);
             }
-            current = match call.replace(id.clone(), found.version(), None, false).await {
-                Ok(Outcome::Ended {}) => return Ok(true),
-                Ok(Outcome::Value { entry, generation, .. }) => {
-                    Some(Found::new(id.to_key(), entry, generation))
-                }
-                Ok(Outcome::Absent { .. }) => None,
-                Ok(other) => return Err(unexpected(&other)),
-                Err(Error::Unsupported { .. }) if found.revision().is_none() => {
-                    call.cluster.warn(SEVERAL_CAN_WIN);
-                    return call.end(latch).await.map(|()| true);
-                }
-                Err(error) => return Err(error),
+            current = match call.replace(id.clone(), found.version(), None, false).await? {
+                Outcome::Ended {} => return Ok(true),
+                Outcome::Value { entry, generation, .. } => Some(Found::new(id.to_key(), entry, generation)),
+                Outcome::Absent { .. } => None,
+                other => return Err(unexpected(&other)),
             };
         }
         Ok(false)
@@ -81,10 +73,6 @@ impl IntoFuture for Erase {
         Box::pin(self.run())
     }
 }
-
-/// Without swaps, a conditional erase only ends the latch, which does not pick a winner.
-pub(super) const SEVERAL_CAN_WIN: &str =
-    "a seat runs an older release, so several conditional erases of one entry can win: upgrade all seats";
 
 /// The latch whose end erases an entry.
 pub(super) fn latch_of(found: &Found) -> Result<Lease, Error> {

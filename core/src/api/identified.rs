@@ -1,7 +1,7 @@
 //! Swaps and erases whose ID the caller chooses, so that it can repeat them at any node.
 
 use super::call::{BoxFuture, Try, check_size, swapped};
-use super::erase::{SEVERAL_CAN_WIN, latch_of};
+use super::erase::latch_of;
 use super::{Chosen, Erase, Swap};
 use crate::types::{Effect, Error, KeyVersion, SwapId};
 use crate::wire::{Op, Outcome};
@@ -67,16 +67,14 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
         let (call, expected) = (erase.caller.begin(), KeyVersion { generation, revision });
         let id = call.key_id(erase.target)?;
         let state = call.state(Op::Get { id: id.clone() }).await?;
-        let latch = match &state.found {
-            _ if state.generation > generation => None,
-            Some(found) if found.version() == expected => {
-                Some(latch_of(found)?).filter(|_| found.revision().is_none())
-            }
+        match &state.found {
+            _ if state.generation > generation => {}
+            Some(found) if found.version() == expected => drop(latch_of(found)?),
             Some(found) if found.version() > expected => return Ok(false),
             // The first try could still win, once the key reaches that version.
             _ if attempt.is_retry => return Err(Error::Timeout { effect: Effect::Unknown }),
             _ => return Ok(false),
-        };
+        }
         let request = attempt.id.into();
         let send = |is_retry| call.run(Op::Swap { id: id.clone(), expected, value: None, request, is_retry });
         let is_over = state.generation > generation;
@@ -90,15 +88,6 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
             }
             outcome => outcome,
         };
-        match (outcome, latch) {
-            // Without swaps, only write-once entries exist, and erases have no receipts.
-            (Err(Error::Unsupported { .. }), Some(latch)) => {
-                call.cluster.warn(SEVERAL_CAN_WIN);
-                call.end(latch).await.map(|()| true)
-            }
-            (Err(Error::Unsupported { .. }), None) if attempt.is_retry => Err(Error::LeaseEnded),
-            (Err(Error::Unsupported { .. }), None) if is_over => Ok(false),
-            (outcome, _) => Ok(matches!(outcome?, Outcome::Ended {})),
-        }
+        Ok(matches!(outcome?, Outcome::Ended {}))
     })
 }

@@ -4,13 +4,13 @@
 //! takes its first names from a seat, and shares that seat's pages with other observers.
 //!
 //! It takes 512 names in this way, in blocks that double in size. Each block costs a round trip. Names only have to be
-//! unique, so a seat counts from a random prefix at each start. An observer uses a prefix of its own if any seat is
-//! below version 9, or if a nested claim needs a higher latch.
+//! unique, so a seat counts from a random prefix at each start. An observer uses a prefix of its own if a nested claim
+//! needs a higher latch.
 
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::call::Call;
+use super::call::{Call, unexpected};
 use crate::driver::Published;
 use crate::timer::Moment;
 use crate::types::{Error, Lease, NAMES_LAST, first_perishable};
@@ -95,10 +95,9 @@ impl Call {
         let name = match taken {
             Ok(name) => name,
             // Boxed to keep the future of every put small.
-            Err(count) => match Box::pin(self.run(Op::Names { count })).await {
-                Ok(Outcome::Names { first }) => names.supply().refill(u128::from_be_bytes(first), count, now),
-                Ok(_) | Err(Error::Unsupported { .. }) => names.supply().take_own(),
-                Err(error) => return Err(error),
+            Err(count) => match Box::pin(self.run(Op::Names { count })).await? {
+                Outcome::Names { first } => names.supply().refill(u128::from_be_bytes(first), count, now),
+                other => return Err(unexpected(&other)),
             },
         };
         Ok(name.to_be_bytes())

@@ -57,8 +57,6 @@ impl OpenSession {
     /// The TTL is from 1 second to 24 hours. The node renews the session three times per TTL while the [`Session`]
     /// exists, and any node can [renew](crate::Cluster::renew_session) it by its ID. It is suspended once a TTL has
     /// passed since the last successful renewal was sent, and a healthy cluster ends it within a second of that.
-    ///
-    /// The call fails with [`Error::Unsupported`] if not all seats are upgraded.
     pub fn ttl(mut self, ttl: Duration) -> Self {
         self.ttl = Some(ttl);
         self

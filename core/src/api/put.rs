@@ -95,8 +95,7 @@ impl Put {
 
     /// Allows any client to [`swap`](crate::Cluster::swap) the value, and to erase the entry.
     ///
-    /// Reads of a mutable key always consult a quorum. The put fails with [`Error::Unsupported`] if not all seats are
-    /// upgraded.
+    /// Reads of a mutable key always consult a quorum.
     pub fn mutable(mut self) -> Self {
         self.mode = self.mode.max(Mode::Mutable);
         self.erasable()

@@ -26,7 +26,6 @@ impl Cluster {
     /// # Errors
     /// * [`Error::WriteOnce`] if the key is not mutable.
     /// * [`Error::LeaseEnded`] if the entry ended during the swap. The new value may have been visible briefly.
-    /// * [`Error::Unsupported`] if not all seats are upgraded.
     ///
     /// # Examples
     ///

@@ -36,8 +36,7 @@ pub enum PrefixEvent {
     State(Key, State),
     /// The whole state has been reported, so all other keys are vacant. Changes follow.
     Listed {
-        /// False during an upgrade from a release before protocol version 9. A recently created key may then be
-        /// missing, and follow later.
+        /// Always true.
         exact: bool,
     },
 }
@@ -106,7 +105,6 @@ impl WatchPrefix {
             list: 0,
             is_listing: false,
             is_resetting: after.is_some(),
-            may_lag: false,
             unsure: Vec::new(),
         };
         Box::pin(stream::try_unfold(following, |mut following| async move {
@@ -147,8 +145,6 @@ struct Following {
     is_listing: bool,
     /// Whether [`PrefixEvent::Listed`] is still to come.
     is_resetting: bool,
-    /// Whether the seat may be behind a state that was reported, but is not in `known`.
-    may_lag: bool,
     /// The keys to read from a quorum.
     unsure: Vec<Key>,
 }
@@ -186,25 +182,20 @@ impl Following {
                 let id = KeyId::new(self.bucket.clone(), key.clone());
                 let mut state = self.call.state(Op::Get { id }).await?;
                 // A synced seat reports a later entry itself. It would not report the end of one that it never learns.
-                state.found.take_if(|_| !self.may_lag);
+                state.found = None;
                 self.take_in(key, state)
             } else if let Some(Change { key, generation, entry }) = self.page.next() {
-                let is_reported = entry.is_some() || self.with_vacant || !self.is_listing;
-                if self.may_lag && !self.known.contains_key(&key) {
-                    self.unsure.extend(is_reported.then_some(key));
-                    continue;
-                }
                 let found = entry.map(|entry| Found::new(key.clone(), entry, generation));
                 self.take_in(key, State { generation, found })
             } else if !self.more && take(&mut self.is_listing) {
                 self.find_missing();
                 None
             } else if !self.more && take(&mut self.is_resetting) {
-                Some(PrefixEvent::Listed { exact: !self.may_lag })
+                Some(PrefixEvent::Listed { exact: true })
             } else {
                 let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), self.after);
                 match self.call.run(Op::Changes { bucket, prefix, after }).await? {
-                    Outcome::Changes { cursor, items, more } => self.turn_page(cursor, items, more),
+                    Outcome::Changes { cursor, items, more } => self.turn_page(cursor, items, more)?,
                     other => return Err(unexpected(&other)),
                 }
             };
@@ -225,19 +216,27 @@ impl Following {
         self.unsure = keys.gather();
     }
 
-    fn turn_page(&mut self, cursor: Cursor, items: Vec<Change>, more: bool) -> Option<PrefixEvent> {
+    fn turn_page(
+        &mut self,
+        cursor: Cursor,
+        items: Vec<Change>,
+        more: bool,
+    ) -> Result<Option<PrefixEvent>, Error> {
         if self.known.len() >= self.forget_at {
             self.known.retain(|_, known| known.version.valued || known.missed == self.list);
             self.forget_at = 2 * self.known.len() + FORGET_AFTER;
         }
-        (self.page, self.more) = (items.into_iter(), more);
-        let after = self.after.replace(cursor);
-        if after.is_some_and(|after| after.incarnation == cursor.incarnation && after.number <= cursor.number)
-        {
-            return None;
+        let is_continued =
+            self.after.map(|after| after.incarnation == cursor.incarnation && after.number <= cursor.number);
+        if is_continued == Some(false) && !cursor.is_synced() {
+            // A seat of version 9 skips its sync beside an older seat, so it may be behind what was reported.
+            return Err(Error::Unsupported { why: "a seat runs an older release: upgrade all seats".into() });
+        }
+        (self.page, self.more, self.after) = (items.into_iter(), more, Some(cursor));
+        if is_continued == Some(true) {
+            return Ok(None);
         }
         (self.is_listing, self.list) = (true, self.list + 1);
-        self.may_lag = after.is_some() && !cursor.is_synced();
-        (self.is_resetting && self.list == 1).then_some(PrefixEvent::Reset)
+        Ok((self.is_resetting && self.list == 1).then_some(PrefixEvent::Reset))
     }
 }

@@ -31,7 +31,7 @@ pub enum AcceptorState {
         /// The chosen entry.
         entry: Entry,
     },
-    /// An entry is known to be chosen, and its next revision was accepted. Since version 8.
+    /// An entry is known to be chosen, and its next revision was accepted.
     Revising {
         /// The chosen entry.
         entry: Box<Entry>,

@@ -59,7 +59,7 @@ pub enum Through {
         /// The TTL that the client expects it to have.
         ttl: Option<Duration>,
     },
-    /// A new session that is tied to this node, for clusters without TTL sessions.
+    /// A new session that is tied to this node.
     Node,
 }
 

@@ -36,10 +36,8 @@
 //! | `registers` | Paxos for each key: the acceptor's state and the current attempt |
 //! | `peers` | Links, greetings, membership, and which seats currently count |
 //! | `runtime` | The `Context`, inputs and outputs, the outbox, timers |
-//! | `compat` | Older protocol versions and store formats |
 
 mod client;
-mod compat;
 mod dispatch;
 mod durability;
 mod liveness;
@@ -173,10 +171,6 @@ impl Replica {
             copying: Vec::new(),
             probes: Probes::new(rules),
             pace: Pace::default(),
-            has_swaps: store.has_swaps(),
-            drops_receipts: store.has_horizons(),
-            without_swaps: Vec::new(),
-            without_scans: Vec::new(),
             without_listings: Vec::new(),
             settings,
         };

@@ -101,12 +101,8 @@ super::group::group! { $ epochs:
     /// Counterexample: two seats are asked for the same page of ended leases, and the older reply counts for both. An
     /// erased key returns once the other seat is gone. A page therefore travels with the list that names it.
     catch_up_with_ends: CatchUpWithEnds,
-    /// A peer is addressed in the newest version that both sides support.
-    speak_common_version: SpeakCommonVersion,
-    /// A release that does not support floors gets no seat in a cluster that has one.
-    floor_needs_version: FloorNeedsVersion,
-    /// A store's format rises with the first floor, so that older releases refuse it.
-    format_follows_floor: FormatFollowsFloor,
+    /// An older store gets the current format with its first change, so that releases that would misread it refuse it.
+    format_follows_changes: FormatFollowsChanges,
     /// A store of a newer format is refused.
     refuse_newer_stores: RefuseNewerStores,
     /// Only one store counts for each seat, also during bootstrap.

@@ -155,6 +155,4 @@ super::group::group! { $ leases:
     scans_ask_a_quorum: ScansAskAQuorum,
     /// A scan counts only replies of the current epoch.
     scans_of_one_epoch: ScansOfOneEpoch,
-    /// A scan is refused while a seat without scans votes.
-    scans_need_version: ScansNeedVersion,
 }

@@ -37,8 +37,6 @@ super::group::group! { $ swaps:
     catch_up_with_horizons: CatchUpWithHorizons,
     /// Dropping the horizon of a compacted key raises the one for all such keys.
     compacted_keys_share_a_horizon: CompactedKeysShareAHorizon,
-    /// A store that drops receipts has a newer format, and refuses seats that would ignore its horizons.
-    horizons_need_version: HorizonsNeedVersion,
     /// A store keeps the vacant row of a session's state or an intent until it has learned of the lease's end.
     rows_outlast_their_lease: RowsOutlastTheirLease,
     /// A compaction retires no page with a lease that an entry has. That entry would vanish.
@@ -87,8 +85,6 @@ super::group::group! { $ swaps:
     deferred_votes_use_round_zero: DeferredVotesUseRoundZero,
     /// Only the first try of a set gets an offer. Otherwise two seats give out the same spare revisions.
     only_first_tries_carry: OnlyFirstTriesCarry,
-    /// A seat does not enable combined swaps while that would lock out an older one.
-    combining_awaits_upgrades: CombiningAwaitsUpgrades,
     /// An observer reports no loss of a put if an earlier request for it named no generation.
     ///
     /// Counterexample: the entry ends, and the abandoned seat gets the put chosen.
@@ -111,14 +107,6 @@ super::group::group! { $ swaps:
     pages_sync_elsewhere: PagesSyncElsewhere,
     /// Only a tombstone can follow a write-once entry, and only if that is erasable.
     write_once_stays: WriteOnceStays,
-    /// A store that has enabled swaps refuses seats whose release does not support them.
-    swaps_need_version: SwapsNeedVersion,
-    /// Only a seat that was last seen with an older release blocks swaps. One that was never seen does not.
-    unknown_seats_are_current: UnknownSeatsAreCurrent,
-    /// Seats tell each other about older ones, so that one broken link does not lock such a seat out.
-    share_older_seats: ShareOlderSeats,
-    /// A store's format rises when it enables swaps, so that it remembers this and older releases refuse it.
-    format_follows_swaps: FormatFollowsSwaps,
     /// A tombstone's lease is ended only after a quorum has durably learned the tombstone.
     ///
     /// Counterexample: only the eraser's seat has the receipt, and fails. Its retry loses, so nobody wins.

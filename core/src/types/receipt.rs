@@ -63,14 +63,10 @@ impl SwapId {
         KeyId::new(Bucket::system(ENDED), Key::from_canonical(encode(&Box::<[u8]>::from(&self.lane()[..10]))))
     }
 
-    /// The key of the lane's row in protocol version 8. It names no key, so it can only expire with the other row.
+    /// The key of the lane's row in record format 6, whose value is only the swap's number. Stores keep and copy such
+    /// rows, but create none. It names no key, so it can only expire with the other row.
     pub(crate) fn plain_row(self) -> KeyId {
         KeyId::new(Bucket::system(ENDED), Key::from_canonical(encode(&self.lane())))
-    }
-
-    /// The value of that row while this swap is the lane's last winner.
-    pub(crate) fn plain_receipt(self) -> Value {
-        Value::from_wire(&self.number())
     }
 
     /// The swap whose receipt a row holds, or `None` for any other row.
@@ -168,9 +164,9 @@ mod tests {
     #[test]
     fn a_receipt_is_never_taken_for_a_page_of_ended_leases() {
         let id = SwapId::first([7; 16]);
-        assert_eq!(SwapId::of_row(&id.plain_row(), &id.plain_receipt()), Some(id));
+        assert_eq!(SwapId::of_row(&id.plain_row(), &Value::from_wire(&id.number())), Some(id));
         assert_eq!(Span::of(&id.row()), None);
         assert_eq!(Span::of(&id.plain_row()), None);
-        assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &id.plain_receipt()), None);
+        assert_eq!(SwapId::of_row(&page_of(&id.lease()).0, &Value::from_wire(&id.number())), None);
     }
 }

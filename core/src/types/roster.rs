@@ -82,7 +82,7 @@ impl Wire for NextRoster {
     }
 }
 
-/// A [`NextRoster`] with its fifth field, which needs protocol version 9.
+/// A [`NextRoster`] with its fifth field, which compactions add.
 pub(crate) struct RetiringRoster {
     pub(crate) cluster_size: u32,
     pub(crate) seats: Vec<Seated>,

@@ -1,6 +1,6 @@
 //! The handshake of a link.
 
-use super::PROTOCOL;
+use super::{OLDEST_PROTOCOL, PROTOCOL};
 use crate::codec::wire_struct;
 use crate::types::{ClusterId, Epoch, Incarnation, NodeId, Opening, Seat, StoreId};
 
@@ -30,10 +30,10 @@ pub struct Hello {
 wire_struct!(Hello { protocol, newest, cluster, cluster_size, cluster_id, node, boot, claim, epoch });
 
 impl Hello {
-    /// The sender's nearest version, if it supports none in `oldest..=PROTOCOL`.
-    pub(crate) fn foreign_version(&self, oldest: u32) -> Option<u32> {
+    /// The sender's nearest version, if it shares none with this release.
+    pub(crate) fn foreign_version(&self) -> Option<u32> {
         let newer = Some(self.protocol).filter(|first| *first > PROTOCOL);
-        newer.or(Some(self.newest).filter(|newest| *newest < oldest))
+        newer.or(Some(self.newest).filter(|newest| *newest < OLDEST_PROTOCOL))
     }
 
     /// Returns the sender's incarnation.

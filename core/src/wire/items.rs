@@ -15,7 +15,7 @@ pub struct Arrival {
 
 wire_struct!(Arrival { before, time });
 
-/// A decided register, as listed in a [`LearnedPage`](super::Message::LearnedPage).
+/// A decided register, as listed in a [`RevisedPage`](super::Message::RevisedPage).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
     /// The register.

@@ -22,12 +22,12 @@ pub enum Message {
         reason: String,
     },
     /// Refuses the link because the receiver's store was removed from its seat and is no longer needed for a state
-    /// transfer. Since version 7; older nodes get a [`Refuse`](Self::Refuse).
+    /// transfer.
     Removed {
         /// A human-readable reason.
         reason: String,
     },
-    /// Announces whether the sender's seat can vote. A seat that cannot repeats this with every ping. Since version 8.
+    /// Announces whether the sender's seat can vote. A seat that cannot repeats this with every ping.
     Voting {
         /// False while it waits for a state transfer or a stalled disk, or is frozen for a compaction.
         votes: bool,
@@ -104,14 +104,14 @@ pub enum Message {
         /// Whether a lease of the entry had ended at the acceptor when it voted.
         flagged: bool,
     },
-    /// Follows an Accept, and asks the receiver to send its vote to another seat as well. Since version 9.
+    /// Follows an Accept, and asks the receiver to send its vote to another seat as well.
     ShareVote {
         /// The register of the proposal.
         register: Register,
         /// A distant seat that has forwarded an entry.
         to: Seat,
     },
-    /// A vote, for the seat that a [`ShareVote`](Self::ShareVote) has named. Since version 9.
+    /// A vote, for the seat that a [`ShareVote`](Self::ShareVote) has named.
     Voted {
         /// The key and its generation.
         register: Register,
@@ -179,7 +179,7 @@ pub enum Message {
         /// The entry to propose.
         entry: Entry,
     },
-    /// Asks seats to leave a vacant key to the sender, unless they have an older request. Since version 9.
+    /// Asks seats to leave a vacant key to the sender, unless they have an older request.
     Waiting {
         /// The key.
         id: KeyId,
@@ -187,9 +187,9 @@ pub enum Message {
         oldest: Option<Arrival>,
     },
     /// The sender has a seat but is still catching up, so other seats answer sooner. It drops proposals that were
-    /// forwarded to it. Since version 7.
+    /// forwarded to it.
     Copying {},
-    /// Requests a [`LearnedPage`](Self::LearnedPage), to catch up with the receiver.
+    /// Requests a [`RevisedPage`](Self::RevisedPage), to catch up with the receiver.
     Pull {
         /// The receiver's last change number that the sender has seen.
         after: u64,
@@ -206,7 +206,7 @@ pub enum Message {
         /// The sender's latest change number. Its changes up to here include the decisions for the receiver's keys.
         learned: u64,
     },
-    /// One page of the sender's changes, in reply to a [`Pull`](Self::Pull).
+    /// A [`RevisedPage`](Self::RevisedPage) from a seat of version 9 that has not enabled swaps.
     LearnedPage {
         /// The `after` of the Pull.
         after: u64,
@@ -224,7 +224,7 @@ pub enum Message {
         /// The registers.
         registers: Vec<Register>,
     },
-    /// Requests the digests of entries that the sender has already pulled. Since version 9.
+    /// Requests the digests of entries that the sender has already pulled.
     Compare {
         /// Echoed in the reply.
         pass: u64,
@@ -233,22 +233,22 @@ pub enum Message {
         /// The last change number to include.
         upto: u64,
     },
-    /// Answers a [`Compare`](Self::Compare). Since version 9.
+    /// Answers a [`Compare`](Self::Compare).
     Digests {
         /// The first digests of the requested range.
         page: DigestPage,
     },
     /// Requests the receiver's [`State`](Self::State), for a state transfer from the previous roster.
     AskState {},
-    /// Requests the next part of a [`State`](Self::State). Since version 8.
+    /// Requests the next part of a [`State`](Self::State).
     AskStatePart {
         /// The `number` of that state.
         number: u64,
         /// The index of the requested part.
         part: u32,
     },
-    /// One part of a state transfer: how far the sender has learned, and its undecided entries. Since version 8 each
-    /// part is requested separately; older receivers get all parts at once.
+    /// One part of a state transfer: how far the sender has learned, and its undecided entries. Each further part is
+    /// requested separately.
     State {
         /// Identifies the state among those that the sender has sent.
         number: u64,
@@ -270,7 +270,7 @@ pub enum Message {
         /// Identifies the pause.
         query: QueryId,
         /// 1 to stop proposing, 2 to stop accepting, 3 to resume. 4 is like 1, but only seats that support
-        /// [`Bind`](Self::Bind) acknowledge it. 6 extends the pause, since version 9.
+        /// [`Bind`](Self::Bind) acknowledge it. 6 extends the pause.
         step: u32,
     },
     /// Acknowledges a step of a pause. Except for step 3, the sender has no undecided entries.
@@ -375,9 +375,9 @@ pub enum Message {
         /// The result.
         outcome: Outcome,
     },
-    /// The sender's store has enabled swaps. Since version 8.
+    /// The sender's store has enabled swaps. Only version 9 sends it, and later versions ignore it.
     SwapsEnabled {},
-    /// Keeps a seat that has not met these stores from enabling swaps. Since version 9.
+    /// Keeps a seat of version 9 from enabling swaps. Later versions ignore it.
     OlderSeats {
         /// The stores that were last seen with a release without swaps.
         stores: Vec<StoreId>,
@@ -387,7 +387,7 @@ pub enum Message {
         /// The milliseconds since the sender's store was last known to be current.
         age: u64,
     },
-    /// Announces quotas, of which the smallest limits all writes. Since version 9.
+    /// Announces quotas, of which the smallest limits all writes.
     Quotas {
         /// The quotas that the sender knows, including its own.
         quotas: Vec<Quota>,
@@ -399,7 +399,7 @@ pub enum Message {
         /// The sender's own limits.
         limits: Box<super::Limits>,
     },
-    /// Phase 1a for the revision after `base`, which the receiver learns first. Since version 8.
+    /// Phase 1a for the revision after `base`, which the receiver learns first.
     PrepareRevision {
         /// Echoed in the reply.
         query: QueryId,
@@ -410,7 +410,7 @@ pub enum Message {
         /// A chosen entry. For a tombstone, a promise only confirms that it is durable.
         base: Entry,
     },
-    /// Like [`Decided`](Self::Decided), for a revision above 0. Since version 8.
+    /// Like [`Decided`](Self::Decided), for a revision above 0.
     DecidedRevision {
         /// The key and its generation.
         register: Register,
@@ -421,7 +421,7 @@ pub enum Message {
         /// Whether the entry was in force when it was chosen.
         in_force: bool,
     },
-    /// Replaces [`LearnedPage`](Self::LearnedPage) once swaps are enabled. Since version 8.
+    /// One page of the sender's changes, in reply to a [`Pull`](Self::Pull).
     RevisedPage {
         /// The `after` of the Pull.
         after: u64,
@@ -436,32 +436,32 @@ pub enum Message {
         /// The learned revision of each item, or `u64::MAX` if its generation is over.
         revisions: Vec<u64>,
     },
-    /// A client waits for its turn to swap a key. Since version 9.
+    /// A client waits for its turn to swap a key.
     Queued {
         /// The key.
         id: KeyId,
         /// The client's place.
         reservation: super::reservation::Reservation,
     },
-    /// A swap has lost. Only sent to and by seats of version 8.
+    /// A swap has lost. No supported version sends it.
     Contended {
         /// The key.
         id: KeyId,
         /// The revision against which the swap lost.
         revision: u64,
     },
-    /// A request of the sender is late, so the receiver should look for slow seats. Since version 8.
+    /// A request of the sender is late, so the receiver should look for slow seats.
     Probe {},
-    /// The sender's seat cannot reach a quorum, so requests should avoid it. Since version 8.
+    /// The sender's seat cannot reach a quorum, so requests should avoid it.
     Isolated {},
-    /// Acknowledges a [`Part`](Self::Part), to show that a long message is making progress. Since version 8.
+    /// Acknowledges a [`Part`](Self::Part), to show that a long message is making progress.
     Receiving {},
-    /// Asks for a seat's last change, once the votes that it holds now are decided. Since version 9.
+    /// Asks for a seat's last change, once the votes that it holds now are decided.
     Sync {
         /// The query.
         query: QueryId,
     },
-    /// The reply to a [`Sync`](Self::Sync). Since version 9.
+    /// The reply to a [`Sync`](Self::Sync).
     Synced {
         /// The query.
         query: QueryId,
@@ -488,7 +488,7 @@ pub enum Message {
         /// The changed pages of ended leases.
         ended: Vec<EndedLeases>,
     },
-    /// Requests the first keys whose accepted or learned entries name a session. Since version 9.
+    /// Requests the first keys whose accepted or learned entries name a session.
     Scan {
         /// The query.
         query: QueryId,
@@ -497,7 +497,7 @@ pub enum Message {
         /// Only keys after this one.
         after: Option<KeyId>,
     },
-    /// The reply to a [`Scan`](Self::Scan). Since version 9.
+    /// The reply to a [`Scan`](Self::Scan).
     Scanned {
         /// The query.
         query: QueryId,

@@ -12,6 +12,7 @@ mod numbers;
 mod op;
 mod report;
 mod reservation;
+pub(crate) mod versions;
 
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
@@ -28,4 +29,4 @@ pub use crate::types::Limits;
 pub const PROTOCOL: u32 = 10;
 
 /// The oldest protocol version that this release supports. Nodes with no version in common refuse each other.
-pub const OLDEST_PROTOCOL: u32 = 6;
+pub const OLDEST_PROTOCOL: u32 = 9;

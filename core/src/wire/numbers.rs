@@ -1,7 +1,6 @@
 //! The number and the order of the fields of each message. Neither may change once it is released.
 //!
-//! Version 7 added messages 7 and 28. Version 8 added stamps, messages 8, 29, 60 to 64 and 70 to 72, and operations 13
-//! and 14. Version 9 added message 65, messages 80 to 191, and operations 15 and 110 to 172. Version 10 added the rest.
+//! Version 10 added the numbers from 200 on.
 
 use super::Message;
 use crate::codec::wire_enum;

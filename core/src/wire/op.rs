@@ -105,7 +105,7 @@ pub enum Op {
         /// The answer, or `None` if the request will not be answered.
         value: Option<Value>,
     },
-    /// Replaces one version of a key. A swap that loses has the outcome of a get. Since version 8.
+    /// Replaces one version of a key. A swap that loses has the outcome of a get.
     Swap {
         /// The key.
         id: KeyId,
@@ -119,7 +119,7 @@ pub enum Op {
         is_retry: bool,
     },
     /// A [`Swap`](Self::Swap) whose client retries until it wins. The entry that a loser gets is only a hint for its
-    /// next try, and can be stale. Since version 9.
+    /// next try, and can be stale.
     Update {
         /// The key.
         id: KeyId,
@@ -135,7 +135,7 @@ pub enum Op {
         skipped: u16,
     },
     /// An [`Update`](Self::Update) whose value does not depend on the old one. It can win a later revision than the
-    /// next, or lose with an [`Outcome::Offer`]. Since version 9.
+    /// next, or lose with an [`Outcome::Offer`].
     Set {
         /// The key.
         id: KeyId,
@@ -152,23 +152,23 @@ pub enum Op {
         /// How many of the first skipped revisions are for the offer that the lane's previous swap got.
         spare: u16,
     },
-    /// Asks whether updates may skip revisions. [`Outcome::Ended`] allows it for good. Since version 9.
+    /// Asks whether updates may skip revisions. [`Outcome::Ended`] allows it for good, as version 10 always does.
     Combine {},
-    /// Like [`Watch`](Self::Watch), but also returns for a later revision of the same entry. Since version 8.
+    /// Like [`Watch`](Self::Watch), but also returns for a later revision of the same entry.
     WatchRevision {
         /// The key.
         id: KeyId,
         /// The version of the entry that the caller already knows.
         after: KeyVersion,
     },
-    /// Lists the keys that a quorum reports as attached to a session. Since version 9.
+    /// Lists the keys that a quorum reports as attached to a session.
     Attached {
         /// The session.
         session: SessionId,
         /// Only keys after this one.
         after: Option<KeyId>,
     },
-    /// Requests consecutive names for latches, deadlines and TTL sessions. Since version 9.
+    /// Requests consecutive names for latches, deadlines and TTL sessions.
     Names {
         /// The number of names.
         count: u32,
@@ -251,7 +251,7 @@ impl Cursor {
     pub(crate) const UNKNOWN: Self =
         Self { incarnation: Incarnation { node: NodeId([0; 16]), boot: 0 }, number: u64::MAX };
 
-    /// The bit of `boot` that a seat sets if it synced before it started the listing. Since version 9.
+    /// The bit of `boot` that a seat sets if it synced before it started the listing.
     pub(crate) const SYNCED: u64 = 1 << 47;
 
     pub(crate) fn is_synced(self) -> bool {
@@ -396,9 +396,9 @@ pub enum Outcome {
         /// The lowest, as a big-endian number.
         first: [u8; 16],
     },
-    /// A repeated swap may have won, but its receipt would have expired. Since version 9.
+    /// A repeated swap may have won, but its receipt would have expired.
     Forgotten {},
-    /// An [`Op::Set`] has lost, and other sets wait to share its next try. Since version 9.
+    /// An [`Op::Set`] has lost, and other sets wait to share its next try.
     Offer {
         /// A later revision of the entry. It can be stale.
         entry: Entry,

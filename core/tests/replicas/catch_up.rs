@@ -92,7 +92,7 @@ fn a_busy_seat_pulls_short_lists_between_pings() {
     }
     world.pass(1);
     let pages = world.log.iter().flatten().filter_map(|(_, message)| match message {
-        Message::LearnedPage { items, .. } => Some(items.len()),
+        Message::RevisedPage { items, .. } => Some(items.len()),
         _ => None,
     });
     let pages: Vec<usize> = pages.collect();

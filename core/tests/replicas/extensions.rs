@@ -193,21 +193,6 @@ fn a_grant_by_a_minority_extends_nothing() {
 }
 
 #[test]
-fn nothing_is_granted_beside_an_older_seat() {
-    let mut world = World::new();
-    crate::scans::downgrade(&mut world, 3, 1);
-    let frame = write_frame(&[Message::Heartbeat { number: 3 << 56, relay: Vec::new() }]);
-    let is_granted = |world: &mut World| {
-        let sent = sent_by(world, 1, |world| (0..2).for_each(|_| world.frame(2, 1, frame.clone())));
-        sent.iter()
-            .any(|sent| matches!(sent, Message::HeartbeatAck { terms, .. } if terms.suspend_after > 500))
-    };
-    assert!(!is_granted(&mut world));
-    world.unlink(1, 3);
-    assert!(is_granted(&mut world));
-}
-
-#[test]
 fn a_single_stall_extends_nothing() {
     let mut world = World::new();
     world.open_session(3);

@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use paxoskv_core::replica::Replica;
-use paxoskv_core::wire::{Mail, Message, Op, Outcome, PROTOCOL, write_frame};
+use paxoskv_core::wire::{Mail, Message, Op, Outcome, write_frame};
 use paxoskv_core::{Bucket, CallId, Entry, Lease, NextRoster, RequestId, Rule, Rules, Settings, Value};
 
-use crate::rules::{greet, needs, sent_by};
+use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get, key, put};
 
 /// The smallest frames that hold values of 1,000 bytes.
@@ -76,25 +76,13 @@ fn a_lost_part_is_requested_again_and_the_transfer_does_not_restart() {
 #[test]
 fn a_lost_page_is_pulled_again_while_no_seat_votes() {
     let mut world = World::new();
-    world.arrives = Some(|_, _, message| !matches!(message, Message::LearnedPage { .. }));
+    world.arrives = Some(|_, _, message| !matches!(message, Message::RevisedPage { .. }));
     let puts = replace_with_undecided(&mut world, 1, 1);
     world.pass(3);
     assert!(!world.has_value(puts[0]));
     world.arrives = None;
     world.pass(3);
     assert!(world.has_value(puts[0]));
-}
-
-#[test]
-fn a_peer_of_version_7_gets_all_parts_without_asking() {
-    let pushed = |newest| {
-        let mut world = World::with(small_frames());
-        greet(&mut world, 1, |hello| (hello.protocol, hello.newest) = (6, newest));
-        world.arrives = Some(|_, _, message| !matches!(message, Message::AskStatePart { .. }));
-        let sent = sent_by(&mut world, 1, |world| drop(replace_with_undecided(world, 10, 1_000)));
-        sent.iter().filter(|message| matches!(message, Message::State { part: 1.., .. })).count()
-    };
-    assert_eq!([pushed(7), pushed(PROTOCOL)], [9, 0]);
 }
 
 #[test]

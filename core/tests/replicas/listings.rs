@@ -8,7 +8,6 @@ use paxoskv_core::{Bucket, Error, Incarnation, Keys, Settings, Timer};
 
 use crate::fleet::Fleet;
 use crate::rules::needs;
-use crate::scans::downgrade;
 use crate::stepped::{World, key, key_at, put};
 
 const OBSERVER: u8 = 5;
@@ -78,15 +77,6 @@ fn a_later_page_syncs_again_only_at_another_process() {
         let call = world.call(3, request("", Some(first)), None);
         world.outcome(call).is_none()
     });
-}
-
-#[test]
-fn is_not_confirmed_if_the_quorum_cannot_sync() {
-    let mut world = World::new();
-    world.kill(2);
-    downgrade(&mut world, 3, 1);
-    let call = world.call(1, request("", None), None);
-    assert!(matches!(world.outcome(call), Some(Outcome::Failed { error: Error::Unsupported { .. } })));
 }
 
 fn fleet() -> Fleet {

@@ -1,9 +1,9 @@
 //! Admission under quotas. Only seat 3 has one, unless a test says otherwise.
 
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{CallId, Entry, Error, Generation, KeyId, KeyVersion, Lease, RequestId, Value};
+use paxoskv_core::{CallId, Entry, Generation, KeyId, KeyVersion, Lease, RequestId, Value};
 
-use crate::rules::{greet, needs, sent_by};
+use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get, key, key_at};
 
 const QUOTA: u64 = 100_000;
@@ -182,15 +182,4 @@ fn a_hedged_put_is_refused_once_both_seats_have_refused_it() {
     world.pass(2);
     assert!(world.hedged() > 0);
     assert_eq!(result(&world, call), "StoreFull");
-}
-
-#[test]
-fn an_older_observer_gets_an_error_that_it_can_decode() {
-    let mut world = filled(World::default());
-    world.kill(4);
-    greet(&mut world, 1, |hello| (hello.protocol, hello.newest, hello.claim) = (8, 8, None));
-    let request = write_frame(&[Message::Request { number: 1, op: excess(), patience: None }]);
-    let sent = sent_by(&mut world, 1, |world| world.frame(4, 1, request));
-    assert!(sent.iter().any(|message| matches!(message,
-        Message::Response { outcome: Outcome::Failed { error: Error::Storage { why } }, .. } if why.contains("is full"))));
 }

@@ -95,7 +95,7 @@ fn nobody_waits_for_seats_that_have_yet_to_copy() {
     assert_eq!(world.put_number(1, "before", 1), Some((1, true)));
     (4..=5).for_each(|seat| world.start_spare(seat));
     world.arrives =
-        Some(|_, to, message| !(4..=5).contains(&to) || !matches!(message, Message::LearnedPage { .. }));
+        Some(|_, to, message| !(4..=5).contains(&to) || !matches!(message, Message::RevisedPage { .. }));
     world.link_all(&[1, 2, 3, 4, 5]);
     world.start(6);
     (1..=5).for_each(|seat| world.link(6, seat));

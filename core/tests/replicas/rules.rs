@@ -1,9 +1,9 @@
-//! Rules of rosters, forgetting and versions that the simulation needs only by luck. Each has a schedule here that goes well with
+//! Rules of rosters and compaction that the simulation needs only by luck. Each has a schedule here that goes well with
 //! the rule, and not without it.
 
 use std::time::Duration;
 
-use paxoskv_core::wire::{Hello, Message, OLDEST_PROTOCOL, Op, write_frame};
+use paxoskv_core::wire::{Hello, Message, Op, write_frame};
 use paxoskv_core::{Generation, Lease, NextRoster, NodeId};
 
 use crate::stepped::{World, hello, key, put};
@@ -172,46 +172,6 @@ fn the_number_of_a_forgotten_change_is_not_used_again() {
         world.start(1);
         world.link_all(&[1, 2, 3]);
         last_number(&mut world) == before
-    });
-}
-
-#[test]
-fn an_older_release_is_refused_by_a_message_that_it_knows() {
-    needs!(SpeakCommonVersion, |world| {
-        let mut world = world.begin();
-        let store = world.holder(1, 3);
-        assert!(take_out(&mut world, 3));
-        let sent = sent_by(&mut world, 1, |world| {
-            greet(world, 1, |hello| {
-                hello.newest = OLDEST_PROTOCOL;
-                hello.claim.as_mut().unwrap().store = store;
-            });
-        });
-        sent.iter().any(|message| matches!(message, Message::Refuse { .. }))
-    });
-}
-
-#[test]
-fn a_release_that_knows_no_floor_gets_no_seat_where_there_is_one() {
-    needs!(FloorNeedsVersion, |world| {
-        let mut world = world.begin();
-        turn(&mut world, 5);
-        greet(&mut world, 2, |_| {});
-        assert!(world.are_linked(2, 4), "this release is welcome");
-        greet(&mut world, 1, |hello| hello.newest = OLDEST_PROTOCOL);
-        !world.are_linked(1, 4) && format!("{:?}", world.closed).contains("update it")
-    });
-}
-
-#[test]
-fn a_store_keeps_the_older_format_until_there_is_a_floor() {
-    needs!(FormatFollowsFloor, |world| {
-        let mut world = world.begin();
-        let formats = [0, 5].map(|floor| {
-            turn(&mut world, floor);
-            world.format(1)
-        });
-        formats == [4, 5]
     });
 }
 

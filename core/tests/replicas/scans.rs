@@ -1,7 +1,7 @@
 //! Scans of the keys that are attached to a session.
 
-use paxoskv_core::wire::{Hello, Message, Op, Outcome, write_frame};
-use paxoskv_core::{CallId, Epoch, Error, Incarnation, NextRoster, NodeId, SessionId};
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
+use paxoskv_core::{CallId, Epoch, Incarnation, NextRoster, NodeId, SessionId};
 
 use crate::rules::{needs, sent_by};
 use crate::stepped::World;
@@ -13,16 +13,6 @@ fn scan(world: &mut World) -> CallId {
 
 fn is_listed(world: &World, call: CallId) -> bool {
     matches!(world.outcome(call), Some(Outcome::Attached { .. }))
-}
-
-/// Stops a seat, and greets `peer` in its name with protocol version 8.
-pub(crate) fn downgrade(world: &mut World, seat: u8, peer: u8) {
-    world.unlink(seat, peer);
-    let sent = sent_by(world, seat, |world| world.link(seat, peer));
-    let Some(Message::Hello { hello }) = sent.into_iter().next() else { panic!("no Hello") };
-    world.kill(seat);
-    world.link(seat, peer);
-    world.frame(seat, peer, write_frame(&[Message::Hello { hello: Hello { newest: 8, ..hello } }]));
 }
 
 #[test]
@@ -57,14 +47,4 @@ fn replies_wait_for_the_disk() {
     }
     needs!(PersistBeforeAnswer, |world| waits_for(world, 1));
     needs!(PersistBeforeAnswer, |world| waits_for(world, 2));
-}
-
-#[test]
-fn a_scan_is_refused_beside_an_older_seat() {
-    needs!(ScansNeedVersion, |world| {
-        let mut world = world.begin();
-        downgrade(&mut world, 3, 1);
-        let call = scan(&mut world);
-        matches!(world.outcome(call), Some(Outcome::Failed { error: Error::Unsupported { .. } }))
-    });
 }

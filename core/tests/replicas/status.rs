@@ -1,9 +1,8 @@
 //! The status says whether a quorum can vote, and not only whether it is linked.
 
-use paxoskv_core::wire::{Hello, Message, PROTOCOL, write_frame};
+use paxoskv_core::wire::Message;
 use paxoskv_core::{Generation, NextRoster};
 
-use crate::rules::sent_by;
 use crate::stepped::World;
 
 const OBSERVER: u8 = 9;
@@ -68,23 +67,6 @@ fn a_report_does_not_expire_while_its_repeats_are_delayed() {
     world.arrives = Some(|_, _, message| matches!(message, Message::Ping { .. }));
     world.pass(10);
     assert!(!world.status(1).quorum);
-}
-
-#[test]
-fn a_seat_of_version_7_cannot_vote_while_it_catches_up() {
-    let has_quorum = |newest| {
-        let mut world = World::new();
-        world.kill(2);
-        world.unlink(1, 3);
-        world.arrives = Some(|from, _, _| from != 3);
-        let sent = sent_by(&mut world, 3, |world| world.link(1, 3));
-        let Some(Message::Hello { hello }) = sent.into_iter().next() else { panic!("no Hello") };
-        let hello = Hello { newest, ..hello };
-        world.frame(3, 1, write_frame(&[Message::Hello { hello }, Message::Copying {}]));
-        world.status(1).quorum
-    };
-    // A newer seat would report that with `Voting`.
-    assert_eq!([has_quorum(7), has_quorum(PROTOCOL)], [false, true]);
 }
 
 #[test]

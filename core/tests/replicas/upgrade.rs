@@ -1,9 +1,13 @@
-//! Stores of older record formats. `node/tests` and `tests/tests/cluster/released.rs` open real ones.
+//! Peers of older protocol versions, and stores of older record formats. `node/tests` and
+//! `tests/tests/cluster/released.rs` open real stores.
 
-use crate::stepped::World;
+use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
+
+use crate::rules::{greet, needs, sent_by};
+use crate::stepped::{World, key, put};
 
 #[test]
-fn an_older_store_gets_the_current_format_at_once_and_keeps_voting() {
+fn a_store_of_the_first_formats_keeps_voting() {
     for format in 1..=3 {
         let mut world = World::new();
         assert_eq!(world.put_number(1, "before", 1), Some((1, true)));
@@ -11,10 +15,66 @@ fn an_older_store_gets_the_current_format_at_once_and_keeps_voting() {
         for seat in [1, 2] {
             world.set_format(seat, format);
             world.start(seat);
-            assert_eq!(world.format(seat), 4, "the previous binary must refuse the store from now on");
+            assert_eq!(world.format(seat), 4, "its own release must refuse the store from now on");
         }
         world.link(1, 2);
         assert_eq!(world.put_number(2, "before", 2), Some((1, false)));
         assert_eq!(world.put_number(2, "after", 3), Some((3, true)));
     }
+}
+
+/// The release that wrote it can then open it again, if a node was upgraded too early.
+#[test]
+fn an_older_store_keeps_its_format_while_no_seat_accepts_it() {
+    let mut world = World::new();
+    assert_eq!(world.put_number(1, "before", 1), Some((1, true)));
+    world.pass(1);
+    world.set_format(1, 6);
+    world.start(1);
+    world.call(1, put(&key("after"), "value", Vec::new()), None);
+    world.pass(30);
+    assert_eq!(world.format(1), 6);
+}
+
+#[test]
+fn an_older_store_gets_the_current_format_with_its_first_change() {
+    needs!(FormatFollowsChanges, |world| {
+        let mut world = world.begin();
+        for seat in [1, 2, 3] {
+            world.set_format(seat, 4);
+            world.start(seat);
+        }
+        world.link_all(&[1, 2, 3]);
+        assert_eq!(world.put_number(1, "key", 1), Some((1, true)));
+        [1, 2, 3].map(|seat| world.format(seat)) == [7; 3]
+    });
+}
+
+#[test]
+fn an_older_peer_is_refused_with_the_steps_to_take() {
+    for (newest, has_seat) in [(6, true), (7, true), (8, true), (8, false)] {
+        let mut world = World::new();
+        let sent = sent_by(&mut world, 1, |world| {
+            greet(world, 1, |hello| {
+                (hello.protocol, hello.newest) = (6, newest);
+                hello.claim.take_if(|_| !has_seat);
+            });
+        });
+        let Some(Message::Refuse { reason }) = sent.last() else { panic!("no refusal: {sent:?}") };
+        assert!(reason.starts_with(&format!("protocol versions differ: {newest} and 10")), "{reason}");
+        assert!(reason.contains("upgrade all seats to release 25931697"), "{reason}");
+        assert!(!world.are_linked(1, 4) && format!("{:?}", world.closed).contains(reason));
+        assert_eq!(world.put_number(1, "key", 1), Some((1, true)), "the cluster continues");
+    }
+}
+
+#[test]
+fn a_client_of_version_9_links_and_may_combine_swaps() {
+    let mut world = World::new();
+    let sent = sent_by(&mut world, 1, |world| {
+        greet(world, 1, |hello| (hello.protocol, hello.newest, hello.claim) = (6, 9, None));
+        world.frame(4, 1, write_frame(&[Message::Request { number: 1, op: Op::Combine {}, patience: None }]));
+    });
+    assert!(matches!(&sent[0], Message::Hello { hello } if hello.protocol == 9), "it refuses any later one");
+    assert!(sent.contains(&Message::Response { number: 1, outcome: Outcome::Ended {} }), "{sent:?}");
 }

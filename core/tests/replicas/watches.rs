@@ -4,7 +4,6 @@ use paxoskv_core::wire::{Cursor, Message, Op, Outcome};
 use paxoskv_core::{Bucket, CallId, Incarnation, Lease, NodeId};
 
 use crate::rules::needs;
-use crate::scans::downgrade;
 use crate::stepped::{World, key, key_at, put, watch};
 
 const OBSERVER: u8 = 4;
@@ -38,12 +37,10 @@ fn a_watcher_from_a_dead_seat_gets_what_only_that_seat_had_learned() {
 }
 
 #[test]
-fn a_listing_beside_an_older_seat_is_not_marked_as_synced() {
+fn a_resumed_listing_is_marked_as_synced() {
     let mut world = World::new();
-    let synced = world.call(1, changes("", Some(FOREIGN)), None);
-    downgrade(&mut world, 3, 1);
-    let skipped = world.call(1, changes("", Some(FOREIGN)), None);
-    assert_eq!([synced, skipped].map(|call| page(&world, call).0.incarnation.boot >> 47), [1, 0]);
+    let call = world.call(1, changes("", Some(FOREIGN)), None);
+    assert_eq!(page(&world, call).0.incarnation.boot >> 47, 1);
 }
 
 #[test]

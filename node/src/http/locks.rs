@@ -12,7 +12,6 @@ use tokio::time::Instant;
 
 use super::access::{Need, Rights};
 use super::condition::needs_absence;
-use super::held::{What, falls_back};
 use super::label::{Label, authorise};
 use super::problem::Problem;
 use super::sessions::{HoldQuery, NO_WAIT, gone, millis};
@@ -36,11 +35,6 @@ impl Kind {
             Self::Lock => "lock",
             Self::Election => "election",
         }
-    }
-
-    /// Identifies a claim among those that the node holds.
-    fn path(self, name: &str) -> String {
-        format!("{} {name}", self.noun())
     }
 }
 
@@ -171,16 +165,10 @@ impl Claim {
     }
 
     async fn with_new_session(&self) -> Result<Json, Problem> {
-        let (Shared { cluster, quota, held, .. }, ttl) = (&*self.served, self.query.ttl());
+        let (Shared { cluster, quota, .. }, ttl) = (&*self.served, self.query.ttl());
         quota.check(cluster, self.deadline()).await?;
         let label = Some(Value::new(&Label::new(self.kind.noun(), &self.rights))?);
         match self.acquire(Through::New { ttl, label }).await {
-            Err(error) if falls_back(&error) => {
-                held.check_room()?;
-                let holding = self.holding(self.acquire(Through::Node).await?)?;
-                let (token, path) = (holding.token(), self.kind.path(&self.name));
-                Ok(granted(token, held.keep(path, self.rights.owner(), What::Holding(holding), ttl), ttl))
-            }
             Err(Error::LeaseEnded) => Err(ended()),
             // A thief may have ended sessions.
             Err(error) if self.query.steal.0 => Err(Problem::of_change(error)),
@@ -194,8 +182,8 @@ impl Claim {
 
     async fn with_session(&self, id: SessionId) -> Result<Json, Problem> {
         if !id.has_ttl() {
-            let why = "this session is tied to one node and cannot hold further locks: omit it, or open a new one \
-                       once all seats are upgraded";
+            let why =
+                "this session is tied to one node and cannot hold further locks: omit it, or open a new one";
             return Err(Problem::new(StatusCode::CONFLICT, "Unsupported", why));
         }
         authorise(&self.served.cluster, id, &self.rights, self.deadline(), ended).await?;
@@ -304,8 +292,7 @@ async fn release(
     let id = query.session()?.ok_or_else(|| Problem::invalid("missing parameter: ?session=…"))?;
     let (token, deadline) = (query.token.map(Generation), Deadline::after(query.timeout));
     if !id.has_ttl() {
-        served.held.give_up(id, Some((&kind.path(&name), token)), rights, deadline).await?;
-        return Ok(StatusCode::NO_CONTENT);
+        return Err(gone());
     }
     let _room = served.room.for_holder()?;
     authorise(&served.cluster, id, rights, deadline, gone).await?;

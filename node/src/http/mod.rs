@@ -25,7 +25,6 @@ mod condition;
 mod cors;
 #[cfg(test)]
 mod ended_writes;
-mod held;
 mod holders;
 mod keep_alive;
 mod kv;
@@ -68,7 +67,6 @@ use serde::{Deserialize, Deserializer};
 use tokio::time::Instant;
 
 use access::Access;
-use held::Held;
 use metrics::Metrics;
 use middleware::Routes;
 use problem::Problem;
@@ -93,7 +91,6 @@ type Served = Arc<Shared>;
 struct Shared {
     cluster: Cluster,
     access: Access,
-    held: Held,
     texts: Texts,
     quota: Quota,
     room: Room,
@@ -112,11 +109,10 @@ pub(crate) fn routes(
 ) -> Router {
     let trouble = trouble::Trouble { cluster: cluster.clone(), tls };
     let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding, trouble));
-    let (held, quota) = (Held::default(), Quota::default());
+    let quota = Quota::default();
     let cluster = cluster.warn_with(|text| warning::warn("request", text));
     let uploads = Uploads::new(max_value, crate::limits::memory_limit());
-    let served =
-        Arc::new(Shared { cluster, access, held, texts: Texts::default(), quota, room, metrics, uploads });
+    let served = Arc::new(Shared { cluster, access, texts: Texts::default(), quota, room, metrics, uploads });
     let layer = |routes| from_fn_with_state((Arc::clone(&served), routes), middleware::serve);
     Router::new()
         .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))

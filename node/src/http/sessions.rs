@@ -1,7 +1,6 @@
 //! Opening, renewing and closing sessions.
 //!
-//! The cluster holds them as TTL sessions, so any node serves any of them. While the cluster does not support those,
-//! the opening node [holds](super::held) them instead. A session's ID says which kind it is.
+//! The cluster holds them as TTL sessions, so any node serves any of them.
 
 use std::time::Duration;
 
@@ -13,7 +12,6 @@ use paxoskv_core::{Error, SessionId};
 use serde::Deserialize;
 
 use super::access::{Need, Rights};
-use super::held::{What, falls_back};
 use super::keep_alive::EVENTS;
 use super::label::{Label, authorise};
 use super::problem::Problem;
@@ -105,19 +103,10 @@ pub(super) async fn open(
     let wait = query.wait.map(|Time(wait)| Time(clamp("wait", wait, SHORTEST, LONGEST)));
     let (ttl, deadline) = (query.ttl(), Deadline::after(wait));
     served.quota.check(&served.cluster, deadline).await?;
-    let open = || served.cluster.open_session().timeout(deadline.left());
-    let id = match open().ttl(ttl).label(&Label::new("session", &rights)).await {
-        Ok(session) => {
-            served.quota.add(session.id());
-            session.detach()
-        }
-        Err(error) if falls_back(&error) => {
-            served.held.check_room()?;
-            served.held.keep("session".into(), rights.owner(), What::Session(open().await?), ttl)
-        }
-        Err(error) => return Err(error.into()),
-    };
-    Ok((StatusCode::CREATED, described(id, ttl)).into_response())
+    let label = Label::new("session", &rights);
+    let session = served.cluster.open_session().timeout(deadline.left()).ttl(ttl).label(&label).await?;
+    served.quota.add(session.id());
+    Ok((StatusCode::CREATED, described(session.detach(), ttl)).into_response())
 }
 
 /// Renews a session, and with it everything that it holds.
@@ -131,7 +120,7 @@ pub(super) async fn renew(
     let id = id.parse::<SessionId>()?;
     let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
     if !id.has_ttl() {
-        return Ok(described(id, served.held.renew(id, &rights)?));
+        return Err(gone());
     }
     let _room = served.room.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;
@@ -152,8 +141,7 @@ pub(super) async fn close(
     let id = id.parse::<SessionId>()?;
     let deadline = Deadline::after(body::query::<TimeoutQuery>(request.uri())?.timeout);
     if !id.has_ttl() {
-        served.held.give_up(id, None, &rights, deadline).await?;
-        return Ok(StatusCode::NO_CONTENT);
+        return Err(gone());
     }
     let _room = served.room.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;

@@ -81,7 +81,6 @@ impl Site {
             ("before-swaps", before::package_folder(before::BEFORE_SWAPS)),
             ("before-queue", before::package_folder(before::BEFORE_QUEUE)),
             ("previous-rooms", before::rooms_folder(before::PREVIOUS)),
-            ("rooms-before-shrink", before::rooms_folder(before::BEFORE_QUOTAS)),
             ("later", later::package_folder()),
         ] {
             let page = BARE.replace("/pkg/", &format!("/{name}/"));

@@ -1,7 +1,7 @@
-//! Small worlds with turns at a busy key or lock, and with a seat of the previous release.
+//! Small worlds with turns at a busy key or lock.
 
 use super::plan::Before::{Call, Pass, Settled};
-use super::plan::Goal::{End, Get, PutLeased, Retry, Set, SharedSet, Swap, Update, Wait};
+use super::plan::Goal::{End, Get, PutLeased, Retry, Set, SharedSet, Swap, Wait};
 use super::plan::Plan;
 use super::swaps::{CREATED, MUTABLE};
 use super::worlds::A;
@@ -64,16 +64,5 @@ pub const WORLDS: &[Plan] = &[
         ],
         has_turns: false,
         ..SHARED_SETS
-    },
-    Plan { name: "turns: updates beside an older seat", older: Some(3), ..UPDATES },
-    Plan { name: "turns: waiters beside an older seat", older: Some(3), ..WAITERS },
-    Plan {
-        name: "a swap at an older seat, its upgrade and a combined swap",
-        clients: [&[Swap(0, 2)], &[Update(0, 3), Get(A)], &[]],
-        before: &[CREATED, Call(1), Pass(1, 3)],
-        older: Some(1),
-        crashes: [1, 0, 0],
-        whole: false,
-        ..MUTABLE
     },
 ];

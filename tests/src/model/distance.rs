@@ -29,22 +29,6 @@ pub const WORLDS: &[Plan] = &[
         ..DISTANT
     },
     Plan {
-        name: "shared votes: a rival at an older seat",
-        clients: [&[], &[Put(A, 1)], &[Put(A, 2)]],
-        tries: [0, 0, 1],
-        older: Some(3),
-        ..DISTANT
-    },
-    Plan {
-        name: "shared votes: a put, the upgrade of the third seat and a get there",
-        clients: [&[], &[Put(A, 1)], &[Get(A)]],
-        older: Some(3),
-        crashes: [0, 0, 1],
-        apart: None,
-        whole: false,
-        ..DISTANT
-    },
-    Plan {
         name: "shared votes: a put, a crash of the home seat and a get there",
         clients: [&[Get(A)], &[Put(A, 1)], &[]],
         after: &[(1, 0, 2, 1)],

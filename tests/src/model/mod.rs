@@ -16,7 +16,7 @@
 //! | [`broken`] | and for each rule one in which its absence shows |
 //! | [`swaps`] | both kinds of world for mutable keys |
 //! | [`distance`] | worlds with shared votes |
-//! | [`busy`] | worlds with turns, and with an upgrade |
+//! | [`busy`] | worlds with turns |
 //! | `calls` | the operation for each goal |
 //! | `start` | how a world begins |
 //! | `host` | one real node and its clock |
@@ -116,7 +116,7 @@ pub struct Small {
 impl Small {
     /// A world, and the rules that are kept there.
     pub fn new(rules: Rules, plan: Plan) -> Self {
-        let (mut hosts, mut disks) = start::hosts(rules, plan.older);
+        let (mut hosts, mut disks) = start::hosts(rules);
         let owner = hosts[index(OWNER)].node().incarnation();
         if plan.crashes == [0; 3] {
             disks.clear();
@@ -220,8 +220,6 @@ impl Small {
             next => next.is_some() && world.open(seat).is_none(),
         };
         is_free
-            // A handle combines swaps only once all seats are upgraded.
-            && !(matches!(self.script(seat)[called], Goal::Update(..)) && world.older(self).is_some())
             && self.plan.after.iter().all(|(of, number, first, returned)| {
                 (*of, usize::from(*number)) != (seat, called)
                     || world.history.iter().filter(|called| called.seat == *first && called.over).count()

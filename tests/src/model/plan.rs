@@ -122,8 +122,6 @@ pub struct Plan {
     pub is_distant: bool,
     /// Whether reservations of turns can arrive. They never expire here.
     pub has_turns: bool,
-    /// A seat that runs the previous release until it crashes. No other seat may crash.
-    pub older: Option<u8>,
     /// How often the attempts of each seat may be late, or outbid, and are tried again.
     pub tries: [u8; 3],
     /// Messages of ballots above this round are lost.

@@ -14,20 +14,19 @@ use paxoskv_core::{Rules, Seat};
 use super::SEATS;
 use super::disk::Disk;
 use super::host::{Done, Host};
-use crate::previous;
 
 /// The number of the node whose session the lease may be: an observer, linked to all seats.
 pub(super) const OWNER: u8 = SEATS + 1;
 
 /// The seats of a cluster that was bootstrapped a while ago, and the owner of a session.
-pub(super) fn hosts(rules: Rules, older: Option<u8>) -> (Vec<Arc<Host>>, Vec<Disk>) {
+pub(super) fn hosts(rules: Rules) -> (Vec<Arc<Host>>, Vec<Disk>) {
     // The cluster is bootstrapped with all rules: only what comes afterwards is explored without one.
     let mut disks = vec![Disk::default(); usize::from(SEATS)];
     let first = seats(Rules::default(), &mut disks);
-    together(first, &mut disks, older);
+    together(first, &mut disks);
     let mut hosts = seats(rules, &mut disks);
     hosts.push(host(OWNER, None, rules, Loaded::default()));
-    let hosts = together(hosts, &mut disks, older);
+    let hosts = together(hosts, &mut disks);
     (hosts.into_iter().map(Arc::new).collect(), disks)
 }
 
@@ -42,7 +41,7 @@ fn host(number: u8, seat: Option<Seat>, rules: Rules, loaded: Loaded) -> Host {
 }
 
 /// Links all to all, pair by pair, each time until no message is on its way.
-fn together(mut hosts: Vec<Host>, disks: &mut [Disk], older: Option<u8>) -> Vec<Host> {
+fn together(mut hosts: Vec<Host>, disks: &mut [Disk]) -> Vec<Host> {
     let all = 1..=hosts.len() as u8;
     let mut messages: VecDeque<(u8, u8, Message)> = VecDeque::new();
     let mut note = |messages: &mut VecDeque<_>, from: u8, done: Done| {
@@ -61,10 +60,7 @@ fn together(mut hosts: Vec<Host>, disks: &mut [Disk], older: Option<u8>) -> Vec<
             let done = hosts[usize::from(at) - 1].handle(up);
             note(&mut messages, at, done);
         }
-        while let Some((from, to, mut message)) = messages.pop_front() {
-            if older.is_some_and(|older| [from, to].contains(&older)) {
-                previous::translate(&mut message).unwrap_or_else(|what| panic!("{what}"));
-            }
+        while let Some((from, to, message)) = messages.pop_front() {
             let done = hosts[usize::from(to) - 1].handle_frame(from, &write_frame(&[message]));
             note(&mut messages, to, done);
         }

@@ -19,7 +19,6 @@ pub(super) const PLAIN: Plan = Plan {
     forwards: false,
     is_distant: false,
     has_turns: false,
-    older: None,
     tries: [0; 3],
     rounds: 4,
     apart: None,

@@ -12,12 +12,6 @@ use paxoskv_core::{
     StoreId, SwapId, Value,
 };
 
-/// The storage key of a store's metadata, which is "meta" in CBOR. The record starts with the store's format.
-const META: &[u8] = b"\x64meta";
-
-/// The first record format with swaps.
-const FORMAT_WITH_SWAPS: u64 = 6;
-
 /// The key of the record that names the last epoch in which a store was frozen.
 const FROZEN: &[u8] = b"\x65bound";
 
@@ -105,12 +99,6 @@ impl Disk {
     /// Whether its store has taken part in anything but the bootstrap: then it is seated.
     pub fn has_voted(&self) -> bool {
         self.rows.keys().any(|id| !id.bucket().starts_with('$'))
-    }
-
-    /// Whether the store's format keeps releases without swaps from opening it.
-    pub fn has_swaps(&self) -> bool {
-        let Some(mut meta) = self.records.get(META).map(|meta| Reader::new(meta)) else { return false };
-        meta.array().and_then(|_| meta.uint()).is_ok_and(|format| format >= FORMAT_WITH_SWAPS)
     }
 
     /// Applies a batch, and returns the rows that it changed.

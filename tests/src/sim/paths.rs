@@ -14,7 +14,7 @@ use crate::previous::is_combined;
 const ALIBI_BOOT: u64 = u64::MAX - 170;
 
 /// The rare paths, in words.
-pub const PATHS: [&str; 47] = [
+pub const PATHS: [&str; 45] = [
     "a seat is sealed while a put is under way",
     "a store votes under a new roster",
     "a store that was taken out hears that nobody needs it",
@@ -41,7 +41,7 @@ pub const PATHS: [&str; 47] = [
     "a key below the floor is swapped",
     "a TTL session expires",
     "a conditional erase is chosen",
-    "a swap is refused until all seats are upgraded",
+    "a set or update reaches a seat during an upgrade",
     "a seat hedges a put",
     "a seat hedges a swap",
     "an observer hedges a put",
@@ -56,12 +56,10 @@ pub const PATHS: [&str; 47] = [
     "a vote is shared during an upgrade",
     "a turn is reserved during an upgrade",
     "a lock waiter is announced during an upgrade",
-    "an older seat is notified of contention",
+    "an Accept is rejected in round 0",
     "swaps are combined after an upgrade",
     "a set wins a spare revision",
     "an acceptor reports an alibi",
-    "an Accept is rejected in round 0",
-    "a set or update reaches a seat during an upgrade",
 ];
 
 /// What goes on while a message is sent.
@@ -88,7 +86,7 @@ impl Taken {
             {
                 44
             }
-            Message::Rejected { promised, .. } if promised.round.0 == 0 => 45,
+            Message::Rejected { promised, .. } if promised.round.0 == 0 => 41,
             Message::Queued { .. } => 35,
             Message::Waiting { .. } => 36,
             Message::State { undecided, .. } if undecided.iter().any(|vote| is_combined(&vote.entry)) => 37,
@@ -99,7 +97,6 @@ impl Taken {
             Message::PrepareRevision { register, base, .. } if base.is_tombstone() => {
                 if is_session(&register.id) { 24 } else { 25 }
             }
-            Message::Response { outcome: Outcome::Failed { error: Error::Unsupported { .. } }, .. } => 26,
             Message::State { votes: false, undecided, .. } if undecided.iter().any(is_end) => 18,
             Message::State { votes: true, .. } if meanwhile().store_joins => 17,
             Message::Stale { generation, .. } if *generation == meanwhile().floor => 19,
@@ -146,9 +143,8 @@ impl Taken {
             Message::Voted { .. } if has_older_seat => 38,
             Message::Queued { .. } if has_older_seat => 39,
             Message::Waiting { .. } if has_older_seat => 40,
-            Message::Contended { .. } => 41,
             Message::Accept { entry, .. } if is_combined(entry) => 42,
-            Message::Request { op: Op::Update { .. } | Op::Set { .. }, .. } if has_older_seat => 46,
+            Message::Request { op: Op::Update { .. } | Op::Set { .. }, .. } if has_older_seat => 26,
             _ => return,
         };
         self.0 |= 1 << path;

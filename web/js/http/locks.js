@@ -152,7 +152,6 @@ async function acquire(nodes, claim, options) {
   granted.catch(() => finish(nodes, claim, String(id)));
   const { token, session, ttl_ms: ttl } = await granted.finally(() => place.leave());
   const isOwn = session !== id?.toLowerCase();
-  if (isOwn && id) signal = ignore("session", "the node is too old, so the lock has a session of its own");
   /** @type {Renewals | undefined} */
   let renewals;
   const over = new AbortController();
@@ -172,6 +171,7 @@ async function acquire(nodes, claim, options) {
     await insist(nodes, session, "DELETE", path, { ttl, timeout }).catch(ignoreAbsent);
   };
   try {
+    if (isOwn && id) throw new HttpError({ code: "Unsupported", detail: "the node ignores `session`: upgrade it" });
     if (!signal) {
       // The response may have been delayed for any time, so only a renewal shows how long the claim lasts.
       const first = await renew(nodes, session, { ttl, signal: options.signal });

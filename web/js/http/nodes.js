@@ -47,8 +47,6 @@ export class Nodes {
   #left = new AbortController();
   /** @type {Promise<void> | undefined} */
   #survey;
-  /** @type {Set<string>} The addresses of older nodes, to which a page may not send the cluster's ID. */
-  #older = new Set();
   /** @type {HttpError | undefined} A node's report that it has no quorum, until a request succeeds. */
   #noQuorum;
   /** @type {Set<(reason: HttpError) => unknown>} */
@@ -347,14 +345,12 @@ export class Nodes {
     const headers = { ...this.#headers, ...request.headers, ...request.identify?.() };
     const swapId = headers["paxoskv-swap-id"];
     // A node of another cluster then refuses the write, instead of the client noticing afterwards.
-    if (isWrite && this.identity.id && this.#addresses.length > 1 && !this.#older.has(address)) {
+    if (isWrite && this.identity.id && this.#addresses.length > 1) {
       headers[CLUSTER_ID] = this.identity.id;
     }
     const check = (/** @type {Response} */ response) => {
       const { ok, status, headers } = response;
       const id = headers.get(CLUSTER_ID);
-      if (id) this.#older.delete(address);
-      else if (ok) this.#older.add(address);
       if (!id && ok && isWrite) {
         warn(`${address} runs an older release: its locks end with it, and several erases can win`);
       }

@@ -2,12 +2,10 @@
 
 import { DISPOSE } from "../common/dispose.js";
 import { sleep } from "../common/sleep.js";
-import { warn } from "../common/warn.js";
-import { call } from "./call.js";
 import { stream } from "./events.js";
 import { RETRY } from "./nodes.js";
 import { Reported } from "./reported.js";
-import { HttpError, ignoreAbsent, isTransient } from "./request.js";
+import { HttpError, isTransient } from "./request.js";
 import { REDIAL } from "./socket.js";
 
 /**
@@ -151,9 +149,13 @@ export class Watch {
   #receive({ event, id, data }) {
     [this.#failures, this.#wasOpen] = [0, true];
     if (event === "quorum") this.#report(data.quorum);
-    if (event === "listed") this.#vacateMissing(data.exact).catch((error) => this.#end({ error }));
+    if (event === "listed" ? !data.exact : event === "state" && this.#awaitsReset) {
+      const detail = "a prefix watch cannot resume, because a node runs an older release: upgrade all nodes";
+      return this.#end({ error: new HttpError({ code: "Unsupported", detail }) });
+    }
+    if (event === "listed") this.#vacateMissing();
     if (event === "reset") this.#nodes.identity.check("the node of a watch", data.cluster);
-    if (event === "reset" || (event === "state" && this.#awaitsReset)) this.#reset(event === "reset");
+    if (event === "reset") this.#reset();
     if (event !== "state") return;
     const key = JSON.stringify(data.key);
     const isNews = this.#reported.advance(key, data, this.#connection, this.#nodes.identity.id);
@@ -174,13 +176,8 @@ export class Watch {
     this.#wake();
   }
 
-  /**
-   * Within one cluster, the reader gets only the differences from what it has.
-   *
-   * @param {boolean} isAnnounced
-   */
-  #reset(isAnnounced) {
-    if (!isAnnounced) warn("a prefix watch has resumed at a node of an older release, so it may miss erased keys");
+  /** Within one cluster, the reader gets only the differences from what it has. */
+  #reset() {
     const cluster = this.#nodes.identity.id;
     if (this.#options.onReset && (!this.#lastReset || this.#lastReset.cluster !== cluster)) {
       [this.#reported, this.#unread, this.#lastReset, this.#owesReset] = [new Reported(), [], { cluster }, true];
@@ -190,27 +187,8 @@ export class Watch {
     this.#reported.startListing();
   }
 
-  /** @param {boolean} isExact Whether a key that was not listed is certainly vacant. */
-  async #vacateMissing(isExact) {
-    const [missing, connection] = [this.#reported.missing, this.#connection];
-    for (const key of missing) {
-      if (!isExact && (await this.#hasValue(key))) continue;
-      if (connection !== this.#connection) return;
-      if (missing.has(key)) this.#queue(key, this.#reported.vacate(key));
-    }
-  }
-
-  /** @param {string} key */
-  async #hasValue(key) {
-    const [path, signal] = [`/v1/kv/${encodeURIComponent(key.replaceAll("/", "\\u002f"))}`, this.#ended.signal];
-    const request = { method: "GET", path, parameters: { bucket: this.#options.bucket }, signal };
-    for (; ; await sleep(RETRY, signal)) {
-      try {
-        return Boolean(await call(this.#nodes, request, { signal }).catch(ignoreAbsent));
-      } catch (error) {
-        if (!isTransient(error)) throw error;
-      }
-    }
+  #vacateMissing() {
+    for (const key of this.#reported.missing) this.#queue(key, this.#reported.vacate(key));
   }
 
   /** @param {boolean} hasQuorum */

@@ -180,8 +180,6 @@ export function makePlan(wasm, name, options, hasChosenSeat = false) {
       ...times(options, tabs && !dials),
       autoReplace: autoReplace ?? (memory ? REPLACE_IN_MEMORY : undefined),
       firstSeatFounds: fills || isJoiner,
-      // The release before asks the cluster for all locks, so its tabs have to make way.
-      queues,
     },
   };
 }

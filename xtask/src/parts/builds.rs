@@ -26,15 +26,13 @@ pub enum Build {
     RustTabs,
     /// The native application outside the workspace.
     Consumer,
-    /// The binary of the last release without quotas.
-    BeforeQuotas,
     /// The binary of the last release without swaps.
     BeforeSwaps,
     /// Its npm package.
     PackageBeforeSwaps,
     /// The last npm package without the lock queue.
     BeforeQueue,
-    /// `paxoskv/webrtc` of the releases that have it.
+    /// `paxoskv/webrtc` of the previous release.
     PreviousRooms,
     /// The fuzz targets.
     Fuzz,
@@ -51,16 +49,13 @@ impl Build {
     pub fn run(self) -> Result<(), String> {
         match self {
             Self::Previous => before::program(before::PREVIOUS).map(drop),
-            Self::BeforeQuotas => before::program(before::BEFORE_QUOTAS).map(drop),
             Self::BeforeSwaps => before::program(before::BEFORE_SWAPS).map(drop),
             Self::PackageBeforeSwaps => before::package(before::BEFORE_SWAPS),
             Self::Package => web::assemble(),
             Self::WasmTests => wasm::build(),
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
-            Self::PreviousRooms => {
-                [before::PREVIOUS, before::BEFORE_QUOTAS].into_iter().try_for_each(before::rooms)
-            }
+            Self::PreviousRooms => before::rooms(before::PREVIOUS),
             Self::RustTabs => rust_tabs::build(),
             Self::Consumer => consumer::build(),
             Self::Fuzz => fuzz::build(None).map(drop),
@@ -89,15 +84,7 @@ impl Build {
 /// Two queues, because link-time optimisation of the package uses one core. Builds that share a target directory
 /// are in the same queue.
 const QUEUES: [&[Build]; 2] = [
-    &[
-        Build::Previous,
-        Build::WasmTests,
-        Build::RustTabs,
-        Build::Lints,
-        Build::BeforeQuotas,
-        Build::BeforeSwaps,
-        Build::Fuzz,
-    ],
+    &[Build::Previous, Build::WasmTests, Build::RustTabs, Build::Lints, Build::BeforeSwaps, Build::Fuzz],
     &[
         Build::Package,
         Build::OtherPackages,

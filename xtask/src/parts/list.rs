@@ -3,7 +3,7 @@
 use super::builds::Build;
 use super::native::{self, BROWSER, CLUSTER, INSTRUCTIONS, NETWORK};
 use super::{previous, wasm};
-use crate::before::{BEFORE_QUEUE, BEFORE_QUOTAS, BEFORE_SWAPS, PREVIOUS};
+use crate::before::{BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
 use crate::tools::{
@@ -165,16 +165,8 @@ pub(super) const PARTS: &[Part] = &[
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, WASM_PACK]), Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::RustTabs])
         .long(),
-    Part::new("cluster/before-quotas", Binaries::One(CLUSTER), native::upgrade_before_quotas)
-        .needs(&[Commit(BEFORE_QUOTAS)])
-        .after(&[Build::BeforeQuotas])
-        .long(),
     Part::new("cluster/before-swaps", Binaries::One(CLUSTER), native::upgrade_before_swaps)
-        .needs(&[Tools(&[NODE]), Commit(BEFORE_SWAPS)])
-        .after(&[Build::BeforeSwaps])
-        .long(),
-    Part::new("network/before-swaps", Binaries::One(NETWORK), native::nemesis_before_swaps)
-        .needs(&[Root, NAMESPACES, Commit(BEFORE_SWAPS)])
+        .needs(&[Commit(BEFORE_SWAPS)])
         .after(&[Build::BeforeSwaps])
         .long(),
     Part::new("browser/before-swaps", Binaries::One(BROWSER), native::tabs_before_swaps)
@@ -186,7 +178,7 @@ pub(super) const PARTS: &[Part] = &[
         .after(&[Build::Package, Build::BeforeQueue])
         .long(),
     Part::new("browser/previous-rooms", Binaries::One(BROWSER), native::previous_rooms)
-        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS), Commit(BEFORE_QUOTAS)])
+        .needs(&[Wasm, BINDGEN, Tools(BROWSERS), Commit(PREVIOUS)])
         .after(&[Build::Package, Build::PreviousRooms])
         .long(),
     Part::new("browser/slow", Binaries::One(BROWSER), native::slow_tabs)

@@ -35,10 +35,6 @@ const CLUSTERS_AT_A_TIME: usize = 2;
 
 /// Filter for the rolling restarts, which are more numerous in the long tier.
 const ROLLING: &str = "faults::rolling::";
-/// Filter for the rolling upgrade, which the long tier also starts from older releases.
-const ROLLING_UPGRADE: &str = "upgrade::seats::";
-/// Filter for the upgrade with mutable keys and TTL locks.
-const TTL_UPGRADE: &str = "upgrade::ttl::";
 /// Filter for the network test that needs the previous release.
 const NEMESIS: &str = "nemesis::";
 /// Filter for the network test that needs nginx and the npm package.
@@ -57,7 +53,7 @@ const VERSIONS: &str = "versions::";
 const BEFORE_QUEUE: &str = "without_the_queue";
 /// Filter for the browser tests that need the last package without swaps.
 const BEFORE_SWAPS: &str = "without_swaps";
-/// Filter for the browser tests that need the rooms of earlier releases.
+/// Filter for the browser tests that need the rooms of the previous release.
 const PREVIOUS_ROOMS: &str = "devices_of_two_releases";
 /// Filter for the tests in WebKit.
 const WEBKIT: &str = "::webkit::";
@@ -150,13 +146,8 @@ pub(super) fn upgrade(binaries: &[Binary]) -> Result<(), String> {
     clusters(binaries, within(&[UPGRADE]), &["ws"])
 }
 
-pub(super) fn upgrade_before_quotas(binaries: &[Binary]) -> Result<(), String> {
-    run(test_from(before::BEFORE_QUOTAS, binaries, CLUSTER)?.args([ROLLING_UPGRADE, TTL_UPGRADE]))
-}
-
 pub(super) fn upgrade_before_swaps(binaries: &[Binary]) -> Result<(), String> {
-    let rolling = run(test_from(before::BEFORE_SWAPS, binaries, CLUSTER)?.arg(ROLLING_UPGRADE));
-    all_errors([rolling, clusters(binaries, within(&[SWAPS_UPGRADE]), &["ws"])])
+    clusters(binaries, within(&[SWAPS_UPGRADE]), &["ws"])
 }
 
 pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
@@ -167,10 +158,6 @@ pub(super) fn partitions(binaries: &[Binary]) -> Result<(), String> {
 
 pub(super) fn nemesis(binaries: &[Binary]) -> Result<(), String> {
     run(test(binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
-}
-
-pub(super) fn nemesis_before_swaps(binaries: &[Binary]) -> Result<(), String> {
-    run(test_from(before::BEFORE_SWAPS, binaries, NETWORK)?.env("PAXOSKV_TEST_OVER", "libp2p").arg(NEMESIS))
 }
 
 pub(super) fn counters(binaries: &[Binary]) -> Result<(), String> {
@@ -303,13 +290,6 @@ pub(super) fn test(binaries: &[Binary], name: &str) -> Result<Command, String> {
     command_of(binaries, binary.ok_or_else(|| format!("Cargo did not build the test {name}"))?)
 }
 
-/// Like [`test()`], but upgrades start from this commit.
-fn test_from(commit: &str, binaries: &[Binary], name: &str) -> Result<Command, String> {
-    let mut command = test(binaries, name)?;
-    command.env("PAXOSKV_TEST_PROGRAM_BEFORE", before::program_path(commit));
-    Ok(command)
-}
-
 /// The command for a test binary, told where the tools and the releases of `paxoskv` are.
 fn command_of(binaries: &[Binary], binary: &Binary) -> Result<Command, String> {
     let mut command = binary.command();
@@ -364,7 +344,7 @@ mod tests {
     /// A filter that matches nothing would pass silently.
     #[test]
     fn every_filter_names_something() {
-        let cluster = [INTEGRATIONS, UPGRADE, SWAPS_UPGRADE, ROLLING, ROLLING_UPGRADE, TTL_UPGRADE];
+        let cluster = [INTEGRATIONS, UPGRADE, SWAPS_UPGRADE, ROLLING];
         for filter in [&cluster, TRANSPORTS, MORE_TRANSPORTS].concat() {
             assert!(subjects(CLUSTER).unwrap().iter().any(|subject| subject.starts_with(filter)), "{filter}");
         }

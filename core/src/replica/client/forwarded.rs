@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use super::recall::Recall;
-use super::routing::{is_hedgeable, seat_timeout};
-use crate::replica::compat;
+use super::routing::{is_hedgeable, seat_timeout, writes_revision};
 use crate::replica::runtime::Context;
 use crate::transport::LinkId;
 use crate::types::{Effect, Error, Generation, SESSIONS};
@@ -80,10 +79,9 @@ impl Call {
     }
 
     /// Rivals can erase and recreate a key during every round trip. Such a put lets its seat choose the generation.
-    pub(super) fn unbind_if_outrun(&mut self, cx: &Context, link: LinkId, op: &mut Op) {
+    pub(super) fn unbind_if_outrun(&mut self, op: &mut Op) {
         if let Op::Put { within: within @ Some(_), .. } = op
             && self.moves >= MAX_MOVES
-            && cx.has_lock_queues(link)
         {
             (*within, self.unbound) = (None, self.unbound.or(Some(self.number)));
         }
@@ -132,7 +130,7 @@ impl Call {
     /// Returns false if the call has to move.
     pub(super) fn repeat_in_place(&self, cx: &mut Context) -> bool {
         let stays = matches!(self.op, Op::Put { turn: Some(_), .. })
-            && self.link.is_some_and(|link| cx.has_lock_queues(link) && !cx.avoids(link));
+            && self.link.is_some_and(|link| !cx.avoids(link));
         if stays {
             let request = Message::Request { number: self.number, op: self.op.clone(), patience: None };
             cx.outbox.send(self.link.as_slice(), &request);
@@ -141,7 +139,7 @@ impl Call {
     }
 
     pub(super) fn schedule_probe(&self, cx: &mut Context) {
-        if self.link.is_some_and(|link| is_hedgeable(cx, &self.op, link, self.since)) {
+        if self.link.is_some() && is_hedgeable(cx, &self.op, self.since) {
             cx.probes.review(self.since);
         }
     }
@@ -166,6 +164,7 @@ impl Call {
     /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
     pub(super) fn overall(&self, cx: &Context, outcome: Outcome) -> Outcome {
         let is_misleading = match (&self.op, &outcome) {
+            // A seat of version 9 refuses these writes while it remembers a seat without swaps.
             (
                 Op::Swap { value: Some(_), .. } | Op::Update { .. } | Op::Set { .. },
                 Outcome::Failed { error: Error::Unsupported { .. } },
@@ -175,7 +174,7 @@ impl Call {
             (
                 Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { .. },
                 Outcome::Failed { error: Error::Overloaded { .. } },
-            ) => self.hedges > 0 || self.sent > self.void.saturating_add(1) || compat::needs_swaps(&self.op),
+            ) => self.hedges > 0 || self.sent > self.void.saturating_add(1) || writes_revision(&self.op),
             (Op::End { .. }, Outcome::Failed { error: Error::Overloaded { .. } }) => true,
             (_, Outcome::Failed { error: Error::StoreFull { .. } }) => {
                 self.sent > self.void.saturating_add(1) && cx.rules.full_means_no_effect()
@@ -198,11 +197,7 @@ impl Call {
         if let Op::Swap { is_retry, .. } | Op::Update { is_retry, .. } | Op::Set { is_retry, .. } = &mut op {
             *is_retry |= self.sent > 0 && cx.rules.retries_are_marked();
         }
-        if self.link.is_some_and(|link| cx.without_scans.contains(&link)) {
-            compat::without_updates(op)
-        } else {
-            op
-        }
+        op
     }
 
     /// Whether an outcome describes a cluster's state, and not just a seat, which may not be in a cluster yet.

@@ -13,7 +13,7 @@ use super::Request;
 use super::forwarded::Call;
 use super::routing::{
     best_seat, can_execute, can_serve, first_seat, is_declined, is_hedgeable, is_local, is_renewal,
-    is_still_linking, is_stranded, outlasts_declines, request_limit, seat_paces, seat_timeout, unsupported,
+    is_still_linking, is_stranded, outlasts_declines, request_limit, seat_paces, seat_timeout,
     waits_by_design,
 };
 use super::window::Window;
@@ -196,22 +196,12 @@ impl Remote {
         };
         let is_able = |link: &LinkId| can_execute(cx, *link, &call.op);
         let Some(link) = [link].into_iter().chain(seats.iter().map(|(_, link)| *link)).find(is_able) else {
-            let is_listing = matches!(call.op, Op::List { .. });
-            if is_listing && is_still_linking(cx) && seats.len() < electorate.seats().count() {
+            if is_still_linking(cx) && seats.len() < electorate.seats().count() {
                 return cx.timers.set(cx.after(cx.settings.retry_after), Timer::TryAnotherSeat(id));
             }
-            // Any other call that is under way waits for an upgraded seat to return.
-            if is_listing
-                || call.sent == 0 && !matches!(call.op, Op::WatchRevision { .. })
-                || seats.len() >= electorate.quorum()
-            {
-                let error = unsupported(&call.op);
-                call.sent = call.sent.saturating_add(1);
-                let outcome = call.overall(cx, Outcome::Failed { error });
-                self.remove_call(cx, id);
-                self.finish(cx, id, outcome);
-            }
-            return;
+            let why = "a seat of an older release cannot confirm a listing: upgrade all seats".into();
+            self.remove_call(cx, id);
+            return self.finish(cx, id, Outcome::Failed { error: Error::Unsupported { why } });
         };
         call.next_seat = call.next_seat.wrapping_add(1);
         (call.link, call.since) = (Some(link), cx.now);
@@ -230,7 +220,7 @@ impl Remote {
         let patience = left.map(|left| left.saturating_sub((left / 10).min(Duration::from_millis(200))));
         let patience = patience.filter(|_| !call.recall.has_begun).map(millis);
         let mut op = call.next_try(cx);
-        call.unbind_if_outrun(cx, link, &mut op);
+        call.unbind_if_outrun(&mut op);
         cx.outbox.send(&[link], &Message::Request { number, op, patience });
         call.sent = call.sent.saturating_add(1);
     }
@@ -295,7 +285,7 @@ impl Remote {
         for id in ids {
             if let Some(call) = self.calls.get_mut(&id)
                 && let Some(link) = call.link.filter(|link| cx.probes.is_slow(*link))
-                && is_hedgeable(cx, &call.op, link, call.since)
+                && is_hedgeable(cx, &call.op, call.since)
                 && (call.hedges + 1 < seats.len() || !cx.rules.hedges_are_limited())
                 && !call.recall.has_begun
                 && call.unbound.is_none()

@@ -5,11 +5,10 @@ use std::time::Duration;
 use super::checks::{check_end, check_entry, check_id, check_size, check_swap};
 use super::clock::QuorumClock;
 use super::listing;
-use super::routing::{request_limit, upload_size};
+use super::routing::{request_limit, upload_size, writes_revision};
 use super::scans::Scans;
 use super::walks::Start;
 use super::watches::{Seen, Watches};
-use crate::replica::compat;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Registers, Swap};
 use crate::replica::runtime::{Context, Event, Origin, Output, Timer};
@@ -46,8 +45,6 @@ pub(crate) struct Requests {
     waiting: Table<Origin, Waiting>,
     /// The waiting calls that this node's handle made before the node knew of a cluster, with their deadlines.
     early: Map<CallId, (Op, Option<Duration>)>,
-    /// The waiting requests that cannot start before swaps are enabled.
-    gated: Vec<(Origin, KeyId, Goal)>,
     /// The highest request number of an operation that [`runs_once`], on each observer's link.
     last_swap: Map<LinkId, u64>,
     /// Likewise for a request that got `StoreFull` or was cancelled.
@@ -78,7 +75,7 @@ fn runs_once(cx: &Context, op: &Op) -> bool {
     match op {
         Op::Put { id, within: None, turn: None, .. } => !id.is_claim() && cx.rules.bind_to_generation(),
         Op::Swap { .. } | Op::Update { .. } | Op::Set { .. } | Op::Put { within: Some(_), .. } => {
-            compat::needs_swaps(op)
+            writes_revision(op)
         }
         _ => false,
     }
@@ -128,7 +125,6 @@ impl Requests {
             let error = Error::Overloaded { limit: self.waiting.len() as u64 };
             return respond(cx, origin, Outcome::Failed { error });
         }
-        let is_gated = !cx.has_swaps && compat::needs_swaps(&op);
         cx.counters.requests += 1;
         cx.counters.gets += u64::from(matches!(op, Op::Get { .. }));
         cx.counters.local_gets += u64::from(matches!(op, Op::Peek { .. }));
@@ -147,10 +143,7 @@ impl Requests {
             Action::Decide(id, goal) => {
                 self.waiting.insert(origin, Waiting::Key(id.clone(), upload));
                 self.uploads += u64::from(upload);
-                match is_gated {
-                    true => self.gated.push((origin, id, goal)),
-                    false => registers.submit(cx, &id, origin, goal),
-                }
+                registers.submit(cx, &id, origin, goal);
             }
             Action::Watch(id, after) => {
                 self.waiting.insert(origin, Waiting::Key(id.clone(), 0));
@@ -282,32 +275,12 @@ impl Requests {
     /// Replaces an error that says that nothing happened, if that only holds at this seat.
     fn overall(&self, origin: Origin, outcome: Outcome) -> Outcome {
         match outcome {
-            Outcome::Failed {
-                error: Error::Overloaded { .. } | Error::Unsupported { .. } | Error::StoreFull { .. },
-            } if self.repeated.contains(&origin) => {
+            Outcome::Failed { error: Error::Overloaded { .. } | Error::StoreFull { .. } }
+                if self.repeated.contains(&origin) =>
+            {
                 Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
             }
             outcome => outcome,
-        }
-    }
-
-    /// Whether a request waits for swaps to be enabled.
-    pub(crate) fn wants_swaps(&self) -> bool {
-        !self.gated.is_empty()
-    }
-
-    /// Starts the requests that have waited for swaps to be enabled, or refuses them.
-    pub(crate) fn release_gated(
-        &mut self,
-        cx: &mut Context,
-        registers: &mut Registers,
-        verdict: &Result<(), Error>,
-    ) {
-        for (origin, id, goal) in std::mem::take(&mut self.gated) {
-            match verdict {
-                Ok(()) => registers.submit(cx, &id, origin, goal),
-                Err(error) => self.answer(cx, origin, Outcome::Failed { error: error.clone() }),
-            }
         }
     }
 
@@ -389,7 +362,6 @@ impl Requests {
             Waiting::Backup | Waiting::Clock | Waiting::Scan(_) => {}
             Waiting::Walk => watches.walks.forget(origin),
             Waiting::Key(id, _) => {
-                self.gated.retain(|(gated, ..)| *gated != origin);
                 registers.cancel(&id, origin);
                 watches.forget(&mut registers.table.records, &id, origin);
             }
@@ -473,14 +445,10 @@ pub(crate) fn timer_of(origin: Origin) -> Option<Timer> {
 
 /// Sends an outcome to the request's origin.
 pub(crate) fn respond(cx: &mut Context, origin: Origin, mut outcome: Outcome) {
-    compat::remove_skips(&mut outcome);
+    remove_skips(&mut outcome);
     match origin {
         Origin::Own(call) => cx.outbox.answer(Output::Reply { call, outcome }),
         Origin::Observer(link, number) => {
-            let outcome = if cx.lacks_swaps(link) { compat::without_stamps(outcome) } else { outcome };
-            let outcome = if cx.lacks_quotas(link) { compat::without_quotas(outcome) } else { outcome };
-            let outcome =
-                if cx.without_scans.contains(&link) { compat::without_horizons(outcome) } else { outcome };
             cx.outbox.send(&[link], &Message::Response { number, outcome });
         }
         Origin::Cluster => {}
@@ -498,4 +466,24 @@ fn report_on_store(registers: &Registers, report: Report) -> Outcome {
 
 fn not_executed() -> Error {
     Error::invalid("a seat does not execute this operation for other nodes")
+}
+
+/// Removes the counts of skipped revisions. Only seats need them, so all clients and backups keep one format.
+fn remove_skips(outcome: &mut Outcome) {
+    let strip = |entry: &mut Entry| {
+        if entry.skipped() > 0 {
+            *entry = entry.clone().with_stamp(entry.stamp());
+        }
+    };
+    match outcome {
+        Outcome::Value { entry, .. } => strip(entry),
+        Outcome::Keys { items, .. } | Outcome::List { items, .. } => {
+            items.iter_mut().for_each(|item| strip(&mut item.entry))
+        }
+        Outcome::Changes { items, .. } => {
+            items.iter_mut().filter_map(|item| item.entry.as_mut()).for_each(strip)
+        }
+        Outcome::Backup { keys, .. } => keys.iter_mut().filter_map(|key| key.entry.as_mut()).for_each(strip),
+        _ => {}
+    }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::replica::compat;
 use crate::replica::peers::{Electorate, Peers};
 use crate::replica::runtime::{Context, FRAME, Origin, slow_link_time};
 use crate::transport::LinkId;
@@ -55,23 +54,14 @@ pub(super) fn waits_by_design(op: &Op) -> bool {
 
 /// Whether the release of the seat on `link` has the operation.
 pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
-    match op {
-        Op::Attached { .. } | Op::Update { skipped: 1.., .. } | Op::Set { skipped: 1.., .. } => {
-            !cx.without_scans.contains(&link)
-        }
-        Op::List { .. } => !cx.without_listings.contains(&link),
-        // The only upgraded seat may be slow, and the node can use names of its own.
-        Op::Names { .. } | Op::Combine {} => cx.without_scans.is_empty(),
-        op => !cx.lacks_swaps(link) || !compat::needs_swaps(op),
-    }
+    !matches!(op, Op::List { .. }) || !cx.without_listings.contains(&link)
 }
 
-/// The error for an operation that no connected seat can execute.
-pub(super) fn unsupported(op: &Op) -> Error {
+/// Whether an operation writes a mutable key, or a tombstone.
+pub(super) fn writes_revision(op: &Op) -> bool {
     match op {
-        Op::List { .. } => compat::listings_unsupported(),
-        Op::Attached { .. } => compat::scans_unsupported(),
-        _ => compat::swaps_unsupported("the connected seats run an older release"),
+        Op::Put { entry, .. } => entry.stamp().is_some(),
+        op => matches!(op, Op::Swap { .. } | Op::Update { .. } | Op::Set { .. }),
     }
 }
 
@@ -185,12 +175,11 @@ fn value_length(op: &Op) -> usize {
     }
 }
 
-/// Whether a request that was sent on `link` at `since` should leave its seat if that is slow.
-pub(super) fn is_hedgeable(cx: &Context, op: &Op, link: LinkId, since: Duration) -> bool {
+/// Whether a request that was sent at `since` should leave its seat if that is slow.
+pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
     let is_recent = || cx.now.saturating_sub(since) < SETTLED_AFTER;
     match op {
-        // A seat of version 7 acknowledges no parts, so the value itself can make it look slow.
-        op if value_length(op) > FRAME => is_recent() && !cx.lacks_swaps(link),
+        op if value_length(op) > FRAME => is_recent(),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
         Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } => true,
         op => matches!(

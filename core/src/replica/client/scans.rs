@@ -8,7 +8,6 @@
 use std::time::Duration;
 
 use crate::paxos::QueryId;
-use crate::replica::compat;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Cut, Table};
 use crate::replica::runtime::{Context, Event, Origin};
@@ -104,13 +103,6 @@ impl Scan {
         }
         let age = cx.now.saturating_sub(self.started);
         self.resend_at = cx.after(age.min(MAX_RESEND_INTERVAL).max(cx.settings.retry_after));
-        // An older seat writes no intents for its clients, and the only working quorum may include it.
-        if electorate.voter_links().iter().any(|link| cx.without_scans.contains(link))
-            && cx.rules.scans_need_version()
-        {
-            return cx
-                .emit(Event::Answer(self.origin, Outcome::Failed { error: compat::scans_unsupported() }));
-        }
         let links = electorate
             .voters()
             .iter()

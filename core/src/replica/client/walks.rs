@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use super::listing::{self, Freshness, Listing, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
 use super::routing::is_still_linking;
-use crate::replica::compat;
 use crate::replica::durability::{CatchUp, Syncs};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::Registers;
@@ -229,8 +228,8 @@ impl Walk {
         match &mut self.stage {
             Stage::Keys(listing) => {
                 if let Freshness::Syncing { request, .. } = listing.freshness {
-                    if !syncs.result(request)? {
-                        return Some(Outcome::Failed { error: compat::listings_unsupported() });
+                    if !syncs.is_done(request) {
+                        return None;
                     }
                     listing.freshness = Freshness::Synced;
                 }
@@ -245,17 +244,16 @@ impl Walk {
                     _ => Outcome::Keys { items, more },
                 });
             }
-            Stage::Syncing(request) => {
-                self.cursor = first_cursor(cx, registers, syncs.result(*request)?);
+            Stage::Syncing(request) if !syncs.is_done(*request) => return None,
+            Stage::Syncing(_) => {
+                self.cursor = first_cursor(cx, registers, true);
                 (self.stage, self.items, self.page) = (Stage::Replying, Vec::new(), Page::new(&cx.settings));
             }
             _ if !is_usable(cx, registers, self.cursor) => {
                 self.stage = Stage::Syncing(syncs.request(cx));
                 return None;
             }
-            Stage::Confirming(request) if syncs.result(*request) == Some(true) => {
-                self.stage = Stage::Replying
-            }
+            Stage::Confirming(request) if syncs.is_done(*request) => self.stage = Stage::Replying,
             _ => {}
         }
         let more = self.fill_page(registers, spent)?;

@@ -14,7 +14,6 @@
 use std::time::Duration;
 
 use super::walks::{TURN_BUDGET, VISIT, Walks};
-use crate::replica::compat::client_lacks_swaps;
 use crate::replica::durability::CatchUp;
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Records, Registers};
@@ -166,11 +165,6 @@ impl Watches {
                     None => Outcome::Absent { generation },
                 };
                 cx.emit(Event::Answer(origin, outcome));
-            } else if seen.version == version
-                && entry.is_some_and(Entry::is_mutable)
-                && link.is_some_and(|link| cx.lacks_swaps(link))
-            {
-                cx.emit(Event::Answer(origin, client_lacks_swaps()));
             } else {
                 is_postponed |= is_news;
                 watchers.push((origin, seen));

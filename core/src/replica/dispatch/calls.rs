@@ -84,8 +84,11 @@ impl Replica {
 
     /// A request that this node is to execute, for its own handle or for an observer.
     pub(super) fn handle_request(&mut self, request: Request) {
-        if self.answer_by_health(&request) || self.enable_combining(&request) {
+        if self.answer_by_health(&request) {
             return;
+        }
+        if let Op::Combine {} = request.op {
+            return client::respond(&mut self.cx, request.origin, Outcome::Ended {});
         }
         let Some(request) = self.handle_mail(request) else { return };
         let (cx, origin) = (&mut self.cx, request.origin);

@@ -9,7 +9,9 @@ use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Entry, Error, Generation, Lease, Register, RetiringRoster, SessionId};
+use crate::types::{
+    Bootstrap, Entry, Error, Generation, Lease, Register, Retired, RetiringRoster, SessionId,
+};
 use crate::wire::{Hello, Message, Op};
 
 impl Replica {
@@ -82,7 +84,7 @@ impl Replica {
     fn handle_learned(&mut self, slot: Slot, generation: Generation) {
         self.registers.relay_decision(&mut self.cx, self.peers.electorate(), slot, generation);
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
-        let stamp = cx.has_swaps.then(|| records.learned(slot, generation)?.stamp()).flatten();
+        let stamp = records.learned(slot, generation).and_then(Entry::stamp);
         if let Some(stamp) = stamp {
             if self.registers.turns.record_win(cx, slot, stamp).is_some_and(|seat| Some(seat) == cx.me.seat) {
                 self.registers.relay_turn(cx, self.peers.electorate(), slot);
@@ -118,6 +120,13 @@ impl Replica {
         }
     }
 
+    fn retire(&mut self, retired: &Retired) {
+        self.registers.learner(&mut self.cx).retire(retired);
+        for page in &retired.pages {
+            self.sessions.check_ends(&self.cx, self.registers.records(), page);
+        }
+    }
+
     /// This seat has learned a later roster. It never again answers or counts anything of the previous epoch.
     fn start_epoch(&mut self) {
         let cx = &mut self.cx;
@@ -144,7 +153,7 @@ impl Replica {
             self.detector.inherit_extensions(cx, self.registers.records());
         }
         membership.start_voting();
-        self.store.vote_in(cx.rules, membership.roster());
+        self.store.vote_in(cx.rules, membership.epoch());
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
         if cx.rules.grace_from_take_over() {
             self.detector.restart_grace(cx);
@@ -164,12 +173,6 @@ impl Replica {
             cx.outbox.send(&[link], &Message::Ping { number: millis(cx.now), learned: 0 });
         }
         bootstrap::send_rosters(cx, &self.membership, records, link, hello);
-        if cx.has_swaps {
-            cx.outbox.send(&[link], &Message::SwapsEnabled {});
-        } else {
-            self.store.upgrade.review(cx, &self.membership, &self.peers);
-        }
-        self.store.retention.review(cx, &self.membership, &self.peers);
         if electorate.own() != Some(claim.seat) {
             self.registers.attempts.resend_to(cx, records, link);
         }
@@ -186,8 +189,6 @@ impl Replica {
         if let Some(hello) = hello {
             self.detector.unlinked(cx, hello.incarnation(), silent_since);
         }
-        cx.without_swaps.retain(|other| *other != link);
-        cx.without_scans.retain(|other| *other != link);
         cx.without_listings.retain(|other| *other != link);
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
         self.remote.ask_elsewhere(cx, electorate, link);

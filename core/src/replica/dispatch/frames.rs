@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use crate::codec::{Malformed, decode};
+use crate::replica::Replica;
 use crate::replica::client::{Request, Response};
 use crate::replica::liveness::extension;
 use crate::replica::peers::{GreetedAs, SeatAddresses};
 use crate::replica::reconfig::bootstrap;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, PartHeader, Sender};
-use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Error, Seat};
-use crate::wire::{Hello, Message, Messages, OLDEST_PROTOCOL, Outcome, PROTOCOL, protocol_of};
+use crate::wire::versions::{HAS_HELLO, versions_differ};
+use crate::wire::{Hello, Message, Messages, Outcome, PROTOCOL, protocol_of};
 
 impl Replica {
     /// Decodes and handles one message at a time, so that a frame takes no more memory than its largest message.
@@ -43,13 +44,13 @@ impl Replica {
 
     /// A frame that cannot be decoded is either the Hello of an unsupported version, or an error.
     fn handle_malformed(&mut self, link: LinkId, bytes: &[u8], malformed: &Malformed) {
-        let supported = u64::from(OLDEST_PROTOCOL)..=u64::from(PROTOCOL);
-        let Some(version) = protocol_of(bytes).filter(|version| !supported.contains(version)) else {
+        let decodable = u64::from(HAS_HELLO)..=u64::from(PROTOCOL);
+        let Some(version) = protocol_of(bytes).filter(|version| !decodable.contains(version)) else {
             return self.close(link, CloseReason::Faulty(format!("sent {malformed}")));
         };
         let (cx, membership) = (&mut self.cx, &self.membership);
         if !self.peers.yield_to_newer(cx, membership, link, version) {
-            let reason = compat::versions_differ(version);
+            let reason = versions_differ(version);
             tracing::info!(reason, "refused a peer");
             self.peers.refuse(cx, membership, link, reason);
         }
@@ -69,10 +70,7 @@ impl Replica {
         let peer = self.peers.greeted_as(link);
         match message {
             Message::Hello { hello } => self.handle_hello(link, hello),
-            Message::Refuse { reason } => {
-                let may_mean_removed = peer.is_some_and(|peer| peer.newest < compat::HAS_REMOVED);
-                self.handle_refusal(link, peer, reason, may_mean_removed);
-            }
+            Message::Refuse { reason } => self.handle_refusal(link, peer, reason, false),
             Message::Removed { reason } => self.handle_refusal(link, peer, reason, true),
             Message::Runs { nonce, linked } => {
                 self.peers.handle_runs(&mut self.cx, &mut self.membership, link, nonce, &linked);
@@ -88,7 +86,7 @@ impl Replica {
 
     fn handle_hello(&mut self, link: LinkId, hello: Hello) {
         let cx = &mut self.cx;
-        if let Some(theirs) = hello.foreign_version(cx.settings.oldest_protocol())
+        if let Some(theirs) = hello.foreign_version()
             && self.peers.yield_to_newer(cx, &self.membership, link, theirs.into())
         {
             return;
@@ -113,7 +111,6 @@ impl Replica {
     fn handle_greeted(&mut self, link: LinkId, peer: GreetedAs, mut message: Message) {
         if let Message::Copying {} = message {
             self.cx.record_catching_up(link);
-            self.peers.record_catching_up(&self.cx, link);
             if self.forwards_calls() {
                 return self.remote.avoid_catching_up(&mut self.cx, &self.peers, link);
             }

@@ -4,14 +4,15 @@
 
 use std::time::Duration;
 
+use crate::replica::Replica;
 use crate::replica::reconfig::bootstrap;
-use crate::replica::{Replica, compat};
 use crate::settings::millis;
 use crate::sorted::Map;
 use crate::timer::Moment;
 use crate::transport::LinkId;
 use crate::types::Gathered;
 use crate::wire::Message;
+use crate::wire::versions::HAS_COPY_AGE;
 
 /// See the [module](self). Times are milliseconds since 1970 on this device's clock.
 #[derive(Clone, Default)]
@@ -94,7 +95,7 @@ impl Replica {
 
     /// Precedes the reply to a pull.
     pub(super) fn send_copy_age(&mut self, link: LinkId) {
-        if let Some(at) = self.current_at().filter(|_| self.peers.speaks(link, compat::HAS_COPY_AGE)) {
+        if let Some(at) = self.current_at().filter(|_| self.peers.speaks(link, HAS_COPY_AGE)) {
             let age = self.cx.unix_ms().saturating_sub(at);
             self.cx.outbox.send(&[link], &Message::CopyAge { age });
         }

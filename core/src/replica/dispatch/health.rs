@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use crate::replica::Replica;
 use crate::replica::client::{self, Request};
 use crate::replica::durability::digests;
-use crate::replica::{Replica, compat};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Health};
 use crate::wire::{Claim, Message, Op, Outcome, Report};
@@ -54,7 +54,7 @@ impl Replica {
     fn comparable(&self, link: LinkId) -> Option<Claim> {
         let claim = self.peers.hello(link)?.claim?;
         let is_holder = self.membership.roster().holder(claim.seat) == Some(claim.store);
-        (is_holder && self.votes() && self.peers.speaks(link, compat::HAS_DIGESTS)).then_some(claim)
+        (is_holder && self.votes()).then_some(claim)
     }
 
     /// Requests the pages of digests that are due.

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use crate::replica::Replica;
-use crate::replica::compat::HAS_PROBES;
-use crate::replica::peers::Peers;
-use crate::replica::runtime::{Context, ProbeTask};
+use crate::replica::runtime::ProbeTask;
 use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::wire::Message;
@@ -26,7 +24,7 @@ impl Replica {
                 ProbeTask::Review => self.probe_if_late(),
                 ProbeTask::Hedge => self.hedge(),
                 ProbeTask::ReportIsolation => {
-                    notify(&mut self.cx, &self.peers, &self.peers.greeted_links(), &Message::Isolated {});
+                    self.cx.outbox.send(&self.peers.greeted_links(), &Message::Isolated {});
                 }
             }
         }
@@ -45,7 +43,7 @@ impl Replica {
             // Change number 0 starts no catch-up.
             cx.outbox.send(links, &Message::Ping { number: millis(cx.now), learned: 0 });
             if !electorate.may_vote() && cx.rules.seats_probe_with_observers() {
-                notify(cx, &self.peers, links, &Message::Probe {});
+                cx.outbox.send(links, &Message::Probe {});
             }
         }
     }
@@ -71,7 +69,7 @@ impl Replica {
     /// Pings and their answers queue behind a long message, so its parts count as progress.
     pub(super) fn acknowledge_part(&mut self, link: LinkId) {
         match self.cx.me.seat {
-            Some(_) => notify(&mut self.cx, &self.peers, &[link], &Message::Receiving {}),
+            Some(_) => self.cx.outbox.send(&[link], &Message::Receiving {}),
             // Unlike a seat, an observer gets only what it has requested, which shows that the sender can receive.
             None => self.cx.probes.record_progress(self.cx.now, link),
         }
@@ -85,7 +83,7 @@ impl Replica {
             && electorate.voters().iter().all(|(_, voter)| *voter != link)
             && cx.rules.report_stalled_quorum();
         if is_stalled || cx.probes.is_isolated() {
-            notify(&mut self.cx, &self.peers, &[link], &Message::Isolated {});
+            self.cx.outbox.send(&[link], &Message::Isolated {});
         }
     }
 
@@ -99,12 +97,5 @@ impl Replica {
         if self.cx.probes.record_isolated(self.cx.now, link) {
             self.hedge();
         }
-    }
-}
-
-/// Sends a message about probes to the peers that can decode it.
-fn notify(cx: &mut Context, peers: &Peers, links: &[LinkId], message: &Message) {
-    for link in links.iter().filter(|link| peers.speaks(**link, HAS_PROBES)) {
-        cx.outbox.send(&[*link], message);
     }
 }

@@ -69,16 +69,12 @@ impl Replica {
             round,
             query,
             now,
-            has_swaps,
             // Constant within one model.
             me: _,
             settings: _,
             rules: _,
             started: _,
             unix: _,
-            drops_receipts: _,
-            without_swaps: _,
-            without_scans: _,
             without_listings: _,
             // No seat is catching up in a model.
             copying: _,
@@ -98,7 +94,7 @@ impl Replica {
         peers.links().hash(hasher);
         detector.digest(hasher);
         round_zero.digest(hasher);
-        (round, query, has_swaps, stopped.is_some(), detector.has_quorum()).hash(hasher);
+        (round, query, stopped.is_some(), detector.has_quorum()).hash(hasher);
     }
 
     /// Returns this node's counters, except those for storage batches.

@@ -33,17 +33,13 @@ impl Replica {
             .advance(view, needed);
     }
 
-    /// A quorum, or all seats while one of them may run a release that a floor would lock out.
     pub(super) fn seats_to_compact(&self) -> usize {
-        let verdict = || self.store.upgrade.verdict(&self.cx, &self.membership, &self.peers);
         if !self.cx.rules.compaction_needs_quorum() {
             1
         } else if self.stall.is_stalled() {
             usize::MAX // No seat could catch up with this one.
-        } else if self.cx.has_swaps || matches!(verdict(), Some(Ok(()))) {
-            self.peers.electorate().quorum()
         } else {
-            self.membership.seats().into()
+            self.peers.electorate().quorum()
         }
     }
 

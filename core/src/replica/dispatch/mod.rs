@@ -36,7 +36,6 @@ mod inspect;
 mod maintenance;
 mod progress;
 mod quotas;
-mod retention;
 mod seats;
 #[cfg(feature = "rooms")]
 mod standing;

@@ -1,7 +1,6 @@
 //! What runs after each input: components that wait for a condition check it, and changes are published.
 
 use crate::replica::Replica;
-use crate::wire::Message;
 
 impl Replica {
     /// Tells peers whether this seat can vote. If links or the roster have changed, publishes the status and returns
@@ -37,7 +36,6 @@ impl Replica {
     /// Advances the procedures whose next step depends on the state of other components.
     pub(in crate::replica) fn advance(&mut self) {
         self.advance_transfer();
-        self.advance_upgrade();
         self.advance_maintenance();
         let (cx, electorate, catch_up) = (&mut self.cx, self.peers.electorate(), &self.catch_up);
         self.requests.answer_clocks(cx, electorate);
@@ -60,29 +58,6 @@ impl Replica {
                 self.catch_up.pull_if_behind(&mut self.cx, &self.store, *link, claim, u64::MAX);
             }
         }
-    }
-
-    /// Enables swaps for the first request that needs them, so that a cluster that never uses them can be downgraded.
-    fn advance_upgrade(&mut self) {
-        if !self.requests.wants_swaps() {
-            return;
-        }
-        match self.store.upgrade.verdict(&self.cx, &self.membership, &self.peers) {
-            Some(Ok(())) => self.enable_swaps(),
-            Some(refusal) => self.requests.release_gated(&mut self.cx, &mut self.registers, &refusal),
-            None => {}
-        }
-    }
-
-    /// From now on this store neither opens with an older release nor links to a seat that runs one.
-    pub(super) fn enable_swaps(&mut self) {
-        tracing::info!("mutable keys and TTL sessions are enabled: this store cannot be downgraded");
-        let cx = &mut self.cx;
-        cx.has_swaps = true;
-        self.store.enable_swaps(cx.rules);
-        self.peers.review(cx, &self.membership);
-        cx.outbox.send(&self.peers.seat_links(), &Message::SwapsEnabled {});
-        self.requests.release_gated(cx, &mut self.registers, &Ok(()));
     }
 
     fn advance_transfer(&mut self) {

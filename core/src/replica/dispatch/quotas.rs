@@ -1,10 +1,11 @@
 //! The exchange of quotas. Every seat stores everything, so the smallest quota applies to all.
 
 use super::findings::settings;
-use crate::replica::{Replica, compat};
+use crate::replica::Replica;
 use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::types::{Capacity, Limits, Severity};
+use crate::wire::versions::HAS_LIMITS;
 use crate::wire::{Claim, Message, Quota};
 
 /// Quotas are announced when they change, and again after this many heartbeats in case that was lost.
@@ -89,7 +90,7 @@ impl Replica {
 
     /// Includes the quotas of other stores, which the peer needs if they are down.
     pub(super) fn send_quotas(&mut self, link: LinkId) {
-        if !self.quotas.is_empty() && !self.cx.lacks_quotas(link) {
+        if !self.quotas.is_empty() {
             let (mut quotas, size) = (Vec::new(), self.registers.records().size.used());
             for &KnownQuota { claim, bytes, highest, .. } in &self.quotas {
                 quotas.push(Quota {
@@ -99,7 +100,7 @@ impl Replica {
             }
             self.cx.outbox.send(&[link], &Message::Quotas { quotas, size });
         }
-        if self.peers.speaks(link, compat::HAS_LIMITS)
+        if self.peers.speaks(link, HAS_LIMITS)
             && let Some(own) = self.known_quota(self.cx.me.claim())
             && let Some(limits) = self.quotas[own].limits.clone()
         {

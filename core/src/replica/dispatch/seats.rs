@@ -3,6 +3,7 @@
 use std::mem::{replace, take};
 
 use crate::paxos::QueryId;
+use crate::replica::Replica;
 use crate::replica::client::scans;
 use crate::replica::durability::catch_up::{self, DecisionPage, Progress};
 use crate::replica::liveness::{extension, failure_detector};
@@ -10,9 +11,8 @@ use crate::replica::maintenance::{Ack, Deferred, Step};
 use crate::replica::reconfig::{Head, Part, bootstrap};
 use crate::replica::registers::{Query, Reply, Vote};
 use crate::replica::runtime::{Sender, Slot, Timer};
-use crate::replica::{Replica, compat};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, Horizon, KeyVersion, Register, RetiringRoster, Span, is_page};
+use crate::types::{Bootstrap, KeyVersion, Register, is_page};
 use crate::wire::{EndedLeases, Message};
 
 impl Replica {
@@ -20,9 +20,6 @@ impl Replica {
     pub(super) fn handle_seat(&mut self, from: Sender, message: &mut Message) {
         if self.cx.me.seat.is_none() {
             return; // An observer has no acceptor, and learns nothing.
-        }
-        if !self.follow_upgrades(from, message) {
-            return;
         }
         if message.is_query()
             && from.link.is_some_and(|link| !self.peers.is_in_same_epoch(&self.cx, &self.membership, link))
@@ -84,27 +81,9 @@ impl Replica {
                     self.handle_comparison(link, message)
                 }
                 Message::Queued { id, reservation } => self.handle_queued(&id, reservation),
-                Message::Contended { id, .. } => self.handle_contended(&id, from.seat),
                 message => self.handle_other(link, from, message),
             }
         }
-    }
-
-    /// Enables what a message shows that its sender has enabled. Returns false if that contradicts the sender's Hello.
-    fn follow_upgrades(&mut self, from: Sender, message: &Message) -> bool {
-        if !self.cx.has_swaps && compat::implies_swaps(message) {
-            if from.link.is_some_and(|link| self.cx.lacks_swaps(link)) {
-                return false;
-            }
-            self.enable_swaps();
-        }
-        if !self.cx.drops_receipts && compat::implies_combining(message) {
-            if from.link.is_some_and(|link| self.cx.without_scans.contains(&link)) {
-                return false;
-            }
-            self.start_dropping_receipts();
-        }
-        true
     }
 
     /// Handles the proposals that a pause has deferred.
@@ -149,13 +128,6 @@ impl Replica {
     fn handle_register(&mut self, from: Sender, slot: Slot, message: &Message) {
         if !self.is_current(from, message) {
             return;
-        }
-        if let Message::Accept { register, entry, .. } = message
-            && !self.cx.drops_receipts
-            && register.id.is_system()
-            && RetiringRoster::of(&register.id, &entry.value).is_some()
-        {
-            self.start_dropping_receipts();
         }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         if let Message::Prepare { register, .. }
@@ -347,8 +319,7 @@ impl Replica {
                 self.transfer_handler().handle_state(link, head, undecided);
             }
             Message::Pull { after } if electorate.is_bootstrapped() => {
-                let has_retention = self.peers.speaks(link, compat::HAS_RETENTION);
-                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after, has_retention);
+                let copied = catch_up::handle_pull(cx, &mut registers.table, link, after);
                 self.peers.record_catch_up_percent(link, after, copied);
             }
             Message::LearnedPage { after, upto, more, items, ended } => {
@@ -367,7 +338,6 @@ impl Replica {
                 first
                     .inspect(|id| registers.attempts.resend_revision(cx, &registers.table.records, id, from));
             }
-            Message::OlderSeats { stores } => self.store.upgrade.record_older(cx, &self.membership, &stores),
             // That seat drops what is forwarded to it, so this one proposes it itself.
             Message::Copying {} => _ = registers.attempts.home_lost(&registers.table.records, seat),
             Message::Fence { query } if electorate.may_vote() => {
@@ -387,14 +357,6 @@ impl Replica {
 
     /// Merges another seat's pages of ended leases. Returns false if they are too many for one turn.
     pub(super) fn merge_ended(&mut self, ended: &[EndedLeases]) -> bool {
-        if !self.cx.drops_receipts
-            && ended.iter().any(|row| {
-                Horizon::of_row(&row.page, &row.places).is_some()
-                    || Span::of(&row.page).is_some_and(|span| span.level > 0)
-            })
-        {
-            self.start_dropping_receipts();
-        }
         let (cx, registers) = (&mut self.cx, &mut self.registers);
         let is_merged = !cx.rules.catch_up_with_ends() || registers.learner(cx).merge_ended(ended);
         ended.iter().for_each(|row| self.sessions.check_ends(cx, registers.records(), &row.page));

@@ -82,6 +82,13 @@ impl Replica {
         }
     }
 
+    fn expire_rows(&mut self) {
+        if self.cx.me.seat.is_some() {
+            let voted_in = self.store.voted_in();
+            self.store.retention.step(&mut self.cx, &mut self.registers.table, voted_in);
+        }
+    }
+
     /// Gives each component with slow background work a turn: repeating lost requests, and expiring old state.
     fn housekeeping(&mut self) {
         self.cx.timers.set(self.cx.after(self.cx.settings.heartbeat), Timer::Housekeeping);

@@ -269,7 +269,6 @@ pub fn new_store_at(
             }
             newest = newest.max(key.generation.0);
             if let Some(mutable) = key.entry.take_if(|entry| entry.stamp().is_some()) {
-                meta.as_mut()?.enable_swaps();
                 key.entry = Some(with_new_revision(mutable, unix));
             }
             // Vacant keys are at the floor.

@@ -11,7 +11,6 @@
 //! | `digests` | Noticing that another seat has decided differently |
 //! | `stall` | Noticing a disk that hangs |
 //! | `round_zero` | When a restarted seat may skip phase 1 again |
-//! | `upgrade` | Which other stores support swaps |
 
 pub(crate) mod catch_up;
 mod contents;
@@ -22,7 +21,6 @@ mod round_zero;
 mod stall;
 mod store;
 mod syncs;
-mod upgrade;
 
 pub(crate) use catch_up::CatchUp;
 #[allow(deprecated)]

@@ -101,16 +101,15 @@ pub(crate) fn report(
     after: u64,
 ) -> Option<Message> {
     let records = registers.records();
-    let (more, changes, ended, revisions) =
-        match registers.table.journal.learned_page(cx, records, after, true) {
-            Message::RevisedPage { more, items, ended, revisions, .. } => (more, items, ended, revisions),
-            Message::LearnedPage { more, items, ended, .. } => (more, items, ended, Vec::new()),
-            _ => return None,
-        };
+    let Message::RevisedPage { more, items: changes, ended, revisions, .. } =
+        registers.table.journal.learned_page(cx, records, after)
+    else {
+        return None;
+    };
     if more && cx.rules.reports_are_complete() {
         return None;
     }
-    let changes = changes.into_iter().zip(revisions.into_iter().chain(std::iter::repeat(0)));
+    let changes = changes.into_iter().zip(revisions);
     let mut items =
         changes.map(|(change, revision)| Reported { register: change.register, revision }).gather();
     let mut page = Page::new(&cx.settings);

@@ -2,17 +2,10 @@
 //!
 //! Once per retention time, a pass visits the rows that have not changed since the previous pass began. Safety depends
 //! on nothing here: a row that expires early only makes a retry's outcome unknown.
-//!
-//! A seat of protocol version 8 would take a missing receipt for a loss. So before its first horizon, a store's format
-//! rises and it refuses such seats, as for swaps. It takes that step by itself only if all stores of the roster were
-//! last seen with version 9. Until then it also writes receipts in the older form, for seats of version 8.
 
 use std::time::Duration;
 
-use super::upgrade::holders;
 use crate::codec::{Malformed, decode, encode, wire_struct};
-use crate::replica::compat::HAS_RETENTION;
-use crate::replica::peers::{Membership, Peers};
 use crate::replica::registers::Table;
 use crate::replica::runtime::{Context, Timer};
 use crate::sorted::Gather;
@@ -51,7 +44,7 @@ struct Stored {
     /// The number of the last change at the Unix time `marked_ms`.
     mark: u64,
     marked_ms: u64,
-    /// The stores whose release understood horizons when they were last linked.
+    /// Unused. It is part of the stored format, which the previous release must be able to read.
     capable: Vec<StoreId>,
 }
 
@@ -70,35 +63,8 @@ impl Retention {
         std::mem::take(&mut self.is_dirty).then(|| Record { key: Self::key(), value: encode(&self.stored) })
     }
 
-    /// Records the releases of the linked seats and spares. Returns whether dropping receipts would lock none of them
-    /// out, nor a seat that is down.
-    pub(crate) fn review(&mut self, cx: &Context, membership: &Membership, peers: &Peers) -> bool {
-        let (capable, mut are_all_capable) = (&mut self.stored.capable, true);
-        let before = capable.clone();
-        capable.retain(|store| holders(membership).any(|(_, holder)| holder == *store));
-        for link in peers.seat_links() {
-            let Some(claim) = peers.hello(link).and_then(|hello| hello.claim) else { continue };
-            if !peers.speaks(link, HAS_RETENTION) {
-                are_all_capable = false;
-                capable.retain(|store| *store != claim.store);
-            } else if !capable.contains(&claim.store) {
-                capable.push(claim.store);
-            }
-        }
-        self.is_dirty |= *capable != before;
-        are_all_capable
-            && holders(membership).all(|(_, store)| store == cx.me.store || capable.contains(&store))
-    }
-
-    /// Visits some more rows. If this store `may_start` to drop records and one is due, it returns true, and repeats
-    /// the step next time.
-    pub(crate) fn step(
-        &mut self,
-        cx: &mut Context,
-        table: &mut Table,
-        voted_in: Epoch,
-        may_start: bool,
-    ) -> bool {
+    /// Visits some more rows.
+    pub(crate) fn step(&mut self, cx: &mut Context, table: &mut Table, voted_in: Epoch) {
         // A store that is short of space keeps receipts only until a proxy would have resent a request.
         let is_short = table.records.size.free() < table.records.size.quota / 4;
         let longest = if is_short { Duration::from_secs(120) } else { Duration::MAX };
@@ -108,7 +74,7 @@ impl Retention {
         let due = *self.due.get_or_insert(cx.after(retention.saturating_sub(age)));
         if self.visited >= self.last {
             if cx.now < due.saturating_add(cx.paces(MIN_PACES).saturating_sub(retention)) {
-                return false;
+                return;
             }
             (self.visited, self.last) = (0, stored.mark);
             (stored.mark, stored.marked_ms) = (table.journal.last_batched(), cx.unix_ms());
@@ -129,11 +95,9 @@ impl Retention {
             cx.timers.set(cx.after(STEP_INTERVAL), Timer::Retention);
         }
         for row in rows {
-            if (table.expire(cx, &row) || table.retire(cx, &row, self.perished, voted_in)) && may_start {
-                return true;
-            }
+            table.expire(cx, &row);
+            table.retire(cx, &row, self.perished, voted_in);
         }
         self.visited = visited;
-        false
     }
 }

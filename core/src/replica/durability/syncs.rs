@@ -29,8 +29,6 @@ pub(crate) struct Syncs {
     wanted: u64,
     /// The last sync that is over.
     finished: u64,
-    /// The last sync that was not skipped because of a seat of an older release.
-    succeeded: u64,
     /// At most one for each seat.
     owed: Vec<Owed>,
     pub(crate) reports: Reports,
@@ -46,15 +44,14 @@ struct Owed {
 }
 
 impl Syncs {
-    /// Asks for a sync that starts after this call. Returns the number to pass to [`result`](Self::result).
+    /// Asks for a sync that starts after this call. Returns the number to pass to [`is_done`](Self::is_done).
     pub(crate) fn request(&mut self, cx: &Context) -> u64 {
         self.wanted = cx.query + 1;
         self.wanted
     }
 
-    /// Whether a requested sync has succeeded or was skipped. `None` until it is over.
-    pub(crate) fn result(&self, request: u64) -> Option<bool> {
-        (self.finished >= request).then_some(self.succeeded >= request)
+    pub(crate) fn is_done(&self, request: u64) -> bool {
+        self.finished >= request
     }
 
     pub(crate) fn is_busy(&self) -> bool {
@@ -86,7 +83,7 @@ impl Syncs {
     ) -> bool {
         let before = self.finished;
         if let Some(number) = self.reports.latest_learned(electorate, records, before) {
-            (self.finished, self.succeeded) = (number, number);
+            self.finished = number;
             self.running.take_if(|(query, _)| query.number < number || self.wanted <= number);
         }
         while self.is_wanted() && electorate.may_vote() && electorate.has_quorum() {
@@ -96,9 +93,7 @@ impl Syncs {
                 continue;
             };
             let known = self.replies.values().filter(|progress| catch_up.knows(cx, **progress));
-            if known.count() >= electorate.quorum() || !cx.rules.sync_before_listing() {
-                self.succeeded = query.number;
-            } else if !has_older_voter(cx, electorate) {
+            if known.count() < electorate.quorum() && cx.rules.sync_before_listing() {
                 break;
             }
             (self.running, self.finished) = (None, query.number);
@@ -108,7 +103,7 @@ impl Syncs {
 
     /// Sends the query, or repeats it.
     pub(crate) fn send(&self, cx: &mut Context, electorate: &Electorate) {
-        let Some((query, _)) = self.running.filter(|_| !has_older_voter(cx, electorate)) else { return };
+        let Some((query, _)) = self.running else { return };
         for seat in electorate.seats().filter(|seat| !self.replies.contains_key(seat)) {
             match electorate.own() == Some(seat) {
                 true => cx.emit(Event::ToSelf(Message::Sync { query })),
@@ -163,9 +158,4 @@ impl Syncs {
             }
         }
     }
-}
-
-/// Such a seat cannot answer, and the only working quorum may include it.
-fn has_older_voter(cx: &Context, electorate: &Electorate) -> bool {
-    electorate.voter_links().iter().any(|link| cx.without_scans.contains(link))
 }

@@ -104,7 +104,7 @@ impl Expiry {
         registers: &mut Registers,
         watches: &Watches,
     ) {
-        if !cx.has_swaps || !electorate.may_vote() || !electorate.has_quorum() {
+        if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
         self.checked = cx.now;

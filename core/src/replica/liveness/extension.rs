@@ -7,7 +7,7 @@
 //!    shorter one, rounded up. It keeps that level for up to ten minutes after it was last needed. Each heartbeat names
 //!    the owner's current [`Episode`] of its level.
 //! 2. A seat proposes an entry in `$grace` that is attached to the episode's latch, and grants the level only once it
-//!    has durably learned that entry. It grants nothing while a seat of an older version is linked.
+//!    has durably learned that entry.
 //! 3. The seat postdates the contact by the added time, and acknowledges with the longer `suspend_after`. The owner
 //!    postdates that heartbeat by the longest time that a quorum has granted, so a lock still has one holder.
 //! 4. Contacts are not stored. So a seat that starts, or begins to vote with other stores, assumes that it has just
@@ -154,9 +154,7 @@ pub(crate) fn grant(
     number: u64,
 ) -> Granted {
     let (asked, mut level) = (Episode::of_heartbeat(number), Level::NONE);
-    // Extensions came with scans. An older seat would ignore the keys after a reconfiguration.
-    let has_older_seat = || electorate.claimant_links().iter().any(|link| cx.without_scans.contains(link));
-    if asked.level > Level::NONE && is_enabled(cx) && electorate.hears_sessions() && !has_older_seat() {
+    if asked.level > Level::NONE && is_enabled(cx) && electorate.hears_sessions() {
         let permanent = Level::MAX.and_lower().rev().map(|level| Episode { level, number: 0 });
         let is_decided = |episode: &Episode| episode.is_decided(cx, registers.records(), incarnation);
         if let Some(decided) = std::iter::once(asked).chain(permanent).find(is_decided) {

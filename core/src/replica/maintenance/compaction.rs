@@ -89,18 +89,10 @@ impl CompactionHandler<'_> {
         }
     }
 
-    /// Whether a compaction could suspend sessions: older nodes miss heartbeats while the epoch changes.
-    fn endangers_sessions(&self) -> bool {
-        !self.cx.without_scans.is_empty()
-            && self.cx.recent_pace() > self.cx.settings.suspend_after / 8
-            && self.registers.table.leases.owners(false).next().is_some()
-    }
-
     fn start_if_worthwhile(&mut self, vacant: Vacant, needed: usize, misses_an_owner: bool) {
         let is_possible = self.electorate.may_vote()
             && self.electorate.voters().len() + 1 >= needed
-            && !self.registers.records().has_entry(&NextRoster::register(self.membership.epoch()))
-            && !self.endangers_sessions();
+            && !self.registers.records().has_entry(&NextRoster::register(self.membership.epoch()));
         let (cx, compaction, electorate) = (&mut *self.cx, &mut *self.compaction, self.electorate);
         let sweep = &self.registers.sweep;
         let (threshold, interval) = (cx.settings.keep_names, sweep.retention(cx, &self.registers.table));
@@ -112,11 +104,11 @@ impl CompactionHandler<'_> {
         let frees_keys = raises_floor && (sweep.is_urgent || vacant.keys >= threshold.max(vacant.others))
             || threshold == 0;
         let spent = self.registers.table.spent.len().saturating_mul(KEYS_PER_PAGE);
-        let is_worthwhile = frees_keys || cx.drops_receipts && spent >= threshold;
+        let is_worthwhile = frees_keys || spent >= threshold;
         let distance = cx.probes.quorum_distance().filter(|_| cx.rules.near_seats_compact());
         let is_waiting = is_worthwhile && (distance.is_none() || cx.now >= compaction.not_before);
         compaction.due_since = is_waiting.then(|| compaction.due_since.unwrap_or(cx.now));
-        // Higher seats step in later, in case a lower one has a hung disk, too few links or an older release.
+        // Higher seats step in later, in case a lower one has a hung disk or too few links.
         let lower = electorate.voters().iter().filter(|(seat, _)| Some(*seat) < electorate.own());
         let rank =
             lower.filter(|(_, link)| !cx.probes.is_detour(*link) || !cx.rules.near_seats_compact()).count();

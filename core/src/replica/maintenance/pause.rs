@@ -42,7 +42,7 @@ pub(crate) enum Step {
     /// For the rest of the epoch, also after a restart, propose and accept only renewals and the next roster. It is
     /// requested with [`Message::Bind`].
     Freeze = 5,
-    /// The coordinator is still at work. This is not acknowledged, and seats before version 9 ignore it.
+    /// The coordinator is still at work. This is not acknowledged.
     Extend = 6,
 }
 
@@ -207,7 +207,7 @@ impl Pause {
                     "a seat is frozen only once it has drained"
                 );
                 self.frozen_since.get_or_insert(cx.now);
-                store.freeze(epoch);
+                store.freeze(cx.rules, epoch);
             }
             let (step, learned) = (request.step as u32, registers.table.journal.flush_changes());
             request.is_acknowledged = true;

@@ -6,11 +6,11 @@
 use tracing::warn;
 
 use super::{Link, Membership, Peers};
-use crate::replica::compat::HAS_RUNS;
 use crate::replica::runtime::Context;
 use crate::sorted::Gather;
 use crate::transport::{CloseReason, LinkId};
 use crate::types::Seat;
+use crate::wire::versions::HAS_RUNS;
 use crate::wire::{Claim, Hello, Message, Run};
 
 /// The most runs in one report. Spares count too, so this exceeds the number of seats.

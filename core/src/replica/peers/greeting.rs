@@ -7,13 +7,10 @@ use tracing::{debug, info, warn};
 use super::membership::Membership;
 use super::{Link, Peers};
 use crate::codec::Quoted;
-use crate::replica::compat::{
-    HAS_FLOORS, HAS_LISTINGS, HAS_PAGED_STATE, HAS_REMOVED, HAS_RETENTION, HAS_SCANS, HAS_SWAPS,
-    versions_differ,
-};
 use crate::replica::runtime::{Context, Event};
 use crate::transport::{CloseReason, LinkId};
-use crate::types::{Epoch, Error, Generation, StoreId};
+use crate::types::{Epoch, Error, StoreId};
+use crate::wire::versions::{HAS_LISTINGS, versions_differ};
 use crate::wire::{Claim, Hello, Message, PROTOCOL};
 
 /// How long a refused node waits for a peer that accepts it, before it gives up.
@@ -48,7 +45,7 @@ pub(super) fn is_full(cx: &Context) -> String {
 
 /// The checks that do not depend on seats. Both sides may log the reason, so it has to make sense on either.
 fn check_cluster(cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), String> {
-    if let Some(theirs) = hello.foreign_version(cx.settings.oldest_protocol()) {
+    if let Some(theirs) = hello.foreign_version() {
         return Err(versions_differ(theirs.into()));
     }
     if let (Some(ours), Some(theirs)) = (membership.name(), &hello.cluster)
@@ -110,11 +107,6 @@ impl Peers {
         self.hello(link).is_some_and(|hello| hello.newest >= version)
     }
 
-    /// Whether state transfers on a link are paged.
-    pub(crate) fn pages_state(&self, cx: &Context, link: LinkId) -> bool {
-        self.speaks(link, HAS_PAGED_STATE) && cx.rules.pull_state_in_pages()
-    }
-
     pub(super) fn check(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         check_cluster(cx, membership, hello)?;
         self.check_claim(cx, membership, hello)
@@ -131,26 +123,6 @@ impl Peers {
     fn check_claim(&self, cx: &Context, membership: &Membership, hello: &Hello) -> Result<(), Refusal> {
         let Some(claim) = &hello.claim else { return Ok(()) };
         let Claim { seat, store, .. } = *claim;
-        if membership.roster().floor > Generation(0)
-            && hello.newest < HAS_FLOORS
-            && cx.rules.floor_needs_version()
-        {
-            let reason =
-                format!("the node for {seat} runs a release that does not support compaction: update it");
-            return Err(reason.into());
-        }
-        if cx.has_swaps && hello.newest < HAS_SWAPS && cx.rules.swaps_need_version() {
-            return Err(format!(
-                "the node for {seat} runs a release that does not support mutable keys: update it"
-            )
-            .into());
-        }
-        if cx.drops_receipts && hello.newest < HAS_RETENTION && cx.rules.horizons_need_version() {
-            return Err(format!(
-                "the node for {seat} runs a release whose receipts cannot expire: update it"
-            )
-            .into());
-        }
         if cx.me.seat.is_some() && !membership.is_member(&cx.me) {
             // A node that waits for its seat learns the rosters in order, so its own may still be out of date.
             return Ok(());
@@ -184,19 +156,17 @@ impl Peers {
 
     /// Sends the reason to the peer, and closes the link.
     pub(crate) fn refuse(&mut self, cx: &mut Context, membership: &Membership, link: LinkId, reason: String) {
-        self.refuse_in(cx, membership, link, PROTOCOL, reason.into());
+        self.send_refusal(cx, membership, link, reason.into());
     }
 
-    /// Like [`refuse`](Self::refuse), for a peer that supports protocol versions up to `newest`.
-    pub(super) fn refuse_in(
+    pub(super) fn send_refusal(
         &mut self,
         cx: &mut Context,
         membership: &Membership,
         link: LinkId,
-        newest: u32,
         Refusal { reason, is_removed }: Refusal,
     ) {
-        let message = match is_removed && (newest >= HAS_REMOVED || !cx.rules.speak_common_version()) {
+        let message = match is_removed {
             true => Message::Removed { reason: reason.clone() },
             false => Message::Refuse { reason: reason.clone() },
         };
@@ -258,7 +228,7 @@ impl Peers {
                 self.doubt_addresses(cx, membership, &hello);
                 self.refused_by(cx, membership, refusal.reason.clone(), membership.is_left_out());
             }
-            return self.refuse_in(cx, membership, link, hello.newest, refusal);
+            return self.send_refusal(cx, membership, link, refusal);
         }
         if self.defer_greeting(cx, link, &hello) {
             return;
@@ -281,12 +251,6 @@ impl Peers {
             link.heard = cx.now;
         }
         self.send_runs(cx, &[link]);
-        if hello.newest < HAS_SWAPS {
-            cx.without_swaps.push(link);
-        }
-        if hello.newest < HAS_SCANS {
-            cx.without_scans.push(link);
-        }
         if hello.newest < HAS_LISTINGS {
             cx.without_listings.push(link);
         }

@@ -21,7 +21,7 @@ use crate::settings::{Settings, millis};
 use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
-use crate::wire::{Claim, Hello, Message, PROTOCOL};
+use crate::wire::{Claim, Hello, Message, OLDEST_PROTOCOL, PROTOCOL};
 pub(crate) use membership::Membership;
 
 use addresses::Addresses;
@@ -202,7 +202,7 @@ impl Peers {
 
     pub(crate) fn send_hello(&mut self, cx: &mut Context, membership: &Membership, link: LinkId) {
         let hello = Hello {
-            protocol: cx.settings.oldest_protocol(),
+            protocol: OLDEST_PROTOCOL,
             newest: PROTOCOL,
             cluster: membership.name().cloned(),
             cluster_size: membership.size().map(u32::from),
@@ -321,7 +321,7 @@ impl Peers {
         for (name, _, hello) in self.greeted() {
             let Some(claim) = hello.claim else { continue };
             match self.check(cx, membership, hello) {
-                Err(refusal) => refused.push((name, hello.newest, refusal)),
+                Err(refusal) => refused.push((name, refusal)),
                 Ok(()) if cx.me.seat != Some(claim.seat) && membership.may_hold(cx.rules, &claim) => {
                     seats.push((claim.seat, name));
                 }
@@ -342,9 +342,9 @@ impl Peers {
         self.electorate =
             Electorate::new(cx.rules, &cx.me, membership, latest_of_each(voters), latest_of_each(seats));
         cx.emit(Event::ElectorateChanged);
-        for (link, newest, refusal) in refused {
+        for (link, refusal) in refused {
             let reason = refusal.reason.clone();
-            self.refuse_in(cx, membership, link, newest, refusal);
+            self.send_refusal(cx, membership, link, refusal);
             self.refused_by(cx, membership, reason, false);
         }
     }

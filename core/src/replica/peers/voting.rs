@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use super::Peers;
 use super::membership::Membership;
-use crate::replica::compat::{HAS_COPYING, HAS_VOTING};
 use crate::replica::runtime::Context;
-use crate::sorted::{Gather, Map};
+use crate::sorted::Map;
 use crate::transport::LinkId;
 use crate::types::Seat;
 use crate::wire::Message;
@@ -45,8 +44,7 @@ impl Peers {
     }
 
     fn send_voting(&self, cx: &mut Context, links: &[LinkId]) {
-        let links: Vec<LinkId> = links.iter().copied().filter(|link| self.speaks(*link, HAS_VOTING)).gather();
-        cx.outbox.send(&links, &Message::Voting { votes: self.voting.votes });
+        cx.outbox.send(links, &Message::Voting { votes: self.voting.votes });
     }
 
     pub(crate) fn record_voting(&mut self, cx: &Context, link: LinkId, votes: bool) {
@@ -59,15 +57,8 @@ impl Peers {
 
     /// Notifies a peer if this seat is catching up, so that the peer does not wait for it.
     pub(crate) fn send_catching_up(&self, cx: &mut Context, membership: &Membership, link: LinkId) {
-        if membership.is_catching_up(&cx.me) && self.speaks(link, HAS_COPYING) {
+        if membership.is_catching_up(&cx.me) {
             cx.outbox.send(&[link], &Message::Copying {});
-        }
-    }
-
-    /// Handles `Message::Copying`, which in protocol version 7 is the only way to report that a seat cannot vote.
-    pub(crate) fn record_catching_up(&mut self, cx: &Context, link: LinkId) {
-        if !self.speaks(link, HAS_VOTING) {
-            self.record_voting(cx, link, false);
         }
     }
 

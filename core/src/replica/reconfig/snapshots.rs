@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::replica::peers::{Membership, Peers};
+use crate::replica::peers::Membership;
 use crate::replica::registers::Registers;
 use crate::replica::runtime::{Context, Page};
 use crate::sorted::Map;
@@ -71,14 +71,13 @@ impl Snapshots {
         &mut self,
         cx: &mut Context,
         membership: &Membership,
-        peers: &Peers,
         registers: &mut Registers,
         links: &[LinkId],
     ) {
         let snapshot = Arc::new(Snapshot::take(cx, membership, registers));
         for link in links.iter().copied() {
             self.0.remove(&link);
-            if !peers.pages_state(cx, link) {
+            if !cx.rules.pull_state_in_pages() {
                 (0..).find(|part| !snapshot.send(cx, link, *part));
             } else if snapshot.send(cx, link, 0) {
                 self.0.insert(link, (Arc::clone(&snapshot), cx.now));

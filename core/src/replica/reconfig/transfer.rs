@@ -156,9 +156,9 @@ impl StateTransfer {
         }
     }
 
-    /// The request for the part that is missing on a link, if the peer sends its state part by part.
-    fn next_part(&self, cx: &Context, peers: &Peers, link: LinkId) -> Option<Message> {
-        let last = self.transfers.get(&link)?.partial.filter(|_| peers.pages_state(cx, link))?;
+    /// The request for the part that is missing on a link.
+    fn next_part(&self, cx: &Context, link: LinkId) -> Option<Message> {
+        let last = self.transfers.get(&link)?.partial.filter(|_| cx.rules.pull_state_in_pages())?;
         Some(Message::AskStatePart { number: last.number, part: last.part.saturating_add(1) })
     }
 
@@ -177,7 +177,7 @@ impl StateTransfer {
                 continue;
             }
             self.requested.insert(link, cx.now);
-            let request = self.next_part(cx, peers, link).unwrap_or(Message::AskState {});
+            let request = self.next_part(cx, link).unwrap_or(Message::AskState {});
             cx.outbox.send(&[link], &request);
         }
     }
@@ -284,7 +284,7 @@ impl TransferHandler<'_> {
                     _ => self.transfer.defer(vote),
                 }
             }
-            let next = self.transfer.next_part(cx, self.peers, link);
+            let next = self.transfer.next_part(cx, link);
             if let Some(request) = next.filter(|_| self.membership.is_member(&cx.me)) {
                 cx.outbox.send(&[link], &request);
             }
@@ -298,7 +298,7 @@ impl TransferHandler<'_> {
     }
 
     fn offer(&mut self, links: &[LinkId]) {
-        self.snapshots.offer(self.cx, self.membership, self.peers, self.registers, links);
+        self.snapshots.offer(self.cx, self.membership, self.registers, links);
     }
 }
 

@@ -262,10 +262,7 @@ impl ProposerHandler<'_> {
     }
 
     fn may_forward(&self, attempt: &Attempt, own: &Entry, home: LinkId) -> bool {
-        // At an older home seat, a waiting put would always be behind those that are queued there.
-        let would_starve = || !self.cx.has_lock_queues(home) && attempt.pending.iter().any(Pending::waits);
         !attempt.forwarded
-            && (attempt.generation.0 == 0 || own.revision() > 0 || !would_starve())
             && own.value.cbor().len() <= MAX_FORWARDED
             && !self.cx.avoids(home)
             && !self.cx.probes.is_detour(home)

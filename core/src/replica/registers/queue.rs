@@ -132,11 +132,7 @@ fn announce(cx: &mut Context, electorate: &Electorate, id: &KeyId, attempt: &mut
     let line = &mut attempt.line;
     if oldest != line.announced || oldest.is_some() && line.repeat_at <= cx.now {
         (line.announced, line.repeat_at) = (oldest, cx.after(cx.settings.retry_after));
-        for link in electorate.voter_links() {
-            if cx.has_lock_queues(*link) {
-                cx.outbox.send(&[*link], &Message::Waiting { id: id.clone(), oldest });
-            }
-        }
+        cx.outbox.send(electorate.voter_links(), &Message::Waiting { id: id.clone(), oldest });
     }
 }
 

@@ -21,14 +21,10 @@ use crate::wire::Message;
 /// Asks all acceptors to send their votes to the attempt's distant forwarders. Call this after sending the Accept.
 pub(super) fn request(cx: &mut Context, electorate: &Electorate, id: &KeyId, attempt: &Attempt) {
     for &(to, link) in electorate.voters() {
-        if attempt.forwarders.contains(to) && cx.probes.is_distant(link) && cx.has_shared_votes(link) {
+        if attempt.forwarders.contains(to) && cx.probes.is_distant(link) {
             let register = Register { id: id.clone(), generation: attempt.generation };
             let message = Message::ShareVote { register, to };
-            for &voter in electorate.voter_links() {
-                if cx.has_shared_votes(voter) {
-                    cx.outbox.send(&[voter], &message);
-                }
-            }
+            cx.outbox.send(electorate.voter_links(), &message);
             cx.emit(Event::ToSelf(message));
         }
     }
@@ -41,7 +37,7 @@ impl AcceptorHandler<'_> {
         if let Some(record) = records.opened(slot)
             && let Some((ballot, entry)) = record.held().accepted()
             && (ballot.epoch == electorate.epoch() || !rules.adopted_votes_are_not_shared())
-            && link.map_or(electorate.own() == Some(to), |link| self.cx.has_shared_votes(link))
+            && (link.is_some() || electorate.own() == Some(to))
         {
             let flagged =
                 !records.flagged(rules, &entry.leases).is_empty() && rules.shared_votes_have_flags();

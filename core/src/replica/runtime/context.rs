@@ -103,38 +103,11 @@ pub(crate) struct Context {
     pub(crate) copying: Vec<(LinkId, Duration)>,
     pub(crate) probes: Probes,
     pub(crate) pace: Pace,
-    /// Whether this store has enabled swaps. That is permanent, and precedes any state that concerns revisions.
-    pub(crate) has_swaps: bool,
-    /// Whether this store drops receipts. That is permanent, and precedes its first horizon.
-    pub(crate) drops_receipts: bool,
-    /// The links to peers whose release has no swaps.
-    pub(crate) without_swaps: Vec<LinkId>,
-    /// The links to peers whose release has no scans.
-    pub(crate) without_scans: Vec<LinkId>,
     /// The links to peers whose release has no `Op::List`.
     pub(crate) without_listings: Vec<LinkId>,
 }
 
 impl Context {
-    pub(crate) fn lacks_swaps(&self, link: LinkId) -> bool {
-        self.without_swaps.contains(&link)
-    }
-
-    /// Quotas came with the same protocol version as scans.
-    pub(crate) fn lacks_quotas(&self, link: LinkId) -> bool {
-        self.without_scans.contains(&link)
-    }
-
-    /// Shared votes came with the same protocol version as scans.
-    pub(crate) fn has_shared_votes(&self, link: LinkId) -> bool {
-        !self.without_scans.contains(&link)
-    }
-
-    /// So did lock queues that span seats.
-    pub(crate) fn has_lock_queues(&self, link: LinkId) -> bool {
-        !self.without_scans.contains(&link)
-    }
-
     /// Records a seat's report that it is catching up. The seat repeats it with each ping until it has caught up.
     pub(crate) fn record_catching_up(&mut self, link: LinkId) {
         self.copying.retain(|(other, until)| *other != link && self.now < *until);
@@ -266,10 +239,6 @@ impl Context {
             copying: Vec::new(),
             probes: Probes::new(rules),
             pace: Pace::default(),
-            has_swaps: false,
-            drops_receipts: false,
-            without_swaps: Vec::new(),
-            without_scans: Vec::new(),
             without_listings: Vec::new(),
             settings,
         }

@@ -4,7 +4,7 @@ use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
 use paxoskv_core::{Entry, Generation, RequestId, SwapId, Value};
 
 use super::{erasable, is_decision, swap, version, with_key};
-use crate::rules::{greet, needs, sent_by};
+use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get, key_at, peek};
 
 fn update(revision: u64, value: u8, skipped: u16, is_retry: bool) -> Op {
@@ -48,17 +48,6 @@ fn an_update_finds_the_key_vacant_before_its_seat_has_learned_the_erase() {
     assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
     let call = world.finish(1, update(0, 1, 0, false));
     assert!(matches!(world.outcome(call), Some(Outcome::Absent { .. })));
-}
-
-#[test]
-fn combining_does_not_lock_out_a_node_of_version_8() {
-    needs!(CombiningAwaitsUpgrades, |world| {
-        let mut world = with_key(world);
-        greet(&mut world, 2, |hello| (hello.protocol, hello.newest, hello.cluster_size) = (8, 8, None));
-        let has_waited = !world.wins(2, Op::Combine {}) && world.are_linked(2, 4);
-        world.unlink(2, 4);
-        has_waited && world.wins(2, Op::Combine {})
-    });
 }
 
 #[test]

@@ -3,7 +3,6 @@
 mod alibis;
 mod combined;
 mod erasing;
-mod fallbacks;
 mod hedged;
 mod reads;
 mod recovery;
@@ -11,7 +10,6 @@ mod retention;
 mod shared_votes;
 mod slow_updates;
 mod ttl;
-mod versions;
 mod writes;
 
 use paxoskv_core::wire::{Message, Op, Outcome};

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use paxoskv_core::replica::{Replica, stored_key};
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{Error, Generation, NextRoster, Register, RequestId, SessionId};
+use paxoskv_core::{Generation, NextRoster, Register, RequestId, SessionId};
 
 use super::{replace, retry, swap, with_key};
-use crate::rules::{greet, needs, sent_by};
+use crate::rules::{needs, sent_by};
 use crate::stepped::{World, get};
 
 const RETENTION: u64 = 2;
@@ -89,52 +89,6 @@ fn the_late_retry_of_an_erase_is_not_told_that_it_lost_after_a_compaction() {
         assert_eq!(world.rows_in(2, ""), 0);
         world.has_forgotten(2, replace(0, None, true))
     });
-}
-
-#[test]
-fn an_older_seat_is_refused_once_receipts_expire() {
-    needs!(HorizonsNeedVersion, |world| {
-        let mut world = with_retention(world);
-        world.swap_twice_and_wait();
-        greet(&mut world, 2, |hello| (hello.protocol, hello.newest, hello.cluster_size) = (8, 8, None));
-        !world.are_linked(2, 4)
-    });
-}
-
-#[test]
-fn receipts_stay_while_a_seat_was_last_seen_with_an_older_release() {
-    let mut world = with_retention(World::default());
-    world.start(3);
-    let Message::Hello { hello: current } = sent_by(&mut world, 3, |world| world.link(3, 1)).remove(0) else {
-        panic!("no Hello");
-    };
-    world.kill(3);
-    for seat in [1, 2] {
-        greet(&mut world, seat, |hello| {
-            *hello = current.clone();
-            hello.newest = 8;
-        });
-        world.unlink(seat, 4);
-    }
-    world.swap_twice_and_wait();
-    assert!(world.wins(1, retry(0, 1)) && world.format(1) == 6);
-    world.start(3);
-    world.link_all(&[1, 2, 3]);
-    world.pass(3 * RETENTION);
-    assert_eq!([1, 2, 3].map(|seat| world.rows_in(seat, "$ended")), [1; 3]);
-}
-
-#[test]
-fn an_older_observer_gets_an_error_with_an_unknown_effect() {
-    let mut world = with_retention(World::default());
-    world.swap_twice_and_wait();
-    greet(&mut world, 2, |hello| (hello.protocol, hello.newest, hello.claim) = (8, 8, None));
-    let frame = write_frame(&[Message::Request { number: 1, op: retry(0, 1), patience: None }]);
-    let sent = sent_by(&mut world, 2, |world| world.frame(4, 2, frame));
-    assert!(sent.iter().any(|message| matches!(
-        message,
-        Message::Response { outcome: Outcome::Failed { error: Error::NoQuorum { .. } }, .. }
-    )));
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! A swap takes effect at most once, and its caller learns whether it did.
 
-use paxoskv_core::SwapId;
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
+use paxoskv_core::{Generation, SwapId};
 
 use super::{erasable, is_decision, retry, swap, with_entry, with_key};
-use crate::rules::needs;
-use crate::stepped::World;
+use crate::rules::{greet, needs, sent_by};
+use crate::stepped::{World, key_at};
 
 fn retry_after_a_later_swap_wins(world: World) -> bool {
     let mut world = with_key(world);
@@ -169,4 +169,16 @@ fn an_abandoned_swap_that_wins_late_keeps_the_receipt_of_the_next() {
         assert!(world.wins(1, with_id(swap(1, 2), abandoned)));
         world.wins(3, with_id(retry(0, 1), abandoned.next()))
     });
+}
+
+#[test]
+fn a_repeated_frame_does_not_run_a_mutable_put_that_may_have_been_refused() {
+    let mut world = World::new();
+    greet(&mut world, 2, |hello| hello.claim = None);
+    let op =
+        Op::Put { id: key_at(1), entry: erasable().into_mutable(), within: Some(Generation(0)), turn: None };
+    let frame = write_frame(&[Message::Request { number: 1, op, patience: None }]);
+    world.frame(4, 2, frame.clone());
+    let sent = sent_by(&mut world, 2, |world| world.frame(4, 2, frame));
+    assert!(matches!(*sent, [Message::Response { outcome: Outcome::Moved { .. }, .. }]), "{sent:?}");
 }

@@ -14,7 +14,6 @@ use super::history::{self, Called};
 use super::host::{Done, Host};
 use super::messages::{Shown, matters};
 use super::plan::{Goal, On};
-use crate::previous;
 
 /// A message on its way.
 #[derive(Debug)]
@@ -109,32 +108,20 @@ impl World {
         self.tried[index(seat)] < model.plan.tries[index(seat)]
     }
 
-    /// The seat that still runs the previous release.
-    pub(super) fn older(&self, model: &Small) -> Option<u8> {
-        model.plan.older.filter(|seat| self.crashes[index(*seat)] == 0)
-    }
-
     /// Carries out the outputs of a seat.
     pub(super) fn carry_out(&mut self, model: &Small, seat: u8, mut done: Done) {
         self.record_written(seat, &mut done);
         let mut late = false;
         // Lost: no store is copied here, and a restarted seat is accepted without them.
         done.sent.retain(|(_, message)| !matches!(message, Message::Runs { .. }));
-        for (link, mut message) in done.sent {
+        for (link, message) in done.sent {
             let to = link.0 as u8;
-            if self.older(model).is_some_and(|older| [seat, to].contains(&older))
-                && let Err(what) = previous::translate(&mut message)
-            {
-                self.wrong = Some(what);
-            }
             match &message {
                 // The home seat is late, or the Forward is lost.
                 Message::Forward { .. } if !model.plan.forwards => late = true,
                 _ if model.plan.apart.is_some_and(|pair| pair.contains(&seat) && pair.contains(&to)) => {}
                 // A node that has crashed has no session.
                 Message::Left { incarnation } if *incarnation != model.owner => {}
-                // Lost: a seat also enables swaps with the first revision that it receives.
-                Message::SwapsEnabled {} => {}
                 // Lost: it only delays requests, which the model does anyway.
                 Message::Queued { .. } if !model.plan.has_turns => {}
                 // All that comes of a round that is not explored is lost.

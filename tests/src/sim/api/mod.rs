@@ -21,8 +21,8 @@
 //! then start rivals for one lock that never stop. None may get less than half of another's share, and a request from
 //! 150 ms away must finish.
 //!
-//! Some schedules start with a rolling upgrade under contended sets, updates and locks. There and in the model check,
-//! the current code stands in for the previous release. The nemesis runs its real binary.
+//! Some schedules start with a rolling upgrade under contended sets, updates and locks. There, the current code stands
+//! in for the previous release. The nemesis runs its real binary.
 //!
 //! Over a quarter of all schedules have **lasting faults**. One quorum is repaired, possibly during the bootstrap or
 //! connected through only one seat, and all other faults stay. Each frame and each sync may also take up to 2 s. At

@@ -13,7 +13,7 @@ use super::{Checked, Run};
 const RESENDS: u64 = 90 * SECOND;
 
 impl Run {
-    /// Restarts the nodes in any order. The last round of work has no older node, so it can combine swaps.
+    /// Restarts the nodes in any order.
     pub(super) async fn rolling_upgrade(self: &Rc<Self>) -> Checked {
         let mut older: Vec<usize> = self.scenario.nodes().collect();
         while !older.is_empty() {

@@ -97,12 +97,6 @@ impl Ledger {
         self.written.get(&Lease::own_latch(request)).copied()
     }
 
-    /// The chosen revision that a client of an earlier release sees as `plain`.
-    pub fn with_stamp(&self, plain: &Entry) -> Option<&Entry> {
-        let mut entries = self.chosen.values().flatten().map(|choice| &choice.entry);
-        entries.find(|entry| entry.request == plain.request && (*entry).clone().with_stamp(None) == *plain)
-    }
-
     /// Whether the end of a lease is chosen.
     pub fn has_ended(&self, lease: &Lease) -> bool {
         self.ended.contains_key(lease)

@@ -149,10 +149,6 @@ impl Oracle {
         }
         let register = Register { id, generation: row.generation };
         let (learned, vote) = (row.state.learned(), row.state.vote());
-        let mut entries = learned.into_iter().chain(vote.map(|(_, entry)| entry));
-        if entries.any(|entry| entry.stamp().is_some()) && !disk.has_swaps() {
-            return Err(format!("a store that earlier releases can open has revisions of {register:?}"));
-        }
         learned.map_or(Ok(()), |entry| ledger.check_chosen(&register, entry))?;
         let Some((ballot, entry)) = vote else { return Ok(()) };
         if entry.first_revision() != replies::open_revision(&row) {

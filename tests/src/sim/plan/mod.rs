@@ -185,7 +185,7 @@ pub struct Plan {
     pub sessions: u64,
     /// Whether half of the clients want a lock.
     pub lockers: bool,
-    /// Whether processes may start as an earlier release.
+    /// Whether processes may start as the previous release.
     pub upgrades: bool,
     /// Whether transports know for certain that a process has died.
     pub attested: bool,

@@ -90,7 +90,7 @@ impl World {
         let latch = self.clients.seen[client].iter().rposition(|(of, ..)| *of == key);
         let (key, kind, op) = if roll < self.plan.gets {
             (key, Kind::Get, Op::Get { id: id(key) })
-        } else if let Some(swap) = self.swap(client, host, key) {
+        } else if let Some(swap) = self.swap(client, key) {
             swap
         } else if let (true, Some(at)) = (roll < self.plan.gets + self.plan.erases, latch) {
             let (key, entry, mut lease) = self.clients.seen[client].swap_remove(at);
@@ -101,7 +101,7 @@ impl World {
             }
             (key, Kind::End(entry), Op::End { lease })
         } else {
-            let is_mutable = self.swaps_at(host).is_some_and(|swaps| self.dice.chance(swaps.mutable));
+            let is_mutable = self.plan.swaps.is_some_and(|swaps| self.dice.chance(swaps.mutable));
             self.put(client, key, is_mutable)
         };
         let call = self.clients.ask(self.now, host, key, kind, Some(client));

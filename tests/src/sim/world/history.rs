@@ -261,7 +261,7 @@ impl Clients {
                 }
                 return Ok(client);
             }
-            Outcome::Failed { error: Error::WriteOnce | Error::Unsupported { .. } } if may_be_refused => {
+            Outcome::Failed { error: Error::WriteOnce } if may_be_refused => {
                 self.refused.insert(at);
                 None
             }

@@ -65,15 +65,10 @@ impl World {
         Some(if one.0 == of { other.0 } else { one.0 })
     }
 
-    /// Whether a link ends at a host's current process, and not at an earlier one.
-    pub(super) fn is_at_end(&self, link: LinkId, host: usize) -> bool {
-        self.links.get(&link.0).is_some_and(|link| link.ends.contains(&(host, self.hosts[host].start)))
-    }
-
     /// A node sends a frame: the oracle reads it, and the network carries it.
     pub(super) fn send(&mut self, from: usize, link: LinkId, frame: Vec<u8>) -> Result<(), String> {
         let to = self.other_end(from, link);
-        let frame = self.translate(frame, from, link, to)?;
+        let frame = self.translate(frame, from, to)?;
         frame
             .chunks(8)
             .for_each(|word| self.hash(word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))));

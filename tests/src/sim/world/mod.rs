@@ -333,7 +333,7 @@ impl World {
         let open = self.hosts[host].seat.is_none() && self.dice.chance(500);
         // An observer that is told of another size than the cluster has by now is not let in.
         let changes = self.hosts[host].seat.is_none() && self.plan.resize > 0;
-        let (settings, version) = self.choose_release(host);
+        let (settings, version) = (self.plan.settings(), self.choose_version());
         let setup = Setup {
             cluster: (!open).then(|| "simulated".to_owned()),
             cluster_size: self.hosts[host].size.filter(|_| !open && !changes),
@@ -376,7 +376,6 @@ impl World {
         if self.trace {
             self.print(host, &input);
         }
-        self.check_readable(host, &input)?;
         self.sender = match &input {
             Input::Frame { link, .. } => self.other_end(host, *link),
             _ => None,
@@ -431,7 +430,6 @@ impl World {
         if self.trace {
             println!("{:>9} host {host} replies {call:?} {outcome:?}", self.now);
         }
-        let outcome = self.restore_stamp(host, outcome);
         if self.tenants.awaits(call) {
             return self.record_renewal(host, call, outcome);
         }

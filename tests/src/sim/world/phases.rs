@@ -2,7 +2,7 @@
 
 use paxoskv_core::replica::Replica;
 use paxoskv_core::wire::Op;
-use paxoskv_core::{Bootstrap, Entry, KeyId, KeyVersion, Lease};
+use paxoskv_core::{Bootstrap, Entry, KeyId, Lease};
 
 use super::history::id;
 use super::watchers::MAX_PAUSE;
@@ -35,7 +35,6 @@ impl World {
         if self.dice.chance(20) {
             self.run_until(self.now + 12 * SECOND)?;
         }
-        self.enable_swaps(leases_end.max(self.now + 8 * SECOND))?;
         if self.plan.swaps.is_some() {
             // The last reads would teach every seat the latest revisions.
             self.wait(leases_end.max(self.now + 11 * SECOND), Self::lagging_seat)?;
@@ -143,26 +142,6 @@ impl World {
             return Some(format!("{change:?} is not done"));
         }
         self.clients.pending(|host| self.is_member(host))
-    }
-
-    /// All seats are upgraded by now, so swaps must not stay refused. This one names a key that no client uses.
-    fn enable_swaps(&mut self, deadline: Micros) -> Result<(), String> {
-        while self.plan.swaps.is_some() && !self.plan.double_seat && !self.disks.iter().any(Disk::has_swaps) {
-            if self.now >= deadline {
-                return Err(format!("at {}, long after the last fault, swaps are not enabled", self.now));
-            }
-            let (host, call) = (self.dice.index(self.hosts.len()), self.clients.next_call());
-            let Entry { value, request, .. } = self.clients.entry(0, Vec::new());
-            let (id, expected) = (id(u64::MAX), KeyVersion::default());
-            self.call(
-                host,
-                call,
-                Op::Swap { id, expected, value: Some(value), request, is_retry: false },
-                None,
-            )?;
-            self.step()?;
-        }
-        Ok(())
     }
 
     /// Every host reads every key that was used, and one that was not.

@@ -9,7 +9,6 @@ use paxoskv_core::{
     quorum,
 };
 
-use super::versions::SAYS_REMOVED;
 use super::{Event, Host, World};
 use crate::sim::disk::Disk;
 
@@ -188,9 +187,6 @@ impl World {
     /// crashes first. So a quorum must durably vote without that store.
     pub(super) fn removed(&mut self, host: usize) -> Result<(), String> {
         let Host { disk: Some(disk), start, removed, .. } = self.hosts[host] else { return Ok(()) };
-        if self.oldest_version() < SAYS_REMOVED {
-            return Ok(());
-        }
         let Some(cluster_id) = self.disks[disk].cluster_id else { return Ok(()) };
         if self.oracle.ledger(cluster_id)?.is_needed(&self.disks, &self.disks[disk]) {
             return Err(format!(

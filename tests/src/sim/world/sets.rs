@@ -5,7 +5,6 @@ use paxoskv_core::{CallId, Generation, KeyVersion, Register};
 
 use super::World;
 use super::history::{Clients, Offer, id, swap_request};
-use super::versions::UPDATES;
 use crate::linear::{Kind, Operation};
 use crate::sim::plan::{HOT_KEYS, TTL_SESSIONS};
 
@@ -36,11 +35,9 @@ impl Clients {
 }
 
 impl World {
-    /// Whether most writes at this host are sets.
-    pub(super) fn has_sets(&self, host: usize) -> bool {
-        (HOT_KEYS..TTL_SESSIONS).contains(&self.plan.seed)
-            && self.plan.seed.is_multiple_of(3)
-            && self.hosts[host].version >= UPDATES
+    /// Whether most writes are sets.
+    pub(super) fn has_sets(&self) -> bool {
+        (HOT_KEYS..TTL_SESSIONS).contains(&self.plan.seed) && self.plan.seed.is_multiple_of(3)
     }
 
     /// Checks a passenger's revision, and turns an offer into the loss that it implies.
@@ -58,8 +55,7 @@ impl World {
         let generation = Generation(generation);
         match outcome {
             Outcome::Offer { entry, spare } => {
-                // Beside older releases a handle skips no revisions.
-                if skipped == 0 && !self.plan.upgrades {
+                if skipped == 0 {
                     let expected = KeyVersion { generation, revision: entry.revision() };
                     self.clients
                         .offers

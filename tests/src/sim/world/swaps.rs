@@ -5,17 +5,10 @@ use paxoskv_core::{KeyVersion, Lease};
 
 use super::World;
 use super::history::{Sighting, id, swap_request};
-use super::versions::{SWAPS, UPDATES};
 use crate::linear::Kind;
 use crate::sim::oracle::Choice;
-use crate::sim::plan::Swaps;
 
 impl World {
-    /// How clients use mutable keys at a host, if the run has any and the host's release supports them.
-    pub(super) fn swaps_at(&self, host: usize) -> Option<Swaps> {
-        self.plan.swaps.filter(|_| self.hosts[host].version >= SWAPS)
-    }
-
     /// A tombstone ends its latch only once a quorum has the eraser's receipt. Otherwise nobody might win.
     pub(super) fn check_receipts(&self) -> Result<(), String> {
         for (_, ledger) in self.oracle.ledgers().filter(|_| self.plan.swaps.is_some()) {
@@ -33,8 +26,8 @@ impl World {
     }
 
     /// A swap, unless the client is to do something else. Clients share the versions that they have seen.
-    pub(super) fn swap(&mut self, client: usize, host: usize, key: u64) -> Option<(u64, Kind, Op)> {
-        let swaps = self.swaps_at(host).filter(|swaps| self.dice.chance(swaps.share))?;
+    pub(super) fn swap(&mut self, client: usize, key: u64) -> Option<(u64, Kind, Op)> {
+        let swaps = self.plan.swaps.filter(|swaps| self.dice.chance(swaps.share))?;
         let sightings = self.clients.sightings.get(&key)?;
         let (&version, &sighting) = match self.dice.chance(swaps.wrong_version) {
             true => sightings.iter().nth(self.dice.index(sightings.len()))?,
@@ -54,14 +47,14 @@ impl World {
             false => version,
         };
         let number = self.clients.next_entry();
-        if !is_erase && self.has_sets(host) && !number.is_multiple_of(5) {
+        if !is_erase && self.has_sets() && !number.is_multiple_of(5) {
             let (kind, op) = self.clients.set(client, number, key, expected, 0);
             return Some((key, kind, op));
         }
         let value = (!is_erase).then_some(number);
-        // A third are updates. Beside older releases a handle does not combine them.
-        let is_update = !is_erase && number.is_multiple_of(3) && self.hosts[host].version >= UPDATES;
-        let skipped = if is_update && !self.plan.upgrades { (number % 4) as u16 } else { 0 };
+        // A third are updates.
+        let is_update = !is_erase && number.is_multiple_of(3);
+        let skipped = if is_update { (number % 4) as u16 } else { 0 };
         self.clients.updates.extend(is_update.then_some(number));
         let kind =
             Kind::Swap { generation: expected.generation.0, revision: expected.revision, value, skipped };
@@ -88,7 +81,7 @@ impl World {
             };
             let host = self.dice.index(self.hosts.len());
             let is_chosen = self.oracle.ledgers().any(|(_, ledger)| ledger.written_by(request).is_some());
-            if is_chosen && !self.plan.double_seat && self.is_usable(host) && self.swaps_at(host).is_some() {
+            if is_chosen && !self.plan.double_seat && self.is_usable(host) && self.plan.swaps.is_some() {
                 let call = self.clients.next_call();
                 self.clients.late_retries.insert(call);
                 self.call(host, call, op, None)?;

@@ -74,7 +74,7 @@ impl World {
             if self.dice.chance(200) { ttl + self.dice.below(400_000) } else { self.dice.below(ttl / 2) };
         self.after(pause, Event::Renew { tenant });
         let host = self.dice.index(self.hosts.len());
-        if !self.is_usable(host) || self.swaps_at(host).is_none() {
+        if !self.is_usable(host) || self.plan.swaps.is_none() {
             return Ok(());
         }
         let (call, request) = (self.clients.next_call(), RequestId(self.dice.bytes()));

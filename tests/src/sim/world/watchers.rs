@@ -75,7 +75,7 @@ impl World {
             self.after(1_000, Event::Watch { watcher });
             return Ok(());
         }
-        let has_swaps = self.swaps_at(self.watchers[watcher].host).is_some();
+        let has_swaps = self.plan.swaps.is_some();
         let (call, at) = (self.clients.next_call(), &mut self.watchers[watcher]);
         at.call = Some(call);
         let (host, op) = (at.host, at.request(has_swaps));

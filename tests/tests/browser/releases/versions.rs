@@ -8,15 +8,13 @@ use crate::tabs::rooms::relay;
 
 in_all_browsers!(
     a_lite_tab_without_swaps_blocks_new_mutable_keys,
-    a_tab_without_swaps_cannot_break_a_ttl_lock,
     a_release_that_speaks_no_version_of_today_takes_over,
     tabs_without_the_queue_make_way_for_it,
+    tabs_without_swaps_make_way,
     a_busy_holder_without_the_queue_is_waited_for,
     tabs_of_two_releases_are_one_cluster_in_memory,
     tabs_of_two_releases_share_stores_and_the_lock_queue,
     tabs_of_two_releases_share_mutable_keys,
-    tabs_without_swaps_are_in_the_same_cluster,
-    a_seat_without_swaps_makes_conditional_erases_warn,
 );
 
 /// Takes the lock `door` until `end` is called or it is lost.
@@ -81,6 +79,17 @@ fn tabs_without_the_queue_make_way_for_it(kind: Kind) {
     assert!(thrown.message.contains("newer release"), "{thrown}");
 }
 
+/// They share the lock queue with this release, but no protocol version.
+fn tabs_without_swaps_make_way(kind: Kind) {
+    let (browser, site) = (Browser::start(kind), Site::new());
+    let older = joined(&browser, &site.before_swaps_url(), json!({}));
+    assert_eq!(older.put("before", json!(1))["won"], true);
+    let new = joined(&browser, &site.url(), json!({}));
+    assert_eq!(older.run("return (await cluster.closed).code"), "Outdated");
+    assert_eq!(new.get("before")["value"], 1);
+    new.run(HOLD);
+}
+
 /// It is too busy to hear that it is outdated, while the tab that has the seats makes way at once. It waits for no seat, which would hold up the newer tab anyway.
 fn a_busy_holder_without_the_queue_is_waited_for(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
@@ -91,19 +100,6 @@ fn a_busy_holder_without_the_queue_is_waited_for(kind: Kind) {
     crate::tabs::hanging::make_busy(&holder, &new, 6);
     let granted = new.run("return (await paxos.join('demo')).lock('door', () => Date.now())");
     assert!(granted.as_u64() >= holder.run("return done").as_u64());
-}
-
-fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
-    share_memory(kind, Site::before_url);
-}
-
-fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
-    share_stores(kind, Site::before_url);
-}
-
-fn tabs_without_swaps_are_in_the_same_cluster(kind: Kind) {
-    share_memory(kind, Site::before_swaps_url);
-    share_stores(kind, Site::before_swaps_url);
 }
 
 fn tabs_of_two_releases_share_mutable_keys(kind: Kind) {
@@ -124,22 +120,11 @@ fn tabs_of_two_releases_share_mutable_keys(kind: Kind) {
     }
 }
 
-fn a_seat_without_swaps_makes_conditional_erases_warn(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let _seats = joined(&browser, &site.before_swaps_url(), json!({}));
-    let warnings = joined(&browser, &site.url(), json!({ "seat": [] })).run(
-        "const warnings = [];
-         console.warn = (text) => warnings.push(text);
-         await cluster.erase('k', { ifVersion: await cluster.put('k', 1, { erasable: true }) });
-         return warnings",
-    );
-    assert!(warnings.to_string().contains("several conditional erases"), "{warnings}");
-}
-
 /// Tabs that keep their seats in memory ask the cluster for locks, in both releases.
-fn share_memory(kind: Kind, older: fn(&Site) -> String) {
+fn tabs_of_two_releases_are_one_cluster_in_memory(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] = [older(&site), site.url()].map(|url| joined(&browser, &url, json!({ "memory": true })));
+    let [old, new] =
+        [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({ "memory": true })));
     for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
         assert_eq!(one.put(key, json!(1))["won"], true);
         assert_eq!(other.get(key)["value"], 1);
@@ -149,9 +134,9 @@ fn share_memory(kind: Kind, older: fn(&Site) -> String) {
     }
 }
 
-fn share_stores(kind: Kind, older: fn(&Site) -> String) {
+fn tabs_of_two_releases_share_stores_and_the_lock_queue(kind: Kind) {
     let (browser, site) = (Browser::start(kind), Site::new());
-    let [old, new] = [older(&site), site.url()].map(|url| joined(&browser, &url, json!({})));
+    let [old, new] = [site.before_url(), site.url()].map(|url| joined(&browser, &url, json!({})));
     new.gets_a_seat();
     let mut last = None;
     for (one, other, key) in [(&old, &new, "older"), (&new, &old, "newer")] {
@@ -193,39 +178,10 @@ fn a_lite_tab_without_swaps_blocks_new_mutable_keys(kind: Kind) {
     assert_eq!(older.run("return cluster.erase('new')"), true);
 }
 
-/// The older tab has no seat. It would end the session of an ordinary lock whose tab has left.
-fn a_tab_without_swaps_cannot_break_a_ttl_lock(kind: Kind) {
-    let (browser, site) = (Browser::start(kind), Site::new());
-    let seats = joined(&browser, &site.url(), json!({}));
-    let [holder, older] =
-        [site.url(), site.before_swaps_url()].map(|url| joined(&browser, &url, json!({ "seat": [] })));
-    let id = holder.run("return cluster.lock('door', { ttl: 600_000 }, (held) => held.detach())");
-    holder.close();
-    expect(
-        &older,
-        &[
-            ("cluster.lock('other', Boolean)", json!(true)),
-            ("cluster.lock('door', Boolean)", json!("Refused")),
-        ],
-    );
-    seats.run_with("await cluster.renewSession(given); await cluster.endSession(given)", id);
-    assert_eq!(seats.run("return cluster.lock('door', Boolean)"), true);
-}
-
+/// Each origin is a device.
 #[test]
 fn seats_move_between_devices_of_two_releases() {
-    move_seats("previous-rooms", |old, join| drop(old.run(join)));
-}
-
-#[test]
-fn devices_of_two_releases_share_no_room_that_only_one_can_shrink() {
-    move_seats("rooms-before-shrink", |old, join| {
-        assert!(old.throws(join).message.contains("newer release"))
-    });
-}
-
-/// Each origin is a device. `join_shrinking` gets the older one, and a script that joins a room with `shrink`.
-fn move_seats(older: &str, join_shrinking: fn(&Tab, &str)) {
+    let older = "previous-rooms";
     let (browser, (_relay, address)) = (Browser::start(Kind::Chromium), relay(&[]));
     let sites = [(); 4].map(|()| Site::new());
     let [old, a, b, c] = sites.each_ref().map(|site| browser.tab(site));
@@ -250,5 +206,5 @@ fn move_seats(older: &str, join_shrinking: fn(&Tab, &str)) {
     assert_eq!(a.put("later", json!(2))["won"], true);
 
     let shrinking = a.run(&call("pkg", &format!("createRoom({{ relay: '{address}', shrink: true }})")));
-    join_shrinking(&old, &call(older, &format!("join({shrinking})")));
+    old.run(&call(older, &format!("join({shrinking})")));
 }

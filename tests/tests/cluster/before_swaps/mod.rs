@@ -1,4 +1,3 @@
-//! Upgrades from the last release without swaps.
+//! Upgrades that skip releases, from the last one without swaps.
 
-mod cli;
-mod http;
+mod skipping;

@@ -53,7 +53,7 @@ pub(crate) struct Progress {
     pub(crate) learned: u64,
 }
 
-/// The list of decisions in a [`Message::LearnedPage`].
+/// The list of decisions in a [`Message::RevisedPage`].
 pub(crate) struct DecisionPage {
     pub(crate) after: u64,
     pub(crate) upto: u64,
@@ -273,17 +273,10 @@ impl CatchUp {
 }
 
 /// Sends a peer a page of the changes after number `after`. Returns that peer's progress in percent.
-pub(crate) fn handle_pull(
-    cx: &mut Context,
-    table: &mut Table,
-    link: LinkId,
-    after: u64,
-    has_retention: bool,
-) -> u32 {
+pub(crate) fn handle_pull(cx: &mut Context, table: &mut Table, link: LinkId, after: u64) -> u32 {
     let last = table.journal.flush_changes();
-    let page = table.journal.learned_page(cx, &table.records, after, has_retention);
-    let more =
-        matches!(page, Message::LearnedPage { more: true, .. } | Message::RevisedPage { more: true, .. });
+    let page = table.journal.learned_page(cx, &table.records, after);
+    let more = matches!(page, Message::RevisedPage { more: true, .. });
     cx.outbox.send(&[link], &page);
     let percent = after.saturating_mul(100) / last.max(1);
     if more { u32::try_from(percent).unwrap_or(99).min(99) } else { 100 }

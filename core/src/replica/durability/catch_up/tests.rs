@@ -160,9 +160,11 @@ impl World {
         catch_up.pull_if_behind(cx, store, LINK, claim, self.seat.table.journal.last_change());
         let pull = cx.take_sent().pop();
         let Some((_, Message::Pull { after })) = pull else { return assert_eq!(pull, None) };
-        handle_pull(cx, &mut self.seat.table, LINK, after, true);
+        handle_pull(cx, &mut self.seat.table, LINK, after);
         let page = cx.take_sent().pop();
-        let Some((_, Message::LearnedPage { after, upto, more, items, ended })) = page else { panic!() };
+        let Some((_, Message::RevisedPage { after, upto, more, items, ended, revisions })) = page else {
+            panic!()
+        };
         // The outbox would hold the page until this write is durable.
         if self.seat.table.journal.is_urgent() {
             let Writes { puts, removes } = self.seat.take_writes(cx.rules);
@@ -175,7 +177,7 @@ impl World {
             store,
             registers.records(),
             LINK,
-            DecisionPage { after, upto, more, items, revisions: vec![] },
+            DecisionPage { after, upto, more, items, revisions },
         );
         self.fetch();
     }
@@ -212,7 +214,7 @@ fn pages_and_fetches_are_limited_in_size() {
         let slot = registers.table.records.open(&id);
         registers.learner(&mut cx).handle_stale(slot, Generation(0), Generation(1));
     }
-    handle_pull(&mut cx, &mut registers.table, LINK, 0, true);
+    handle_pull(&mut cx, &mut registers.table, LINK, 0);
     let page = encode(&cx.take_sent().pop().unwrap().1);
     assert!((PAGE_BYTES / 2..PAGE_BYTES).contains(&page.len()), "{} bytes", page.len());
 

@@ -6,7 +6,6 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use super::retention::Retention;
-use super::upgrade::Upgrade;
 use crate::codec::{Quoted, Reader, decode, encode, wire_struct};
 use crate::random::Random;
 use crate::replica::registers::{Journal, Registers, Row, Writes, last_change_key, rosters};
@@ -14,21 +13,13 @@ use crate::replica::runtime::{Context, Identity};
 use crate::rules::Rules;
 use crate::sorted::Map;
 use crate::storage::{Batch, Loaded, Record};
-use crate::types::{Bootstrap, Epoch, Error, Generation, KeyId, NodeId, Opening, Roster, Seat, StoreId};
+use crate::types::{Bootstrap, Epoch, Error, KeyId, NodeId, Opening, Seat, StoreId};
 
-/// The version of the disk format. Older stores are still read: version 1 has no fences, version 2 has only one roster,
-/// and versions up to 3 have a row for each ended lease.
-const FORMAT: u32 = 4;
+/// The version of the record format. All older ones are still read (`docs/internals/formats.md#store`).
+const FORMAT: u32 = 7;
 
-/// The format version once the cluster uses compaction. Releases that support only versions up to 4 must refuse such a
-/// store, because they would treat compacted keys as never used.
-const FORMAT_WITH_FLOOR: u32 = 5;
-
-/// The format version once swaps are enabled. Older releases would overlook promises and votes for revisions.
-const FORMAT_WITH_SWAPS: u32 = 6;
-
-/// The format version once receipts expire. Older releases would take a dropped receipt for a loss.
-const FORMAT_WITH_HORIZONS: u32 = 7;
+/// The lowest format that an opened store has. Releases of earlier formats do not know of its fences.
+const OPENED_FORMAT: u32 = 4;
 
 /// The first byte of an encoded key ID: the CBOR header of an array of two items.
 const KEY_ID: u8 = 0x82;
@@ -88,7 +79,6 @@ pub(crate) struct Store {
     dirty_seen: Vec<StoreId>,
     /// [`CURSOR_DELAY`] after the oldest unwritten change to `seen`, which joins any earlier write.
     lazy_since: Option<Duration>,
-    pub(crate) upgrade: Upgrade,
     pub(crate) retention: Retention,
 }
 
@@ -115,7 +105,6 @@ impl Store {
             seen,
             dirty_seen,
             lazy_since: None,
-            upgrade: Upgrade::default(),
             retention: Retention::default(),
         }
     }
@@ -142,7 +131,7 @@ impl Store {
         };
         meta.check_cluster(cluster)?;
         meta.boot = meta.boot.saturating_add(1);
-        meta.format = meta.format.max(FORMAT);
+        meta.format = meta.format.max(OPENED_FORMAT);
         let mut store = Self::new(meta, loaded.opening);
         store.meta_is_dirty = true;
         let mut registers = Registers::new(cluster.to_owned(), cluster_size.unwrap_or(1));
@@ -178,7 +167,7 @@ impl Store {
         Ok((store, registers))
     }
 
-    /// Loads a record whose key is a string. Unknown names are ignored.
+    /// Loads a record whose key is a string. Unknown names are ignored, such as `upgraded` and `outdated`.
     fn load_named(&mut self, record: &Record, registers: &mut Registers) -> Result<(), Error> {
         match &record.key {
             key if *key == epoch_key() => {
@@ -190,11 +179,7 @@ impl Store {
             key if *key == fences_key() => {
                 registers.fences.load(decode(&record.value).map_err(damaged)?);
             }
-            key if *key == upgraded_key() => self.upgrade.load(decode(&record.value).map_err(damaged)?),
             key if *key == Retention::key() => self.retention.load(&record.value).map_err(damaged)?,
-            key if *key == outdated_key() => {
-                self.upgrade.load_outdated(decode(&record.value).map_err(damaged)?);
-            }
             key if *key == last_change_key() => {
                 registers.table.journal.load_last_change(decode(&record.value).map_err(damaged)?);
             }
@@ -213,40 +198,24 @@ impl Store {
         self.voted_in
     }
 
-    /// Records that this store votes under a new roster.
-    pub(crate) fn vote_in(&mut self, rules: Rules, roster: &Roster) {
-        self.voted_in = roster.epoch;
-        if roster.floor > Generation(0) && rules.format_follows_floor() {
-            self.meta.format = self.meta.format.max(FORMAT_WITH_FLOOR);
-        }
-        self.meta_is_dirty = true;
+    /// Records that this store votes in a new epoch.
+    pub(crate) fn vote_in(&mut self, rules: Rules, epoch: Epoch) {
+        (self.voted_in, self.meta_is_dirty) = (epoch, true);
+        self.raise_format(rules);
     }
 
     /// For the rest of that epoch, this store accepts only the next roster, which may have a floor.
-    pub(crate) fn freeze(&mut self, epoch: Epoch) {
-        self.frozen_in = Some(epoch);
-        self.meta.format = self.meta.format.max(FORMAT_WITH_FLOOR);
-        self.meta_is_dirty = true;
+    pub(crate) fn freeze(&mut self, rules: Rules, epoch: Epoch) {
+        (self.frozen_in, self.meta_is_dirty) = (Some(epoch), true);
+        self.raise_format(rules);
     }
 
-    pub(crate) fn has_swaps(&self) -> bool {
-        self.meta.format >= FORMAT_WITH_SWAPS
-    }
-
-    pub(crate) fn enable_swaps(&mut self, rules: Rules) {
-        if rules.format_follows_swaps() {
-            self.meta.enable_swaps();
-            self.meta_is_dirty = true;
-        }
-    }
-
-    pub(crate) fn has_horizons(&self) -> bool {
-        self.meta.format >= FORMAT_WITH_HORIZONS
-    }
-
-    pub(crate) fn enable_horizons(&mut self, rules: Rules) {
-        if rules.horizons_need_version() {
-            (self.meta.format, self.meta_is_dirty) = (FORMAT_WITH_HORIZONS, true);
+    /// Makes releases before the previous one refuse this store, because they would misread its changes.
+    ///
+    /// Opening a store does not do this. A node that was upgraded too early, and that its peers refuse, can go back.
+    fn raise_format(&mut self, rules: Rules) {
+        if self.meta.format < FORMAT && rules.format_follows_changes() {
+            (self.meta.format, self.meta_is_dirty) = (FORMAT, true);
         }
     }
 
@@ -320,13 +289,15 @@ impl Store {
     ) -> Option<Batch> {
         let overdue = |since: Duration| cx.now >= since.saturating_add(cx.settings.lazy_write) || all;
         let waited = self.lazy_since(&registers.table.journal).is_some_and(overdue);
-        let write =
-            waited || registers.table.journal.is_urgent() || self.meta_is_dirty || self.upgrade.is_urgent();
+        let write = waited || registers.table.journal.is_urgent() || self.meta_is_dirty;
         if !write && !assert {
             return None;
         }
         let (mut puts, mut removes) = (Vec::new(), Vec::new());
         if write {
+            if !registers.table.journal.is_clean() {
+                self.raise_format(cx.rules);
+            }
             if std::mem::take(&mut self.meta_is_dirty) {
                 puts.push(self.meta.to_record());
                 if self.voted_in > Epoch(0) {
@@ -335,10 +306,6 @@ impl Store {
                 let frozen_in = self.frozen_in.as_ref();
                 puts.extend(frozen_in.map(|epoch| Record { key: frozen_key(), value: encode(epoch) }));
             }
-            let upgraded = self.upgrade.take_dirty();
-            puts.extend(upgraded.map(|stores| Record { key: upgraded_key(), value: encode(stores) }));
-            let outdated = self.upgrade.take_outdated();
-            puts.extend(outdated.map(|stores| Record { key: outdated_key(), value: encode(stores) }));
             puts.extend(self.retention.take_dirty());
             let fences = registers.fences.take_dirty();
             puts.extend(fences.map(|fences| Record { key: fences_key(), value: encode(&fences) }));
@@ -376,11 +343,7 @@ impl Meta {
     /// The identity of a restored store: seat 1 of a one-seat cluster.
     pub(crate) fn of_new(cluster: &str, store: StoreId, node: NodeId) -> Self {
         let (cluster, seat) = (cluster.to_owned(), Seat::new(1));
-        Self { format: FORMAT_WITH_FLOOR, cluster, cluster_size: 1, seat, store, node, boot: 0 }
-    }
-
-    pub(super) fn enable_swaps(&mut self) {
-        self.format = self.format.max(FORMAT_WITH_SWAPS);
+        Self { format: FORMAT, cluster, cluster_size: 1, seat, store, node, boot: 0 }
     }
 
     pub(crate) fn to_record(&self) -> Record {
@@ -391,10 +354,10 @@ impl Meta {
     fn decode_supported(rules: Rules, bytes: &[u8]) -> Result<Self, Error> {
         let mut r = Reader::new(bytes);
         let format = r.array().and_then(|_| r.uint()).map_err(damaged)?;
-        if !(1..=u64::from(FORMAT_WITH_HORIZONS)).contains(&format) && rules.refuse_newer_stores() {
+        if !(1..=u64::from(FORMAT)).contains(&format) && rules.refuse_newer_stores() {
             let why = format!(
                 "the store has format {format}, from a newer release, but this release supports formats 1 to \
-                 {FORMAT_WITH_HORIZONS}: use the release that wrote it"
+                 {FORMAT}: use the release that wrote it"
             );
             return Err(Error::Storage { why });
         }
@@ -451,14 +414,6 @@ fn epoch_key() -> Vec<u8> {
 
 fn frozen_key() -> Vec<u8> {
     encode(&String::from("bound"))
-}
-
-fn upgraded_key() -> Vec<u8> {
-    encode(&String::from("upgraded"))
-}
-
-fn outdated_key() -> Vec<u8> {
-    encode(&String::from("outdated"))
 }
 
 fn fences_key() -> Vec<u8> {

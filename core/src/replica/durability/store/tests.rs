@@ -7,7 +7,7 @@ use crate::types::{Entry, RequestId, Value};
 #[test]
 fn refuses_a_store_of_a_newer_release() {
     let mut meta = Meta::of_new("demo", StoreId([1; 16]), NodeId([1; 16]));
-    meta.format = FORMAT_WITH_HORIZONS + 1;
+    meta.format = FORMAT + 1;
     let load = |rules| {
         let loaded = Loaded { opening: Opening(1), records: vec![meta.to_record()] };
         Store::load(

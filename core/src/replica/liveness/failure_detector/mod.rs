@@ -78,10 +78,9 @@ impl SuspicionQuery {
     }
 }
 
-/// Whether an incarnation only names TTL sessions, which send no heartbeats. If such a session exists, every quorum has
-/// a store that has enabled swaps.
+/// Whether an incarnation only names TTL sessions, which send no heartbeats.
 fn is_exempt(cx: &Context, incarnation: Incarnation) -> bool {
-    incarnation.boot == SessionId::TTL_BOOT && cx.has_swaps && cx.rules.ttl_sessions_are_not_suspected()
+    incarnation.boot == SessionId::TTL_BOOT && cx.rules.ttl_sessions_are_not_suspected()
 }
 
 impl FailureDetector {
@@ -172,7 +171,7 @@ impl FailureDetector {
         if !electorate.may_vote() || !electorate.has_quorum() {
             return;
         }
-        let includes_ttl = !cx.has_swaps || !cx.rules.ttl_sessions_are_not_suspected();
+        let includes_ttl = !cx.rules.ttl_sessions_are_not_suspected();
         let owners = registers.table.leases.owners(includes_ttl).chain(watches.monitored_incarnations());
         let owners: Set<Incarnation> = owners.copied().filter(|owner| !is_exempt(cx, *owner)).collect();
         // Drop obsolete queries. A node that is back must be suspected from scratch. If it has no attached keys left,

@@ -11,11 +11,8 @@ use crate::settings::millis;
 use crate::types::{Entry, Generation, Register, is_page};
 use crate::wire::{Decision, EndedLeases, Message};
 
-/// Upper bound, in bytes, of a listed register without its key.
-const PER_DECISION: usize = 24;
-
-/// Upper bound, in bytes, of its revision.
-const PER_REVISION: usize = 9;
+/// Upper bound, in bytes, of a listed register and its revision, without its key.
+const PER_DECISION: usize = 33;
 
 /// The most keys that one kind of background work changes in a batch, because votes wait for that batch.
 pub(crate) const KEYS_PER_BATCH: usize = 1_024;
@@ -137,17 +134,10 @@ impl Journal {
     /// One page of the decisions after change number `after`, for a seat that catches up.
     ///
     /// A change moves its key to the end of the list. So everything that was decided at some moment is in the pages
-    /// that are requested after it, up to the first that has no more. A seat that `has_retention` derives plain
-    /// receipts from full ones, so it gets only the latter.
-    pub(crate) fn learned_page(
-        &self,
-        cx: &Context,
-        records: &Records,
-        after: u64,
-        has_retention: bool,
-    ) -> Message {
+    /// that are requested after it, up to the first that has no more. A plain receipt is left out if a full one
+    /// covers it.
+    pub(crate) fn learned_page(&self, cx: &Context, records: &Records, after: u64) -> Message {
         let mut page = Page::new(&cx.settings);
-        let per_item = PER_DECISION + if cx.has_swaps { PER_REVISION } else { 0 };
         let (mut items, mut ended, mut revisions) = (Vec::new(), Vec::new(), Vec::new());
         let (mut upto, mut more) = (after, false);
         for record in records.changed_after(after) {
@@ -159,11 +149,11 @@ impl Journal {
                 (None, None) => continue,
             };
             let places = value.filter(|_| is_page(&record.id));
-            if has_retention && places.is_some_and(|value| records.is_derived(&record.id, value)) {
+            if places.is_some_and(|value| records.is_derived(&record.id, value)) {
                 continue;
             }
             let bits = places.map_or(0, |places| places.cbor().len());
-            more = !page.add_bytes(record.id.bytes().len() + per_item + bits);
+            more = !page.add_bytes(record.id.bytes().len() + PER_DECISION + bits);
             if more {
                 break;
             }
@@ -179,9 +169,6 @@ impl Journal {
             }
         }
         let upto = if more { upto } else { self.last.max(after) };
-        match cx.has_swaps {
-            true => Message::RevisedPage { after, upto, more, items, ended, revisions },
-            false => Message::LearnedPage { after, upto, more, items, ended },
-        }
+        Message::RevisedPage { after, upto, more, items, ended, revisions }
     }
 }

@@ -36,8 +36,7 @@ mod slab;
 mod vote_log;
 
 use crate::codec::{Wire, Writer, encode, wire_struct};
-use crate::paxos::Acceptor;
-use crate::replica::compat::normalise_end;
+use crate::paxos::{Acceptor, AcceptorState};
 use crate::replica::runtime::{Context, Event, Slot};
 use crate::rules::Rules;
 use crate::sorted::Gather;
@@ -433,5 +432,15 @@ impl Position {
             voted: held.accepted().map(|(ballot, _)| ballot),
             is_learned: held.newest_learned().is_some(),
         }
+    }
+}
+
+/// Converts a stored end of a lease to the one entry that end registers hold. Up to record format 2, each proposer put
+/// its own request id there.
+fn normalise_end(id: &KeyId, state: &mut AcceptorState) {
+    if let AcceptorState::Accepted { entry, .. } | AcceptorState::Learned { entry } = state
+        && id.is_in(ENDS)
+    {
+        *entry = Entry::of_end();
     }
 }

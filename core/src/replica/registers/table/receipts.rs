@@ -23,7 +23,7 @@ impl Records {
         self.last_winner(&swap.row()) == Some(swap) || self.last_winner(&swap.plain_row()) == Some(swap)
     }
 
-    /// Whether a row is a plain receipt that merging its lane's full receipt reproduces.
+    /// Whether a row is a plain receipt for the same swap as its lane's full receipt.
     pub(super) fn is_derived(&self, row: &KeyId, value: &Value) -> bool {
         SwapId::of_row(row, value).is_some_and(|swap| {
             let full = swap.row();
@@ -46,9 +46,6 @@ impl Table {
     /// Records that a swap has won, unless a later one of its lane has.
     pub(super) fn record_receipt(&mut self, cx: &Context, receipt: &Receipt) {
         let swap = SwapId::from(receipt.writer);
-        if !cx.drops_receipts {
-            self.raise_receipt(cx, &swap.plain_row(), swap, swap.plain_receipt());
-        }
         self.raise_receipt(cx, &swap.row(), swap, Value::from_wire(receipt));
     }
 
@@ -81,22 +78,18 @@ impl Table {
         }
     }
 
-    /// Removes a row that has not changed for the retention time, if that is safe. Returns true for a receipt that
-    /// stays because this store does not drop receipts yet.
-    pub(crate) fn expire(&mut self, cx: &Context, row: &KeyId) -> bool {
-        let Some(record) = self.records.by_id(row).filter(|record| record.is_unused()) else { return false };
+    /// Removes a row that has not changed for the retention time, if that is safe.
+    pub(crate) fn expire(&mut self, cx: &Context, row: &KeyId) {
+        let Some(record) = self.records.by_id(row).filter(|record| record.is_unused()) else { return };
         let Some(value) = record.held.entry().map(|entry| &entry.value) else {
             // This store flags any later entry of the key, so its forgotten votes cannot put one in force.
             let has_ended = |lease| self.records.has_ended(&lease) || !cx.rules.rows_outlast_their_lease();
             if row.own_lease().is_some_and(has_ended) {
                 self.discard(cx, row);
             }
-            return false;
+            return;
         };
         if let Some(Receipt { writer, id, version }) = Receipt::of_row(row, value) {
-            if !cx.drops_receipts {
-                return true;
-            }
             if cx.rules.receipts_leave_a_horizon() {
                 self.raise_horizon(cx, Some(&id), Horizon(version));
             }
@@ -119,7 +112,6 @@ impl Table {
                 self.raise_horizon(cx, Some(&id), end);
             }
         }
-        false
     }
 
     /// Resets a record. The next batch deletes its row, unless it is used again before that.

@@ -19,8 +19,6 @@
 //! **covers** those: a store in any of their epochs skips to it, and drops its votes for them. After the retention time
 //! a store drops covered rosters, except the one under which it last voted. Requests for them get the covering roster.
 //!
-//! Both need the format of horizons. A spent page or the ninth roster also makes a store adopt it.
-//!
 //! Three kinds of record have to stay, because a silent node may only be cut off:
 //!
 //! * The last page of each issuer. Without it, a delayed put could revive an ended lease.
@@ -37,9 +35,6 @@ use crate::types::{
     Bootstrap, Ended, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Retired, RetiringRoster, Roster,
     Span, Value, page_of, page_on,
 };
-
-/// Fewer rosters than this are no reason to rule out a downgrade.
-const FEW_ROSTERS: Epoch = Epoch(8);
 
 impl Records {
     /// Whether this store has learned the end of a lease.
@@ -81,25 +76,23 @@ impl Records {
 
 impl Table {
     /// Drops an old row if another covers it, or notes a page as spent. Names from before change number `perished` are
-    /// too old for a first entry. Returns true if the row calls for compactions that retire.
-    pub(crate) fn retire(&mut self, cx: &Context, row: &KeyId, perished: u64, voted_in: Epoch) -> bool {
+    /// too old for a first entry.
+    pub(crate) fn retire(&mut self, cx: &Context, row: &KeyId, perished: u64, voted_in: Epoch) {
         if let Some(epoch) = Bootstrap::ends_epoch(row) {
             // A restart reads the floor from the roster under which this store last voted.
             if epoch.next() != voted_in && self.records.covering_roster(row).is_some() {
                 self.discard(cx, row);
             }
-            return epoch >= FEW_ROSTERS;
+            return;
         }
-        let Some(span) = Span::of(row).filter(|span| span.level < Span::TOP) else { return false };
+        let Some(span) = Span::of(row).filter(|span| span.level < Span::TOP) else { return };
         if self.records.is_retired(&span) {
-            self.discard(cx, row);
-            return false;
+            return self.discard(cx, row);
         }
         let is_spent = (span.is_perishable() || self.ended_on(row).is_full())
             && self.next_page(&span).is_some_and(|next| next.last_change() <= perished)
             && !self.is_in_use(cx, &span);
         self.spent.extend(is_spent.then(|| row.clone()));
-        is_spent
     }
 
     /// The issuer's next page. All names in `span` were issued before its last change.
@@ -123,7 +116,7 @@ impl Table {
     /// every entry that is ever chosen in this epoch.
     pub(crate) fn next_roster(&self, cx: &Context, roster: &Roster, floor: Option<Generation>) -> Value {
         let next = roster.same_seats(floor.unwrap_or(Generation(0)));
-        if !cx.drops_receipts || !cx.rules.compactions_retire() {
+        if !cx.rules.compactions_retire() {
             return next.to_value();
         }
         let (mut capacity, mut pages) = (Page::new(&cx.settings), Vec::new());

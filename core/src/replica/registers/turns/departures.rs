@@ -36,7 +36,7 @@ impl Turns {
                     if is_own {
                         let (number, swap) = (client.number, client.swap.next().into());
                         let expired = Reservation { number, swap, seat, patience_ms: 0, relay: true };
-                        announce(cx, electorate, id, expired, 0);
+                        announce(cx, electorate, id, expired);
                     }
                 }
             }

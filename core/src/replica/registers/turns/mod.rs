@@ -33,7 +33,7 @@ use crate::replica::runtime::{Context, Origin, Slot};
 use crate::settings::millis;
 use crate::sorted::Map;
 use crate::transport::LinkId;
-use crate::types::{Generation, KeyId, RequestId, Seat, Stamp, SwapId};
+use crate::types::{Generation, KeyId, Seat, Stamp, SwapId};
 use crate::wire::{Message, Reservation};
 
 /// Milliseconds. All times here are far from overflowing.
@@ -315,20 +315,11 @@ impl Turns {
             let before = line.turn.map(|(_, end)| end);
             line.queue(millis(cx.now), &reservation);
             if reservation.relay {
-                announce(cx, electorate, id, Reservation { relay: false, ..reservation }, 0);
+                announce(cx, electorate, id, Reservation { relay: false, ..reservation });
             }
             return (line.turn.map(|(_, end)| end) < before).then_some(slot);
         }
         None
-    }
-
-    /// Gives one turn to the clients of a seat of version 8, which does not name them.
-    pub(crate) fn handle_contended(&mut self, cx: &Context, slot: Slot, seat: Seat) {
-        let (line, swap) = (self.open(slot, millis(cx.now)), RequestId([seat.get(); 16]));
-        if line.find(swap.into()).is_none_or(|client| client.seat.is_none()) {
-            let (number, patience_ms) = (line.last.saturating_add(1), SLACK + rounds(cx));
-            line.queue(millis(cx.now), &Reservation { number, swap, seat, patience_ms, relay: false });
-        }
     }
 
     /// Decides which of an attempt's swaps have to wait. Call this before proposing or answering any.
@@ -381,7 +372,7 @@ impl Turns {
             {
                 swap.standing.is_capped = is_behind && cap(cx, &mut reservation);
                 line.queue(now, &reservation);
-                announce(cx, electorate, id, reservation, revision);
+                announce(cx, electorate, id, reservation);
                 first = None;
                 if let Some(client) = line.find(own) {
                     (client.link, client.is_set) = (link_of(pending.origin), swap.is_set());
@@ -427,13 +418,6 @@ fn rounds(cx: &Context) -> Millis {
     4 * millis(cx.recent_pace().max(cx.probes.round_trip())).min(MEMORY)
 }
 
-/// Seats of version 8 have no line, but delay some swaps at random while others lose against `revision`.
-fn announce(cx: &mut Context, electorate: &Electorate, id: &KeyId, reservation: Reservation, revision: u64) {
-    for link in electorate.others(id) {
-        let message = match cx.without_scans.contains(link) {
-            true => Message::Contended { id: id.clone(), revision },
-            false => Message::Queued { id: id.clone(), reservation },
-        };
-        cx.outbox.send(&[*link], &message);
-    }
+fn announce(cx: &mut Context, electorate: &Electorate, id: &KeyId, reservation: Reservation) {
+    cx.outbox.send(electorate.others(id), &Message::Queued { id: id.clone(), reservation });
 }

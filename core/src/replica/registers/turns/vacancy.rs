@@ -51,7 +51,7 @@ impl Turns {
             swap.standing.number = if client.number > 0 { client.number } else { next };
             if let Some(reservation) = line.reserve(cx, seat, swap) {
                 line.queue(now, &reservation);
-                announce(cx, electorate, id, reservation, 0);
+                announce(cx, electorate, id, reservation);
             }
         }
     }

@@ -239,35 +239,3 @@ export async function failover() {
   assert.equal((await connect(urls).update("k", increment)).value, 2);
   await assert.rejects(connect(urls[0]).set("k", 3), { code: "Closed", outcomeUnknown: false });
 }
-
-/** The last node runs the previous release. */
-export async function heldByNode() {
-  await assert.rejects(other.swap("k", "0.0", 1), { code: "InvalidArgument" });
-  await assert.rejects(client.set("k", 1), { code: "Unsupported", outcomeUnknown: false });
-  const id = await other.lock("old", { ttl: LONG }, async ({ session }) => {
-    await assert.rejects(connect(urls[0]).renewSession(session), { code: "LeaseEnded" });
-    assert.equal(await connect(urls).renewSession(session), LONG);
-    return session;
-  });
-  await assert.rejects(client.renewSession(id), { code: "LeaseEnded" });
-
-  // These nodes cannot acquire through a session, so the lock gets its own, and is released.
-  for (const [node, session] of [[other, id], [other, `${"a".repeat(32)}.0.1`], [connect(urls[0]), id]]) {
-    const own = await node.lock("own", { session }, (held) => held.session);
-    await assert.rejects(node.renewSession(own), { code: "LeaseEnded" });
-  }
-  assert.match(warnings.join(), /options.session is ignored.*options.session is ignored: the node is too old/);
-
-  // Without receipts, a repeated erase cannot know that it has won.
-  for (const url of [urls[0], urls[2]]) {
-    const ifVersion = await other.put(url, new Set([1]), { erasable: true, expiresIn: LONG });
-    const states = other.watch(url);
-    assert.deepEqual((await states.next()).value.value, new Set([1]));
-    await states.return();
-    const lose = (response) => !lose.isDone && (lose.isDone = hangUp(response));
-    const lossy = connect(await proxy("DELETE", lose, (path) => url + path));
-    await assert.rejects(lossy.erase(url, { ifVersion }), { outcomeUnknown: true });
-  }
-  assert.match(warnings.join(), /older release: its locks end with it/);
-  assert.match(warnings.join(), /this session ends when this node stops/);
-}
