@@ -15,8 +15,8 @@ use paxoskv_core::{Bucket, Key};
 use paxoskv_links::Secret;
 
 use super::body;
+use super::headers::warning::warn;
 use super::problem::Problem;
-use super::warning::warn;
 use crate::pass::{Action, BadPass, MetricsPass, Pass};
 
 /// Verifies passes against the cluster secret, if there is one.

@@ -10,11 +10,12 @@ use mediatype::{MediaType, ReadParams, names};
 use paxoskv_core::{Found, Value};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use super::condition::tagged;
+use super::headers::accept;
+use super::headers::condition::tagged;
+use super::headers::warning::warn;
+use super::limits::offload;
 use super::problem::Problem;
 use super::texts::{Format, Texts, exact};
-use super::warning::warn;
-use super::{accept, offload};
 use crate::json;
 use crate::json::ordered::Json;
 use crate::json::ordered::objects::{self, Entry};

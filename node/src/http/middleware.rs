@@ -12,8 +12,11 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use tracing::{Instrument, debug, debug_span};
 
+use super::headers::{cluster_id, condition, cors, warning};
+use super::limits::pacer;
 use super::problem::Problem;
-use super::{Served, cluster_id, condition, cors, metrics, openapi, pacer, problem, warning};
+use super::routes::metrics;
+use super::{Served, openapi, problem};
 
 /// The kind of routes that a layer wraps.
 #[derive(Clone, Copy)]

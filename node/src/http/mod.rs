@@ -17,39 +17,19 @@
 //!
 //! `docs/reference/http.md` describes the parameters, responses and errors.
 
-mod accept;
 mod access;
 mod body;
-mod cluster_id;
-mod condition;
-mod cors;
 #[cfg(test)]
 mod ended_writes;
-mod holders;
-mod keep_alive;
-mod kv;
-mod label;
-mod listing;
-mod locks;
-mod metrics;
+mod headers;
+mod limits;
 mod middleware;
-mod offload;
 mod openapi;
-mod pacer;
-mod page;
 mod problem;
-mod quota;
-mod room;
 #[cfg(test)]
 mod round_trips;
-mod sessions;
-mod status;
-mod swap;
+mod routes;
 mod texts;
-mod trouble;
-mod upload;
-mod warning;
-mod watch;
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -59,7 +39,6 @@ use axum::Router;
 use axum::http::{HeaderName, StatusCode};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post, put};
 use paxoskv_core::Cluster;
 use paxoskv_links::Secret;
 use paxoskv_links::outstanding::Outstanding;
@@ -67,13 +46,16 @@ use serde::{Deserialize, Deserializer};
 use tokio::time::Instant;
 
 use access::Access;
-use metrics::Metrics;
+use headers::warning;
+use limits::permits::Permits;
+use limits::quota::Quota;
+use limits::upload::Uploads;
 use middleware::Routes;
 use problem::Problem;
-use quota::Quota;
-use room::Room;
+use routes::metrics::Metrics;
+use routes::page;
+use routes::trouble::Trouble;
 use texts::Texts;
-use upload::Uploads;
 
 /// The header in which a reconnecting watcher names the last event that it received.
 const LAST_EVENT: HeaderName = HeaderName::from_static("last-event-id");
@@ -93,7 +75,7 @@ struct Shared {
     access: Access,
     texts: Texts,
     quota: Quota,
-    room: Room,
+    permits: Permits,
     metrics: Metrics,
     uploads: Uploads,
 }
@@ -107,30 +89,16 @@ pub(crate) fn routes(
     budget: crate::limits::HttpBudget,
     tls: paxoskv_transport_ws::Tls,
 ) -> Router {
-    let trouble = trouble::Trouble { cluster: cluster.clone(), tls };
-    let (access, room, metrics) = (Access(secret), Room::new(budget), Metrics::new(outstanding, trouble));
+    let trouble = Trouble { cluster: cluster.clone(), tls };
+    let (access, permits, metrics) =
+        (Access(secret), Permits::new(budget), Metrics::new(outstanding, trouble));
     let quota = Quota::default();
     let cluster = cluster.warn_with(|text| warning::warn("request", text));
     let uploads = Uploads::new(max_value, crate::limits::memory_limit());
-    let served = Arc::new(Shared { cluster, access, texts: Texts::default(), quota, room, metrics, uploads });
+    let served =
+        Arc::new(Shared { cluster, access, texts: Texts::default(), quota, permits, metrics, uploads });
     let layer = |routes| from_fn_with_state((Arc::clone(&served), routes), middleware::serve);
-    Router::new()
-        .route("/v1/kv/{*key}", get(kv::get).put(kv::put).delete(kv::delete))
-        .route("/v1/keys", get(kv::keys))
-        .route("/v1/watch", get(watch::many))
-        .route("/v1/watches", get(watch::socket))
-        .route("/v1/watch/{*key}", get(watch::one))
-        .route("/v1/sessions", get(holders::sessions).post(sessions::open))
-        .route("/v1/sessions/{id}", put(sessions::renew).delete(sessions::close))
-        .route("/v1/locks", get(holders::locks))
-        .route("/v1/elections", get(holders::elections))
-        .route("/v1/locks/{*name}", post(locks::lock).delete(locks::unlock))
-        .route("/v1/elections/{*name}", get(holders::leader).post(locks::campaign).delete(locks::resign))
-        .route("/v1/status", get(status::status))
-        .route("/healthz", get(status::health))
-        .route("/readyz", get(status::ready))
-        .route("/metrics", get(metrics::show))
-        .route("/openapi.json", get(openapi::show))
+    routes::api()
         .with_state(Arc::clone(&served))
         .route_layer(layer(Routes::Api))
         .merge(page::routes().layer(layer(Routes::Page)))

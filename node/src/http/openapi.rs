@@ -12,10 +12,11 @@ use axum::http::{HeaderMap, HeaderName, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
 
 use super::access::Access;
-use super::cluster_id::CLUSTER_ID;
+use super::body;
+use super::headers::accept;
+use super::headers::cluster_id::CLUSTER_ID;
+use super::headers::warning::warn;
 use super::problem::Problem;
-use super::warning::warn;
-use super::{accept, body};
 use crate::json::ordered::{Json, Map, object};
 
 const TEXT: &str = include_str!("openapi.json");

@@ -8,8 +8,8 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use paxoskv_core::{Found, Key, KeyVersion};
 
-use super::offload;
-use super::pacer::Pacer;
+use super::limits::offload;
+use super::limits::pacer::Pacer;
 
 /// Values of up to this many bytes are cheaper to convert again than to look up.
 const UNSHARED: usize = 256;

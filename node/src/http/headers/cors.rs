@@ -10,7 +10,7 @@ const RESPONSE_HEADERS: &str = "paxoskv-generation,paxoskv-won,etag,retry-after,
                                 paxoskv-warning,paxoskv-cluster-id";
 
 /// The response to any `OPTIONS` request.
-pub(super) fn preflight(origin: Option<HeaderValue>) -> Response {
+pub(in crate::http) fn preflight(origin: Option<HeaderValue>) -> Response {
     let allowed = [
         (header::ACCESS_CONTROL_ALLOW_METHODS, METHODS),
         (header::ACCESS_CONTROL_ALLOW_HEADERS, REQUEST_HEADERS),
@@ -21,7 +21,7 @@ pub(super) fn preflight(origin: Option<HeaderValue>) -> Response {
 }
 
 /// Lets a page of `origin` read a response. Other responses need no `Vary`, because no cache may reuse them.
-pub(super) fn allow(origin: Option<HeaderValue>, response: &mut HeaderMap) {
+pub(in crate::http) fn allow(origin: Option<HeaderValue>, response: &mut HeaderMap) {
     let Some(origin) = origin else { return };
     response.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     response.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(RESPONSE_HEADERS));

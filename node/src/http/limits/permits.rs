@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use paxoskv_transport_ws::capacity::{Eviction, Queue, ThrottledLog};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::problem::Problem;
+use crate::http::problem::Problem;
 use crate::limits::HttpBudget;
 
 /// The limit on single-key watches. Each counts towards the core's request limit, which defaults to 16,384.
@@ -69,7 +69,7 @@ impl Pool {
 }
 
 /// Permits for requests and watches.
-pub(super) struct Room {
+pub(in crate::http) struct Permits {
     requests: Pool,
     writes: Pool,
     holders: Pool,
@@ -81,8 +81,8 @@ pub(super) struct Room {
     upload_limit: Limit,
 }
 
-impl Room {
-    pub(super) fn new(budget: HttpBudget) -> Self {
+impl Permits {
+    pub(in crate::http) fn new(budget: HttpBudget) -> Self {
         Self {
             requests: Pool::new("concurrent requests", budget.requests),
             writes: Pool::new("writes beyond its other requests", budget.writes),
@@ -97,37 +97,37 @@ impl Room {
     }
 
     /// Acquires a permit for a read.
-    pub(super) fn for_request(&self) -> Result<OwnedSemaphorePermit, Problem> {
+    pub(in crate::http) fn for_request(&self) -> Result<OwnedSemaphorePermit, Problem> {
         self.requests.take(&[])
     }
 
     /// Acquires a permit for a write whose body has been [received](Self::upload).
-    pub(super) fn for_write(&self) -> Result<OwnedSemaphorePermit, Problem> {
+    pub(in crate::http) fn for_write(&self) -> Result<OwnedSemaphorePermit, Problem> {
         self.writes.take(&[&self.requests])
     }
 
     /// Acquires a permit for a renewal or a release. These block without a quorum, so they need a limit too.
-    pub(super) fn for_holder(&self) -> Result<OwnedSemaphorePermit, Problem> {
+    pub(in crate::http) fn for_holder(&self) -> Result<OwnedSemaphorePermit, Problem> {
         self.holders.take(&[&self.requests, &self.writes])
     }
 
     /// Acquires a permit to wait for a value, a lock or a leadership. A waiter must hold no other permit.
-    pub(super) fn for_waiter(&self) -> Result<OwnedSemaphorePermit, Problem> {
+    pub(in crate::http) fn for_waiter(&self) -> Result<OwnedSemaphorePermit, Problem> {
         self.waiters.take(&[])
     }
 
     /// Acquires a permit for a connection that carries watches.
-    pub(super) fn for_socket(&self) -> Result<OwnedSemaphorePermit, Problem> {
+    pub(in crate::http) fn for_socket(&self) -> Result<OwnedSemaphorePermit, Problem> {
         self.streams.take(&[])
     }
 
     /// Acquires a permit for a single-key watch or, with `of_many`, a prefix watch.
-    pub(super) fn for_watch(&self, of_many: bool) -> Result<OwnedSemaphorePermit, Problem> {
+    pub(in crate::http) fn for_watch(&self, of_many: bool) -> Result<OwnedSemaphorePermit, Problem> {
         if of_many { &self.prefix_watches } else { &self.key_watches }.take(&[])
     }
 
     /// Receives a request body. At the limit, the oldest upload is refused, so that slow clients cannot block writes.
-    pub(super) async fn upload<T>(
+    pub(in crate::http) async fn upload<T>(
         &self,
         body: impl Future<Output = Result<T, Problem>>,
     ) -> Result<T, Problem> {
@@ -149,7 +149,7 @@ impl Room {
     }
 
     /// The number of open watches.
-    pub(super) fn watchers(&self) -> usize {
+    pub(in crate::http) fn watchers(&self) -> usize {
         self.key_watches.in_use() + self.prefix_watches.in_use()
     }
 }
@@ -160,10 +160,15 @@ mod tests {
 
     #[test]
     fn each_kind_of_request_leaves_permits_for_more_important_ones() {
-        let room = Room::new(HttpBudget { streams: 5, waiters: 4, requests: 3, writes: 2, holders: 1 });
-        let kinds =
-            [Room::for_socket, Room::for_waiter, Room::for_request, Room::for_write, Room::for_holder];
-        let taken = kinds.map(|take| std::iter::from_fn(|| take(&room).ok()).collect::<Vec<_>>());
-        assert_eq!(taken.map(|permits| permits.len()), [5, 4, 3, 2, 1]);
+        let permits = Permits::new(HttpBudget { streams: 5, waiters: 4, requests: 3, writes: 2, holders: 1 });
+        let kinds = [
+            Permits::for_socket,
+            Permits::for_waiter,
+            Permits::for_request,
+            Permits::for_write,
+            Permits::for_holder,
+        ];
+        let taken = kinds.map(|take| std::iter::from_fn(|| take(&permits).ok()).collect::<Vec<_>>());
+        assert_eq!(taken.map(|held| held.len()), [5, 4, 3, 2, 1]);
     }
 }

@@ -10,13 +10,14 @@ use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Through};
 use paxoskv_core::{Error, Generation, SessionId, Value};
 use tokio::time::Instant;
 
-use super::access::{Need, Rights};
-use super::condition::needs_absence;
+use super::keep_alive;
 use super::label::{Label, authorise};
-use super::problem::Problem;
 use super::sessions::{HoldQuery, NO_WAIT, gone, millis};
-use super::warning::{clamp, warn};
-use super::{Deadline, Served, Shared, TIMEOUT, Time, body, keep_alive};
+use crate::http::access::{Need, Rights};
+use crate::http::headers::condition::needs_absence;
+use crate::http::headers::warning::{clamp, warn};
+use crate::http::problem::Problem;
+use crate::http::{Deadline, Served, Shared, TIMEOUT, Time, body};
 use crate::json::ordered::{Json, object};
 use crate::pass::Action;
 
@@ -76,7 +77,7 @@ pub(super) async fn campaign(
     let (head, body) = request.into_parts();
     let name = named(name, query.name.as_deref());
     rights.require(Need::Claim(Action::Write, &name))?;
-    let (bytes, reserved) = served.room.upload(served.uploads.receive(head.version, body)).await?;
+    let (bytes, reserved) = served.permits.upload(served.uploads.receive(head.version, body)).await?;
     let value = body::value(&head.headers, bytes).await?;
     Claim {
         served: served.clone(),
@@ -137,17 +138,17 @@ impl Claim {
         if !self.queues() && !self.wait().is_zero() {
             warn("wait", format_args!("below {NO_WAIT:?}, so the request tries once and does not queue"));
         }
-        let room = &self.served.room;
+        let permits = &self.served.permits;
         if self.query.steal.0 {
             self.rights.require(Need::Steal)?;
-            let _room = room.for_write()?;
+            let _permit = permits.for_write()?;
             return self.request().await;
         }
-        match self.queues().then(|| room.for_waiter()) {
-            Some(Ok(_room)) => self.request().await,
+        match self.queues().then(|| permits.for_waiter()) {
+            Some(Ok(_permit)) => self.request().await,
             // A free lock is granted even if there is no capacity to wait for a held one.
             waiter => {
-                let _room = room.for_write()?;
+                let _permit = permits.for_write()?;
                 self.query.wait = Some(Time(Duration::ZERO));
                 match (self.request().await, waiter) {
                     (Err(problem), Some(Err(full))) if problem.code() == "Taken" => Err(full),
@@ -294,7 +295,7 @@ async fn release(
     if !id.has_ttl() {
         return Err(gone());
     }
-    let _room = served.room.for_holder()?;
+    let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, rights, deadline, gone).await?;
     let released = match kind {
         Kind::Lock => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,

@@ -8,9 +8,9 @@ use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::{Error, Status};
 use tokio::time::timeout;
 
-use super::access::{Need, Rights};
-use super::problem::Problem;
-use super::{Served, within};
+use crate::http::access::{Need, Rights};
+use crate::http::problem::Problem;
+use crate::http::{Served, within};
 use crate::json::ordered::objects;
 
 /// Returns this node's view of the cluster.

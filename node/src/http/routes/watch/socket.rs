@@ -28,7 +28,7 @@ use crate::json::ordered::{Json, object};
 const PROTOCOL: &str = "paxoskv.watch";
 
 /// Upgrades the connection. Browsers cannot set `Authorization` here, so the pass may come as a second subprotocol.
-pub(in crate::http) async fn socket(
+pub(in crate::http::routes) async fn socket(
     State(served): State<Served>,
     Extension(slot): Extension<Arc<Slot>>,
     request: Request,
@@ -45,7 +45,7 @@ pub(in crate::http) async fn socket(
         let problem = Problem::new(StatusCode::UPGRADE_REQUIRED, "InvalidArgument", why);
         return Ok(([(header::UPGRADE, "websocket")], problem).into_response());
     };
-    let permit = served.room.for_socket()?;
+    let permit = served.permits.for_socket()?;
     if offered.contains(&PROTOCOL) {
         response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
     }

@@ -4,9 +4,9 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Json, Response};
 use paxoskv_core::{Error, Found, Key, KeyVersion, Value};
 
-use super::condition::{Attempt, Condition};
-use super::problem::Problem;
-use super::{Deadline, Shared, body};
+use crate::http::headers::condition::{Attempt, Condition};
+use crate::http::problem::Problem;
+use crate::http::{Deadline, Shared, body};
 use crate::json::ordered::object;
 
 /// A write that takes effect only if the key has an accepted version.

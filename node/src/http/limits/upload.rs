@@ -11,7 +11,7 @@ use paxoskv_transport_ws::capacity::{Eviction, Queue, ThrottledLog};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-use super::problem::Problem;
+use crate::http::problem::Problem;
 
 /// The time limit for receiving a body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -28,9 +28,9 @@ const ROUNDS: usize = 50;
 
 /// A body's share of the limit. Keep it for as long as the value.
 #[derive(Default)]
-pub(super) struct Reserved(Vec<OwnedSemaphorePermit>);
+pub(in crate::http) struct Reserved(Vec<OwnedSemaphorePermit>);
 
-pub(super) struct Uploads {
+pub(in crate::http) struct Uploads {
     max_value: usize,
     /// JSON can be longer than its CBOR encoding. The exact limit is checked later, on the CBOR.
     max_body: usize,
@@ -42,13 +42,17 @@ pub(super) struct Uploads {
 }
 
 impl Uploads {
-    pub(super) fn new(max_value: usize, memory: u64) -> Self {
+    pub(in crate::http) fn new(max_value: usize, memory: u64) -> Self {
         let max_body = max_value.saturating_mul(4);
         let free = Arc::new(Semaphore::new(((memory / 32).min(64 << 20) as usize).max(max_body)));
         Self { max_value, max_body, free, receiving: Queue::default(), log: ThrottledLog::default() }
     }
 
-    pub(super) async fn receive(&self, version: Version, body: Body) -> Result<(Bytes, Reserved), Problem> {
+    pub(in crate::http) async fn receive(
+        &self,
+        version: Version,
+        body: Body,
+    ) -> Result<(Bytes, Reserved), Problem> {
         // An HTTP/2 stream that waits uses up the flow-control window of the uploads that it waits for.
         let rounds = if version == Version::HTTP_2 { 1 } else { ROUNDS };
         let length = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);

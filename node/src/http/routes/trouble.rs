@@ -10,9 +10,9 @@ use prometheus_client::metrics::gauge::ConstGauge;
 
 /// Read at each scrape. A node without TLS has no certificate metrics, so that no alert fires for it.
 #[derive(Debug)]
-pub(super) struct Trouble {
-    pub(super) cluster: Cluster,
-    pub(super) tls: Tls,
+pub(in crate::http) struct Trouble {
+    pub(in crate::http) cluster: Cluster,
+    pub(in crate::http) tls: Tls,
 }
 
 impl Collector for Trouble {

@@ -4,11 +4,11 @@ use axum::http::{HeaderMap, StatusCode, header};
 use headers_accept::Accept;
 use mediatype::{MediaType, MediaTypeList, ReadParams, names};
 
-use super::problem::Problem;
 use super::warning::warn;
+use crate::http::problem::Problem;
 
 /// The offered media type that the client prefers, if it accepts any. Without a preference, that is the first.
-pub(super) fn choose<'a>(headers: &HeaderMap, offered: &[&'a str]) -> Option<&'a str> {
+pub(in crate::http) fn choose<'a>(headers: &HeaderMap, offered: &[&'a str]) -> Option<&'a str> {
     // Most clients send one of these, which need no parsing.
     let first = *offered.first()?;
     if headers.get_all(header::ACCEPT).iter().all(|line| line == "*/*" || line == first) {
@@ -23,7 +23,7 @@ pub(super) fn choose<'a>(headers: &HeaderMap, offered: &[&'a str]) -> Option<&'a
 
 /// Refuses a request that accepts no offer and excludes the first with `q=0`. One that merely names other types gets
 /// the first offer and a warning, as the RFC permits.
-pub(super) fn check(headers: &HeaderMap, offered: &[&str]) -> Result<(), Problem> {
+pub(in crate::http) fn check(headers: &HeaderMap, offered: &[&str]) -> Result<(), Problem> {
     let (Some(first), None) = (offered.first(), choose(headers, offered)) else { return Ok(()) };
     let why = format!("this route responds with {}", offered.join(" or "));
     if negotiate(headers, &[first], |range| range.essence().to_string()).is_some() {

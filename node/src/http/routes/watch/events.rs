@@ -15,9 +15,9 @@ use tokio::task::JoinSet;
 use super::feed::{Event, Feed, Subject, is_id, state_text};
 use super::{HEARTBEAT, LINGER};
 use crate::http::access::Rights;
+use crate::http::headers::warning::warn;
 use crate::http::problem::Problem;
 use crate::http::texts::{Format, Texts};
-use crate::http::warning::warn;
 use crate::http::{LAST_EVENT, Served, body};
 
 #[derive(Default, Deserialize)]
@@ -28,7 +28,7 @@ struct OneQuery {
 }
 
 /// Watches one key.
-pub(in crate::http) async fn one(
+pub(in crate::http::routes) async fn one(
     State(served): State<Served>,
     Path(name): Path<String>,
     Extension(slot): Extension<Arc<Slot>>,
@@ -48,7 +48,7 @@ struct ManyQuery {
 }
 
 /// Watches a prefix.
-pub(in crate::http) async fn many(
+pub(in crate::http::routes) async fn many(
     State(served): State<Served>,
     Extension(slot): Extension<Arc<Slot>>,
     rights: Rights,
@@ -73,7 +73,7 @@ fn respond(
         warn("last-event-id", "not an event's ID, so the watch starts with the current state");
     }
     let Feed { has_quorum, events } = Feed::open(served, rights, bucket, subject, last)?;
-    let held = (served.room.for_socket()?, close_after_expiry(slot, rights));
+    let held = (served.permits.for_socket()?, close_after_expiry(slot, rights));
     let texts = stream::unfold((events, Arc::clone(served), held), |(mut events, served, held)| async move {
         let text = match tokio::time::timeout(HEARTBEAT, events.next()).await {
             Ok(event) => text(&served.texts, event?).await,

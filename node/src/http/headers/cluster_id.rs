@@ -4,17 +4,17 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use data_encoding::HEXLOWER;
 use paxoskv_core::Cluster;
 
-use super::problem::Problem;
+use crate::http::problem::Problem;
 
 /// The header that names the cluster that responds, or that a request is meant for.
-pub(super) const CLUSTER_ID: HeaderName = HeaderName::from_static("paxoskv-cluster-id");
+pub(in crate::http) const CLUSTER_ID: HeaderName = HeaderName::from_static("paxoskv-cluster-id");
 
-pub(super) fn own(cluster: &Cluster) -> Option<String> {
+pub(in crate::http) fn own(cluster: &Cluster) -> Option<String> {
     cluster.id().map(|id| HEXLOWER.encode(&id.0))
 }
 
 /// Refuses a request that is meant for another cluster.
-pub(super) fn check(cluster: &Cluster, request: &HeaderMap) -> Result<(), Problem> {
+pub(in crate::http) fn check(cluster: &Cluster, request: &HeaderMap) -> Result<(), Problem> {
     let refusal = request.get_all(CLUSTER_ID).iter().find_map(|meant| match own(cluster) {
         Some(own) if *meant == own => None,
         Some(own) => {
@@ -33,7 +33,7 @@ pub(super) fn check(cluster: &Cluster, request: &HeaderMap) -> Result<(), Proble
 }
 
 /// Names this cluster in a response.
-pub(super) fn add(cluster: &Cluster, response: &mut HeaderMap) {
+pub(in crate::http) fn add(cluster: &Cluster, response: &mut HeaderMap) {
     if let Some(Ok(id)) = own(cluster).map(HeaderValue::try_from) {
         response.insert(CLUSTER_ID, id);
     }

@@ -18,7 +18,7 @@ tokio::task_local! {
 }
 
 /// Adds a warning to the response of the current request, unless it is a repeat or the response has started.
-pub(super) fn warn(name: &str, what: impl Display) {
+pub(in crate::http) fn warn(name: &str, what: impl Display) {
     let printable = |c| match c {
         '"' => '\'',
         ' '..='~' if c != '\\' => c,
@@ -31,11 +31,11 @@ pub(super) fn warn(name: &str, what: impl Display) {
 }
 
 /// Runs part of a request outside its task, and returns the warnings to [`add`].
-pub(super) fn capture<T>(work: impl FnOnce() -> T) -> (T, Vec<HeaderValue>) {
+pub(in crate::http) fn capture<T>(work: impl FnOnce() -> T) -> (T, Vec<HeaderValue>) {
     WARNINGS.sync_scope(RefCell::default(), || (work(), WARNINGS.with(RefCell::take)))
 }
 
-pub(super) fn add(line: HeaderValue) {
+pub(in crate::http) fn add(line: HeaderValue) {
     let add = |lines: &RefCell<Vec<HeaderValue>>| {
         let mut lines = lines.borrow_mut();
         match lines.len() {
@@ -49,7 +49,7 @@ pub(super) fn add(line: HeaderValue) {
 }
 
 /// Brings the parameter `name` into its range, with a warning if that changes it.
-pub(super) fn clamp<T: Ord + Debug>(name: &str, value: T, least: T, most: T) -> T {
+pub(in crate::http) fn clamp<T: Ord + Debug>(name: &str, value: T, least: T, most: T) -> T {
     if value < least {
         warn(name, format_args!("raised to the minimum of {least:?}"));
     } else if value > most {
@@ -59,7 +59,7 @@ pub(super) fn clamp<T: Ord + Debug>(name: &str, value: T, least: T, most: T) -> 
 }
 
 /// Serves a request and attaches its warnings.
-pub(super) async fn collect(handle: impl Future<Output = impl IntoResponse>) -> Response {
+pub(in crate::http) async fn collect(handle: impl Future<Output = impl IntoResponse>) -> Response {
     let serve = async {
         let mut response = handle.await.into_response();
         for line in WARNINGS.with(RefCell::take) {

@@ -10,8 +10,8 @@ use axum::http::StatusCode;
 use futures::future::try_join_all;
 use paxoskv_core::{Cluster, Error, SessionId};
 
-use super::Deadline;
-use super::problem::Problem;
+use crate::http::Deadline;
+use crate::http::problem::Problem;
 
 /// The maximum number of sessions. Requests that are already in flight can exceed it.
 const MOST: usize = 10_000;
@@ -21,7 +21,7 @@ const SAMPLE: usize = 128;
 
 /// The sessions that this node has opened since it started, unless they are known to have ended.
 #[derive(Default)]
-pub(super) struct Quota {
+pub(in crate::http) struct Quota {
     /// Hash order is unrelated to age, so consecutive IDs are a fair sample.
     opened: Mutex<HashSet<SessionId>>,
     /// The position of the next sample. Locked while one is read.
@@ -33,26 +33,26 @@ impl Quota {
         self.opened.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn add(&self, id: SessionId) {
+    pub(in crate::http) fn add(&self, id: SessionId) {
         self.opened().insert(id);
     }
 
-    pub(super) fn remove(&self, id: SessionId) {
+    pub(in crate::http) fn remove(&self, id: SessionId) {
         self.opened().remove(&id);
     }
 
     /// Checks that another session may be opened.
-    pub(super) async fn check(&self, cluster: &Cluster, deadline: Deadline) -> Result<(), Problem> {
+    pub(in crate::http) async fn check(&self, cluster: &Cluster, deadline: Deadline) -> Result<(), Problem> {
         let has_ended =
             |id| async move { Ok(cluster.session_info(id).timeout(deadline.left()).await?.is_none()) };
-        if self.make_room(has_ended).await? {
+        if self.free_capacity(has_ended).await? {
             return Ok(());
         }
         let why = format!("this node has opened {MOST} live sessions: close some, or use another node");
         Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "Overloaded", why))
     }
 
-    async fn make_room<F>(&self, has_ended: impl Fn(SessionId) -> F) -> Result<bool, Error>
+    async fn free_capacity<F>(&self, has_ended: impl Fn(SessionId) -> F) -> Result<bool, Error>
     where
         F: Future<Output = Result<bool, Error>>,
     {
@@ -81,7 +81,7 @@ mod tests {
         let (quota, first) = (Quota::default(), format!("{:032}.0.0", 1).parse::<SessionId>().unwrap());
         let has_ended = |id: SessionId| std::future::ready(Ok(id.n >= live));
         for n in 0..30_000 {
-            if !quota.make_room(has_ended).now_or_never().unwrap().unwrap() {
+            if !quota.free_capacity(has_ended).now_or_never().unwrap().unwrap() {
                 return n;
             }
             quota.add(SessionId { n, ..first });

@@ -7,11 +7,12 @@ use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use paxoskv_core::{Bucket, Cluster, Error, Generation, Key, PrefixEvent, State, Watched};
 
+use crate::http::Served;
 use crate::http::access::{Need, Rights};
-use crate::http::offload::IN_PLACE;
+use crate::http::headers::cluster_id;
+use crate::http::limits::offload::IN_PLACE;
 use crate::http::problem::Problem;
 use crate::http::texts::{Format, Texts, exact};
-use crate::http::{Served, cluster_id};
 use crate::json::ordered::{Json, object, objects};
 use crate::pass::Action;
 
@@ -112,7 +113,7 @@ impl Feed {
                 }
             }
         };
-        let permit = served.room.for_watch(matches!(subject, Subject::Prefix(_)))?;
+        let permit = served.permits.for_watch(matches!(subject, Subject::Prefix(_)))?;
         let events = served.cluster.with_quorum(states).map(move |watched| {
             let _held_by_the_stream = &permit;
             match watched {

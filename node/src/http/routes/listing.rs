@@ -2,7 +2,7 @@
 
 use paxoskv_core::Keys;
 
-use super::{Flag, Time, within};
+use crate::http::{Flag, Time, within};
 
 /// The parameters of every listing.
 #[derive(Clone, Copy)]

@@ -9,13 +9,13 @@ use paxoskv_core::codec::Reader;
 use paxoskv_core::{Keys, Listed};
 use serde::Deserialize;
 
-use super::access::{Need, Rights};
 use super::listing::{Options, stale_member};
 use super::locks::named;
-use super::problem::Problem;
 use super::sessions::TimeoutQuery;
-use super::warning::warn;
-use super::{Flag, MOST_BYTES, Served, Time, body, within};
+use crate::http::access::{Need, Rights};
+use crate::http::headers::warning::warn;
+use crate::http::problem::Problem;
+use crate::http::{Flag, MOST_BYTES, Served, Time, body, within};
 use crate::json::ordered::objects;
 use crate::pass::Action;
 
@@ -56,7 +56,7 @@ pub(super) async fn locks(
     rights: Rights,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let _room = served.room.for_request()?;
+    let _permit = served.permits.for_request()?;
     list(served.cluster.locks(), "locks", &rights, &uri).await
 }
 
@@ -66,7 +66,7 @@ pub(super) async fn elections(
     rights: Rights,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let _room = served.room.for_request()?;
+    let _permit = served.permits.for_request()?;
     list(served.cluster.elections(), "elections", &rights, &uri).await
 }
 
@@ -91,7 +91,7 @@ pub(super) async fn sessions(
 ) -> Result<Response, Problem> {
     let SessionsQuery { bucket, prefix, consistent, local, timeout } = body::query(&uri)?;
     rights.require(Need::Prefix { bucket: &bucket, prefix: &prefix })?;
-    let _room = served.room.for_request()?;
+    let _permit = served.permits.for_request()?;
     let mut sources = Vec::new();
     if rights.require(Need::Claim(Action::Read, &prefix)).is_ok() {
         sources.extend([("lock", served.cluster.locks()), ("election", served.cluster.elections())]);
@@ -161,7 +161,7 @@ pub(super) async fn leader(
 ) -> Result<Response, Problem> {
     let name = named(name, body::query::<LeaderQuery>(&uri)?.name.as_deref());
     rights.require(Need::Claim(Action::Read, &name))?;
-    let _room = served.room.for_request()?;
+    let _permit = served.permits.for_request()?;
     let timeout = within(lenient_timeout(&uri));
     let found = served.cluster.election(&name).leader().timeout(timeout).await?;
     let found = found.ok_or_else(|| Problem::absent(format!("the election {name:?} has no leader")))?;

@@ -13,7 +13,7 @@ static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 const POLICY: &str = "default-src 'self'; frame-ancestors 'none'";
 
 /// The routes share a router with those of an embedding application, so the directory has an unlikely name.
-pub(super) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
+pub(in crate::http) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
     Router::new()
         .route("/", get(async || respond("index.html", index())))
         .route("/page.css", get(async || respond("page.css", file("www/style.css"))))

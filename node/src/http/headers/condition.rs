@@ -5,8 +5,8 @@ use axum::response::Response;
 use headers::{ETag, HeaderMapExt};
 use paxoskv_core::{Found, KeyVersion, SwapId};
 
-use super::problem::Problem;
 use super::warning::warn;
+use crate::http::problem::Problem;
 
 /// The versions that a header names.
 #[derive(Debug, PartialEq, Eq)]
@@ -65,22 +65,26 @@ impl Tags {
 }
 
 /// Whether a request has `If-None-Match: *`.
-pub(super) fn needs_absence(method: &Method, headers: &HeaderMap) -> Result<bool, Problem> {
+pub(in crate::http) fn needs_absence(method: &Method, headers: &HeaderMap) -> Result<bool, Problem> {
     Ok(Tags::of(method, headers, &header::IF_NONE_MATCH)? == Some(Tags::Any))
 }
 
 /// The preconditions of a request for a key.
-pub(super) struct Condition {
+pub(in crate::http) struct Condition {
     if_match: Option<Tags>,
     if_none_match: Option<Tags>,
     /// The parameter of an erase.
     generation: Option<u64>,
     /// Why no state of the key lets the request succeed, if that is so.
-    pub(super) never: Option<&'static str>,
+    pub(in crate::http) never: Option<&'static str>,
 }
 
 impl Condition {
-    pub(super) fn of(method: &Method, headers: &HeaderMap, generation: Option<u64>) -> Result<Self, Problem> {
+    pub(in crate::http) fn of(
+        method: &Method,
+        headers: &HeaderMap,
+        generation: Option<u64>,
+    ) -> Result<Self, Problem> {
         let if_match = Tags::of(method, headers, &header::IF_MATCH)?;
         let if_none_match = Tags::of(method, headers, &header::IF_NONE_MATCH)?;
         let condition = Self { if_match, if_none_match, generation, never: None };
@@ -108,36 +112,36 @@ impl Condition {
         })
     }
 
-    pub(super) fn is_given(&self) -> bool {
+    pub(in crate::http) fn is_given(&self) -> bool {
         self.if_match.is_some() || self.if_none_match.is_some()
     }
 
-    pub(super) fn needs_value(&self) -> bool {
+    pub(in crate::http) fn needs_value(&self) -> bool {
         self.if_match.is_some()
     }
 
-    pub(super) fn needs_absence(&self) -> bool {
+    pub(in crate::http) fn needs_absence(&self) -> bool {
         self.if_none_match == Some(Tags::Any)
     }
 
-    pub(super) fn ignores_revisions(&self) -> bool {
+    pub(in crate::http) fn ignores_revisions(&self) -> bool {
         self.if_match == Some(Tags::Any) && self.if_none_match.is_none()
     }
 
     /// Whether `If-Match` holds.
-    pub(super) fn matches(&self, version: KeyVersion) -> bool {
+    pub(in crate::http) fn matches(&self, version: KeyVersion) -> bool {
         self.if_match.as_ref().is_none_or(|tags| tags.has(version))
     }
 
     /// Whether all preconditions hold.
-    pub(super) fn accepts(&self, version: KeyVersion) -> bool {
+    pub(in crate::http) fn accepts(&self, version: KeyVersion) -> bool {
         self.matches(version)
             && !self.if_none_match.as_ref().is_some_and(|tags| tags.has(version))
             && self.generation.is_none_or(|only| only == version.generation.0)
     }
 
     /// The version in `If-Match`, if there is exactly one.
-    pub(super) fn only(&self) -> Option<KeyVersion> {
+    pub(in crate::http) fn only(&self) -> Option<KeyVersion> {
         match &self.if_match {
             Some(Tags::OneOf(versions)) if versions.len() == 1 => versions.first().copied(),
             _ => None,
@@ -146,18 +150,18 @@ impl Condition {
 }
 
 /// The header that identifies a conditional write across its repeats.
-pub(super) const SWAP_ID: HeaderName = HeaderName::from_static("paxoskv-swap-id");
+pub(in crate::http) const SWAP_ID: HeaderName = HeaderName::from_static("paxoskv-swap-id");
 
 /// Which attempt at a conditional write a request is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Attempt {
+pub(in crate::http) enum Attempt {
     Unidentified,
     First(SwapId),
     Retry(SwapId),
 }
 
 impl Attempt {
-    pub(super) fn of(headers: &HeaderMap, condition: &Condition) -> Result<Self, Problem> {
+    pub(in crate::http) fn of(headers: &HeaderMap, condition: &Condition) -> Result<Self, Problem> {
         let Some(text) = joined(headers, &SWAP_ID) else { return Ok(Self::Unidentified) };
         let attempt = match text.split_once(';') {
             None => text.parse().ok().map(Self::First),
@@ -188,7 +192,7 @@ fn tag(version: KeyVersion) -> Option<ETag> {
 }
 
 /// Adds an `ETag` if the entry is mutable.
-pub(super) fn tagged(mut response: Response, found: &Found) -> Response {
+pub(in crate::http) fn tagged(mut response: Response, found: &Found) -> Response {
     if found.revision().is_some()
         && let Some(tag) = tag(found.version())
     {

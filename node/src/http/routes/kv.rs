@@ -8,14 +8,13 @@ use paxoskv_core::codec::{Hex, Reader};
 use paxoskv_core::{Counters, Error, Generation, Key, Listed, SessionId};
 use serde::Deserialize;
 
-use super::access::{Need, Rights};
-use super::body;
-use super::condition::{Attempt, Condition, tagged};
 use super::listing::{Options, stale_member};
-use super::problem::Problem;
 use super::swap::Conditional;
-use super::warning::{clamp, warn};
-use super::{Deadline, Flag, MOST_BYTES, Served, Time, within};
+use crate::http::access::{Need, Rights};
+use crate::http::headers::condition::{Attempt, Condition, tagged};
+use crate::http::headers::warning::{clamp, warn};
+use crate::http::problem::Problem;
+use crate::http::{Deadline, Flag, MOST_BYTES, Served, Time, body, within};
 use crate::json::ordered::{object, objects};
 use crate::pass::Action;
 
@@ -72,9 +71,9 @@ pub(super) async fn put(
     let query: PutQuery = body::query(request.uri())?;
     let (head, body) = request.into_parts();
     let key = rights.key(Action::Write, &query.bucket, &name)?;
-    let (bytes, _reserved) = served.room.upload(served.uploads.receive(head.version, body)).await?;
+    let (bytes, _reserved) = served.permits.upload(served.uploads.receive(head.version, body)).await?;
     let value = body::value(&head.headers, bytes).await?;
-    let _room = served.room.for_write()?;
+    let _permit = served.permits.for_write()?;
     let (cluster, bucket) = (&served.cluster, &query.bucket);
     let condition = Condition::of(&head.method, &head.headers, None)?;
     let attempt = Attempt::of(&head.headers, &condition)?;
@@ -143,14 +142,14 @@ pub(super) async fn get(
     let query: GetQuery = body::query(&head.uri)?;
     let condition = Condition::of(&head.method, &head.headers, None)?;
     let key = rights.key(Action::Read, &query.bucket, &name)?;
-    let reading = served.room.for_request()?;
+    let reading = served.permits.for_request()?;
     let get = |within| served.cluster.get(key.clone()).bucket(&query.bucket).timeout(within);
     let now = get(within(query.timeout));
     let mut found = if query.local.0 { now.local() } else { now }.await?;
     drop(reading);
     // The `wait` period starts only once the key is known to be vacant.
     if let (None, Some(wait)) = (&found, query.wait) {
-        let _room = served.room.for_waiter()?;
+        let _permit = served.permits.for_waiter()?;
         found = match get(wait.at_most_longest("wait")).wait().await {
             Err(Error::Timeout { .. }) => None,
             found => found?,
@@ -189,7 +188,7 @@ pub(super) async fn delete(
 ) -> Result<Response, Problem> {
     let query: DeleteQuery = body::query(request.uri())?;
     let key = rights.key(Action::Write, &query.bucket, &name)?;
-    let _room = served.room.for_write()?;
+    let _permit = served.permits.for_write()?;
     let condition = Condition::of(request.method(), request.headers(), query.generation)?;
     let attempt = Attempt::of(request.headers(), &condition)?;
     if condition.is_given() {
@@ -228,7 +227,7 @@ pub(super) async fn keys(
 ) -> Result<Response, Problem> {
     let query: KeysQuery = body::query(&uri)?;
     rights.require(Need::Prefix { bucket: &query.bucket, prefix: &query.prefix })?;
-    let _room = served.room.for_request()?;
+    let _permit = served.permits.for_request()?;
     let limit = clamp("limit", query.limit.unwrap_or(PAGE), 1, PAGE);
     let options = Options { consistent: query.consistent, local: query.local, timeout: query.timeout };
     let mut keys = options.apply(served.cluster.keys(&query.prefix).bucket(&query.bucket));

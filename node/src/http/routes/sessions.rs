@@ -11,12 +11,13 @@ use paxoskv_core::recipes::delegated::close_session;
 use paxoskv_core::{Error, SessionId};
 use serde::Deserialize;
 
-use super::access::{Need, Rights};
 use super::keep_alive::EVENTS;
 use super::label::{Label, authorise};
-use super::problem::Problem;
-use super::warning::clamp;
-use super::{Deadline, Flag, Served, Time, accept, body};
+use crate::http::access::{Need, Rights};
+use crate::http::headers::accept;
+use crate::http::headers::warning::clamp;
+use crate::http::problem::Problem;
+use crate::http::{Deadline, Flag, Served, Time, body};
 use crate::json::ordered::object;
 
 /// The default, minimum and maximum TTL.
@@ -98,7 +99,7 @@ pub(super) async fn open(
 ) -> Result<Response, Problem> {
     let query = HoldQuery::of_post(request.uri())?;
     rights.require(Need::Sessions)?;
-    let _room = served.room.for_write()?;
+    let _permit = served.permits.for_write()?;
     // `wait=0s` means "do not queue" on the other routes, and opening needs a round of consensus.
     let wait = query.wait.map(|Time(wait)| Time(clamp("wait", wait, SHORTEST, LONGEST)));
     let (ttl, deadline) = (query.ttl(), Deadline::after(wait));
@@ -122,7 +123,7 @@ pub(super) async fn renew(
     if !id.has_ttl() {
         return Err(gone());
     }
-    let _room = served.room.for_holder()?;
+    let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;
     match served.cluster.renew_session(id).timeout(deadline.left()).await {
         Err(Error::LeaseEnded) => Err(gone()),
@@ -143,7 +144,7 @@ pub(super) async fn close(
     if !id.has_ttl() {
         return Err(gone());
     }
-    let _room = served.room.for_holder()?;
+    let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, &rights, deadline, gone).await?;
     if !close_session(&served.cluster, id, deadline.left()).await.map_err(Problem::of_change)? {
         return Err(gone());

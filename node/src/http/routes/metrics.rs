@@ -17,16 +17,16 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
 
-use super::Served;
-use super::access::{Need, Rights};
-use super::problem::Problem;
 use super::status::current;
 use super::trouble::Trouble;
+use crate::http::Served;
+use crate::http::access::{Need, Rights};
+use crate::http::problem::Problem;
 
 type Labels = Vec<(&'static str, String)>;
 
 /// The node's metrics. HTTP metrics are updated on each request, and the others on each scrape.
-pub(super) struct Metrics {
+pub(in crate::http) struct Metrics {
     registry: Registry,
     requests: Family<Labels, Counter>,
     seconds: Family<Labels, Histogram, fn() -> Histogram>,
@@ -182,7 +182,7 @@ fn set(counter: &Counter, to: u64) {
 
 impl Metrics {
     /// Registers all metrics. `links` has the counters of each transport.
-    pub(super) fn new(links: Vec<Arc<Outstanding>>, trouble: Trouble) -> Self {
+    pub(in crate::http) fn new(links: Vec<Arc<Outstanding>>, trouble: Trouble) -> Self {
         let mut registry = Registry::with_prefix("paxoskv");
         registry.register_collector(Box::new(trouble));
         let mut gauge = |name, help| gauge(&mut registry, name, help);
@@ -217,7 +217,13 @@ impl Metrics {
     }
 
     /// Records a request's status and latency, labelled by route pattern rather than by path.
-    pub(super) fn count(&self, method: &'static str, route: &str, status: StatusCode, latency: Duration) {
+    pub(in crate::http) fn count(
+        &self,
+        method: &'static str,
+        route: &str,
+        status: StatusCode,
+        latency: Duration,
+    ) {
         let mut all = self.series.lock().unwrap_or_else(PoisonError::into_inner);
         let known =
             all.iter().position(|one| one.status == status && one.method == method && one.route == route);
@@ -240,7 +246,7 @@ fn histogram() -> Histogram {
 }
 
 /// Clients can invent methods, and each new label value would stay in memory for ever.
-pub(super) fn label(method: &Method) -> &'static str {
+pub(in crate::http) fn label(method: &Method) -> &'static str {
     ["GET", "PUT", "POST", "DELETE", "HEAD"].into_iter().find(|known| method == known).unwrap_or("other")
 }
 
@@ -258,7 +264,7 @@ pub(super) async fn show(State(served): State<Served>, rights: Rights) -> Result
     metrics.core.set(&served.cluster.counters());
     metrics.links.update();
     metrics.memory.set(memory().unwrap_or(0));
-    metrics.watchers.set(served.room.watchers() as i64);
+    metrics.watchers.set(served.permits.watchers() as i64);
     let mut text = String::new();
     encode(&mut text, &metrics.registry).map_err(|error| Problem::invalid(error.to_string()))?;
     let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";

@@ -11,11 +11,11 @@ use tokio::sync::oneshot;
 const BUDGET: usize = 1 << 20;
 
 /// What a system call counts as, in bytes.
-pub(super) const WRITE: usize = 16 << 10;
+pub(in crate::http) const WRITE: usize = 16 << 10;
 
 /// A queue without permits, which a client that is no longer polled could keep from others.
 #[derive(Default)]
-pub(super) struct Pacer(Mutex<Turn>);
+pub(in crate::http) struct Pacer(Mutex<Turn>);
 
 #[derive(Default)]
 struct Turn {
@@ -26,7 +26,7 @@ struct Turn {
 
 impl Pacer {
     /// Waits for a turn in which to send this many bytes.
-    pub(super) async fn admit(self: &Arc<Self>, bytes: usize) {
+    pub(in crate::http) async fn admit(self: &Arc<Self>, bytes: usize) {
         let admitted = {
             let mut turn = self.turn();
             if turn.spent < BUDGET {

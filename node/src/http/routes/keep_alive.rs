@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use futures::{StreamExt, stream};
 use tokio::time::timeout;
 
-use super::problem::Problem;
+use crate::http::problem::Problem;
 use crate::json::ordered::Json;
 use crate::pass::BadPass;
 

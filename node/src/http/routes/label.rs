@@ -3,9 +3,9 @@
 use paxoskv_core::{Cluster, SessionId};
 use serde::{Deserialize, Serialize};
 
-use super::Deadline;
-use super::access::{Need, Rights};
-use super::problem::Problem;
+use crate::http::Deadline;
+use crate::http::access::{Need, Rights};
+use crate::http::problem::Problem;
 use crate::pass::Pass;
 
 /// The scope of the opening request's pass, without its signature. Labels are stored and read by other releases, so

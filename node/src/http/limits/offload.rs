@@ -2,16 +2,19 @@
 
 use tokio::sync::Semaphore;
 
-use super::warning;
+use crate::http::headers::warning;
 
 /// The most bytes that are converted in place. A hand-off would cost more than it saves.
-pub(super) const IN_PLACE: usize = 4 << 10;
+pub(in crate::http) const IN_PLACE: usize = 4 << 10;
 
 /// One conversion runs at a time, because a JSON tree can be 70 times as large as its CBOR.
 static WORKER: Semaphore = Semaphore::const_new(1);
 
 /// Runs `work`, whose input has this many bytes. The caller must keep polling or drop the result, or others would wait.
-pub(super) async fn run<T: Send + 'static>(bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
+pub(in crate::http) async fn run<T: Send + 'static>(
+    bytes: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> T {
     if bytes <= IN_PLACE {
         return work();
     }
