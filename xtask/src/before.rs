@@ -6,10 +6,10 @@ use std::process::Command;
 use std::time::SystemTime;
 
 use crate::files::failed;
+use crate::package;
 use crate::run::{cargo_command, command, git, root, run, target};
 use crate::setup;
 use crate::tools::WASM_BINDGEN;
-use crate::web;
 
 /// The previous release. It speaks protocol versions 6 to 9.
 pub const PREVIOUS: &str = "25931697f6e0ccef0da38e564555bdcaf69abf68";
@@ -95,9 +95,9 @@ pub(crate) fn package_from(source: &Path, package: &Path, entry: &str) -> Result
     let unoptimised =
         ["core", "web"].map(|name| format!("--config=profile.web.package.paxoskv-{name}.opt-level=0"));
     let arguments = ["--no-default-features", "--features", entry, &unoptimised[0], &unoptimised[1]];
-    web::compile_in(source, &arguments, &[], &made)?;
-    web::copy_all(&source.join("web/js"), package)?;
-    web::lay_out_glue(&made, &package.join(entry))
+    package::compile_in(source, &arguments, &[], &made)?;
+    package::copy_all(&source.join("web/js"), package)?;
+    package::lay_out_glue(&made, &package.join(entry))
 }
 
 /// Cargo also reads the configuration of the enclosing project, and would join the compiler flags of both.

@@ -3,7 +3,7 @@
 use crate::needs::Need::{Root, Tools};
 use crate::run::{all_errors, cargo, cargo_command, command, run, target};
 use crate::tools::{BROWSERS, IP, NFT, NODE, OPENSSL, PROTOC};
-use crate::{needs, setup, web};
+use crate::{needs, package, setup};
 
 /// Measures: `browser` tabs of real headless browsers, and whatever else `args` say, which `--help` explains.
 ///
@@ -28,7 +28,7 @@ pub fn bench(args: &[String]) -> Result<(), String> {
 /// The nodes run in browsers, so only the package needs an optimised build.
 fn devices(args: &[String]) -> Result<(), String> {
     all_errors(needs::provide(&[&[Root, Tools(BROWSERS), Tools(&[IP, NFT, NODE, OPENSSL])]]))?;
-    web::build()?;
+    package::build()?;
     cargo(&["build", "--locked", "--workspace", "--profile=test", "--bin=paxoskv", "--bin=paxoskv-bench"])?;
     run(command(target().join("debug/paxoskv-bench")).args(args))
 }
@@ -36,6 +36,6 @@ fn devices(args: &[String]) -> Result<(), String> {
 /// What tabs of real browsers do in a second.
 fn browser() -> Result<(), String> {
     setup::tools(BROWSERS)?;
-    web::build()?;
+    package::build()?;
     cargo(&["run", "--locked", "-q", "-p", "paxoskv-browsers"])
 }

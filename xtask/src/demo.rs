@@ -7,7 +7,7 @@ use std::process::Command;
 use clap::Args;
 
 use crate::run::{cargo, target};
-use crate::{certificate, web};
+use crate::{certificate, package};
 
 /// The same build as `cargo demo`, which compiles fastest.
 const BUILD: &str = "build --locked --profile demo --package paxoskv --no-default-features --features cli";
@@ -38,7 +38,7 @@ pub struct Options {
 ///
 /// A build failed, or the port or the certificate cannot be used.
 pub fn build_and_serve(options: Options) -> Result<(), String> {
-    let Some(port) = options.serve else { return web::build() };
+    let Some(port) = options.serve else { return package::build() };
     let mut tls = options.tls_cert.zip(options.tls_key);
     let host = if options.https || tls.is_some() { "0.0.0.0" } else { "127.0.0.1" };
     // Report mistakes before the builds, which take minutes.
@@ -48,7 +48,7 @@ pub fn build_and_serve(options: Options) -> Result<(), String> {
         file.metadata().map_err(|e| format!("{}: {e}", file.display()))?;
     }
     if options.prebuilt.is_none() {
-        web::build()?;
+        package::build()?;
         cargo(&BUILD.split(' ').collect::<Vec<_>>())?;
     }
     if options.https && tls.is_none() {
@@ -57,7 +57,7 @@ pub fn build_and_serve(options: Options) -> Result<(), String> {
         tls = Some((chain, key));
     }
     let mut relay = Command::new(options.prebuilt.unwrap_or_else(|| target().join("demo/paxoskv")));
-    relay.args(["relay", "--listen", &format!("{host}:{port}"), "--web"]).arg(web::folder());
+    relay.args(["relay", "--listen", &format!("{host}:{port}"), "--web"]).arg(package::folder());
     // The terminal may have these set for nodes.
     for name in ["ALLOW_ORIGIN", "CONFIG", "TLS_CERT", "TLS_KEY"] {
         relay.env_remove(format!("PAXOSKV_{name}"));

@@ -5,9 +5,10 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use xtask::parts::{self, Build};
+use xtask::releases::{self, dist, windows};
 use xtask::run::cargo;
 use xtask::summary::Summary;
-use xtask::{before, bench, check, demo, dist, fuzz, release, setup, structure, windows};
+use xtask::{before, bench, checks, demo, fuzz, setup, structure};
 
 /// PaxosKV's own commands.
 #[derive(Parser)]
@@ -98,10 +99,10 @@ enum Task {
 fn main() -> ExitCode {
     let done = match Args::parse().task {
         Task::Test(options) => return report(parts::test(&options)),
-        Task::Check { checks } => return report(check::check(&checks)),
-        Task::Advisories => check::advisories(),
+        Task::Check { checks } => return report(checks::check(&checks)),
+        Task::Advisories => checks::advisories(),
         Task::Build { build } => build.run(),
-        Task::Release => release::check(),
+        Task::Release => releases::check(),
         Task::Dist { artifacts } => dist::build(&artifacts),
         Task::Windows => windows::check(),
         Task::Structure { crates } if crates.is_empty() => structure::check_all(),

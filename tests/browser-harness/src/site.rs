@@ -50,7 +50,7 @@ impl Site {
     #[track_caller]
     pub fn bundled() -> Self {
         static BUNDLES: LazyLock<[Vec<u8>; 3]> = LazyLock::new(|| ENTRIES.map(|(_, entry)| bundle(entry)));
-        let (folder, package) = (Self::files(), xtask::web::folder().join("pkg"));
+        let (folder, package) = (Self::files(), xtask::package::folder().join("pkg"));
         for ((page, entry), bundle) in ENTRIES.iter().zip(&*BUNDLES) {
             let directory = folder.path().join("bundled").join(entry);
             std::fs::create_dir(&directory).unwrap();
@@ -68,7 +68,7 @@ impl Site {
 
     #[track_caller]
     fn files() -> TempDir {
-        let package = xtask::web::folder().join("pkg");
+        let package = xtask::package::folder().join("pkg");
         assert!(package.join("paxoskv.js").exists(), "there is no package: `cargo xtask web` builds it");
         let folder = TempDir::new().unwrap();
         std::fs::write(folder.path().join("worker.js"), include_str!("worker.js")).unwrap();
@@ -94,11 +94,11 @@ impl Site {
         let react = folder.path().join("react");
         std::fs::create_dir(&react).unwrap();
         std::fs::write(react.join("index.html"), include_str!("react.html")).unwrap();
-        for file in [xtask::web::examples().join("leader.js"), package.join("paxoskv_bg.wasm")] {
+        for file in [xtask::package::examples().join("leader.js"), package.join("paxoskv_bg.wasm")] {
             std::os::unix::fs::symlink(&file, react.join(file.file_name().unwrap())).unwrap();
         }
         std::os::unix::fs::symlink(package, folder.path().join("pkg")).unwrap();
-        std::os::unix::fs::symlink(xtask::web::folder().join("www"), folder.path().join("www")).unwrap();
+        std::os::unix::fs::symlink(xtask::package::folder().join("www"), folder.path().join("www")).unwrap();
         let rust = xtask::run::root().join(xtask::rust_tabs::CLIENT);
         std::os::unix::fs::symlink(rust, folder.path().join("rust")).unwrap();
         folder
@@ -174,7 +174,7 @@ impl Site {
 }
 
 fn bundle(entry: &str) -> Vec<u8> {
-    let web = xtask::web::folder();
+    let web = xtask::package::folder();
     let mut esbuild = Command::new(web.join("node_modules/.bin/esbuild"));
     esbuild.arg(web.join("pkg").join(entry).join("paxoskv.js")).args(["--bundle", "--format=esm"]);
     let output = esbuild.output().expect("`cargo xtask web` installs esbuild");

@@ -3,7 +3,7 @@
 // Node, Deno and Bun wait for the peer's close frame, which keeps the process alive. Node's WebSocket has no method to
 // drop the connection, but its diagnostics channels reveal the TCP socket.
 //
-// `xtask/src/web.rs` copies this module into the generated bindings, so it must not import anything.
+// `xtask/src/package/mod.rs` copies this module into the generated bindings, so it must not import anything.
 
 /** @typedef {{ localPort: number, destroy(): void }} TcpSocket */
 

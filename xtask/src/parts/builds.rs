@@ -9,7 +9,7 @@ use clap::ValueEnum;
 
 use super::wasm;
 use crate::run::{command, output, run_captured, took};
-use crate::{before, check, consumer, fuzz, later, rust_tabs, web};
+use crate::{before, checks, consumer, fuzz, later, package, rust_tabs};
 
 /// A build, in the order in which the parts need them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -51,7 +51,7 @@ impl Build {
             Self::Previous => before::program(before::PREVIOUS).map(drop),
             Self::BeforeSwaps => before::program(before::BEFORE_SWAPS).map(drop),
             Self::PackageBeforeSwaps => before::package(before::BEFORE_SWAPS),
-            Self::Package => web::assemble(),
+            Self::Package => package::assemble(),
             Self::WasmTests => wasm::build(),
             Self::OtherPackages => before::package(before::PREVIOUS).and_then(|()| later::package()),
             Self::BeforeQueue => before::package(before::BEFORE_QUEUE),
@@ -59,7 +59,7 @@ impl Build {
             Self::RustTabs => rust_tabs::build(),
             Self::Consumer => consumer::build(),
             Self::Fuzz => fuzz::build(None).map(drop),
-            Self::Lints => check::lints(),
+            Self::Lints => checks::lints(),
         }
     }
 

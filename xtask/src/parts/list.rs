@@ -6,12 +6,13 @@ use super::{previous, wasm};
 use crate::before::{BEFORE_QUEUE, BEFORE_SWAPS, PREVIOUS};
 use crate::binaries::Binary;
 use crate::needs::Need::{self, Commit, Root, Tools, Wasm};
+use crate::releases::{dist, semver};
 use crate::tools::{
     BROWSERS, COTURN, CURL, CXX, IP, KUBERNETES_VALIDATE, MUSL_GCC, NFT, NGINX, NODE, NPM, OPENSSL,
     PROMETHEUS, PROTOC, PYTHON, READELF, SCHEMATHESIS, SEMVER_CHECKS, SYSTEMD_ANALYZE, VALGRIND,
     WASM_BINDGEN, WASM_PACK, WASM_TEST_RUNNER, WEBKIT,
 };
-use crate::{check, consumer, dist, fuzz, semver, web};
+use crate::{checks, consumer, fuzz, package};
 
 /// The native test binaries that a part runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +58,7 @@ const BINDGEN: Need = Tools(&[WASM_BINDGEN, WASM_TEST_RUNNER]);
 const PAGES: Need = Tools(&[NODE, NPM, CURL, NGINX, OPENSSL, PYTHON]);
 
 /// With `--check`, the first part. Later parts write files that these checks would read.
-pub(super) const SOURCES: Part = Part::new("check/sources", Binaries::None, |_| check::sources());
+pub(super) const SOURCES: Part = Part::new("check/sources", Binaries::None, |_| checks::sources());
 
 /// With `--check`, the last part.
 pub(super) const LINTS: Part = Part::new("check/lints", Binaries::None, |_| Ok(())).after(&[Build::Lints]);
@@ -108,7 +109,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("network/counters", Binaries::One(NETWORK), native::counters)
         .needs(&[Root, NAMESPACES, Wasm, BINDGEN, Tools(&[NODE, NGINX])])
         .after(&[Build::Package]),
-    Part::new("browser/sizes", Binaries::None, |_| web::check_sizes())
+    Part::new("browser/sizes", Binaries::None, |_| package::check_sizes())
         .needs(&[Wasm, BINDGEN, Tools(&[NODE, NPM])])
         .after(&[Build::Package]),
     Part::new("browser/tabs", Binaries::One(BROWSER), native::tabs)
@@ -210,7 +211,7 @@ pub(super) const PARTS: &[Part] = &[
     Part::new("previous/crates", Binaries::None, |_| semver::check())
         .needs(&[Wasm, Tools(&[SEMVER_CHECKS]), Commit(PREVIOUS)])
         .long(),
-    Part::new("native/more-lints", Binaries::None, |_| check::more_lints())
+    Part::new("native/more-lints", Binaries::None, |_| checks::more_lints())
         .needs(&[Wasm, Tools(&[PROTOC])])
         .long(),
 ];

@@ -5,7 +5,7 @@ use std::process::Command;
 use super::slow_tabs::{SLOW, SLOW_DEVICES};
 use crate::binaries::{self, Binary, Kind};
 use crate::run::{all_errors, both, cargo_command, cargo_for_tests, command, root, run, run_all, rust_files};
-use crate::{before, tools, web};
+use crate::{before, package, tools};
 
 /// The test binary whose tests start processes of `paxoskv`. It has one module per subject, in groups.
 pub(super) const CLUSTER: &str = "cluster";
@@ -166,7 +166,7 @@ pub(super) fn counters(binaries: &[Binary]) -> Result<(), String> {
 
 /// Chromium and Firefox. The tests that mostly wait run beside the others.
 pub(super) fn tabs(binaries: &[Binary]) -> Result<(), String> {
-    let examples = web::examples_of_package();
+    let examples = package::examples_of_package();
     let (mut waiting, mut others) = (test(binaries, BROWSER)?, test(binaries, BROWSER)?);
     let threads = std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2));
     waiting.args([HANGING, "--skip", WEBKIT, "--format=terse"]);
@@ -240,7 +240,7 @@ pub(super) fn before_queue(binaries: &[Binary]) -> Result<(), String> {
 }
 
 pub(super) fn webkit(binaries: &[Binary]) -> Result<(), String> {
-    web::examples_of_package()?;
+    package::examples_of_package()?;
     run(test(binaries, BROWSER)?.arg(WEBKIT))
 }
 

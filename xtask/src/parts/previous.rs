@@ -11,9 +11,9 @@ use super::wasm;
 use crate::before::{self, PREVIOUS, SCRIPTS_VARIABLE};
 use crate::binaries::Binary;
 use crate::files::{empty_directory, read};
+use crate::package;
 use crate::run::{command, root, run};
 use crate::tools::NPM;
-use crate::web;
 
 /// What the release's tree gets from today's: the product, and the installed tools.
 const LINKED: &[&str] = &[
@@ -76,12 +76,12 @@ fn released_tests(binary: &str, module: &str) -> Result<Vec<String>, String> {
 }
 
 pub(super) fn types(_: &[Binary]) -> Result<(), String> {
-    web::install_examples()?;
+    package::install_examples()?;
     run(command(NPM.need()?).args(["run", "check"]).current_dir(tree()?.join("web/examples/typescript")))
 }
 
 pub(super) fn under_node(binaries: &[Binary]) -> Result<(), String> {
-    web::install_examples()?;
+    package::install_examples()?;
     run(test(binaries, BROWSER)?.arg("node_tests_pass"))
 }
 

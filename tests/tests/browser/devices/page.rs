@@ -11,7 +11,7 @@ use crate::demo::page::{cell, put};
 
 /// Loads a library of `web/package.json` into the page.
 fn load(tab: &Tab, file: &str) {
-    let source = fs::read_to_string(xtask::web::folder().join("node_modules").join(file));
+    let source = fs::read_to_string(xtask::package::folder().join("node_modules").join(file));
     let source = source.expect("`npm --prefix web ci` installs this library");
     tab.run_with("(0, eval)(given)", json!(source));
 }
@@ -219,7 +219,7 @@ fn explains_bad_links_and_missing_servers() {
     }
     assert_accessible(&device);
 
-    let web = xtask::web::folder();
+    let web = xtask::package::folder();
     let plain = ["relay", "--listen", "0.0.0.0:8000", "--web", web.to_str().unwrap()];
     let servers = [SERVER, device.machine].map(|machine| lab.network.start(machine, &plain));
     for server in &servers {

@@ -1,5 +1,8 @@
 //! The npm package: `web/pkg`.
 
+mod wasm_opt;
+mod workerd;
+
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -12,7 +15,6 @@ use crate::files::failed;
 use crate::run::{cargo_command, command, output, root, run, target};
 use crate::setup::{self, WASM};
 use crate::tools::{NODE, NPM, WASM_BINDGEN};
-use crate::{wasm_opt, workerd};
 
 /// A build of the crate: an entry of the package, with a folder of its own.
 struct Build {

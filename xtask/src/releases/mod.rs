@@ -1,10 +1,13 @@
-//! Checks before a release that take too long for CI.
+//! The files of a release, and the checks before one that take too long for CI.
 
-use crate::check::PUBLIC;
+pub mod dist;
+pub(crate) mod semver;
+pub mod windows;
+
+use crate::checks::PUBLIC;
 use crate::run::{cargo, cargo_command, command, run};
 use crate::setup::{self, WASM};
 use crate::tools::CARGO_HACK;
-use crate::{dist, windows};
 
 /// macOS, for which there is no C compiler here.
 const MACOS: &str = "aarch64-apple-darwin";

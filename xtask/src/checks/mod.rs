@@ -1,8 +1,10 @@
 //! What CI checks beside the tests.
 
-use crate::docs;
+pub mod docs;
+pub mod javascript;
+pub mod versions;
+
 use crate::fuzz;
-use crate::javascript;
 use crate::needs::{self, Need};
 use crate::run::{all_errors, cargo, cargo_command, command, run};
 use crate::rust_tabs;
@@ -10,7 +12,6 @@ use crate::setup::{self, WASI, WASM};
 use crate::structure;
 use crate::summary::Summary;
 use crate::tools::{ACTIONLINT, CARGO_DENY, NODE, NPM};
-use crate::versions;
 
 /// The crates that others can depend on.
 pub(crate) const PUBLIC: [&str; 7] = [

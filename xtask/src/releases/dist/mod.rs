@@ -9,11 +9,11 @@ use std::path::Path;
 use clap::ValueEnum;
 use sha2::{Digest, Sha256};
 
-use crate::check::{self, PUBLIC};
+use crate::checks::{self, PUBLIC};
 use crate::files::{copy, empty_directory, failed, write};
 use crate::run::{command, run, target};
 use crate::tools::{NODE, NPM};
-use crate::{setup, web};
+use crate::{package, setup};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -49,7 +49,7 @@ pub fn build(artifacts: &[Artifact]) -> Result<(), String> {
 }
 
 fn crates(directory: &Path) -> Result<(), String> {
-    check::packages()?;
+    checks::packages()?;
     PUBLIC.iter().chain(&["paxoskv-web"]).try_for_each(|name| {
         let file = format!("{name}-{VERSION}.crate");
         copy(&target().join("package").join(&file), &directory.join(&file))
@@ -58,7 +58,7 @@ fn crates(directory: &Path) -> Result<(), String> {
 
 fn npm(directory: &Path) -> Result<(), String> {
     setup::tools(&[NODE, NPM])?;
-    web::build()?;
+    package::build()?;
     run(command(NPM.need()?)
         .args(["pack", "./web/pkg", "--loglevel=warn", "--pack-destination"])
         .arg(directory))

@@ -30,7 +30,7 @@ pub(crate) fn bundle(package: &Path) -> Result<(), String> {
 }
 
 fn factory(module: &str) -> Result<String, String> {
-    let unknown = |what: &str| format!("ws/glue.js has {what}: update xtask/src/workerd.rs");
+    let unknown = |what: &str| format!("ws/glue.js has {what}: update xtask/src/package/workerd.rs");
     let (module, _) = module.split_once(LOADER).ok_or_else(|| unknown("no loader"))?;
     let (mut body, mut names) = (Vec::new(), Vec::new());
     for line in module.lines().filter(|line| !line.contains("@ts-self-types")) {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value as Json, json};
 
 use crate::before::{self, PREVIOUS};
-use crate::check::PUBLIC;
+use crate::checks::PUBLIC;
 use crate::files::{failed, read, write};
 use crate::run::{cargo_command, command, root, run, run_all, target};
 use crate::setup::WASM;

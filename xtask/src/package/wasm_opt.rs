@@ -23,7 +23,7 @@ const OPTIONS: &[&str] = &[
     "--strip-target-features",
 ];
 
-const LOCK_FILE: &str = include_str!("../../web/package-lock.json");
+const LOCK_FILE: &str = include_str!("../../../web/package-lock.json");
 
 /// Whether Node.js and npm are installed, which `wasm-opt` needs.
 pub(crate) fn is_available() -> bool {
