@@ -235,12 +235,6 @@ impl Node {
         Ok(Call::new(if wait { get.wait() } else { get }))
     }
 
-    /// Resolves to what this node last knew of a key that it has written, or to `undefined`.
-    #[wasm_bindgen(js_name = lastWritten)]
-    pub fn last_written(&self, bucket: &str, key: &[u8]) -> Result<Call, Thrown> {
-        Ok(Call::new(self.cluster.get(Key::from_cbor(key)?).bucket(bucket).last_written()))
-    }
-
     /// Erases a key's entry.
     pub fn erase(&self, bucket: &str, key: &[u8], timeout: f64) -> Result<Call, Thrown> {
         Ok(Call::new(self.cluster.erase(Key::from_cbor(key)?).bucket(bucket).timeout(duration(timeout))))
@@ -261,7 +255,6 @@ impl Node {
     }
 
     /// Replaces the value of a mutable key if it has this version. Resolves to `undefined` if the key is vacant.
-    #[allow(clippy::too_many_arguments)] // an object would need code to decode it
     pub fn swap(
         &self,
         bucket: &str,
@@ -270,10 +263,9 @@ impl Node {
         revision: f64,
         value: Vec<u8>,
         timeout: f64,
-        is_guess: bool,
     ) -> Result<Call, Thrown> {
         let (key, value) = (Key::from_cbor(key)?, Value::from_cbor(value)?);
-        let swap = self.cluster.swap(key, version(generation, revision), value).guessed(is_guess);
+        let swap = self.cluster.swap(key, version(generation, revision), value);
         Ok(Call::new(swap.bucket(bucket).timeout(duration(timeout))))
     }
 

@@ -73,7 +73,7 @@ pub(crate) async fn release_opener(call: &Call, session: SessionId) -> Result<()
         if state.version().revision > 0 && has_further_claims(call, session).await? {
             break;
         }
-        match call.swap(session.state_key(), state.version(), SessionInfo::closed(), false).await {
+        match call.swap(session.state_key(), state.version(), SessionInfo::closed()).await {
             Ok(Some(chosen)) if chosen.won() => return call.end(session.lease()).await,
             Ok(_) | Err(Error::LeaseEnded) => {}
             Err(error) => return Err(error),

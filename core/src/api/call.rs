@@ -9,7 +9,6 @@ use tracing::{Instrument, Span, debug, debug_span};
 
 use super::Cluster;
 use super::found::{Chosen, Found, State};
-use super::known::Known;
 use super::lanes::Lane;
 use crate::driver::{Command, Deadline};
 use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, SwapId, Value};
@@ -142,11 +141,7 @@ impl Call {
         #[cfg(feature = "admission")]
         let _permit = super::admission::admit(shared, &op, self.due).await?;
         let id = match &op {
-            Op::Put { id, .. }
-            | Op::Get { id }
-            | Op::Swap { id, .. }
-            | Op::Update { id, .. }
-            | Op::Set { id, .. } => Some(id.clone()),
+            Op::Put { id, .. } | Op::Get { id } => Some(id.clone()),
             _ => None,
         };
         let effect = match &op {
@@ -163,13 +158,11 @@ impl Call {
         match shared.answer(call, &mut answer).instrument(span.clone()).await? {
             Outcome::Failed { error } => {
                 span.in_scope(|| debug!(code = error.code(), "failed"));
-                id.inspect(|id| shared.written.forget(id));
                 Err(error.with_effect(effect))
             }
             outcome => {
                 span.in_scope(|| debug!("answered"));
                 if let Some(id) = id {
-                    shared.written().follow(&id, &outcome);
                     shared.known.remember(id, &outcome);
                 }
                 Ok(outcome)
@@ -188,22 +181,12 @@ impl Call {
         id: KeyId,
         expected: KeyVersion,
         value: Option<Value>,
-        is_guess: bool,
     ) -> Result<Outcome, Error> {
         let key = (!id.is_system()).then(|| id.fnv());
         let mut lane = self.cluster.lane(key);
-        if is_guess {
-            lane.begin_call();
-        }
         let request = lane.next_request();
-        let op = match value {
-            Some(value) if is_guess => {
-                Op::Update { id, expected, value, request, is_retry: false, skipped: 0 }
-            }
-            value => Op::Swap { id, expected, value, request, is_retry: false },
-        };
-        let outcome = self.run(op).await;
-        lane.lost_on = key.filter(|_| matches!(outcome, Ok(Outcome::Value { won: false, .. })));
+        let outcome = self.run(Op::Swap { id, expected, value, request, is_retry: false }).await;
+        lane.lost_on = key.filter(|_| is_loss(&outcome));
         outcome
     }
 
@@ -216,14 +199,11 @@ impl Call {
         value: Value,
     ) -> Result<Option<Chosen>, Error> {
         let (expected, request) = (base.version(), lane.next_request());
-        let op = Op::Update { id: id.clone(), expected, value, request, is_retry: false, skipped: 0 };
-        swapped(id.to_key(), self.run(op).await?)
-    }
-
-    /// The latest state known of an entry that this node has written. It may have changed or ended since.
-    pub(super) fn last_written(&self, id: &KeyId) -> Option<Found> {
-        let (generation, entry) = self.cluster.shared.written().entry(id.bytes())?;
-        self.cluster.shared.published.alibi_term().map(|_| Found::new(id.to_key(), entry, generation))
+        let outcome = self
+            .run(Op::Update { id: id.clone(), expected, value, request, is_retry: false, skipped: 0 })
+            .await;
+        lane.lost_on = is_loss(&outcome).then(|| id.fnv());
+        swapped(id.to_key(), outcome?)
     }
 
     /// Returns `None` if the key is vacant.
@@ -232,10 +212,9 @@ impl Call {
         id: KeyId,
         expected: KeyVersion,
         value: Value,
-        is_guess: bool,
     ) -> Result<Option<Chosen>, Error> {
         check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
-        swapped(id.to_key(), self.replace(id, expected, Some(value), is_guess).await?)
+        swapped(id.to_key(), self.replace(id, expected, Some(value)).await?)
     }
 
     /// Ends a lease.
@@ -304,6 +283,10 @@ fn span_of(op: &Op) -> Span {
     debug_span!("call", op = name, key = format_args!("{:016x}", id.fnv()))
 }
 
+pub(super) fn is_loss(swap: &Result<Outcome, Error>) -> bool {
+    matches!(swap, Ok(Outcome::Value { won: false, .. } | Outcome::Absent { .. } | Outcome::Offer { .. }))
+}
+
 pub(super) fn swapped(key: Key, outcome: Outcome) -> Result<Option<Chosen>, Error> {
     match outcome {
         Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(key, entry, generation, won))),
@@ -332,11 +315,14 @@ pub(super) fn unexpected(outcome: &Outcome) -> Error {
 
 impl Cluster {
     /// See [`Lanes::take`](super::lanes::Lanes::take).
-    pub(super) fn lane(&self, key: Option<u64>) -> Lane<'_> {
-        let mut lane = self.shared.lanes.take(key, || self.random());
-        if key.is_none() {
-            lane.begin_call();
-        }
+    fn lane(&self, key: Option<u64>) -> Lane<'_> {
+        self.shared.lanes.take(key, || self.random())
+    }
+
+    /// The lane for the tries of a set or update.
+    pub(super) fn lane_for_call(&self, id: &KeyId) -> Lane<'_> {
+        let mut lane = self.lane(Some(id.fnv()));
+        lane.begin_call();
         lane
     }
 
@@ -352,12 +338,6 @@ impl Cluster {
 }
 
 impl super::Shared {
-    /// Guesses expire before receipts do, or a hedged swap of an old version would have an unknown outcome.
-    fn written(&self) -> &Known {
-        let period = (self.settings.keep_names_for.as_secs() / 4).clamp(1, 30);
-        self.written.in_period(self.published.now().as_secs() / period, self.published.alibi_term())
-    }
-
     pub(super) fn next_call(&self) -> CallId {
         CallId(self.next_call.fetch_add(1, std::sync::atomic::Ordering::Relaxed))
     }

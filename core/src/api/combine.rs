@@ -6,13 +6,11 @@
 //!
 //! * An error with an unknown effect goes to all calls. An update whose function fails, or gives no value within 1 s,
 //!   continues alone.
-//! * The node starts from the version that it wrote last, for up to a minute. An Update that has certainly lost gets
-//!   its seat's learned entry without a read. Both are guesses, so a function that fails on one runs again after a
-//!   read. A wrong guess needs alibis, so the node reads first once after each new link
-//!   or epoch. The home seat keeps its own alibi by voting for its clients' Updates only after another seat has.
-//! * A seat finishes any end that its acceptor flags before it proposes an Update, which then finds the key vacant.
+//! * While the task runs, new calls join it without reading the key, and it waits a moment for them after each win. An
+//!   Update that has certainly lost gets its seat's learned entry without a read too. Both can be outdated, so a function
+//!   that fails on one runs again after a read.
 //!
-//! JavaScript runs a client's updates of a key one after another instead. In wasm, sets only take turns.
+//! JavaScript runs a client's updates of a key one after another instead.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -24,7 +22,7 @@ use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
 use futures::future::{Either, pending, select};
 
-use super::call::{Call, swapped};
+use super::call::{Call, is_loss, swapped};
 use super::{Chosen, Found};
 use crate::driver::{Command, Deadline};
 use crate::sorted::Table;
@@ -40,9 +38,6 @@ const OFFER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest wait for the callers of one batch to join the next.
 const MAX_GATHERING: Duration = Duration::from_millis(5);
 
-/// How often a node asks whether swaps may be combined, until they may.
-const ASK_INTERVAL: Duration = Duration::from_secs(1);
-
 /// The revision that a call has written, or `None` if it found that the entry has ended.
 type Written = Result<Option<Chosen>, Error>;
 
@@ -53,8 +48,8 @@ pub(super) struct Combiner(Mutex<State>);
 struct State {
     /// One for each entry that has a task.
     queues: Table<Register, Queue>,
-    is_enabled: bool,
-    next_question: Duration,
+    /// The revision that each of those tasks has written last.
+    written: Table<KeyId, Found>,
 }
 
 #[derive(Default)]
@@ -63,6 +58,13 @@ struct Queue {
     calls: Vec<Member>,
     /// The number of calls that the task waits for. Dropping the sender wakes it.
     awaited: Option<(usize, oneshot::Sender<()>)>,
+}
+
+impl State {
+    fn remove(&mut self, register: &Register) {
+        self.queues.remove(register);
+        self.written.remove(&register.id);
+    }
 }
 
 impl Combiner {
@@ -84,8 +86,12 @@ enum Source {
 }
 
 impl Call {
+    /// The entry that this node is busy writing, if any. It may have changed or ended since.
+    pub(super) fn busy_entry(&self, id: &KeyId) -> Option<Found> {
+        self.cluster.shared.combiner.state().written.get(id).cloned()
+    }
+
     /// Replaces `base` or a later revision. Returns `None` if the call has to continue alone.
-    #[cfg_attr(target_family = "wasm", allow(dead_code))]
     pub(super) async fn combine_set(&self, id: &KeyId, base: &Found, value: Value) -> Option<Written> {
         self.join(id, base, Source::Set(value)).await
     }
@@ -151,8 +157,8 @@ struct Task {
 impl Task {
     async fn run(mut self, mut base: Found) {
         let cluster = self.call.cluster.clone();
-        let mut lane = cluster.lane(None);
-        while self.fill().await {
+        let mut lane = cluster.lane_for_call(&self.register.id);
+        while self.fill() {
             let values = self.compute(&base).await;
             let Some(last) = values.last() else { continue };
             self.call.due =
@@ -163,6 +169,7 @@ impl Task {
                 continue;
             };
             let key = self.register.id.to_key();
+            lane.lost_on = is_loss(&outcome).then(|| self.register.id.fnv());
             if let Ok(Outcome::Offer { entry, spare }) = outcome {
                 (base, self.offered) = (Found::new(key, entry, base.generation()), spare);
                 continue;
@@ -170,7 +177,7 @@ impl Task {
             match outcome.and_then(|outcome| swapped(key, outcome)) {
                 Ok(Some(chosen)) if chosen.won() => {
                     base = chosen.found().clone();
-                    let gathered = self.expect_callers();
+                    let gathered = self.expect_callers(&base);
                     self.share_win(&base, values);
                     let limit = MAX_GATHERING.min(cluster.now().saturating_sub(sent) / 4);
                     if let Some(gathered) = gathered.filter(|_| !limit.is_zero()) {
@@ -179,7 +186,10 @@ impl Task {
                     }
                 }
                 Ok(Some(lost)) if lost.generation() == base.generation() => base = lost.found().clone(),
-                Ok(_) => self.finish(&Ok(None)),
+                Ok(_) => {
+                    cluster.shared.combiner.state().written.remove(&self.register.id);
+                    self.finish(&Ok(None));
+                }
                 // The refusal may not apply to every value.
                 Err(Error::StoreFull { .. } | Error::TooLarge { .. }) if values.len() > 1 => {
                     self.members.clear()
@@ -196,18 +206,18 @@ impl Task {
         if self.members.iter().any(|member| matches!(member.source, Source::Update(_))) {
             return Op::Update { id, expected, value, request, is_retry: false, skipped };
         }
-        let is_enabled = self.call.cluster.shared.combiner.state().is_enabled;
-        let spare = if is_enabled { offered.min(u16::MAX - skipped) } else { 0 };
+        let spare = offered.min(u16::MAX - skipped);
         Op::Set { id, expected, value, request, is_retry: false, skipped: skipped + spare, spare }
     }
 
     /// Signals when as many calls have queued as this batch has. Without that wait, a node's clients can settle into two
     /// alternating batches, and get half the share of another node's.
-    fn expect_callers(&self) -> Option<oneshot::Receiver<()>> {
+    fn expect_callers(&self, written: &Found) -> Option<oneshot::Receiver<()>> {
         let state = &mut *self.call.cluster.shared.combiner.state();
+        state.written.insert(self.register.id.clone(), written.clone());
         let queue = state.queues.get_mut(&self.register)?;
         let count = queue.calls.len() + self.members.len();
-        (state.is_enabled && (2..=MAX_CALLS).contains(&count)).then(|| {
+        (count <= MAX_CALLS).then(|| {
             let (sender, gathered) = oneshot::channel();
             queue.awaited = Some((count, sender));
             gathered
@@ -233,34 +243,16 @@ impl Task {
     }
 
     /// Adds queued calls to the batch. Returns false, having removed the queue, if no call is left.
-    async fn fill(&mut self) -> bool {
-        if self.take_queued() {
-            let call = Call { due: self.members[0].due, ..self.call.clone() };
-            let outcome = unless_abandoned(&mut self.members, call.run(Op::Combine {})).await;
-            let mut state = call.cluster.shared.combiner.state();
-            state.is_enabled |= matches!(outcome, Some(Ok(Outcome::Ended {})));
-            state.next_question = call.cluster.now().saturating_add(ASK_INTERVAL);
-            drop(state);
-            self.take_queued();
-        }
-        self.has_queue
-    }
-
-    /// Returns whether to ask a seat to enable combined swaps.
-    fn take_queued(&mut self) -> bool {
+    fn fill(&mut self) -> bool {
         let state = &mut *self.call.cluster.shared.combiner.state();
-        let limit = if state.is_enabled { MAX_CALLS } else { 1 };
         let Some(Queue { calls: queue, .. }) = state.queues.get_mut(&self.register) else { return false };
         self.members.retain(|member| !member.result.is_canceled());
-        self.members.extend(queue.drain(..queue.len().min(limit - self.members.len())));
-        let asks = (!queue.is_empty() || self.offered > 0 && !self.members.is_empty())
-            && !state.is_enabled
-            && self.call.cluster.now() >= state.next_question;
+        self.members.extend(queue.drain(..queue.len().min(MAX_CALLS - self.members.len())));
         if self.members.is_empty() {
             self.has_queue = false;
-            state.queues.remove(&self.register);
+            state.remove(&self.register);
         }
-        asks
+        self.has_queue
     }
 
     /// The value of each call, computed from that of the call before. Drops the calls that give none.
@@ -297,7 +289,7 @@ impl Drop for Task {
     fn drop(&mut self) {
         self.finish(&Err(Error::Closed));
         if self.has_queue {
-            self.call.cluster.shared.combiner.state().queues.remove(&self.register);
+            self.call.cluster.shared.combiner.state().remove(&self.register);
         }
     }
 }

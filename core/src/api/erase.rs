@@ -48,11 +48,10 @@ impl Erase {
         let mut current = call.state(Op::Get { id: id.clone() }).await?.found;
         while let Some(found) = current.filter(is_meant) {
             let latch = latch_of(&found)?;
-            call.cluster.shared.written.forget(&id);
             if self.generation.is_none() {
                 return call.end(latch).await.map(|()| true);
             }
-            current = match call.replace(id.clone(), found.version(), None, false).await? {
+            current = match call.replace(id.clone(), found.version(), None).await? {
                 Outcome::Ended {} => return Ok(true),
                 Outcome::Value { entry, generation, .. } => Some(Found::new(id.to_key(), entry, generation)),
                 Outcome::Absent { .. } => None,

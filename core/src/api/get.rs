@@ -40,13 +40,6 @@ impl Get {
         self
     }
 
-    /// What this node last knew of the key, if it has written it. For the `update` of the JavaScript bindings.
-    #[doc(hidden)]
-    pub fn last_written(self) -> BoxFuture<Option<Found>> {
-        let call = self.caller.begin();
-        Box::pin(ready(call.key_id(self.target).map(|id| call.last_written(&id))))
-    }
-
     /// The fast path for a cached permanent value, which skips setting up a call.
     fn known(&self) -> Option<Found> {
         let Target { bucket: Ok(bucket), key: Ok(key) } = &self.target else { return None };

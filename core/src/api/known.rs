@@ -1,8 +1,5 @@
 //! A cache of permanent entries (those without leases). They never change, so the cache needs no invalidation and is
 //! correct even without a quorum.
-//!
-//! A second instance [follows](Known::follow) the mutable entries that the node writes. Those are only guesses, which a
-//! swap verifies.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -13,7 +10,7 @@ use crate::wire::{Op, Outcome};
 /// The capacity of each half of the cache. The most recently used entries are kept, up to twice this many.
 const MOST: usize = 1_024;
 
-/// The largest cached permanent value, and the largest average, in bytes. This limits the cache to a few megabytes.
+/// The largest cached value, in bytes. This limits the cache to a few megabytes.
 const LONGEST: usize = 4 << 10;
 
 #[derive(Default)]
@@ -24,41 +21,15 @@ struct Entries {
     recent: Table<KeyId, (Generation, Entry)>,
     /// The previous `recent` table. A hit moves the entry back to `recent`.
     older: Table<KeyId, (Generation, Entry)>,
-    /// The size of the values in `recent`.
-    bytes: usize,
-    /// See [`Known::in_period`].
-    period: u64,
-    term: Option<u64>,
 }
 
 impl Entries {
-    fn rotate(&mut self) {
-        std::mem::swap(&mut self.older, &mut self.recent);
-        self.recent.clear();
-        self.bytes = 0;
-    }
-
-    /// Leaves any copy in `older`, so an entry that can change must be removed first.
     fn insert(&mut self, id: KeyId, known: (Generation, Entry)) {
-        if self.recent.len() >= MOST || self.bytes >= MOST * LONGEST {
-            self.rotate();
+        if self.recent.len() >= MOST {
+            std::mem::swap(&mut self.older, &mut self.recent);
+            self.recent.clear();
         }
-        self.bytes += known.1.value.cbor().len();
-        if let Some((_, replaced)) = self.recent.insert(id, known) {
-            self.bytes -= replaced.value.cbor().len();
-        }
-    }
-
-    fn remove(&mut self, id: &KeyId) -> Option<(Generation, Entry)> {
-        // Saves hashing the key of every put at a node that writes no mutable entries.
-        if self.recent.is_empty() && self.older.is_empty() {
-            return None;
-        }
-        let Some((_, known)) = self.recent.remove_entry(id.bytes()) else {
-            return Some(self.older.remove_entry(id.bytes())?.1);
-        };
-        self.bytes -= known.1.value.cbor().len();
-        Some(known)
+        self.recent.insert(id, known);
     }
 }
 
@@ -79,35 +50,6 @@ impl Known {
         let (id, known) = entries.older.remove_entry(id)?;
         entries.insert(id, known.clone());
         Some(known)
-    }
-
-    /// Drops the entries that were last used before the previous period, or in another term of alibis.
-    pub(super) fn in_period(&self, period: u64, term: Option<u64>) -> &Self {
-        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let rotations = if term == entries.term { period.saturating_sub(entries.period).min(2) } else { 2 };
-        for _ in 0..rotations {
-            entries.rotate();
-            (entries.period, entries.term) = (period, term);
-        }
-        self
-    }
-
-    /// Records a mutable entry that this node has written, and whatever it later learns of that key.
-    pub(super) fn follow(&self, id: &KeyId, outcome: &Outcome) {
-        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = entries.remove(id);
-        if let Outcome::Value { entry, generation, won } = outcome
-            && entry.is_mutable()
-            && (*won || before.is_some())
-            && !id.is_system()
-        {
-            let later = before.filter(|known| known.1.version_in(known.0) > entry.version_in(*generation));
-            entries.insert(id.clone(), later.unwrap_or_else(|| (*generation, entry.clone())));
-        }
-    }
-
-    pub(super) fn forget(&self, id: &KeyId) {
-        self.follow(id, &Outcome::Ended {});
     }
 
     /// Caches the outcome if it is a permanent entry that is small enough.

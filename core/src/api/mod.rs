@@ -171,8 +171,6 @@ pub(crate) struct Shared {
     lanes: Lanes,
     #[cfg(not(target_family = "wasm"))]
     watches: shared_watches::SharedWatches,
-    /// The mutable entries that this node has written last.
-    written: Known,
     combiner: combine::Combiner,
     settings: Settings,
     published: Arc<Published>,
@@ -214,7 +212,6 @@ impl Cluster {
             lanes: Lanes::default(),
             #[cfg(not(target_family = "wasm"))]
             watches: shared_watches::SharedWatches::default(),
-            written: Known::default(),
             combiner: combine::Combiner::default(),
             settings,
             published,

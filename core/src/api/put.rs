@@ -211,17 +211,18 @@ impl Put {
             && self.parents.is_empty()
             && self.lasts.is_none()
             && self.deadlines.is_empty()
-            && let Some(last) = call.last_written(&id)
+            && let Some(last) = call.busy_entry(&id)
             && self.leases.iter().all(|lease| last.leases().contains(lease))
             && let Some(chosen) = Box::pin(set_from(&call, &id, last, &value)).await?
         {
             return Ok(chosen);
         }
+        // A clone may have sent the same entry before.
+        let is_unique =
+            self.request.as_ref().is_none_or(|id| Arc::strong_count(id) == 1 && id.get().is_none());
         let request = match &self.request {
             // A clone can run at any later time.
-            Some(shared) if Arc::strong_count(shared) > 1 || shared.get().is_some() => {
-                *shared.get_or_init(|| RequestId(call.lasting_name()))
-            }
+            Some(shared) if !is_unique => *shared.get_or_init(|| RequestId(call.lasting_name())),
             Some(shared) => {
                 let name = call.name_of_lease().await?;
                 *shared.get_or_init(|| RequestId(name))
@@ -240,9 +241,9 @@ impl Put {
         }
         let entry = Entry { value, leases: each_once(self.leases), request };
         match self.mode {
-            Mode::WriteOnce => put(&call, id, entry.with_stamp(None), self.turn).await,
-            Mode::Mutable => put(&call, id, entry.into_mutable(), None).await,
-            Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable())).await,
+            Mode::WriteOnce => put(&call, id, entry.with_stamp(None), self.turn, is_unique).await,
+            Mode::Mutable => put(&call, id, entry.into_mutable(), None, is_unique).await,
+            Mode::Overwriting => Box::pin(overwrite(&call, id, entry.into_mutable(), is_unique)).await,
         }
     }
 }
@@ -266,19 +267,28 @@ async fn leases_of_parents(call: &Call, parents: Vec<Target>) -> Result<Vec<Leas
     Ok(leases)
 }
 
-async fn put(call: &Call, id: KeyId, entry: Entry, turn: Option<Turn>) -> Result<Chosen, Error> {
-    let key = id.to_key();
+async fn put(
+    call: &Call,
+    id: KeyId,
+    entry: Entry,
+    turn: Option<Turn>,
+    is_unique: bool,
+) -> Result<Chosen, Error> {
+    let (key, own) = (id.to_key(), (is_unique && entry.is_mutable()).then(|| entry.clone()));
     match call.run(Op::Put { id, entry, within: None, turn }).await? {
+        Outcome::Erased { generation } => {
+            Ok(Chosen::new(key, own.ok_or(Error::LeaseEnded)?, generation, true))
+        }
         Outcome::Value { entry, generation, won } => Ok(Chosen::new(key, entry, generation, won)),
         other => Err(unexpected(&other)),
     }
 }
 
 /// Puts `entry`, or swaps its value into the entry that is there, until either wins.
-async fn overwrite(call: &Call, id: KeyId, entry: Entry) -> Result<Chosen, Error> {
+async fn overwrite(call: &Call, id: KeyId, entry: Entry, is_unique: bool) -> Result<Chosen, Error> {
     let own_latch = Lease::own_latch(entry.request);
     loop {
-        let chosen = put(call, id.clone(), entry.clone(), None).await?;
+        let chosen = put(call, id.clone(), entry.clone(), None, is_unique).await?;
         if chosen.won() {
             return Ok(chosen);
         }
@@ -299,12 +309,10 @@ async fn overwrite(call: &Call, id: KeyId, entry: Entry) -> Result<Chosen, Error
 
 /// Replaces `base` or a later revision. Returns `None` if the entry has ended.
 async fn set_from(call: &Call, id: &KeyId, mut base: Found, value: &Value) -> Result<Option<Chosen>, Error> {
-    // Turns keep the work linear without combining, whose code would enlarge the browser's download.
-    #[cfg(not(target_family = "wasm"))]
     if let Some(result) = call.combine_set(id, &base, value.clone()).await {
         return result;
     }
-    let mut lane = call.cluster.lane(None);
+    let mut lane = call.cluster.lane_for_call(id);
     loop {
         match call.revise(&mut lane, id, &base, value.clone()).await? {
             Some(lost) if !lost.won() && lost.generation() == base.generation() => {

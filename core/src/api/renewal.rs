@@ -84,8 +84,7 @@ impl Renewal {
         };
         loop {
             let sent = call.cluster.shared.published.moment();
-            let chosen =
-                call.swap(id.state_key(), state.version(), state.entry().value.clone(), false).await?;
+            let chosen = call.swap(id.state_key(), state.version(), state.entry().value.clone()).await?;
             let rules = Rules::of_thread();
             let sent = if rules.ttl_from_sending() { sent } else { call.cluster.shared.published.moment() };
             if chosen.is_none() && !rules.gone_sessions_stay_gone() {

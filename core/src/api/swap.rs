@@ -57,7 +57,6 @@ impl Cluster {
             version,
             value: value.into_value(),
             identified: None,
-            is_guess: false,
         }
     }
 
@@ -105,18 +104,11 @@ pub struct Swap {
     pub(super) version: KeyVersion,
     pub(super) value: Result<Value, Error>,
     pub(super) identified: Option<Try<Self, Option<Chosen>>>,
-    pub(super) is_guess: bool,
 }
 
 impl Swap {
     timeout_method!(caller);
     bucket_method!(target.bucket);
-
-    /// Whether the version was not read. A loser's result is then a guess too. For the `update` of the JavaScript bindings.
-    #[doc(hidden)]
-    pub fn guessed(self, is_guess: bool) -> Self {
-        Self { is_guess, ..self }
-    }
 }
 
 impl IntoFuture for Swap {
@@ -128,7 +120,7 @@ impl IntoFuture for Swap {
         }
         Box::pin(async move {
             let call = self.caller.begin();
-            call.swap(call.key_id(self.target)?, self.version, self.value?, self.is_guess).await
+            call.swap(call.key_id(self.target)?, self.version, self.value?).await
         })
     }
 }
@@ -198,7 +190,7 @@ impl Update<'_> {
                 .and_then(|value| check_size("value", value.cbor().len(), limit).map(|()| value))
         };
         // `None` if the key has to be read.
-        let mut guess = call.last_written(&id);
+        let mut guess = call.busy_entry(&id);
         // Set once the call continues alone.
         let mut lane = None;
         loop {
@@ -208,7 +200,7 @@ impl Update<'_> {
                 (Some(found), _) if found.revision().is_none() => return Err(Error::WriteOnce),
                 (Some(found), None) => {
                     let combined = call.combine_update(&id, &found, |old| change(Some(old)).ok()).await;
-                    lane = combined.is_none().then(|| call.cluster.lane(None));
+                    lane = combined.is_none().then(|| call.cluster.lane_for_call(&id));
                     combined.transpose()?.flatten()
                 }
                 (Some(found), Some(lane)) => match change(Some(&found)) {

@@ -60,7 +60,6 @@ pub(crate) struct State {
     /// Suspensions that a handle saw and the replica did not. They count all the same, since a loss is final.
     missed_suspensions: u64,
     counters: Counters,
-    alibi_term: Option<u64>,
     cluster_id: Option<ClusterId>,
     /// The wakers, by topic and slot number.
     waiting: Map<(Topic, u64), Waker>,
@@ -259,14 +258,9 @@ impl Published {
     }
 
     /// Publishes the figures that nobody waits for.
-    pub(super) fn end_turn(
-        &self,
-        counters: Counters,
-        cluster_id: Option<ClusterId>,
-        alibi_term: Option<u64>,
-    ) {
+    pub(super) fn end_turn(&self, counters: Counters, cluster_id: Option<ClusterId>) {
         let mut state = self.state();
-        (state.counters, state.cluster_id, state.alibi_term) = (counters, cluster_id, alibi_term);
+        (state.counters, state.cluster_id) = (counters, cluster_id);
         // The npm package has neither logs nor metrics. Its hook prints each text once.
         if cfg!(target_family = "wasm")
             && let Some(warn) = state.warn
@@ -283,10 +277,6 @@ impl Published {
 
     pub(crate) fn cluster_id(&self) -> Option<ClusterId> {
         self.state().cluster_id
-    }
-
-    pub(crate) fn alibi_term(&self) -> Option<u64> {
-        self.state().alibi_term
     }
 
     pub(crate) fn lacks_quorum(&self) -> bool {

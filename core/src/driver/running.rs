@@ -273,7 +273,7 @@ impl<'a, T: Transport, C: Timer> Running<'a, T, C> {
         }
         let (batches, batch_time) = self.persisted;
         let counters = Counters { batches, batch_time, ..self.replica.counters() };
-        self.published.end_turn(counters, self.replica.cluster_id(), Some(self.replica.alibi_term()));
+        self.published.end_turn(counters, self.replica.cluster_id());
         let mut batch = None;
         while let Some(output) = self.replica.next_output() {
             match output {

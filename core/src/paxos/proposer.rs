@@ -15,8 +15,6 @@ pub struct Proposer {
     phase: Phase,
     /// Acceptors that have promised a higher ballot.
     refused: Seats,
-    /// Whether its own acceptor has yet to get the Accept.
-    pub(crate) defers_own_vote: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -48,20 +46,13 @@ impl Proposer {
     pub fn new(ballot: Ballot, quorum: usize, own: Option<Entry>) -> Self {
         debug_assert!(quorum > 0 && ballot.round > Round(0), "round 0 has no phase 1");
         let phase = Phase::Preparing { promised: Seats::default(), highest: None, ended: Vec::new() };
-        Self { ballot, quorum, own, phase, refused: Seats::default(), defers_own_vote: false }
+        Self { ballot, quorum, own, phase, refused: Seats::default() }
     }
 
     /// Creates a proposer in phase 2, which only the home seat may do, in round 0.
     pub fn home(ballot: Ballot, quorum: usize, entry: Entry) -> Self {
         debug_assert!(quorum > 0 && ballot.round == Round(0), "only round 0 may skip phase 1");
-        Self {
-            ballot,
-            quorum,
-            own: None,
-            phase: Phase::accepting(entry),
-            refused: Seats::default(),
-            defers_own_vote: false,
-        }
+        Self { ballot, quorum, own: None, phase: Phase::accepting(entry), refused: Seats::default() }
     }
 
     /// Returns the proposer's ballot.
@@ -137,8 +128,7 @@ impl Proposer {
             Phase::Preparing { promised, .. } => promised.count(),
             Phase::Accepting { learner, .. } => learner.votes(),
         };
-        granted < self.quorum
-            && granted + self.refused.count() + usize::from(self.defers_own_vote) >= self.quorum
+        granted < self.quorum && granted + self.refused.count() >= self.quorum
     }
 
     /// Counts a vote. `flagged` is whether a lease of the entry had ended at the voter.

@@ -34,6 +34,7 @@
 //! | `client` | Local and remote requests, listings, watches, status |
 //! | `durability` | The store and its batches, catching up, permission to use round 0 |
 //! | `registers` | Paxos for each key: the acceptor's state and the current attempt |
+//! | `queue` | The order of requests for a busy key or a lock, which only delays them |
 //! | `peers` | Links, greetings, membership, and which seats currently count |
 //! | `runtime` | The `Context`, inputs and outputs, the outbox, timers |
 
@@ -43,6 +44,7 @@ mod durability;
 mod liveness;
 mod maintenance;
 mod peers;
+mod queue;
 mod reconfig;
 mod registers;
 mod runtime;
@@ -171,7 +173,7 @@ impl Replica {
             copying: Vec::new(),
             probes: Probes::new(rules),
             pace: Pace::default(),
-            without_listings: Vec::new(),
+            of_version_9: Vec::new(),
             settings,
         };
         let peers = Peers::new(Random::new(entropy, NONCE_STREAM).number());

@@ -63,10 +63,6 @@ super::group::group! { $ routing:
     finish_for_slow_seats: FinishForSlowSeats,
     /// An isolated seat gives an observer time to cancel its request before it starts a ballot.
     isolated_seats_wait: IsolatedSeatsWait,
-    /// After both phases, the votes for a revision answer observers' gets and losing swaps.
-    votes_replace_a_read: VotesReplaceARead,
-    /// Votes answer only the requests that arrived before the Accept was sent.
-    votes_follow_the_request: VotesFollowTheRequest,
     /// An outbid proposer waits until its rival's Accept can have arrived.
     rivals_get_a_round_trip: RivalsGetARoundTrip,
 }

@@ -70,19 +70,17 @@ super::group::group! { $ swaps:
     hints_follow_a_loss: HintsFollowALoss,
     /// Seats hold back swaps while a client with an earlier reservation waits.
     swaps_take_turns: SwapsTakeTurns,
-    /// An acceptor whose last vote in an ended entry was for an update does not vouch for its loss.
+    /// An acceptor that has accepted the end of an entry votes for no revision of it, in any round.
     ///
-    /// Counterexample: the update was visible before the end, and applies again in the next generation.
-    voters_have_no_alibi: VotersHaveNoAlibi,
-    /// An alibi covers no version from before the acceptor began to log its votes, as after a restart.
-    alibis_have_a_start: AlibisHaveAStart,
-    /// Nor does it cover an earlier epoch, whose quorums need not intersect the current ones.
-    alibis_end_with_epoch: AlibisEndWithEpoch,
-    /// A home seat that defers its own vote still records that it has used round 0.
+    /// Counterexample: a seat that has missed an erase votes for a later set. Another finishes that, and its receipt
+    /// makes the set succeed although the key stays vacant.
+    no_votes_after_an_end: NoVotesAfterAnEnd,
+    /// A swap whose generation is over has lost only if no seat at all has its receipt.
     ///
-    /// Counterexample: it gives up on an update, and proposes another with the same ballot. A seat that has voted for
-    /// the first takes the decision to be about that one.
-    deferred_votes_use_round_zero: DeferredVotesUseRoundZero,
+    /// Counterexample: one seat has learned an update and returned its value. The update applies again after the erase.
+    inquiries_ask_all_seats: InquiriesAskAllSeats,
+    /// Those seats must have stayed linked since it was sent, because a restart can lose a receipt.
+    inquiries_end_with_term: InquiriesEndWithTerm,
     /// Only the first try of a set gets an offer. Otherwise two seats give out the same spare revisions.
     only_first_tries_carry: OnlyFirstTriesCarry,
     /// An observer reports no loss of a put if an earlier request for it named no generation.

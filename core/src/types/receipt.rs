@@ -50,6 +50,10 @@ impl SwapId {
         self.0 ^ other.0 <= LAST
     }
 
+    pub(crate) fn first_of_lane(self) -> Self {
+        Self::first(self.lane())
+    }
+
     fn lane(self) -> [u8; 16] {
         (self.0 & !LAST).to_be_bytes()
     }

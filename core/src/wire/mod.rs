@@ -12,6 +12,7 @@ mod numbers;
 mod op;
 mod report;
 mod reservation;
+mod swap_kind;
 pub(crate) mod versions;
 
 pub(crate) use frame::{Messages, protocol_of};
@@ -21,7 +22,9 @@ pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Repor
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use report::Report;
+pub(crate) use reservation::Announcement;
 pub use reservation::Reservation;
+pub(crate) use swap_kind::SwapKind;
 
 pub use crate::types::Limits;
 

@@ -419,6 +419,12 @@ pub enum Outcome {
         /// The process that answers.
         synced: Incarnation,
     },
+    /// A put of a mutable entry has won, and the entry was erased before its seat learned that. This holds only if
+    /// no earlier put had the same entry. Since version 10.
+    Erased {
+        /// The entry's generation.
+        generation: Generation,
+    },
 }
 
 wire_enum!(Outcome, "an outcome" {
@@ -440,6 +446,7 @@ wire_enum!(Outcome, "an outcome" {
     111 => Forgotten {},
     170 => Offer { entry, spare },
     200 => List { items, more, synced },
+    210 => Erased { generation },
 });
 
 /// A key in a listing.

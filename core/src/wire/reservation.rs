@@ -1,21 +1,49 @@
-//! A client's place in the line of a busy key.
+//! What seats tell each other about the queue of a busy key or a lock.
 
+use super::{Arrival, Message};
 use crate::codec::wire_struct;
-use crate::types::{RequestId, Seat};
+use crate::types::{KeyId, RequestId, Seat};
 
-/// A client's place in the line of a busy key.
+/// A seat's news about its oldest request for a key.
+#[derive(Clone, Copy)]
+pub(crate) enum Announcement {
+    /// The arrival of a request other than a swap, or `None` if none waits any more.
+    Waiting(Option<Arrival>),
+    Swap(Reservation),
+}
+
+/// The place of a swap in the queue of a busy key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reservation {
-    /// Lower numbers go first.
+    /// Lower numbers go first. Since version 10, this is the [time](Arrival::time) of its arrival.
     pub number: u64,
-    /// The client's pending swap. It leaves the line when this swap wins, or a later one of its lane.
+    /// The client's pending swap. The place ends when this swap wins, or a later one of its lane.
     pub swap: RequestId,
     /// The seat that executes the swap.
     pub seat: Seat,
-    /// How long others wait once it is first, in milliseconds.
+    /// How long others wait once it is first, in milliseconds. With 0, the place is withdrawn.
     pub patience_ms: u64,
     /// Whether the receiver should pass this on, because a link may be broken.
     pub relay: bool,
 }
 
 wire_struct!(Reservation { number, swap, seat, patience_ms, relay });
+
+impl Reservation {
+    pub(crate) fn withdrawn(self) -> Self {
+        Self { patience_ms: 0, ..self }
+    }
+
+    pub(crate) fn is_withdrawal(&self) -> bool {
+        self.patience_ms == 0
+    }
+}
+
+impl Announcement {
+    pub(crate) fn about(self, id: &KeyId) -> Message {
+        match self {
+            Self::Waiting(oldest) => Message::Waiting { id: id.clone(), oldest },
+            Self::Swap(reservation) => Message::Queued { id: id.clone(), reservation },
+        }
+    }
+}

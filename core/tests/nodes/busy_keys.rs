@@ -145,9 +145,9 @@ fn a_seat_without_a_link_to_the_home_seat_gets_turns() {
 #[test]
 fn concurrent_updates_share_swaps_but_not_versions() {
     let (mut world, [node, _two, _three, other]) = cluster(1, "");
-    let before = node.counters().requests;
+    let before = node.counters().proposed_at_home;
     let all = world.run(join_all((0..200).map(|_| node.update(key(), increment).into_future())));
-    assert!(node.counters().requests - before <= 3);
+    assert!(node.counters().proposed_at_home - before <= 3);
     for (count, chosen) in (1..).zip(&all) {
         let chosen = chosen.as_ref().unwrap();
         assert_eq!((chosen.value(), chosen.revision()), (Ok(count), Some(count)));
@@ -156,12 +156,13 @@ fn concurrent_updates_share_swaps_but_not_versions() {
 }
 
 #[test]
-fn the_last_writer_needs_one_round() {
+fn only_the_first_write_of_an_idle_key_reads_it() {
     let (mut world, nodes) = cluster(10, "");
-    for job in [Job::Set, Job::Update, Job::Set] {
+    world.pass(100 * MS);
+    for (job, rounds) in [(Job::Set, 2), (Job::Update, 1), (Job::Set, 1)] {
         let (node, began) = (nodes[0].clone(), world.timer.now());
         world.run(async move { write(&node, job).await });
-        assert_eq!(world.timer.now() - began, 20 * MS);
+        assert_eq!(world.timer.now() - began, rounds * 20 * MS);
     }
 }
 
@@ -180,6 +181,8 @@ fn an_outdated_guess_causes_no_error() {
 #[test]
 fn a_call_that_fails_or_is_not_polled_holds_up_no_other() {
     let (mut world, [node, _two, _three, _]) = cluster(1, "");
+    // The next calls join the task of this one, without a read.
+    world.run(node.set(key(), &0)).unwrap();
     let mut idle = node.update(key(), increment).into_future();
     assert!((&mut idle).now_or_never().is_none());
     let mistyped = world.begin(node.update(key(), |_: Option<String>| String::new()));
@@ -201,6 +204,17 @@ fn a_client_that_computes_for_seconds_gets_a_turn() {
         version = chosen.version();
         chosen.won()
     }));
+}
+
+#[test]
+fn a_client_that_repeats_an_outdated_swap_delays_nobody() {
+    let (mut world, [node, stale, _three, _]) = cluster(1, "");
+    let outdated = world.run(node.set(key(), &1)).unwrap().version();
+    for _ in 0..5 {
+        world.run(node.set(key(), &1).timeout(20 * MS)).unwrap();
+        world.pass(1_000 * MS);
+        assert!(!world.run(stale.swap(key(), outdated, &2)).unwrap().unwrap().won());
+    }
 }
 
 #[test]

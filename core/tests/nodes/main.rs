@@ -7,6 +7,7 @@ mod support;
 #[path = "../support/virtual_time.rs"]
 mod virtual_time;
 
+mod aftermath;
 mod busy_keys;
 mod cancellation;
 mod cluster;

@@ -1,4 +1,4 @@
-//! A set starts from its node's last write, although the key was erased while its seat was cut off from the eraser.
+//! A set creates a key again that was erased while its seat was cut off from the eraser.
 
 use std::time::Duration;
 

@@ -284,6 +284,7 @@ fn outcome() -> impl Strategy<Value = Outcome> {
         number().prop_map(|unix_ms| Outcome::Clock { unix_ms }),
         any::<[u8; 16]>().prop_map(|first| Outcome::Names { first }),
         Just(Outcome::Forgotten {}),
+        generation().prop_map(|generation| Outcome::Erased { generation }),
         (entry(), any::<u16>()).prop_map(|(entry, spare)| Outcome::Offer { entry, spare }),
         (option::of(number()), incarnation(), value()).prop_map(|(number, incarnation, value)| {
             Outcome::Received { number, from: SessionId { incarnation, n: 1 }, value }

@@ -49,7 +49,7 @@ pub const WORLDS: &[Plan] = &[
         ..MUTABLE
     },
     Plan {
-        name: "alibis: an update, an end and a retry",
+        name: "an update, an end and a retry",
         clients: [&[Set(0, 2)], &[End], &[Retry(&Set(0, 2))]],
         whole: false,
         ..MUTABLE

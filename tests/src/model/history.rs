@@ -45,6 +45,9 @@ impl Called {
                 }
                 Some(linear::Answer::found(number_of(entry).into(), generation.0, entry.revision()))
             }
+            (Outcome::Erased { generation }, linear::Kind::Put(own)) => {
+                Some(linear::Answer::found(own, generation.0, 0))
+            }
             (Outcome::Absent { .. }, _) => Some(linear::Answer::Absent),
             (Outcome::Ended {}, linear::Kind::End(_) | linear::Kind::Swap { value: None, .. })
             | (

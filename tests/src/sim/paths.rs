@@ -10,8 +10,8 @@ use paxoskv_core::{Error, Generation, Lease};
 use super::disk::is_session;
 use crate::previous::is_combined;
 
-/// The boot number of the leases that stand for alibis.
-const ALIBI_BOOT: u64 = u64::MAX - 170;
+/// The boot number of the leases that stand for receipts.
+const RECEIPT_BOOT: u64 = u64::MAX;
 
 /// The rare paths, in words.
 pub const PATHS: [&str; 45] = [
@@ -59,7 +59,7 @@ pub const PATHS: [&str; 45] = [
     "an Accept is rejected in round 0",
     "swaps are combined after an upgrade",
     "a set wins a spare revision",
-    "an acceptor reports an alibi",
+    "a seat asks for the receipt of a swap whose entry has ended",
 ];
 
 /// What goes on while a message is sent.
@@ -81,8 +81,8 @@ impl Taken {
     pub(super) fn record(&mut self, message: &Message, meanwhile: impl Fn() -> Meanwhile) {
         let is_end = |undecided: &Undecided| Lease::of_end(&undecided.register.id).is_some();
         let path = match message {
-            Message::ReadReply { ended, .. }
-                if matches!(ended[..], [Lease::Session { boot: ALIBI_BOOT, .. }, ..]) =>
+            Message::Read { asked, .. }
+                if matches!(asked[..], [Lease::Session { boot: RECEIPT_BOOT, .. }]) =>
             {
                 44
             }

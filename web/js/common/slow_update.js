@@ -1,4 +1,4 @@
-// Keeps the turn of an update at the seats while its function runs (docs/internals/protocol.md#turns).
+// Keeps the turn of an update at the seats while its function runs (docs/internals/protocol.md#the-queue).
 
 import { SLOW } from "./update.js";
 

@@ -3,7 +3,7 @@
 import { clock } from "../common/clock.js";
 import { encode } from "../common/encode.js";
 import { PaxosError, invalid } from "../common/errors.js";
-import { KEEPALIVE, keepingTurn } from "../common/slow_update.js";
+import { keepingTurn } from "../common/slow_update.js";
 import { queuesOf, updateInTurn } from "../common/update.js";
 import { unlessAborted } from "../common/waiting.js";
 import { timed } from "./calls.js";
@@ -17,12 +17,11 @@ import { timed } from "./calls.js";
  * @param {{ generation: number, revision?: number }} version
  * @param {unknown} value
  * @param {Options} options
- * @param {boolean} isGuess Whether the version was not read. A loser's result is then a guess too.
  */
-export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal }, isGuess = false) {
+export function swap(tab, key, { generation, revision = 0 }, value, { bucket, timeout, signal }) {
   const item = encode(value);
   const run = (/** @type {number} */ timeout) =>
-    timed(tab, { timeout, signal }, (core, left) => core.swap(bucket, key, generation, revision, item, left, isGuess));
+    timed(tab, { timeout, signal }, (core, left) => core.swap(bucket, key, generation, revision, item, left));
   return tab.admit(key, item, run, { timeout, signal });
 }
 
@@ -42,44 +41,15 @@ export async function update(tab, key, change, create, { bucket, timeout, signal
   const timedOut = () => new PaxosError("Timeout", "the function of update took too long; nothing was changed");
   const limited = (/** @type {() => unknown} */ work, /** @type {() => Error} */ error) =>
     clock.within(left(), error, (/** @type {AbortSignal} */ late) => unlessAborted(work(), signal, late, tab.leaving));
-  const read = () => timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time));
-  /** @type {import("../common/update.js").Found | undefined} An entry that may be outdated, until a write is sent. */
-  let guess;
   /** @type {import("../common/update.js").Steps} */
   const steps = {
     async get(turn) {
       if (turn) await limited(() => turn, () => tab.timedOut());
-      guess = await tab.request((core) => core.lastWritten(bucket, key), signal);
-      return guess ?? read();
+      return timed(tab, { timeout: left(), signal }, (core, time) => core.get(bucket, key, false, false, time));
     },
-    put(value) {
-      guess = undefined;
-      return create(value, left());
-    },
-    async swap(version, value) {
-      const guessed = guess;
-      if (version.revision !== KEEPALIVE) guess = undefined;
-      try {
-        const isGuess = version === guessed;
-        const chosen = await swap(tab, key, version, value, { bucket, timeout: left(), signal }, isGuess);
-        if (isGuess && !chosen?.won) guess = chosen;
-        return chosen;
-      } catch (/** @type {any} */ error) {
-        // These have no effect, and may not apply to the result for the current value.
-        if (["TooLarge", "InvalidArgument"].includes(error?.code)) guess = guessed;
-        throw error;
-      }
-    },
+    put: (value) => create(value, left()),
+    swap: (version, value) => swap(tab, key, version, value, { bucket, timeout: left(), signal }),
   };
   const compute = (/** @type {unknown} */ old) => limited(() => change(old), timedOut);
-  const run = () => updateInTurn(queuesOf(tab), `${key} ${bucket}`, ...keepingTurn(compute, steps), PaxosError);
-  try {
-    return await run();
-  } catch (error) {
-    if (!guess || left() <= 0) throw error;
-    // The function may have refused a value that the key no longer has. The read renews the guess.
-    const current = await read();
-    if (current?.generation === guess.generation && current?.revision === guess.revision) throw error;
-    return run();
-  }
+  return updateInTurn(queuesOf(tab), `${key} ${bucket}`, ...keepingTurn(compute, steps), PaxosError);
 }

@@ -35,19 +35,18 @@ test("a keepalive is repeated as a first try, and throws nothing after the timeo
   assert.deepEqual(ids, [ids[0], ids[0]]);
 });
 
-test("a function that refuses a guess runs again, also after a failed keepalive", async (t) => {
+test("an update goes on after a failed keepalive", async (t) => {
   const pass = fakeTime(t);
   let known = 0;
   const core = {
-    lastWritten: () => entry(known),
-    get: () => entry((known = 2)),
+    get: () => entry(known),
     swap(_bucket, _key, _generation, revision) {
       if (revision === KEEPALIVE) throw new Error("no answer");
       return { ...entry(++known), won: revision === 2 };
     },
   };
   const tab = { request: async (call) => call(core), admit: (_key, _item, run) => run(Infinity) };
-  const change = (old) => (assert.notEqual(old, 1), pass(3000), old + 1);
+  const change = (old) => (pass(3000), old + 1);
   const chosen = await update(tab, Uint8Array.of(0), change, assert.fail, { bucket: "", timeout: Infinity });
   assert.equal(chosen.value, 3);
 });

@@ -4,11 +4,13 @@
 //!   others, but not both. A module and its own children may.
 //! * Layers: where the head of a `lib.rs` has a section `# Layers`, each module names only those of lower layers.
 //!   The table of the layers is that section: a block of text, the highest layer first, one a line.
+//! * Policy: the replica's queue names nothing with which it could vote, decide or answer.
 //!
 //! Code that is for tests only may name everything. Any module may re-export its aliases from `deprecated`.
 
 mod modules;
 mod order;
+mod policy;
 mod source;
 
 use std::collections::BTreeMap;
@@ -107,6 +109,7 @@ fn check_files(name: &str, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<Stri
         }
     }
     faults.extend(order::circles(&script_edges(texts)));
+    faults.extend(policy::faults(texts));
     Ok(faults)
 }
 

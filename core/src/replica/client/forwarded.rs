@@ -163,6 +163,10 @@ impl Call {
 
     /// Replaces an error that says that nothing happened, if that only holds for the last try of a write.
     pub(super) fn overall(&self, cx: &Context, outcome: Outcome) -> Outcome {
+        // An abandoned request may have put the entry in another generation.
+        if matches!(outcome, Outcome::Erased { .. }) && self.sent > self.void.saturating_add(1) {
+            return Outcome::Failed { error: Error::LeaseEnded };
+        }
         let is_misleading = match (&self.op, &outcome) {
             // A seat of version 9 refuses these writes while it remembers a seat without swaps.
             (

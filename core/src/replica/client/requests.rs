@@ -17,7 +17,7 @@ use crate::transport::LinkId;
 use crate::types::{
     Bucket, CallId, Effect, Entry, Error, Generation, Key, KeyId, SessionId, first_perishable,
 };
-use crate::wire::{Message, Op, Outcome, Report, Version};
+use crate::wire::{Message, Op, Outcome, Report, SwapKind, Version};
 
 /// Observers' large values in flight may take half the quota, and at least this many bytes.
 const MIN_UPLOADS: u64 = 32 << 20;
@@ -82,12 +82,12 @@ fn runs_once(cx: &Context, op: &Op) -> bool {
 }
 
 /// Only a first try gets an offer, so that only one seat gives out the spare revisions.
-fn spare_revisions(cx: &Context, op: &Op) -> Option<u16> {
+fn kind_of_update(cx: &Context, op: &Op) -> SwapKind {
     match *op {
         Op::Set { is_retry, skipped, spare, .. } if !is_retry || !cx.rules.only_first_tries_carry() => {
-            Some(spare.min(skipped))
+            SwapKind::Set { spare: spare.min(skipped) }
         }
-        _ => None,
+        _ => SwapKind::Update,
     }
 }
 
@@ -184,7 +184,7 @@ impl Requests {
         if self.waiting.len() >= request_limit(cx, &op) {
             return Err(failed(Error::Overloaded { limit: cx.settings.max_requests as u64 }));
         }
-        let spare = spare_revisions(cx, &op);
+        let kind = kind_of_update(cx, &op);
         match op {
             Op::Put { id, entry, within, turn } => {
                 check_id(cx, &id).map_err(failed)?;
@@ -193,13 +193,17 @@ impl Requests {
             }
             Op::Swap { id, expected, value, request, is_retry } => {
                 check_swap(cx, &id, value.as_ref()).map_err(failed)?;
-                Ok(Action::Decide(id, Goal::Swap(Swap::new(expected, value, request, is_retry))))
+                let goal = match SwapKind::of_swap(expected) {
+                    SwapKind::Keepalive if value.is_some() => Goal::Keepalive(request.into()),
+                    _ => Goal::Swap(Swap::new(expected, value, request, is_retry)),
+                };
+                Ok(Action::Decide(id, goal))
             }
             Op::Update { id, expected, value, request, is_retry, skipped }
             | Op::Set { id, expected, value, request, is_retry, skipped, .. } => {
                 check_swap(cx, &id, Some(&value)).map_err(failed)?;
                 let swap = Swap::new(expected, Some(value), request, is_retry);
-                Ok(Action::Decide(id, Goal::Swap(Swap { is_update: true, skipped, spare, ..swap })))
+                Ok(Action::Decide(id, Goal::Swap(Swap { kind, skipped, ..swap })))
             }
             Op::Get { id } => {
                 check_id(cx, &id).map_err(failed)?;
@@ -279,6 +283,9 @@ impl Requests {
                 if self.repeated.contains(&origin) =>
             {
                 Outcome::Failed { error: Error::Timeout { effect: Effect::Unknown } }
+            }
+            Outcome::Erased { .. } if self.repeated.contains(&origin) => {
+                Outcome::Failed { error: Error::LeaseEnded }
             }
             outcome => outcome,
         }

@@ -54,7 +54,7 @@ pub(super) fn waits_by_design(op: &Op) -> bool {
 
 /// Whether the release of the seat on `link` has the operation.
 pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
-    !matches!(op, Op::List { .. }) || !cx.without_listings.contains(&link)
+    !matches!(op, Op::List { .. }) || !cx.of_version_9.contains(&link)
 }
 
 /// Whether an operation writes a mutable key, or a tombstone.

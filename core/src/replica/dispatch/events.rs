@@ -12,7 +12,7 @@ use crate::transport::LinkId;
 use crate::types::{
     Bootstrap, Entry, Error, Generation, Lease, Register, Retired, RetiringRoster, SessionId,
 };
-use crate::wire::{Hello, Message, Op};
+use crate::wire::{Claim, Hello, Message, Op};
 
 impl Replica {
     pub(super) fn handle_event(&mut self, mut event: Event) {
@@ -86,9 +86,6 @@ impl Replica {
         let (cx, records) = (&mut self.cx, &self.registers.table.records);
         let stamp = records.learned(slot, generation).and_then(Entry::stamp);
         if let Some(stamp) = stamp {
-            if self.registers.turns.record_win(cx, slot, stamp).is_some_and(|seat| Some(seat) == cx.me.seat) {
-                self.registers.relay_turn(cx, self.peers.electorate(), slot);
-            }
             if stamp.is_tombstone {
                 self.registers.undecided.add_new(cx, slot, stamp.revision, 0);
             } else if let Some(session) = records.id(slot).and_then(SessionId::of_state) {
@@ -131,7 +128,7 @@ impl Replica {
     fn start_epoch(&mut self) {
         let cx = &mut self.cx;
         if cx.rules.queries_end_with_epoch() {
-            self.registers.start_epoch(cx.rules);
+            self.registers.start_epoch();
             self.detector.start_epoch();
             self.round_zero.start_epoch(cx);
         }
@@ -178,18 +175,27 @@ impl Replica {
         }
         self.round_zero.request_fences(cx, electorate);
         self.sessions.seats_changed(cx, electorate);
+        self.end_term(claim);
         self.send_quotas(link);
     }
 
+    /// A link has started or ended. If its peer holds a seat, that may have restarted.
+    fn end_term(&mut self, claim: Claim) {
+        if self.membership.holds(self.cx.rules, claim.seat, claim.store) {
+            self.registers.attempts.end_term(&self.registers.table.records);
+        }
+    }
+
     fn handle_link_lost(&mut self, link: LinkId, hello: Option<&Hello>, silent_since: Duration) {
-        self.end_turns_of(link, hello.and_then(|hello| Some(hello.claim?.seat)));
+        hello.and_then(|hello| hello.claim).into_iter().for_each(|claim| self.end_term(claim));
+        self.registers.attempts.link_lost(&self.registers.table.records, link);
         let deferred = self.pause.link_lost(&mut self.registers, link);
         self.replay(deferred);
         let (cx, electorate) = (&mut self.cx, self.peers.electorate());
         if let Some(hello) = hello {
             self.detector.unlinked(cx, hello.incarnation(), silent_since);
         }
-        cx.without_listings.retain(|other| *other != link);
+        cx.of_version_9.retain(|other| *other != link);
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
         self.remote.ask_elsewhere(cx, electorate, link);
         self.mailboxes.link_lost(cx, link);

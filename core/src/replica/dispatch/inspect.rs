@@ -75,7 +75,7 @@ impl Replica {
             rules: _,
             started: _,
             unix: _,
-            without_listings: _,
+            of_version_9: _,
             // No seat is catching up in a model.
             copying: _,
             // Empty between inputs.

@@ -22,7 +22,6 @@
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
 
-mod busy_keys;
 mod calls;
 mod echoes;
 mod events;

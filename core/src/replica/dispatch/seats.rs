@@ -13,7 +13,7 @@ use crate::replica::registers::{Query, Reply, Vote};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::transport::LinkId;
 use crate::types::{Bootstrap, KeyVersion, Register, is_page};
-use crate::wire::{EndedLeases, Message};
+use crate::wire::{Announcement, EndedLeases, Message};
 
 impl Replica {
     /// Borrows the message, which is too large to move from call to call, and may take its contents.
@@ -80,7 +80,6 @@ impl Replica {
                 message @ (Message::Compare { .. } | Message::Digests { .. }) => {
                     self.handle_comparison(link, message)
                 }
-                Message::Queued { id, reservation } => self.handle_queued(&id, reservation),
                 message => self.handle_other(link, from, message),
             }
         }
@@ -308,7 +307,22 @@ impl Replica {
                 self.detector.handle_clock_reply(cx, electorate, registers, seat, query, unix_ms);
             }
             Message::Waiting { id, oldest } => {
-                registers.attempts.handle_waiting(cx, &registers.table.records, link, id, oldest)
+                registers.handle_announcement(
+                    cx,
+                    electorate,
+                    (seat, link),
+                    &id,
+                    Announcement::Waiting(oldest),
+                );
+            }
+            Message::Queued { id, reservation } => {
+                registers.handle_announcement(
+                    cx,
+                    electorate,
+                    (seat, link),
+                    &id,
+                    Announcement::Swap(reservation),
+                );
             }
             Message::AskState {} => self.transfer_handler().handle_request(link, None),
             Message::AskStatePart { number, part } => {

@@ -252,7 +252,7 @@ impl Peers {
         }
         self.send_runs(cx, &[link]);
         if hello.newest < HAS_LISTINGS {
-            cx.without_listings.push(link);
+            cx.of_version_9.push(link);
         }
         self.review(cx, membership);
         // `review` may have closed the link: what an observer has just adopted can invalidate the peer's claim.

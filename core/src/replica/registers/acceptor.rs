@@ -1,6 +1,5 @@
 //! The acceptor's replies to queries about one register, and to fences.
 
-use super::alibis;
 use super::attempt::Goal;
 use super::attempts::Attempts;
 use super::fences::Fences;
@@ -9,7 +8,7 @@ use super::table::Table;
 use super::undecided::UndecidedVotes;
 use crate::paxos::{Acceptor, AcceptorState, Answer, QueryId};
 use crate::replica::runtime::{Context, Event, Origin, Sender, Slot};
-use crate::types::{Ballot, Bootstrap, Entry, Generation, KeyVersion, Lease, Register, Round, SwapId, Value};
+use crate::types::{Ballot, Bootstrap, Entry, Generation, Horizon, Lease, Register, Round, SwapId, Value};
 use crate::wire::{Message, Undecided};
 
 /// What Prepare, Accept and Read have in common.
@@ -66,7 +65,7 @@ impl AcceptorHandler<'_> {
                 if base.is_tombstone() {
                     self.table.mark_urgent(&query.register.id);
                 }
-                let ended = alibis::ending(rules, &self.table.records, &query.register.id, base);
+                let ended = self.table.records.ending(rules, &query.register.id, base);
                 query.from.reply(self.cx, Message::Promise { query: query.id, state, ended });
             }
             Some(answer) => query.decline(self.cx, answer),
@@ -85,27 +84,23 @@ impl AcceptorHandler<'_> {
         if revision > 0 && !record.held().knows(generation, revision - 1) && rules.learn_before_next_vote() {
             return query.from.reply(self.cx, Message::Fetch { registers: vec![query.register] });
         }
-        // Round 0 has no promises that could show the end to a seat that has missed it. Its own acceptor has to
-        // record that the round is used.
+        // So each chosen revision precedes the end of its entry. This seat has checked its own proposals in round 0, and
+        // has to record that the round is used.
         if revision > 0
-            && ballot.round == Round(0)
-            && (query.from.link.is_some() || record.held().promised().is_some())
+            && (query.from.link.is_some() || ballot.round > Round(0))
+            && (ballot.round == Round(0) || rules.no_votes_after_an_end())
             && record.held().generation() == generation
-            && !alibis::ending(rules, &self.table.records, record.id(), &entry).is_empty()
+            && !self.table.records.ending(rules, record.id(), &entry).is_empty()
         {
             return query.decline(self.cx, Answer::Rejected(ballot));
         }
         let from_home = !Bootstrap::decides(record.id()) && self.table.records.home(record) == ballot.seat;
-        let writer = alibis::writer(&query.register.id, &entry);
         let (leases, length) = (entry.leases.clone(), entry.value.cbor().len());
         let answer = self
             .table
             .vote(rules, slot, |acceptor| acceptor.accept(rules, generation, ballot, entry, from_home));
         match answer {
             Some(Answer::Accepted) => {
-                if writer.is_some() {
-                    self.table.records.votes.record(slot, KeyVersion { generation, revision }, writer);
-                }
                 debug_assert!(self.has_voted(slot, generation, ballot) || !rules.stale_generations());
                 if revision == 0 || rules.revision_votes_are_undecided() {
                     self.undecided.add_new(self.cx, slot, revision, length);
@@ -130,18 +125,7 @@ impl AcceptorHandler<'_> {
                     **next = Entry { value: Value::yes(), leases: Vec::new(), ..**next }
                         .stamped(next.stamp(), next.skipped());
                 }
-                let mut ended = self.flagged(&query.register, asked, &state);
-                let records = &mut self.table.records;
-                // An erase reads first, so its quorum has alibis even if it has missed or forgotten the write.
-                if let AcceptorState::Learned { entry } = &state
-                    && ended.is_empty()
-                    && alibis::writer(&query.register.id, entry).is_some()
-                {
-                    records.votes.record(query.slot, entry.version_in(generation), None);
-                }
-                if let Some(alibi) = alibis::report(rules, records, query.slot, generation, asked) {
-                    ended.insert(0, alibi); // A horizon has to stay last.
-                }
+                let ended = self.flagged(&query.register, asked, &state);
                 query.from.reply(self.cx, Message::ReadReply { query: query.id, state, ended });
             }
             Some(Err(answer)) => query.decline(self.cx, answer),
@@ -216,7 +200,7 @@ impl AcceptorHandler<'_> {
     }
 
     /// The flagged leases among those that were asked for and those of the accepted entry. If a receipt was asked
-    /// for, the key's horizon comes last.
+    /// for, the key's horizon comes last, after this store's own if that is lower.
     fn flagged(&self, register: &Register, asked: &[Lease], state: &AcceptorState) -> Vec<Lease> {
         let own = state.entry().map_or(&[][..], |entry| &entry.leases);
         let unasked = own.iter().filter(|lease| !asked.contains(lease));
@@ -225,6 +209,9 @@ impl AcceptorHandler<'_> {
         if asked.iter().any(|lease| SwapId::of_lease(lease).is_some())
             && let Some(horizon) = self.table.records.horizon(register)
         {
+            flagged.extend(
+                self.table.records.own_horizon(&register.id).filter(|own| *own < horizon).map(Horizon::lease),
+            );
             flagged.push(horizon.lease());
         }
         flagged

@@ -5,11 +5,6 @@
 //!    Its revision must not have been replaced before they arrived.
 //! 3. "Absent" answers the requests that arrived before the query in which a quorum found nothing, and the
 //!    gets for which a quorum was still in a generation that is now over.
-//!
-//! A seat that runs both phases for a revision needs no read for the observers' gets and losing swaps that arrived
-//! before it sent the Accept, if a quorum votes without flags. Those voters had not learned that revision, so the next
-//! one had not been chosen. Its own clients still wait for a read: losers that swap again at once would prolong duels
-//! between seats.
 
 use super::admission::Admission;
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
@@ -20,7 +15,7 @@ use crate::paxos::{LeaseCheck, Reader};
 use crate::replica::runtime::{Context, Event, Origin};
 use crate::rules::Rules;
 use crate::types::{Entry, Error, Generation, Lease, RequestId};
-use crate::wire::Outcome;
+use crate::wire::{Outcome, SwapKind};
 
 /// Answers what can be answered from this store alone, and moves the attempt past generations that are over.
 pub(super) fn answer_from_store(
@@ -40,13 +35,10 @@ pub(super) fn answer_from_store(
             generation,
             learned: record.held().learned(generation).or_else(covering),
             won: attempt.won_in_force,
-            is_system: record.id().is_system(),
         };
         if let Some(learned) = known.learned {
-            attempt.swaps().for_each(|swap| swap.settle(generation, learned));
-            if !cfg!(target_family = "wasm") {
-                passengers::answer(cx, attempt, learned);
-            }
+            attempt.settle(learned);
+            passengers::answer(cx, attempt, learned);
         }
         retain(&mut attempt.pending, &mut |pending| {
             let Some(outcome) = known.outcome(cx.rules, records, pending) else { return true };
@@ -67,14 +59,17 @@ pub(super) fn answer_from_store(
 pub(super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &mut Attempt) {
     let generation = attempt.generation;
     let Some(entry) = record.held().learned(generation) else { return };
-    let offer = if cfg!(target_family = "wasm") { None } else { passengers::offer(cx, attempt, entry) };
+    let offer = passengers::offer(cx, attempt, entry);
     retain(&mut attempt.pending, &mut |pending| {
-        let is_answered = pending
-            .swap()
-            .is_some_and(|swap| swap.expected.generation == generation && swap.takes_hint(cx.rules, entry));
+        let is_answered = !pending.place.is_held()
+            && pending.swap().is_some_and(|swap| {
+                swap.expected.generation == generation && swap.takes_hint(cx.rules, entry)
+            });
         if is_answered {
             let outcome = match offer.zip(pending.swap()) {
-                Some(((carrier, spare), swap)) if swap.request == carrier && swap.is_set() => {
+                Some(((carrier, spare), swap))
+                    if swap.request == carrier && matches!(swap.kind, SwapKind::Set { .. }) =>
+                {
                     Outcome::Offer { entry: entry.clone().stamped(entry.stamp(), 0), spare }
                 }
                 _ => value(pending, generation, entry, false),
@@ -91,7 +86,6 @@ struct Known<'a> {
     learned: Option<&'a Entry>,
     /// The request whose entry was in force when a quorum accepted it.
     won: Option<RequestId>,
-    is_system: bool,
 }
 
 impl Known<'_> {
@@ -101,6 +95,9 @@ impl Known<'_> {
             let is_open = generation == finished.generation
                 && learned.is_none_or(|entry| entry.revision() < finished.revision || entry.is_tombstone());
             return (!is_open).then_some(Outcome::Ended {});
+        }
+        if pending.is_in_doubt(generation) {
+            return None;
         }
         if let Some(swap) = pending.swap() {
             return self.swap_outcome(rules, swap, pending.origin);
@@ -117,7 +114,7 @@ impl Known<'_> {
             return Some(value(pending, generation, entry, true));
         }
         if own.is_some_and(|own| records.is_expired(own)) && rules.own_leases_first() {
-            return Some(Outcome::Failed { error: Error::LeaseEnded });
+            return (!pending.may_be_erased(records)).then_some(Outcome::Failed { error: Error::LeaseEnded });
         }
         if let Goal::Put { within: Some(within), .. } = pending.goal
             && within < generation
@@ -143,8 +140,7 @@ impl Known<'_> {
             return (is_over || is_replaced).then_some(Outcome::Ended {});
         }
         if is_over {
-            // A read may still show that it has lost.
-            return swap.after_end().filter(|_| self.is_system || !swap.needs_alibis());
+            return swap.after_end();
         }
         if version < Some(swap.expected) && !rules.read_when_behind() {
             return swap.outcome(rules, generation, learned);
@@ -182,7 +178,10 @@ pub(super) fn answer_from_quorum(
 
     let mut to_end: Vec<Lease> = Vec::new();
     retain(&mut attempt.pending, &mut |pending| {
-        if pending.joined >= query || pending.fresh_from > Some(entry.revision()) {
+        if pending.joined >= query
+            || pending.fresh_from > Some(entry.revision())
+            || pending.is_set_aside(generation)
+        {
             return true;
         }
         let won = pending.entry().is_some_and(|own| own.request == entry.request);
@@ -197,10 +196,8 @@ pub(super) fn answer_from_quorum(
         let outcome = match &pending.goal {
             Goal::Put { .. } if pending.waits() && !won && !entry.is_permanent() => None,
             Goal::Put { .. } => (is_in_force || !rules.put_checks_flags()).then(found),
-            Goal::Get => (is_in_force || !rules.get_checks_flags()).then(found),
-            Goal::Swap(swap) if is_in_force && !swap.is_held() => {
-                swap.outcome(rules, generation, Some(entry))
-            }
+            Goal::Get | Goal::Keepalive(_) => (is_in_force || !rules.get_checks_flags()).then(found),
+            Goal::Swap(swap) if is_in_force => swap.outcome(rules, generation, Some(entry)),
             Goal::Swap(_) | Goal::End(_) | Goal::Finish(_) => None,
         };
         if let Some(outcome) = outcome.filter(|_| own_flagged.is_empty()) {
@@ -219,32 +216,6 @@ pub(super) fn answer_from_quorum(
     to_end
 }
 
-/// Answers observers' gets and losing swaps that arrived before the Accept, once a quorum has voted for `entry` without
-/// flags.
-///
-/// The voters had not learned this revision, so none had voted for the next. A read would show no more than that.
-pub(super) fn answer_from_votes(cx: &mut Context, attempt: &mut Attempt, entry: &Entry) {
-    if entry.is_tombstone() || !cx.rules.votes_replace_a_read() {
-        return;
-    }
-    let generation = attempt.generation;
-    retain(&mut attempt.pending, &mut |pending| {
-        let has_lost = pending.swap().is_some_and(|swap| {
-            swap.expected.next() == entry.first_version_in(generation)
-                && swap.request != entry.writer()
-                && !swap.is_held()
-        });
-        let is_answered = (has_lost || matches!(pending.goal, Goal::Get))
-            // A local loser would swap again before the rival seat has the decision, and prolong their duel.
-            && matches!(pending.origin, Origin::Observer(..))
-            && (pending.precedes_accept || !cx.rules.votes_follow_the_request());
-        if is_answered {
-            cx.emit(Event::Answer(pending.origin, value(pending, generation, entry, false)));
-        }
-        !is_answered
-    });
-}
-
 /// Answers the requests that arrived before the query, numbered `query`, in which a quorum found nothing.
 pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64) {
     for pending in attempt.pending.iter_mut().filter(|pending| pending.joined < query) {
@@ -254,7 +225,10 @@ pub(super) fn answer_absent(cx: &mut Context, attempt: &mut Attempt, query: u64)
     retain(&mut attempt.pending, &mut |pending| {
         let is_earlier = pending.joined < query;
         let outcome = match &pending.goal {
-            Goal::Get if is_earlier || !cx.rules.match_queries() => Outcome::Absent { generation },
+            _ if pending.is_set_aside(generation) => return true,
+            Goal::Get | Goal::Keepalive(_) if is_earlier || !cx.rules.match_queries() => {
+                Outcome::Absent { generation }
+            }
             // No node can have been told of a generation that has not begun.
             Goal::Put { within: Some(within), .. } if *within > generation && is_earlier => {
                 Outcome::Failed { error: Error::invalid("this put names a generation that has not begun") }

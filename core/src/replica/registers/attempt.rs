@@ -7,17 +7,19 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::admission::{Admission, Share};
+use super::inquiry::Sent;
 use super::swap::{Fate, Swap};
 use super::tally::SharedVotes;
 use crate::paxos::{Proposer, QueryId, Reader};
+use crate::replica::queue::{Line, Place};
 use crate::replica::runtime::{Context, Origin, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Set};
 use crate::transport::LinkId;
 use crate::types::{
-    Entry, Generation, Horizon, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, Value,
+    Entry, Generation, Horizon, KeyId, KeyVersion, Lease, Register, RequestId, Round, Seats, SwapId, Value,
 };
-use crate::wire::{Arrival, Message, Turn};
+use crate::wire::{Message, Turn};
 
 /// The operation that a request performs on a key.
 #[derive(Clone, Debug, Hash)]
@@ -34,6 +36,8 @@ pub(crate) enum Goal {
     End(Entry),
     /// Read the current entry.
     Get,
+    /// The same, for a client that gets or keeps its turn while it computes an update.
+    Keepalive(SwapId),
     /// Replace one version of the entry.
     Swap(Swap),
     /// Drive a proposal for this version to a decision, and end the lease if that is a tombstone.
@@ -69,11 +73,9 @@ pub(crate) struct Pending {
     pub(super) fresh_from: Option<u64>,
     /// For a get: a generation in which a quorum still was after it arrived.
     pub(super) read_in: Option<Generation>,
-    /// Whether it was pending when the attempt last went from phase 1 to phase 2 of a later revision.
-    pub(super) precedes_accept: bool,
     pub(super) admission: Admission,
-    /// Set for waiting puts, and for clients' requests about a claim or a key whose entries keep ending.
-    pub(super) arrival: Option<Arrival>,
+    pub(super) sent: Option<Box<Sent>>,
+    pub(super) place: Place,
 }
 
 impl Pending {
@@ -81,7 +83,7 @@ impl Pending {
     pub(crate) fn entry(&self) -> Option<&Entry> {
         match &self.goal {
             Goal::Put { entry, .. } | Goal::End(entry) => Some(entry),
-            Goal::Get | Goal::Swap(_) | Goal::Finish(_) => None,
+            Goal::Get | Goal::Keepalive(_) | Goal::Swap(_) | Goal::Finish(_) => None,
         }
     }
 
@@ -101,8 +103,17 @@ impl Pending {
                 within.is_none_or(|within| within == generation).then_some(entry)
             }
             Goal::End(entry) => Some(entry),
-            Goal::Get | Goal::Swap(_) | Goal::Finish(_) => None,
+            Goal::Get | Goal::Keepalive(_) | Goal::Swap(_) | Goal::Finish(_) => None,
         }
+    }
+
+    pub(super) fn is_read(&self) -> bool {
+        matches!(self.goal, Goal::Get | Goal::Keepalive(_))
+    }
+
+    /// Whether it needs no step of the attempt for now: the queue holds it, or it waits for an inquiry.
+    pub(super) fn is_set_aside(&self, generation: Generation) -> bool {
+        self.place.is_held() || self.is_in_doubt(generation)
     }
 
     /// Whether it waits for another entry to end.
@@ -160,23 +171,10 @@ pub(crate) struct Attempt {
     pub(super) in_force: u64,
     /// The end registers that the attempt waits for.
     pub(super) ends: Vec<Slot>,
+    /// The queries of its requests' inquiries.
+    pub(super) inquiries: Vec<u64>,
     pub(super) share: Share,
     pub(super) line: Line,
-}
-
-/// An attempt's part in the order of requests across seats.
-#[derive(Clone, Default)]
-pub(super) struct Line {
-    /// How often the attempt has moved to a newer generation.
-    pub(super) moves: u8,
-    /// The time in the latest arrival, or 0.
-    pub(super) last_time: u64,
-    pub(super) announced: Option<Arrival>,
-    pub(super) repeat_at: Duration,
-    /// The time left for other seats that have older requests than the next put.
-    pub(super) yields_for: Option<Duration>,
-    /// When this seat first yielded in the current generation.
-    pub(super) yielded_at: Option<Duration>,
 }
 
 /// What an attempt is doing.
@@ -194,9 +192,9 @@ pub(super) enum Stage {
     Proposing { proposer: Proposer, asked: Vec<Lease>, base: Option<Box<Entry>> },
     /// The end of some lease is being decided.
     Ending,
-    /// The key is vacant, but it is another seat's turn.
+    /// Its requests wait in the queue or for an inquiry, or a client has the turn.
     Yielding,
-    /// The pending requests wait until the entry in force has ended, or for their turn to swap it.
+    /// The pending requests wait until the entry in force has ended.
     Waiting,
 }
 
@@ -232,6 +230,7 @@ impl Hash for Attempt {
             since: _,
             position: _,
             ends: _,
+            inquiries: _,
             // Models have no quotas.
             share: _,
             // It only delays proposals, which the stage shows.
@@ -262,6 +261,7 @@ impl Attempt {
             won_in_force: None,
             in_force: 0,
             ends: Vec::new(),
+            inquiries: Vec::new(),
             share: Share::default(),
             line: Line::default(),
         }
@@ -277,8 +277,6 @@ impl Attempt {
         (self.unsure, self.tries) = (0, 0);
         self.won_in_force = None;
         self.in_force = 0;
-        self.line.yielded_at = None;
-        self.line.moves = self.line.moves.saturating_add(1);
         self.pending.iter_mut().chain(&mut self.queued).for_each(|pending| pending.fresh_from = None);
     }
 
@@ -291,10 +289,9 @@ impl Attempt {
             self.stage = Stage::Idle;
         }
         (self.forwarded, self.unsure) = (false, 0);
+        self.settle(entry);
         if entry.revision() > 0 {
             self.tries = 0;
-            let generation = self.generation;
-            self.swaps().for_each(|swap| swap.settle(generation, entry));
             // Hedged swaps arrive in any order, but the losers of this revision are older than swaps of the next.
             let mut leading = self.pending.iter().map_while(Pending::swap);
             if let Some(loser) = leading.position(|swap| swap.fate == Fate::Lost) {
@@ -310,11 +307,9 @@ impl Attempt {
         })
     }
 
-    /// Records that a swap is about to leave this seat.
-    pub(super) fn record_tried(&mut self, request: RequestId) {
-        for swap in self.swaps().filter(|swap| swap.request == request && swap.fate == Fate::Untried) {
-            swap.fate = Fate::Unknown;
-        }
+    /// Settles the fates of the writes that compete with `chosen`, an entry of the attempt's generation.
+    pub(super) fn settle(&mut self, chosen: &Entry) {
+        self.pending.iter_mut().for_each(|pending| pending.settle(self.generation, chosen));
     }
 
     /// Marks the swaps whose receipts are among the leases that an acceptor has flagged, or within its horizon.
@@ -355,6 +350,16 @@ impl Attempt {
         let first = self.pending.len();
         self.pending.extend(self.queued.extract_if(.., concerned));
         self.pending[first..].reverse();
+    }
+
+    /// When a request that is set aside may need a step again, or a client's turn ends.
+    pub(super) fn next_review(&self) -> Option<Duration> {
+        self.pending
+            .iter()
+            .filter_map(Pending::inquiry)
+            .map(|(_, until)| until)
+            .chain(self.line.until())
+            .min()
     }
 
     /// Whether its ballot has reached phase 2.

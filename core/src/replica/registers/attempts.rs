@@ -10,15 +10,14 @@ use super::admission::{Admission, InFlight};
 use super::attempt::{Attempt, Goal, Pending, Stage, retain};
 use super::end_waiters::EndWaiters;
 use super::expected;
-use super::queue::Rivals;
 use super::table::Records;
 use crate::paxos::QueryId;
+use crate::replica::queue::Place;
 use crate::replica::runtime::{Context, Origin, Sender, Slot};
 use crate::rules::Rules;
 use crate::sorted::{Gather, Map, Set, Table, sort_by};
 use crate::transport::LinkId;
 use crate::types::{Entry, Generation, KeyId, Lease, Seat, Seats};
-use crate::wire::Arrival;
 
 /// See the [module](self).
 #[derive(Clone, Default)]
@@ -34,7 +33,8 @@ pub(crate) struct Attempts {
     /// One item for each attempt whose `due` is set.
     timers: Set<(Duration, Slot)>,
     end_waiters: EndWaiters,
-    pub(super) rivals: Rivals,
+    /// The term of [inquiries](super::inquiry). It rises with the epoch, and whenever a link to a seat starts or ends.
+    term: u64,
     in_flight: InFlight,
     may_skip_phase_1: bool,
     /// Whether new proposals are suspended, for a backup or a compaction.
@@ -75,6 +75,33 @@ impl Attempts {
     /// The key of a query in progress.
     pub(crate) fn queried(&self, query: u64) -> Option<Slot> {
         self.queries.get(&query).copied()
+    }
+
+    /// Lets the replies to an attempt's current inquiries find it.
+    pub(super) fn index_inquiries(&mut self, slot: Slot) {
+        let Some(attempt) = self.by_slot.get_mut(&slot) else { return };
+        attempt.inquiries.drain(..).for_each(|query| _ = self.queries.remove(&query));
+        for (query, _) in attempt.pending.iter().filter_map(Pending::inquiry) {
+            attempt.inquiries.push(query);
+            self.queries.insert(query, slot);
+        }
+    }
+
+    pub(super) fn term(&self) -> u64 {
+        self.term
+    }
+
+    /// A seat may have lost what it knew, or the seats have changed. That ends all inquiries.
+    pub(crate) fn end_term(&mut self, records: &Records) {
+        self.term += 1;
+        self.wake_those(records, &|attempt| !attempt.inquiries.is_empty());
+    }
+
+    fn wake_those(&mut self, records: &Records, is_concerned: &dyn Fn(&Attempt) -> bool) {
+        let mut slots =
+            self.slots.iter().copied().filter(|slot| self.get(*slot).is_some_and(is_concerned)).gather();
+        sort_by(&mut slots, |one, other| records.id(*one).cmp(&records.id(*other)));
+        self.woken.extend(slots);
     }
 
     /// The keys that are being finished in the background.
@@ -159,9 +186,9 @@ impl Attempts {
             joined: cx.query,
             fresh_from: None,
             read_in: None,
-            precedes_accept: false,
             admission,
-            arrival: None,
+            sent: None,
+            place: Place::default(),
         };
         if pending.repeats(cx.rules, &attempt.pending) {
             return;
@@ -180,6 +207,7 @@ impl Attempts {
         for requests in [&mut attempt.pending, &mut attempt.queued] {
             retain(requests, &mut |pending| pending.origin != origin);
         }
+        attempt.line.cancel(origin);
         self.wake(slot);
     }
 
@@ -191,7 +219,9 @@ impl Attempts {
         for end in attempt.ends {
             self.end_waiters.remove(records, end, slot);
         }
-        self.queries.remove(&attempt.query);
+        for query in attempt.inquiries.iter().chain([&attempt.query]) {
+            self.queries.remove(query);
+        }
         self.in_flight.remove(slot, attempt.share);
         if let Some(due) = attempt.due {
             self.timers.remove(&(due, slot));
@@ -234,29 +264,17 @@ impl Attempts {
         })
     }
 
-    pub(super) fn with_rivals(&mut self, slot: Slot) -> Option<(&mut Attempt, &mut Rivals)> {
-        Some((self.by_slot.get_mut(&slot)?, &mut self.rivals))
-    }
-
-    /// Another seat has announced its oldest request for a key.
-    pub(crate) fn handle_waiting(
-        &mut self,
-        cx: &Context,
-        records: &Records,
-        link: LinkId,
-        id: KeyId,
-        oldest: Option<Arrival>,
-    ) {
-        if let Some(slot) = records.find(&id) {
-            self.wake_if_yielding(slot);
-        }
-        self.rivals.record(cx, link, id, oldest);
-    }
-
-    fn wake_if_yielding(&mut self, slot: Slot) {
-        if self.get(slot).is_some_and(|attempt| attempt.line.yields_for.is_some()) {
+    /// Schedules an attempt to advance if it waits in the queue.
+    pub(super) fn wake_if_yielding(&mut self, slot: Slot) {
+        if self.get(slot).is_some_and(|attempt| attempt.line.until().is_some()) {
             self.wake(slot);
         }
+    }
+
+    /// Ends the turns of an observer's clients. If the peer was a seat, its places have ended too.
+    pub(crate) fn link_lost(&mut self, records: &Records, link: LinkId) {
+        self.by_slot.iter_mut().for_each(|(_, attempt)| attempt.line.link_lost(link));
+        self.wake_those(records, &|attempt| attempt.line.until().is_some());
     }
 
     pub(super) fn with_in_flight(&mut self, slot: Slot) -> Option<(&mut Attempt, &mut InFlight)> {
@@ -473,7 +491,8 @@ impl Attempts {
         let Some(attempt) = self.get(slot).filter(|_| cfg!(debug_assertions)) else { return };
         debug_assert_eq!(self.slots.get(attempt.position), Some(&slot));
         debug_assert!(attempt.generation >= records.generation(slot), "it lags behind its own acceptor");
-        debug_assert!(!attempt.pending.is_empty() || attempt.has_proposed(), "nobody needs it");
+        let is_needed = !attempt.pending.is_empty() || attempt.has_proposed() || attempt.line.has_turn();
+        debug_assert!(is_needed, "nobody needs it");
         let is_idle = matches!(attempt.stage, Stage::Idle);
         debug_assert!(is_idle || attempt.due.is_some(), "it has no timer, so a lost message would stop it");
         if matches!(attempt.stage, Stage::Reading { .. } | Stage::Proposing { .. }) {

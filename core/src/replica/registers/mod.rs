@@ -10,7 +10,7 @@
 //! | [`Attempts`] | For each key with pending requests: these requests, the current query, and the retry timer |
 //! | [`UndecidedVotes`] | Votes that this seat finishes itself unless it learns their outcome |
 //! | [`Fences`] | The round-0 ballots that restarted seats have fenced off |
-//! | [`Turns`] | The clients that wait to swap a busy key |
+//! | [`Queues`] | The places of other seats in the [queue](super::queue), which only delays requests |
 //! | [`Sweep`] | The scan for vacant keys that compaction can delete |
 //!
 //! Four handlers implement the roles of Paxos. Each borrows only the state that it needs:
@@ -24,16 +24,16 @@
 
 mod acceptor;
 mod admission;
-mod alibis;
 mod answers;
 mod attempt;
 mod attempts;
 mod end_waiters;
 mod fences;
+mod inquiry;
 mod learner;
 mod passengers;
 mod proposer;
-mod queue;
+mod queueing;
 mod replies;
 pub(crate) mod rosters;
 mod shared_votes;
@@ -43,19 +43,20 @@ mod table;
 mod tally;
 #[cfg(test)]
 mod tests;
-mod turns;
 mod undecided;
 
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::peers::Electorate;
+use super::queue::Queues;
 use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::rules::Rules;
 use crate::sorted::sort_by;
-use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, Value};
-use crate::wire::Message;
+use crate::transport::LinkId;
+use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, Seat, Value};
+use crate::wire::{Announcement, Message};
 
 use acceptor::AcceptorHandler;
 pub(crate) use acceptor::Query;
@@ -72,7 +73,6 @@ pub(crate) use sweep::{Sweep, Vacant};
 use table::row_size;
 pub(crate) use table::{Cut, Journal, Records, Row, Table, Writes, last_change_key};
 pub(crate) use tally::Vote;
-use turns::Turns;
 use undecided::UndecidedVotes;
 
 /// The most deadlines whose ends a seat proposes at a time.
@@ -86,7 +86,7 @@ pub(crate) struct Registers {
     pub(crate) undecided: UndecidedVotes,
     pub(crate) fences: Fences,
     pub(crate) sweep: Sweep,
-    pub(crate) turns: Turns,
+    queues: Queues,
     /// A Unix time in milliseconds that a quorum's clocks have passed, while deadlines before it wait their turn.
     overdue: Option<u64>,
 }
@@ -99,7 +99,7 @@ impl Registers {
             undecided: UndecidedVotes::default(),
             fences: Fences::default(),
             sweep: Sweep::default(),
-            turns: Turns::default(),
+            queues: Queues::default(),
             overdue: None,
         }
     }
@@ -135,7 +135,7 @@ impl Registers {
             electorate,
             records: &mut self.table.records,
             attempts: &mut self.attempts,
-            turns: &mut self.turns,
+            queues: &mut self.queues,
         }
     }
 
@@ -144,8 +144,8 @@ impl Registers {
         cx: &'a mut Context,
         electorate: &'a Electorate,
     ) -> ReplyHandler<'a> {
-        let Self { table, attempts, fences, turns, .. } = self;
-        ReplyHandler { cx, electorate, table, attempts, fences, turns }
+        let Self { table, attempts, fences, queues, .. } = self;
+        ReplyHandler { cx, electorate, table, attempts, fences, queues }
     }
 
     /// Adds a request to the key's attempt, in the newest generation that this store knows.
@@ -245,18 +245,20 @@ impl Registers {
         }
     }
 
-    /// Passes on the entry with which a client of this seat has used its turn. A seat that is cut off from the home
-    /// seat would otherwise wait until that turn expires.
-    pub(crate) fn relay_turn(&self, cx: &mut Context, electorate: &Electorate, slot: Slot) {
-        if let Some(record) = self.records().get(slot)
-            && let Some(home) = electorate.voter(self.records().home(record))
-            && let Some(entry) = record.held().learned(record.held().generation())
-            && entry.value.cbor().len() <= proposer::MAX_FORWARDED
-        {
-            let chosen = Message::Chosen { register: record.register(), entry: entry.clone() };
-            for link in electorate.voter_links().iter().filter(|link| **link != home) {
-                cx.outbox.send(&[*link], &chosen);
-            }
+    /// Records what a seat has announced about its oldest request for a key, or has passed on from another seat.
+    pub(crate) fn handle_announcement(
+        &mut self,
+        cx: &mut Context,
+        electorate: &Electorate,
+        (from, link): (Seat, LinkId),
+        id: &KeyId,
+        news: Announcement,
+    ) {
+        if let Some(relayed) = self.queues.rivals.record(cx, electorate, (from, link), id, news) {
+            cx.outbox.send(electorate.voter_links(), &relayed.about(id));
+        }
+        if let Some(slot) = self.records().find(id) {
+            self.attempts.wake_if_yielding(slot);
         }
     }
 
@@ -300,13 +302,11 @@ impl Registers {
         self.attempts.is_waiting() || self.undecided.iter(self.records(), &self.attempts).next().is_some()
     }
 
-    /// Queries, fences and alibis are valid for one epoch, so a new epoch discards them.
-    pub(crate) fn start_epoch(&mut self, rules: Rules) {
+    /// Queries, fences and inquiries are valid for one epoch, so a new epoch discards them.
+    pub(crate) fn start_epoch(&mut self) {
         self.attempts.restart_all(&self.table.records);
+        self.attempts.end_term(&self.table.records);
         self.fences.clear();
-        if rules.alibis_end_with_epoch() {
-            self.table.records.votes = table::VoteLog::default();
-        }
     }
 
     /// The rows to write and to delete in the batch that starts now.
@@ -328,7 +328,6 @@ impl Registers {
             if let Some(attempt) = self.attempts.get(slot) {
                 (id, attempt, attempt.due.map(|due| due.saturating_sub(now))).hash(hasher);
             }
-            self.turns.digest(slot, hasher);
             let waiters = self.attempts.waiting_for_end(slot).iter();
             let mut waiters: Vec<&KeyId> = waiters.filter_map(|slot| records.id(*slot)).collect();
             if !waiters.is_empty() {
@@ -337,7 +336,7 @@ impl Registers {
             }
         }
         self.fences.digest(hasher);
-        self.attempts.rivals.digest(hasher);
+        self.queues.rivals.digest(hasher);
         self.attempts.may_skip_phase_1().hash(hasher);
     }
 }

@@ -7,10 +7,11 @@
 //! A Set is an Update that ignores the old value. When a lost first try gets its turn, its seat answers Offer with the
 //! number of other lost sets that wait there. The next try skips that many more revisions.
 
-use super::attempt::{Attempt, retain};
-use super::swap::{Fate, Swap};
+use super::attempt::{Attempt, Goal, Pending, retain};
+use super::swap::Swap;
 use crate::replica::runtime::{Context, Event};
 use crate::types::{Entry, KeyVersion, RequestId, SwapId};
+use crate::wire::SwapKind;
 
 const MAX_SPARE: u16 = 16_384;
 
@@ -20,12 +21,18 @@ const MAX_SPARE: u16 = 16_384;
 /// That swap does not exist yet, so it takes effect after their calls began, even if another seat proposes it.
 pub(super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Option<(RequestId, u16)> {
     let generation = attempt.generation;
-    let is_set = |swap: &Swap| swap.is_set() && swap.expected.generation == generation;
-    let carrier = attempt.swaps().find(|swap| is_set(swap) && swap.takes_hint(cx.rules, learned))?.request;
+    let has_lost = |swap: &Swap| swap.expected.generation == generation && swap.takes_hint(cx.rules, learned);
+    let mut unheld =
+        attempt.pending.iter().filter(|pending| !pending.place.is_held()).filter_map(Pending::swap);
+    let carrier = unheld.find(|swap| matches!(swap.kind, SwapKind::Set { .. }) && has_lost(swap))?.request;
     let mut spare: u16 = 0;
-    for swap in attempt.swaps().filter(|swap| is_set(swap) && swap.standing.is_passenger) {
-        if matches!(swap.fate, Fate::Untried | Fate::Lost) && swap.skipped < MAX_SPARE - spare {
-            swap.standing.carrier = Some(SwapId::from(carrier).next().into());
+    for pending in attempt.pending.iter_mut().filter(|pending| pending.place.is_held()) {
+        if let Goal::Swap(swap) = &mut pending.goal
+            && swap.kind == (SwapKind::Set { spare: 0 })
+            && has_lost(swap)
+            && swap.skipped < MAX_SPARE - spare
+        {
+            swap.carrier = Some(SwapId::from(carrier).next().into());
             spare += swap.skipped + 1;
         }
     }
@@ -35,14 +42,12 @@ pub(super) fn offer(cx: &Context, attempt: &mut Attempt, learned: &Entry) -> Opt
 /// Answers the passengers of a swap that has just won. `learned` is any revision of the attempt's generation.
 pub(super) fn answer(cx: &mut Context, attempt: &mut Attempt, learned: &Entry) {
     let won = attempt.won_in_force;
-    let Some(carrier) = attempt.swaps().find(|swap| swap.is_set() && Some(swap.request) == won) else {
-        return;
-    };
-    let (mut expected, mut spare) = (carrier.expected, carrier.spare.take().unwrap_or(0));
+    let Some(carrier) = attempt.swaps().find(|swap| Some(swap.request) == won) else { return };
+    let SwapKind::Set { spare } = &mut carrier.kind else { return };
+    let (mut expected, mut spare) = (carrier.expected, std::mem::take(spare));
     retain(&mut attempt.pending, &mut |pending| {
         let Some(swap) = pending.swap().filter(|swap| {
-            (swap.standing.carrier == won
-                || swap.standing.is_passenger && !cx.rules.passengers_precede_the_swap())
+            (swap.carrier == won || pending.place.is_held() && !cx.rules.passengers_precede_the_swap())
                 && swap.expected.generation == expected.generation
                 && swap.skipped < spare
         }) else {

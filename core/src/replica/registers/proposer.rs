@@ -6,14 +6,15 @@ use super::admission::{Admission, Verdict, judge};
 use super::answers::{answer_from_store, answer_with_hints};
 use super::attempt::{Attempt, Pending, Stage};
 use super::attempts::Attempts;
-use super::queue::RECHECK_INTERVAL;
+use super::inquiry::Inquirer;
+use super::queueing::{self, RECHECK_INTERVAL};
 use super::swap::Fate;
 use super::table::{KeyRecord, Records, row_size};
 use super::tally::SharedVotes;
-use super::turns::Turns;
-use super::{alibis, expected, shared_votes};
+use super::{expected, shared_votes};
 use crate::paxos::{Proposer, Reader};
 use crate::replica::peers::Electorate;
+use crate::replica::queue::Queues;
 use crate::replica::runtime::{Context, Event, Origin, Slot, leases_per_query, slow_link_time};
 use crate::transport::LinkId;
 use crate::types::{Ballot, Bootstrap, Effect, Entry, Error, Lease, Register, Round};
@@ -28,16 +29,14 @@ pub(crate) struct ProposerHandler<'a> {
     pub(super) electorate: &'a Electorate,
     pub(super) records: &'a mut Records,
     pub(super) attempts: &'a mut Attempts,
-    pub(super) turns: &'a mut Turns,
+    pub(super) queues: &'a mut Queues,
 }
 
 /// What an idle attempt does next.
 enum Step {
     /// All its requests are queued puts, and this entry is in force.
     WaitForEnd(Entry),
-    /// The same, except for writes that wait for a turn that ends at this time.
-    WaitForTurn(Duration),
-    /// Another seat has this much time left to take its turn at a vacant key.
+    /// Nothing is to be done before this time, unless the key or its queue changes.
     Yield(Duration),
     /// A quorum read, with the entry that is known to be chosen.
     Read(Option<Entry>),
@@ -53,39 +52,46 @@ impl ProposerHandler<'_> {
     /// Advances a woken attempt: answers what can be answered, then takes the next step or ends the attempt.
     pub(crate) fn advance(&mut self, slot: Slot) {
         self.attempts.release_unused_ends(self.records, slot);
-        let Some(((attempt, rivals), record)) = self.attempts.with_rivals(slot).zip(self.records.get(slot))
-        else {
+        let term = self.attempts.term();
+        let Some((attempt, record)) = self.attempts.get_mut(slot).zip(self.records.get(slot)) else {
             return self.records.close(slot);
         };
         answer_from_store(self.cx, self.records, record, attempt);
-        self.turns.review_ended(self.cx, self.electorate, record.id(), slot, attempt);
-        self.turns.review(self.cx, self.electorate, self.records, slot, attempt);
+        let (electorate, records, id) = (self.electorate, &*self.records, record.id());
+        let has_inquired = Inquirer { cx: self.cx, electorate, records, id, term }.review(attempt);
+        if has_inquired {
+            answer_from_store(self.cx, self.records, record, attempt);
+        }
+        queueing::review(self.cx, self.electorate, self.queues, record, attempt);
         answer_with_hints(self.cx, record, attempt);
-        rivals.review(self.cx, self.electorate, record, attempt);
         // Only this seat receives the votes for its Accept, so it counts them even if no request is left.
-        if !attempt.has_proposed() && attempt.pending.is_empty() {
+        if !attempt.has_proposed() && attempt.pending.is_empty() && !attempt.line.has_turn() {
             return self.attempts.remove(self.records, slot);
+        }
+        if has_inquired {
+            self.attempts.index_inquiries(slot);
         }
         if let Some(attempt) = self.attempts.get(slot).filter(|attempt| matches!(attempt.stage, Stage::Idle))
             && self.may_query(record)
         {
             let register = Register { id: record.id().clone(), generation: attempt.generation };
-            let step = self.next_step(slot, record, attempt);
+            let step = self.next_step(record, attempt);
             if self.attempts.is_paused() && !self.passes_pause(record, &step) {
                 return;
             }
             let Some(step) = self.admit(slot, step) else { return };
-            if let Step::Ballot(Some(own)) | Step::RoundZero(own) | Step::Forward(_, own) = &step
-                && own.revision() > 0
+            if let Step::RoundZero(own) | Step::Forward(_, own) = &step
                 && let Some(attempt) = self.attempts.get_mut(slot)
             {
-                attempt.record_tried(own.writer());
+                let (electorate, records, id) = (self.electorate, &*self.records, &register.id);
+                Inquirer { cx: self.cx, electorate, records, id, term }.record_sent(attempt, own);
             }
             match step {
                 Step::End(lease) => self.attempts.end_leases(self.cx, self.records, slot, &[lease]),
                 Step::WaitForEnd(entry) => self.wait_for_end(slot, &entry),
-                Step::WaitForTurn(at) => self.attempts.start(self.cx, slot, Stage::Waiting, at - self.cx.now),
-                Step::Yield(time) => self.attempts.start(self.cx, slot, Stage::Yielding, time),
+                Step::Yield(until) => {
+                    self.attempts.start(self.cx, slot, Stage::Yielding, until.saturating_sub(self.cx.now));
+                }
                 Step::Read(known) => self.read(slot, register, known),
                 Step::Ballot(_) if self.delay_if_isolated(slot) => {}
                 Step::Ballot(own) => self.prepare(slot, register, own),
@@ -163,23 +169,19 @@ impl ProposerHandler<'_> {
     /// A key with a promise may have votes, which a drain has to finish.
     fn passes_pause(&self, record: &KeyRecord, step: &Step) -> bool {
         record.ignores_pause(self.cx.rules)
-            || matches!(step, Step::Read(_))
+            || matches!(step, Step::Read(_) | Step::Yield(_))
             || matches!(step, Step::Ballot(_)) && record.held().promised().is_some()
     }
 
-    fn next_step(&self, slot: Slot, record: &KeyRecord, attempt: &Attempt) -> Step {
+    fn next_step(&self, record: &KeyRecord, attempt: &Attempt) -> Step {
         let generation = attempt.generation;
         if let Some(entry) = record.held().learned(generation) {
             return self.step_after(record, attempt, entry);
         }
-        let reservation = self.turns.reservation(self.cx, self.electorate, slot, record, attempt);
-        let next = reservation.map_or_else(|| attempt.next_put()?.candidate(generation), |(own, _)| own);
-        let Some(own) = next.cloned() else {
-            if attempt.pending.iter().all(|pending| pending.candidate(generation).is_some()) {
-                return match reservation {
-                    Some((_, end)) => Step::WaitForTurn(end),
-                    None => Step::Yield(attempt.line.yields_for.unwrap_or_default()),
-                };
+        let mut active = attempt.pending.iter().filter(|pending| !pending.is_set_aside(generation));
+        let Some(own) = active.clone().find_map(|pending| pending.candidate(generation)).cloned() else {
+            if active.next().is_none() {
+                return Step::Yield(expected(attempt.next_review()).unwrap_or(self.cx.now));
             }
             return if attempt.unsure > 1 { Step::Ballot(None) } else { Step::Read(None) };
         };
@@ -209,11 +211,9 @@ impl ProposerHandler<'_> {
                 && attempt.in_force > 0
                 && pending.entry().is_some_and(|own| own.request != entry.request)
         };
-        let turn = |pending: &Pending| pending.swap()?.standing.held_until;
-        let Some(oldest) = attempt.pending.iter().find(|pending| !waits(pending) && turn(pending).is_none())
-        else {
-            let first_turn = attempt.pending.iter().filter_map(turn).min();
-            return first_turn.map_or_else(|| Step::WaitForEnd(entry.clone()), Step::WaitForTurn);
+        let is_active = |pending: &&Pending| !waits(pending) && !pending.is_set_aside(attempt.generation);
+        let Some(oldest) = attempt.pending.iter().find(is_active) else {
+            return attempt.next_review().map_or_else(|| Step::WaitForEnd(entry.clone()), Step::Yield);
         };
         let Some(own) = oldest.swap().and_then(|swap| swap.candidate(rules, attempt.generation, entry))
         else {
@@ -224,11 +224,8 @@ impl ProposerHandler<'_> {
                 Step::Read(Some(entry.clone()))
             };
         };
-        if let Some(lease) = alibis::ending(rules, self.records, record.id(), &own).pop() {
+        if let Some(lease) = self.records.ending(rules, record.id(), &own).pop() {
             return Step::End(lease);
-        }
-        if oldest.swap().is_some_and(|swap| swap.is_update) && alibis::are_scarce(self.cx, self.electorate) {
-            return Step::Ballot(Some(own));
         }
         if Some(self.records.home(record)) == self.electorate.own() {
             let is_unused = record.held().promised().is_none() || !rules.home_once_per_revision();
@@ -341,9 +338,6 @@ impl ProposerHandler<'_> {
 
     /// The home seat's fast path: phase 2a without phase 1. The Accept leaves while this seat's own vote is being
     /// written. That vote counts, like any other, only once it is durable.
-    ///
-    /// An update may be a guess about an entry whose end this seat has missed. This seat votes for it only after another
-    /// has, so that it keeps its [alibi](alibis) if they refuse.
     fn propose_in_round_zero(&mut self, slot: Slot, register: Register, entry: Entry) {
         let Some(seat) = expected(self.electorate.own()) else { return };
         debug_assert!(self.attempts.may_skip_phase_1() && self.electorate.may_vote());
@@ -351,27 +345,13 @@ impl ProposerHandler<'_> {
         let ballot =
             Ballot { epoch: self.electorate.epoch(), round: Round(0), seat, opening: self.cx.me.opening };
         let query = self.attempts.next_query(self.cx, slot);
-        let mut proposer = Proposer::home(ballot, self.electorate.quorum(), entry.clone());
-        let defers = entry.revision() > 0
-            && self.electorate.quorum() > 1
-            && self.attempts.get_mut(slot).is_some_and(|attempt| {
-                attempt.swaps().any(|swap| swap.is_update && swap.request == entry.writer())
-            });
-        proposer.defers_own_vote = defers;
+        let proposer = Proposer::home(ballot, self.electorate.quorum(), entry.clone());
         self.attempts.start_waiting_for_quorum(
             self.cx,
             slot,
             Stage::Proposing { proposer, asked: Vec::new(), base: None },
         );
-        if defers {
-            if self.cx.rules.deferred_votes_use_round_zero() {
-                self.records.use_round_zero(slot, ballot);
-            }
-            let others = self.electorate.others(&register.id);
-            self.cx.outbox.send(others, &Message::Accept { query, register, ballot, entry });
-        } else {
-            broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
-        }
+        broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
         if let Some((attempt, id)) = self.attempts.running(slot).zip(self.records.id(slot)) {
             shared_votes::request(self.cx, self.electorate, id, attempt);
         }

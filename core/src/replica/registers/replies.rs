@@ -2,19 +2,21 @@
 
 use std::time::Duration;
 
-use super::answers::{answer_absent, answer_from_quorum, answer_from_votes};
-use super::attempt::{Attempt, Goal, Pending, Stage, retain};
+use super::answers::{answer_absent, answer_from_quorum};
+use super::attempt::{Attempt, Pending, Stage, retain};
 use super::attempts::Attempts;
 use super::expected;
 use super::fences::Fences;
+use super::inquiry::Inquirer;
 use super::learner::LearnerHandler;
 use super::proposer::broadcast;
+use super::queueing;
 use super::table::Table;
-use super::turns::Turns;
 use super::undecided::weight;
 use crate::paxos::{AcceptorState, QueryId, Step, Tally, Verdict};
 use crate::replica::peers::Electorate;
-use crate::replica::runtime::{Context, Event, Slot};
+use crate::replica::queue::Queues;
+use crate::replica::runtime::{Context, Slot};
 use crate::types::{Ballot, Entry, Generation, KeyVersion, Lease, Register, Seat, Seats};
 use crate::wire::Message;
 
@@ -45,13 +47,13 @@ pub(crate) struct ReplyHandler<'a> {
     pub(super) table: &'a mut Table,
     pub(super) attempts: &'a mut Attempts,
     pub(super) fences: &'a mut Fences,
-    pub(super) turns: &'a mut Turns,
+    pub(super) queues: &'a mut Queues,
 }
 
 impl ReplyHandler<'_> {
     /// Counts a promise. A quorum of them starts phase 2a.
     pub(crate) fn handle_promise(&mut self, reply: Reply, state: AcceptorState, ended: Vec<Lease>) {
-        let (rules, slot) = (self.cx.rules, reply.slot);
+        let (rules, slot, term) = (self.cx.rules, reply.slot, self.attempts.term());
         self.attempts.wake(slot);
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
         let Some(record) = self.table.records.opened(slot) else { return };
@@ -67,7 +69,8 @@ impl ReplyHandler<'_> {
             Step::Wait if proposer.is_split() => self.limit_wait(slot),
             Step::Wait => {}
             Step::Accept(entry) => {
-                attempt.pending.iter_mut().for_each(|pending| pending.precedes_accept = base.is_some());
+                let (electorate, records, id) = (self.electorate, &self.table.records, record.id());
+                Inquirer { cx: self.cx, electorate, records, id, term }.record_sent(attempt, &entry);
                 let query = QueryId { number, ..reply.query };
                 let register = Register { id: record.id().clone(), generation };
                 broadcast(self.cx, self.electorate, Message::Accept { query, register, ballot, entry });
@@ -102,14 +105,7 @@ impl ReplyHandler<'_> {
         let generation = attempt.generation;
         let Stage::Proposing { proposer, .. } = &mut attempt.stage else { return };
         let Tally::Chosen { in_force } = proposer.vote(reply.from, flagged) else {
-            let (is_own_due, is_split) = (std::mem::take(&mut proposer.defers_own_vote), proposer.is_split());
-            if is_own_due
-                && let Some(id) = self.table.records.id(reply.slot)
-                && let Some(accept) = attempt.current_query(self.cx, id)
-            {
-                self.cx.emit(Event::ToSelf(accept));
-            }
-            if is_split {
+            if proposer.is_split() {
                 self.limit_wait(reply.slot);
             }
             return;
@@ -129,14 +125,7 @@ impl ReplyHandler<'_> {
             // Queued puts need no further read to know that they must wait.
             attempt.in_force = reply.query.number;
         }
-        let revised = (in_force && entry.revision() > 0).then(|| entry.clone());
         self.learn(reply.slot, generation, entry);
-        if let Some(entry) = revised
-            && let Some(attempt) = self.attempts.get_mut(reply.slot)
-        {
-            self.turns.review(self.cx, self.electorate, &self.table.records, reply.slot, attempt);
-            answer_from_votes(self.cx, attempt, &entry);
-        }
     }
 
     /// An acceptor has promised a higher ballot. The others can still form a quorum, if the rival's Prepare reaches
@@ -159,16 +148,24 @@ impl ReplyHandler<'_> {
         let (rules, slot) = (self.cx.rules, reply.slot);
         self.attempts.wake(slot);
         let acceptors = self.acceptors(slot);
+        let query = reply.query.number;
+        if let Some(attempt) =
+            self.attempts.get_mut(slot).filter(|attempt| attempt.inquiries.contains(&query))
+        {
+            return attempt
+                .pending
+                .iter_mut()
+                .for_each(|pending| pending.count_reply(self.cx, query, reply.from, &ended));
+        }
         let Some(attempt) = reply.attempt(self.attempts, rules.match_queries()) else { return };
         attempt.record_receipts(&ended);
         attempt.admit_flagged(&ended);
-        let lacks_alibis = super::alibis::count(attempt, reply.from, &ended, self.electorate.quorum());
         let Stage::Reading { reader, .. } = &mut attempt.stage else { return };
         let verdict = reader.answer(rules, reply.from, state, ended);
         // Stores drop the rows of some system keys, and with them the generation.
         if !matches!(verdict, Verdict::Wait) && self.table.records.id(slot).is_some_and(|id| !id.is_system())
         {
-            for get in attempt.pending.iter_mut().filter(|pending| matches!(pending.goal, Goal::Get)) {
+            for get in attempt.pending.iter_mut().filter(|pending| pending.is_read()) {
                 if get.joined < attempt.query || !rules.vacancy_follows_the_get() {
                     get.read_in = Some(attempt.generation);
                 }
@@ -176,7 +173,6 @@ impl ReplyHandler<'_> {
         }
         match verdict {
             Verdict::Wait => {}
-            _ if lacks_alibis && reader.answered() < acceptors => self.wait_for_healthy_seats(slot),
             Verdict::Chosen(entry) => self.finish_read(slot, &entry),
             Verdict::Absent => {
                 answer_absent(self.cx, attempt, attempt.query);
@@ -208,10 +204,15 @@ impl ReplyHandler<'_> {
         };
         self.learn(slot, generation, entry.clone());
         let records = &mut self.table.records;
-        let Some((attempt, id)) = self.attempts.running_mut(slot).zip(records.id(slot)) else { return };
-        self.turns.review(self.cx, self.electorate, records, slot, attempt);
-        let flagged =
-            answer_from_quorum(self.cx, attempt, &reader, entry, records.next_generation(id, generation));
+        let Some((attempt, record)) = self.attempts.running_mut(slot).zip(records.get(slot)) else { return };
+        queueing::review(self.cx, self.electorate, self.queues, record, attempt);
+        let flagged = answer_from_quorum(
+            self.cx,
+            attempt,
+            &reader,
+            entry,
+            records.next_generation(record.id(), generation),
+        );
         let learned = records.learned(slot, generation).map_or(u64::MAX, Entry::revision);
         if !flagged.is_empty() {
             self.attempts.end_leases(self.cx, records, slot, &flagged);
@@ -231,14 +232,6 @@ impl ReplyHandler<'_> {
             attempt.tries += u32::from(matches!(attempt.stage, Stage::Proposing { .. }));
             self.attempts.set_timer(slot, at);
         }
-    }
-
-    fn wait_for_healthy_seats(&mut self, slot: Slot) {
-        let mut delay = Duration::ZERO;
-        for link in self.electorate.voter_links().iter().filter(|link| !self.cx.avoids(**link)) {
-            delay = delay.max(self.cx.probes.round_trip_to(*link));
-        }
-        self.attempts.set_timer(slot, self.cx.after(delay.saturating_add(STRAGGLER_TIMEOUT)));
     }
 
     fn back_off(&mut self, slot: Slot) {

@@ -1,15 +1,8 @@
 //! A pending swap, and what is known of its fate (`docs/internals/protocol.md#swaps`).
 
-use std::time::Duration;
-
 use crate::rules::Rules;
-use crate::types::{
-    Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Seats, Stamp, SwapId, Value,
-};
-use crate::wire::Outcome;
-
-/// See [`Swap::is_keepalive`]. No entry reaches this revision, and JavaScript can represent it.
-const KEEPALIVE_REVISION: u64 = (1 << 53) - 2;
+use crate::types::{Effect, Entry, Error, Generation, KeyVersion, Lease, RequestId, Stamp, SwapId, Value};
+use crate::wire::{Outcome, SwapKind};
 
 /// A request to replace one version of a key.
 #[derive(Clone, Debug, Hash)]
@@ -21,41 +14,11 @@ pub(crate) struct Swap {
     pub(crate) fate: Fate,
     /// Whether an acceptor may have dropped its receipt, so that a missing one shows no loss.
     pub(crate) is_forgotten: bool,
-    /// Whether it is an [`Op::Update`](crate::wire::Op::Update).
-    pub(crate) is_update: bool,
+    pub(crate) kind: SwapKind,
     /// The number of revisions that it skips.
     pub(crate) skipped: u16,
-    /// For the first try of a set: how many of those are for [passengers](super::passengers).
-    pub(crate) spare: Option<u16>,
-    pub(crate) standing: Standing,
-    pub(crate) alibis: AlibiCount,
-}
-
-/// The seats whose replies to one query had an [alibi](super::alibis) for a swap.
-#[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct AlibiCount {
-    pub(super) query: u64,
-    pub(super) seats: Seats,
-    /// The number of queries so far.
-    pub(super) reads: u8,
-}
-
-/// A pending swap's relation to its key's line.
-#[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Standing {
-    /// 0 until the key has a line.
-    pub(super) number: u64,
-    pub(super) is_announced: bool,
-    /// Whether it has announced a shorter turn than its client needs.
-    pub(super) is_capped: bool,
-    /// Whether the line has counted it as a loss to the end of its entry.
-    pub(super) is_outlived: bool,
-    /// Whether it has lost, and waits for another set's turn instead of its own.
-    pub(super) is_passenger: bool,
-    /// The swap that was asked to skip revisions for it.
-    pub(super) carrier: Option<RequestId>,
-    /// While it is neither proposed nor answered: when the current turn ends.
-    pub(super) held_until: Option<Duration>,
+    /// For a set that waits: the swap that was asked to [skip revisions](super::passengers) for it.
+    pub(crate) carrier: Option<RequestId>,
 }
 
 /// Whether a swap was chosen as the revision after the one that it expects.
@@ -76,20 +39,16 @@ impl Swap {
         request: RequestId,
         is_retry: bool,
     ) -> Self {
-        // No copy of a keepalive can win.
-        let is_retry = is_retry && expected.revision != KEEPALIVE_REVISION;
-        let (fate, standing) = (if is_retry { Fate::Unknown } else { Fate::Untried }, Standing::default());
+        let fate = if is_retry { Fate::Unknown } else { Fate::Untried };
         Self {
             expected,
             value,
             request,
             fate,
             is_forgotten: false,
-            is_update: false,
+            kind: SwapKind::Plain,
             skipped: 0,
-            spare: None,
-            standing,
-            alibis: AlibiCount::default(),
+            carrier: None,
         }
     }
 
@@ -108,36 +67,11 @@ impl Swap {
         own.stamped(stamp, self.skipped)
     }
 
-    /// Whether only alibis can settle its fate, once its generation is over.
-    pub(super) fn needs_alibis(&self) -> bool {
-        self.fate == Fate::Unknown && self.value.is_some() && !self.is_forgotten
-    }
-
-    /// Seats in browsers treat sets as updates, which keeps the download smaller.
-    pub(super) fn is_set(&self) -> bool {
-        !cfg!(target_family = "wasm") && self.spare.is_some()
-    }
-
-    /// Whether it only requests or renews the turn of a slow update that consists of plain swaps.
-    pub(super) fn is_keepalive(&self) -> bool {
-        self.expected.revision == KEEPALIVE_REVISION
-    }
-
-    /// Whether its client is known to retry until it wins.
-    pub(super) fn persists(&self) -> bool {
-        self.is_update || self.is_keepalive()
-    }
-
-    pub(super) fn is_held(&self) -> bool {
-        self.standing.held_until.is_some()
-    }
-
     /// Whether a learned entry of its generation answers it, without a read.
     pub(super) fn takes_hint(&self, rules: Rules, learned: &Entry) -> bool {
         let cannot_win = matches!(self.fate, Fate::Untried | Fate::Lost) || !rules.hints_follow_a_loss();
-        self.is_update
+        self.kind != SwapKind::Plain
             && cannot_win
-            && !self.is_held()
             && learned.is_mutable()
             && learned.revision() > self.expected.revision
     }

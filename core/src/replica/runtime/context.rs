@@ -103,8 +103,8 @@ pub(crate) struct Context {
     pub(crate) copying: Vec<(LinkId, Duration)>,
     pub(crate) probes: Probes,
     pub(crate) pace: Pace,
-    /// The links to peers whose release has no `Op::List`.
-    pub(crate) without_listings: Vec<LinkId>,
+    /// The links to peers of protocol version 9.
+    pub(crate) of_version_9: Vec<LinkId>,
 }
 
 impl Context {
@@ -239,7 +239,7 @@ impl Context {
             copying: Vec::new(),
             probes: Probes::new(rules),
             pace: Pace::default(),
-            without_listings: Vec::new(),
+            of_version_9: Vec::new(),
             settings,
         }
     }

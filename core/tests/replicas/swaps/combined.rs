@@ -5,7 +5,7 @@ use paxoskv_core::{Entry, Generation, RequestId, SwapId, Value};
 
 use super::{erasable, is_decision, swap, version, with_key};
 use crate::rules::{needs, sent_by};
-use crate::stepped::{World, get, key_at, peek};
+use crate::stepped::{World, get, key_at};
 
 fn update(revision: u64, value: u8, skipped: u16, is_retry: bool) -> Op {
     let (request, value) = (RequestId([value; 16]), Value::new(&value).unwrap());
@@ -51,86 +51,25 @@ fn an_update_finds_the_key_vacant_before_its_seat_has_learned_the_erase() {
 }
 
 #[test]
-fn a_hedged_update_of_an_erased_entry_finds_the_key_vacant() {
-    for is_overwritten in [false, true] {
-        let mut world = with_key(World::default());
-        assert!(!is_overwritten || world.wins(1, swap(0, 2)));
-        assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
-        world.kill(1);
-        let call = world.finish(3, update(0, 1, 0, true));
-        assert!(matches!(world.outcome(call), Some(Outcome::Absent { .. })));
-    }
-}
-
-#[test]
 fn an_update_that_won_before_an_erase_is_not_told_that_it_lost() {
-    needs!(VotersHaveNoAlibi, |world| {
-        let mut world = with_key(world);
-        world.swap_and_fail();
-        assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
-        let call = world.finish(3, update(0, 1, 0, true));
-        matches!(world.outcome(call), Some(Outcome::Failed { .. }))
-    });
-}
-
-#[test]
-fn a_write_finds_the_key_vacant_although_its_seat_has_missed_the_erase_and_another_has_failed() {
-    for at in [1, 3] {
-        for (is_learned, op) in
-            [(true, update(0, 1, 0, false)), (false, update(0, 1, 0, false)), (true, swap(0, 1))]
-        {
-            let mut world = with_key(World::default());
-            world.unlink(2, at);
-            if !is_learned {
-                world.arrives = Some(|_, _, message| !is_decision(message));
-            }
-            assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
-            world.kill(2);
-            world.arrives = None;
-            // The home seat votes for a plain swap at once, and the failed seat might have too.
-            let is_uncertain = at == 1 && matches!(op, Op::Swap { .. });
-            let call = world.finish(at, op);
-            match (is_uncertain, world.outcome(call)) {
-                (true, Some(Outcome::Failed { error })) => assert_eq!(error.code(), "LeaseEnded"),
-                (false, Some(Outcome::Absent { .. })) => {}
-                other => panic!("{other:?} {at} {is_learned}"),
-            }
-        }
-    }
-}
-
-#[test]
-fn round_zero_is_used_up_although_the_home_seat_has_not_voted() {
-    needs!(DeferredVotesUseRoundZero, |world| {
-        let mut world = with_key(world);
-        world.arrives = Some(|_, _, message| !matches!(message, Message::Accept { .. }));
-        let (first, late) =
-            world.capture(1, update(0, 1, 0, false), |message| matches!(message, Message::Accept { .. }));
-        world.cancel(1, first);
-        world.pass(2);
-        world.frame(1, 2, write_frame(&[late]));
-        world.arrives = Some(|_, to, message| {
-            to != 2 || is_decision(message) || matches!(message, Message::Chosen { .. })
-        });
-        assert!(world.wins(1, update(0, 2, 0, false)));
-        let [one, two] = [1, 2].map(|seat| world.call(seat, peek(&key_at(1)), None));
-        world.outcome(one) == world.outcome(two)
-    });
+    let mut world = with_key(World::default());
+    world.swap_and_fail();
+    assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
+    let call = world.finish(3, update(0, 1, 0, true));
+    assert!(matches!(world.outcome(call), Some(Outcome::Failed { .. })));
 }
 
 #[test]
 fn an_update_that_won_by_shared_votes_is_not_told_that_it_lost() {
-    needs!(VotersHaveNoAlibi, |world| {
-        let mut world = with_key(world);
-        world.nodes.get_mut(&1).unwrap().assume_distant();
-        world.arrives = Some(|_, to, message| to != 2 && !matches!(message, Message::Accepted { .. }));
-        assert!(world.wins(3, update(0, 1, 0, false)));
-        world.kill(3);
-        world.arrives = None;
-        assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
-        let call = world.finish(2, update(0, 1, 0, true));
-        matches!(world.outcome(call), Some(Outcome::Failed { .. }))
-    });
+    let mut world = with_key(World::default());
+    world.nodes.get_mut(&1).unwrap().assume_distant();
+    world.arrives = Some(|_, to, message| to != 2 && !matches!(message, Message::Accepted { .. }));
+    assert!(world.wins(3, update(0, 1, 0, false)));
+    world.kill(3);
+    world.arrives = None;
+    assert!(world.wins(2, Op::End { lease: erasable().leases.remove(0) }));
+    let call = world.finish(2, update(0, 1, 0, true));
+    assert!(matches!(world.outcome(call), Some(Outcome::Failed { .. })));
 }
 
 fn set(lane: u8, is_second: bool, revision: u64, spare: u16) -> Op {

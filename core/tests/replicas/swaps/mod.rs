@@ -1,9 +1,9 @@
 //! Scripted schedules for the rules of swaps and TTL sessions. They use one key, whose home is seat 1.
 
-mod alibis;
 mod combined;
 mod erasing;
 mod hedged;
+mod inquiries;
 mod reads;
 mod recovery;
 mod retention;

@@ -109,23 +109,11 @@ fn outcome_within(world: &mut World, op: Op, milliseconds: u64) -> Option<Outcom
 }
 
 #[test]
-fn a_ballot_answers_the_gets_and_losing_swaps_behind_it() {
-    needs!(VotesReplaceARead, |world| {
-        found_within(&mut with_distant_ballot(world), get(&key_at(1)), 400) == Some(1)
-    });
-    needs!(VotesReplaceARead, |world| {
-        found_within(&mut with_distant_ballot(world), retry(0, 2), 400) == Some(1)
-    });
-}
-
-#[test]
 fn votes_do_not_answer_a_later_get() {
-    needs!(VotesFollowTheRequest, |world| {
-        let mut world = with_distant_ballot(world);
-        world.pass_milliseconds(300);
-        assert!(world.wins(1, swap(1, 2)));
-        found_within(&mut world, get(&key_at(1)), 1_000) == Some(2)
-    });
+    let mut world = with_distant_ballot(World::default());
+    world.pass_milliseconds(300);
+    assert!(world.wins(1, swap(1, 2)));
+    assert_eq!(found_within(&mut world, get(&key_at(1)), 1_000), Some(2));
 }
 
 #[test]

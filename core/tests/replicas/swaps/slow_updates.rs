@@ -14,8 +14,8 @@ struct Race {
     at: u8,
     /// Whether the slow client sends plain swaps and keepalives, as JavaScript does.
     is_plain: bool,
-    /// The last swaps of the slow client and of the rival.
-    lanes: [SwapId; 2],
+    /// The last swaps of the slow client of the rival and of a third.
+    lanes: [SwapId; 3],
     /// The revision from which the slow client computes.
     base: u64,
 }
@@ -26,14 +26,14 @@ impl Race {
         world.start(4);
         (1..=3).for_each(|seat| world.link(4, seat));
         world.pass(1);
-        Self { world, at, is_plain, lanes: [1, 2].map(|lane| SwapId::first([lane; 16])), base: 0 }
+        Self { world, at, is_plain, lanes: [1, 2, 3].map(|lane| SwapId::first([lane; 16])), base: 0 }
     }
 
     fn op(&mut self, lane: usize, revision: u64) -> Op {
         self.lanes[lane] = self.lanes[lane].next();
         let (id, expected, request) = (key_at(1), version(revision), self.lanes[lane].into());
         let value = Value::new(&lane).unwrap();
-        match self.is_plain || lane == 1 {
+        match self.is_plain || lane > 0 {
             true => Op::Swap { id, expected, value: Some(value), request, is_retry: false },
             false => Op::Update { id, expected, value, request, is_retry: false, skipped: 0 },
         }
@@ -128,10 +128,13 @@ fn the_time_between_calls_lengthens_no_turn() {
 fn a_client_that_waits_in_line_gets_a_long_turn_unless_it_is_cancelled() {
     for is_cancelled in [false, true] {
         let mut race = Race::new(2, false);
+        let older = race.op(2, KEEPALIVE);
+        race.world.finish(3, older);
+        race.world.pass(4);
         assert!(!(0..2).any(|_| race.compute(12)));
         race.start_rival();
         race.world.pass(12);
-        let [ahead, own] = [race.op(1, KEEPALIVE), race.op(0, race.base)];
+        let [ahead, own] = [race.op(2, KEEPALIVE), race.op(0, race.base)];
         race.world.finish(3, ahead);
         let own = race.world.call(2, own, None);
         if is_cancelled {

@@ -249,6 +249,7 @@ impl Clients {
                     Answer::found(value, generation.0, entry.revision())
                 })
             }
+            Outcome::Erased { generation } => Some(Answer::found(at as u64 + 1, generation.0, 0)),
             Outcome::Absent { .. } => Some(Answer::Absent),
             Outcome::Ended {} => Some(Answer::Ended),
             // It may have been in force, and a lease of it has ended by now.

@@ -22,7 +22,10 @@ impl Records {
 
     pub(super) fn move_to_floor(&mut self, slot: Slot) {
         let floor = self.floor;
-        if self.get(slot).is_some_and(|record| self.lags(record))
+        let Some(record) = self.get(slot).filter(|record| record.held.generation() < floor) else { return };
+        if record.held.newest_learned().is_some() {
+            self.survivors.set(slot, true);
+        } else if self.lags(record)
             && let Some(record) = self.opened_mut(slot)
         {
             record.held = Held::Vacant(floor);

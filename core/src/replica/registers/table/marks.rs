@@ -16,6 +16,10 @@ impl Marks {
         self.0[word] = self.0[word] & !(1 << bit) | u64::from(is_marked) << bit;
     }
 
+    pub(super) fn contains(&self, slot: Slot) -> bool {
+        self.0.get(slot.place() / BITS).is_some_and(|word| word >> (slot.place() % BITS) & 1 == 1)
+    }
+
     pub(super) fn list(&self) -> Vec<Slot> {
         let mut slots = Vec::new();
         for (word, mut bits) in self.0.iter().copied().enumerate() {

@@ -33,7 +33,6 @@ mod records;
 mod retiring;
 mod size;
 mod slab;
-mod vote_log;
 
 use crate::codec::{Wire, Writer, encode, wire_struct};
 use crate::paxos::{Acceptor, AcceptorState};
@@ -53,7 +52,6 @@ use leases::Leases;
 use records::Dirty;
 pub(crate) use records::{KeyRecord, Records};
 pub(crate) use size::{Size, is_recipe, row_size};
-pub(crate) use vote_log::VoteLog;
 
 /// The stored form of one key.
 #[derive(Clone, Debug, Default)]
@@ -216,7 +214,6 @@ impl Table {
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
-        self.records.votes.settle(slot, generation);
         match self.records.lease_of_end(slot) {
             Some(lease) => self.record_end(slot, &lease),
             None => self.journal.record_change(&mut self.records, slot),

@@ -9,14 +9,13 @@ use super::marks::Marks;
 use super::order::Order;
 use super::size::Size;
 use super::slab::Slab;
-use super::vote_log::VoteLog;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
 use crate::sorted::{Gather, sort_by};
 use crate::types::{
-    Ballot, Bootstrap, Bucket, ENDS, Entry, Generation, Key, KeyId, Lease, Register, SESSIONS, SavedKey,
-    Seat, SwapId, home_of,
+    Bootstrap, Bucket, ENDS, Entry, Generation, Key, KeyId, Lease, Register, SESSIONS, SavedKey, Seat,
+    SwapId, home_of,
 };
 use crate::wire::Version;
 
@@ -117,6 +116,8 @@ pub(crate) struct Records {
     seats: u8,
     /// While this store votes, no key is vacant in a generation below this.
     pub(super) floor: Generation,
+    /// The records that have had an entry below the floor, and so were not deleted since its generation.
+    pub(super) survivors: Marks,
     /// How many levels of pages of ended leases are in use.
     pub(super) levels: u32,
     /// Keys whose state may have changed since watchers were last notified.
@@ -124,7 +125,6 @@ pub(crate) struct Records {
     pub(crate) size: Size,
     /// The views of the backups in progress.
     pub(crate) cuts: Vec<Cut>,
-    pub(crate) votes: VoteLog,
 }
 
 impl Records {
@@ -139,11 +139,11 @@ impl Records {
             active: Marks::default(),
             seats,
             floor: Generation(0),
+            survivors: Marks::default(),
             levels: 1,
             changed: Vec::new(),
             size: Size::EMPTY,
             cuts: Vec::new(),
-            votes: VoteLog::default(),
         }
     }
 
@@ -184,13 +184,14 @@ impl Records {
         self.changes.after(number, |slot| self.change_of(slot)).filter_map(|slot| self.opened(slot))
     }
 
-    /// Records that this seat has used round 0. It need not be durable, because a restart fences the ballot off.
-    pub(crate) fn use_round_zero(&mut self, slot: Slot, ballot: Ballot) {
-        if let Some(record) = self.opened_mut(slot) {
-            let mut acceptor = record.held.to_acceptor();
-            acceptor.promised = acceptor.promised.max(Some(ballot));
-            record.held = acceptor.into();
-        }
+    /// The flagged leases of a user's entry, whose ends have to precede its next revision.
+    pub(crate) fn ending(&self, rules: Rules, id: &KeyId, entry: &Entry) -> Vec<Lease> {
+        // Seats of version 9 vote all the same, so this must not hide the rules that cover for them from their tests.
+        let applies = !id.is_system()
+            && !entry.is_tombstone()
+            && rules.swap_must_be_in_force()
+            && rules.leases_by_revision();
+        if applies { self.flagged(rules, &entry.leases) } else { Vec::new() }
     }
 
     /// Sets the cluster's size, and with it each key's home seat.
@@ -259,7 +260,9 @@ impl Records {
             self.order.remove(&record.id, slot);
             self.size.replace(&record.id, record.size, 0);
             self.changes.remove(record.change, slot);
-            self.votes.forget(slot);
+            if self.survivors.contains(slot) {
+                self.survivors.set(slot, false);
+            }
         }
     }
 

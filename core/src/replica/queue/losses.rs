@@ -1,0 +1,128 @@
+//! The last loss of each lane, by which a seat recognises the next try of the same call.
+//!
+//! A record delays nobody. It only gives that try the call's place, and a turn that fits the time that the client takes.
+
+use std::time::Duration;
+
+use super::round_trips;
+use crate::replica::runtime::Context;
+use crate::sorted::Map;
+use crate::types::{KeyId, KeyVersion, SwapId};
+use crate::wire::{Arrival, SwapKind};
+
+/// A plain swap counts as a retry if it follows the loss within this time.
+const RETRY_WITHIN: Duration = Duration::from_secs(2);
+
+/// The limit for one that has not read the key again, and on its turn. A client that only swaps now and then must not
+/// make the others time out.
+const COMPUTE_WITHIN: Duration = Duration::from_secs(5);
+
+/// The same for the function of an update.
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// One slow try may be a hiccup, so it counts as at most this long until a second confirms it.
+const UNCONFIRMED: Duration = Duration::from_millis(250);
+
+/// The shortest turn after a keepalive. Clients send one each second.
+const KEEPALIVE: Duration = Duration::from_secs(3);
+
+/// After this many losses in a row, a broken link is the likely cause.
+const MAX_LOSSES: u8 = 3;
+
+const MAX_LANES: usize = 4_096;
+
+/// The earlier tries of a call.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Tries {
+    lost: u8,
+    /// The time from the last loss to the next try, in milliseconds, and the same for the loss before.
+    took: [u32; 2],
+}
+
+impl Tries {
+    pub(super) fn has_retried(self) -> bool {
+        self.lost > 0
+    }
+
+    /// Whether its place is passed around broken links, and outlasts them. A function that blocks its node's only thread
+    /// breaks them in every try.
+    pub(super) fn outlasts_links(self) -> bool {
+        self.lost >= MAX_LOSSES
+    }
+
+    /// The time that its client gets for its own work, during a turn.
+    pub(super) fn allowance(self, kind: SwapKind) -> Duration {
+        let [last, before] = self.took.map(|took| Duration::from_millis(took.into()));
+        let needed = 2 * last.min(before.max(UNCONFIRMED));
+        match kind {
+            SwapKind::Plain => needed.min(COMPUTE_WITHIN),
+            SwapKind::Keepalive => needed.max(KEEPALIVE),
+            SwapKind::Update | SwapKind::Set { .. } => needed,
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Loss {
+    pub(super) key: KeyId,
+    pub(super) swap: SwapId,
+    pub(super) kind: SwapKind,
+    pub(super) expected: KeyVersion,
+    /// The version in the answer.
+    pub(super) told: KeyVersion,
+    pub(super) at: Duration,
+    pub(super) arrival: Arrival,
+    pub(super) tries: Tries,
+}
+
+/// By the first ID of the lane.
+#[derive(Clone, Default)]
+pub(super) struct Losses(Map<SwapId, Loss>);
+
+impl Losses {
+    pub(super) fn record(&mut self, loss: Loss) {
+        if self.0.len() >= MAX_LANES {
+            self.0.retain(|_, old| loss.at.saturating_sub(old.at) < COMPUTE_WITHIN);
+            if self.0.len() > MAX_LANES / 2 {
+                self.0.clear();
+            }
+        }
+        self.0.insert(loss.swap.first_of_lane(), loss);
+    }
+
+    pub(super) fn forget(&mut self, swap: SwapId) {
+        self.0.remove(&swap.first_of_lane());
+    }
+
+    /// The place and the earlier tries of a new swap's call, if it has lost before.
+    pub(super) fn resume(
+        &mut self,
+        cx: &Context,
+        key: &KeyId,
+        swap: SwapId,
+        kind: SwapKind,
+        expected: KeyVersion,
+    ) -> Option<(Arrival, Tries)> {
+        let loss =
+            self.0.remove(&swap.first_of_lane()).filter(|loss| loss.key == *key && loss.swap < swap)?;
+        let Tries { lost, took } = loss.tries;
+        if kind == SwapKind::Keepalive {
+            return (loss.swap.next() == swap).then_some((loss.arrival, loss.tries));
+        }
+        let limit = match loss.kind {
+            // A client that repeats a version which is over can never use a turn.
+            SwapKind::Plain | SwapKind::Update | SwapKind::Set { .. } if expected <= loss.expected => {
+                return None;
+            }
+            _ if expected > loss.told => RETRY_WITHIN,
+            SwapKind::Plain => COMPUTE_WITHIN,
+            // A gap in the lane's numbers marks a new call, whose idle time is no computation.
+            _ if loss.swap.next() != swap => RETRY_WITHIN,
+            _ => DAY,
+        };
+        let time = cx.now.saturating_sub(loss.at);
+        let took = [u32::try_from(time.as_millis()).ok()?, took[0]];
+        (time < limit.saturating_add(round_trips(cx)))
+            .then_some((loss.arrival, Tries { lost: lost.saturating_add(1), took }))
+    }
+}

@@ -1,0 +1,195 @@
+//! The oldest place of each other seat, as it has announced it.
+
+use std::hash::{Hash, Hasher};
+use std::time::Duration;
+
+use super::KeyState;
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::Context;
+use crate::sorted::Map;
+use crate::transport::LinkId;
+use crate::types::{KeyId, Seat, SwapId};
+use crate::wire::{Announcement, Arrival, Reservation};
+
+/// An announcement that is not repeated lasts this long beyond its turn.
+const RETENTION: Duration = Duration::from_secs(30);
+
+/// No announced turn counts as longer.
+const MAX_TURN: Duration = Duration::from_secs(2 * 24 * 60 * 60);
+
+/// A slow seat has probably failed. It still gets a short time, because jitter can make it count as slow for good.
+const SLOW_SEAT_MARGIN: Duration = Duration::from_millis(60);
+
+/// What a place has to yield to.
+#[derive(Clone, Copy)]
+pub(super) enum Contender {
+    /// A put at a vacant key yields to any older place.
+    Put(Arrival),
+    /// A swap, or the put of a client that has the turn, with the time of its arrival. It yields only to swaps.
+    Swap(u64),
+}
+
+#[derive(Clone)]
+struct Rival {
+    seat: Seat,
+    /// The link with which the place ends, if any.
+    link: Option<LinkId>,
+    contender: Contender,
+    swap: Option<SwapId>,
+    /// When its client's turn expires, or else when it was announced.
+    turn_ends: Duration,
+}
+
+/// See the [module](self).
+#[derive(Clone, Default)]
+pub(crate) struct Rivals {
+    by_key: Map<KeyId, Vec<Rival>>,
+    /// When to drop the expired places of all keys.
+    next_sweep: Duration,
+}
+
+impl Contender {
+    pub(super) fn time(self) -> u64 {
+        match self {
+            Self::Put(arrival) => arrival.time,
+            Self::Swap(time) => time,
+        }
+    }
+
+    fn yields_to(self, other: Self) -> bool {
+        match (self, other) {
+            (Self::Put(own), Self::Put(theirs)) => theirs < own,
+            (own, Self::Swap(theirs)) => theirs < own.time(),
+            (Self::Swap(_), Self::Put(_)) => false,
+        }
+    }
+}
+
+impl Rivals {
+    /// Records an announcement that has come from a seat. Returns what to pass on to the others.
+    pub(crate) fn record(
+        &mut self,
+        cx: &Context,
+        electorate: &Electorate,
+        (from, link): (Seat, LinkId),
+        id: &KeyId,
+        news: Announcement,
+    ) -> Option<Announcement> {
+        match news {
+            Announcement::Waiting(oldest) => self.record_waiting(cx, from, link, id, oldest),
+            Announcement::Swap(place) if place.seat == from => {
+                self.record_swap(cx, Some(link), id, &place);
+                return place.relay.then_some(Announcement::Swap(Reservation { relay: false, ..place }));
+            }
+            // What a linked seat says itself is more recent.
+            Announcement::Swap(place)
+                if electorate.own() == Some(place.seat) || electorate.voter(place.seat).is_some() => {}
+            Announcement::Swap(place) => self.record_swap(cx, None, id, &place),
+        }
+        None
+    }
+
+    fn record_waiting(
+        &mut self,
+        cx: &Context,
+        seat: Seat,
+        link: LinkId,
+        id: &KeyId,
+        oldest: Option<Arrival>,
+    ) {
+        self.remove(cx, id, &|rival| rival.seat == seat);
+        if let Some(contender) = oldest.map(Contender::Put) {
+            let turn_ends = cx.now;
+            self.add(cx, id, Rival { seat, link: Some(link), contender, swap: None, turn_ends });
+        }
+    }
+
+    /// `link` is `None` if another seat has passed the announcement on.
+    fn record_swap(&mut self, cx: &Context, link: Option<LinkId>, id: &KeyId, place: &Reservation) {
+        let (seat, swap) = (place.seat, SwapId::from(place.swap));
+        if place.is_withdrawal() {
+            return self.remove(cx, id, &|rival| rival.swap.is_some_and(|own| own.shares_lane(swap)));
+        }
+        self.remove(cx, id, &|rival| rival.seat == seat);
+        let rival = Rival {
+            seat,
+            link: link.filter(|_| !place.relay),
+            contender: Contender::Swap(place.number),
+            swap: Some(swap),
+            turn_ends: cx.after(Duration::from_millis(place.patience_ms).min(MAX_TURN)),
+        };
+        self.add(cx, id, rival);
+    }
+
+    fn add(&mut self, cx: &Context, id: &KeyId, rival: Rival) {
+        if self.by_key.len() / 4 < cx.settings.max_requests {
+            self.by_key.entry(id.clone()).or_default().push(rival);
+        }
+    }
+
+    fn remove(&mut self, cx: &Context, id: &KeyId, is_over: &dyn Fn(&Rival) -> bool) {
+        let is_recent = |rival: &Rival| cx.now < rival.turn_ends.saturating_add(RETENTION);
+        if self.next_sweep <= cx.now {
+            self.next_sweep = cx.after(RETENTION);
+            self.by_key.retain(|_, rivals| {
+                rivals.retain(is_recent);
+                !rivals.is_empty()
+            });
+        }
+        if let Some(rivals) = self.by_key.get_mut(id) {
+            rivals.retain(|rival| is_recent(rival) && !is_over(rival));
+            if rivals.is_empty() {
+                self.by_key.remove(id);
+            }
+        }
+    }
+
+    /// The latest time among a key's places, or `None` if it has none. Drops those that have won or lost their link.
+    pub(super) fn latest(&mut self, cx: &Context, electorate: &Electorate, key: KeyState<'_>) -> Option<u64> {
+        self.by_key.get(key.id)?;
+        let winner = key.learned.map(|entry| SwapId::from(entry.writer()));
+        self.remove(cx, key.id, &|rival| {
+            rival.link.is_some_and(|link| electorate.voter(rival.seat) != Some(link))
+                || winner.zip(rival.swap).is_some_and(|(winner, swap)| winner.has_reached(swap))
+        });
+        self.by_key.get(key.id)?.iter().map(|rival| rival.contender.time()).max()
+    }
+
+    /// Until when `own` yields to older places, if it still does. `since` is when this seat began to yield, and is set
+    /// if it does so now. A place whose time is up is forgotten.
+    pub(super) fn yield_until(
+        &mut self,
+        cx: &Context,
+        electorate: &Electorate,
+        id: &KeyId,
+        own: Contender,
+        since: &mut Option<Duration>,
+    ) -> Option<Duration> {
+        let is_older = |rival: &Rival| own.yields_to(rival.contender);
+        // The second in the queue cannot start before the turn of the first has ended.
+        let turn_ends =
+            self.by_key.get(id)?.iter().filter(|rival| is_older(rival)).map(|rival| rival.turn_ends).max()?;
+        let start = turn_ends.max(*since.get_or_insert(cx.now));
+        let end = |rival: &Rival| start.saturating_add(time_to_win(cx, electorate.voter(rival.seat)));
+        self.remove(cx, id, &|rival| is_older(rival) && end(rival) <= cx.now);
+        self.by_key.get(id)?.iter().filter(|rival| is_older(rival)).map(end).max()
+    }
+
+    /// For the model checker.
+    pub(crate) fn digest(&self, hasher: &mut impl Hasher) {
+        for (id, rivals) in self.by_key.iter() {
+            rivals.iter().for_each(|rival| (id, rival.seat, rival.contender.time(), rival.swap).hash(hasher));
+        }
+    }
+}
+
+/// A seat has to learn that it is next, and may have to read and run both phases.
+fn time_to_win(cx: &Context, link: Option<LinkId>) -> Duration {
+    if !cx.rules.lock_turns_expire() {
+        return RETENTION;
+    }
+    let is_slow = link.is_none_or(|link| cx.avoids(link));
+    let round_trip = link.map_or_else(|| cx.probes.round_trip(), |link| cx.probes.round_trip_to(link));
+    let margin = if is_slow { SLOW_SEAT_MARGIN } else { cx.settings.retry_after };
+    round_trip.max(cx.recent_pace()).saturating_mul(6).saturating_add(margin)
+}

@@ -1,0 +1,260 @@
+//! The outcome of a write whose generation has ended before its seat learned it (`docs/internals/protocol.md#inquiries`).
+//!
+//! Acceptors drop their votes with a generation, so a quorum cannot always tell. The seat then asks *all* seats. Their
+//! replies count only in the **term** in which the write was sent: while the epoch and the links to all seats last, so
+//! that no seat has lost what it knew.
+//!
+//! * **A swap** has won if any seat has its receipt. No acceptor votes for a revision of an entry whose end it has
+//!   accepted, so the swap precedes that end. If none has the receipt, no seat has learned the swap, and none can any
+//!   more. Nobody has seen it, so it has lost.
+//! * **A put** of a mutable entry has lost if a quorum flags none of its leases, and only then goes on to a later
+//!   generation. It has won if its own latch has ended, because only a client that has read the entry erases it. A
+//!   compaction can end a latch too, so all seats must still be in the same epoch afterwards.
+//!
+//! Otherwise the write fails with `LeaseEnded`.
+
+use std::time::Duration;
+
+use super::attempt::{Attempt, Goal, Pending};
+use super::swap::Fate;
+use super::table::Records;
+use crate::paxos::QueryId;
+use crate::replica::peers::Electorate;
+use crate::replica::runtime::{Context, Event, Origin};
+use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats, SwapId};
+use crate::wire::{Message, Outcome};
+
+/// How often a question for all seats is repeated before a silent one counts as failed.
+const MAX_REPEATS: u8 = 3;
+
+/// A client's write that has left this seat, and whose outcome is not known.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Sent {
+    generation: Generation,
+    entry: Entry,
+    /// `None` if a seat was missing.
+    term: Option<u64>,
+    inquiry: Option<Inquiry>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Question {
+    /// Has any seat learned the swap?
+    Receipt,
+    /// Has a quorum accepted no end of the put's leases?
+    Leases,
+    /// Are all seats still in this epoch, now that the put's latch has ended?
+    Epoch,
+}
+
+#[derive(Clone, Debug, Hash)]
+struct Inquiry {
+    question: Question,
+    query: u64,
+    term: u64,
+    /// The generation that the last query named. A seat that is past it does not reply.
+    asked_in: Generation,
+    repeat_at: Duration,
+    repeats: u8,
+    replied: Seats,
+    /// Whether a reply has flagged the receipt, or a lease of the put.
+    is_flagged: bool,
+    /// Whether a reply's horizon covers the swap, so that a missing receipt shows nothing.
+    is_forgotten: bool,
+}
+
+enum Verdict {
+    Won(Outcome),
+    Lost,
+    /// The write's lease has ended, and nothing else can be found out.
+    Unknown,
+    Open(Question),
+}
+
+/// Records the writes that leave this seat, and runs their inquiries.
+pub(super) struct Inquirer<'a> {
+    pub(super) cx: &'a mut Context,
+    pub(super) electorate: &'a Electorate,
+    pub(super) records: &'a Records,
+    pub(super) id: &'a KeyId,
+    pub(super) term: u64,
+}
+
+impl Pending {
+    /// Whether it waits for an inquiry. It is neither proposed nor answered meanwhile.
+    pub(super) fn is_in_doubt(&self, current: Generation) -> bool {
+        self.sent.as_ref().is_some_and(|sent| sent.generation < current || sent.inquiry.is_some())
+    }
+
+    /// Whether it is a put whose own latch has ended after it was sent.
+    pub(super) fn may_be_erased(&self, records: &Records) -> bool {
+        self.sent.is_some()
+            && self.entry().is_some_and(|own| records.has_ended(&Lease::own_latch(own.request)))
+    }
+
+    /// The query of its inquiry, and when that is repeated.
+    pub(super) fn inquiry(&self) -> Option<(u64, Duration)> {
+        self.sent.as_ref()?.inquiry.as_ref().map(|inquiry| (inquiry.query, inquiry.repeat_at))
+    }
+
+    /// Settles the fate of its write, if `chosen` is the entry that it competes with.
+    pub(super) fn settle(&mut self, generation: Generation, chosen: &Entry) {
+        if let Goal::Swap(swap) = &mut self.goal {
+            swap.settle(generation, chosen);
+            self.sent.take_if(|_| swap.fate == Fate::Lost);
+        } else {
+            self.sent.take_if(|sent| sent.generation == generation && sent.entry.request != chosen.request);
+        }
+    }
+
+    /// Counts a reply, if it is to this request's inquiry.
+    pub(super) fn count_reply(&mut self, cx: &mut Context, query: u64, from: Seat, flagged: &[Lease]) {
+        let Some(sent) = &mut self.sent else { return };
+        let (asked, written) = (sent.asked(), sent.entry.first_version_in(sent.generation));
+        let Some(inquiry) = sent.inquiry.as_mut().filter(|inquiry| inquiry.query == query) else { return };
+        inquiry.replied.insert(from);
+        // Each seat speaks only for itself here, and the first horizon is its own.
+        inquiry.is_forgotten |= flagged.iter().find_map(Horizon::of_lease) >= Some(Horizon(written));
+        for lease in asked.into_iter().filter(|lease| flagged.contains(lease)) {
+            inquiry.is_flagged = true;
+            if inquiry.question == Question::Leases {
+                cx.emit(Event::Unused(lease));
+            }
+        }
+    }
+}
+
+impl Sent {
+    /// The leases that its queries name.
+    fn asked(&self) -> Vec<Lease> {
+        match self.entry.revision() {
+            0 => self.entry.leases.clone(),
+            _ => vec![SwapId::from(self.entry.writer()).lease()],
+        }
+    }
+}
+
+impl Inquirer<'_> {
+    /// Records that `entry` is about to leave this seat in an Accept or a Forward.
+    pub(super) fn record_sent(&self, attempt: &mut Attempt, entry: &Entry) {
+        if entry.stamp().is_none() {
+            return;
+        }
+        for pending in &mut attempt.pending {
+            let is_first = match &mut pending.goal {
+                Goal::Swap(swap) if swap.request == entry.writer() && swap.fate == Fate::Untried => {
+                    swap.fate = Fate::Unknown;
+                    true
+                }
+                Goal::Put { entry: own, turn: None, .. } => {
+                    own.request == entry.writer() && pending.sent.is_none()
+                }
+                _ => false,
+            };
+            if is_first && entry.is_mutable() && pending.origin != Origin::Cluster && !self.id.is_system() {
+                let (generation, term) =
+                    (attempt.generation, self.has_witnesses(pending.origin).then_some(self.term));
+                pending.sent = Some(Box::new(Sent { generation, entry: entry.clone(), term, inquiry: None }));
+            }
+        }
+    }
+
+    /// Whether all seats are linked. One of version 9 votes for a revision although it has accepted the end, and an
+    /// observer of that version does not know [`Outcome::Erased`].
+    fn has_witnesses(&self, origin: Origin) -> bool {
+        let links = self.electorate.voter_links();
+        let is_involved =
+            |link: &_| links.contains(link) || matches!(origin, Origin::Observer(own, _) if own == *link);
+        links.len() + 1 == self.electorate.seats().count() && !self.cx.of_version_9.iter().any(is_involved)
+    }
+
+    /// Starts, repeats and concludes the inquiries of an attempt. Returns whether it had any.
+    pub(super) fn review(&mut self, attempt: &mut Attempt) -> bool {
+        let (generation, mut has_any) = (attempt.generation, false);
+        attempt.pending.retain_mut(|pending| {
+            let is_due = pending.is_in_doubt(generation) || pending.may_be_erased(self.records);
+            let Some(sent) = pending.sent.as_mut().filter(|_| is_due) else { return true };
+            has_any = true;
+            match (self.verdict(&pending.goal, sent), &mut pending.goal) {
+                (Verdict::Won(outcome), _) => {
+                    self.cx.emit(Event::Answer(pending.origin, outcome));
+                    return false;
+                }
+                (Verdict::Open(question), _) => self.ask(generation, sent, question),
+                (Verdict::Lost, Goal::Swap(swap)) => (swap.fate, pending.sent) = (Fate::Lost, None),
+                (Verdict::Lost | Verdict::Unknown, _) => pending.sent = None,
+            }
+            true
+        });
+        has_any
+    }
+
+    fn verdict(&self, goal: &Goal, sent: &Sent) -> Verdict {
+        let (rules, generation) = (self.cx.rules, sent.generation);
+        let question = match goal {
+            Goal::Swap(_) => Question::Receipt,
+            _ if self.records.has_ended(&Lease::own_latch(sent.entry.request)) => Question::Epoch,
+            _ if self.records.is_expired(&sent.entry) => return Verdict::Unknown,
+            _ => Question::Leases,
+        };
+        let inquiry = sent.inquiry.as_ref().filter(|inquiry| inquiry.question == question);
+        let replied = inquiry.map_or(0, |inquiry| inquiry.replied.count());
+        let is_flagged = inquiry.is_some_and(|inquiry| inquiry.is_flagged);
+        let has_quorum = replied >= self.electorate.quorum();
+        if question == Question::Leases {
+            return if has_quorum && !is_flagged { Verdict::Lost } else { Verdict::Open(question) };
+        }
+        let is_complete =
+            replied == self.electorate.seats().count() || has_quorum && !rules.inquiries_ask_all_seats();
+        match goal {
+            _ if sent.term.is_none_or(|term| term != self.term && rules.inquiries_end_with_term()) => {
+                Verdict::Unknown
+            }
+            Goal::Swap(swap) if swap.fate == Fate::Chosen || is_flagged => {
+                Verdict::Won(Outcome::Value { entry: sent.entry.clone(), generation, won: true })
+            }
+            Goal::Swap(_) if inquiry.is_some_and(|inquiry| inquiry.is_forgotten) && is_complete => {
+                Verdict::Unknown
+            }
+            Goal::Swap(_) if is_complete => Verdict::Lost,
+            _ if is_complete => Verdict::Won(Outcome::Erased { generation }),
+            _ if inquiry.is_some_and(|inquiry| inquiry.repeats > MAX_REPEATS) => Verdict::Unknown,
+            _ => Verdict::Open(question),
+        }
+    }
+
+    /// Sends a query to all seats, unless a recent one is under way.
+    fn ask(&mut self, generation: Generation, sent: &mut Sent, question: Question) {
+        debug_assert!(
+            question != Question::Receipt || generation > sent.generation,
+            "a reply must close the register"
+        );
+        let (cx, asked, term) = (&mut *self.cx, sent.asked(), self.term);
+        let repeat_at = cx.after(cx.paced(cx.settings.retry_after, 3));
+        sent.inquiry.take_if(|inquiry| (inquiry.question, inquiry.term) != (question, term));
+        let inquiry = match &mut sent.inquiry {
+            Some(inquiry) if cx.now < inquiry.repeat_at && inquiry.asked_in == generation => return,
+            Some(inquiry) => inquiry,
+            none => none.insert(Inquiry {
+                question,
+                query: cx.next_query().number,
+                term,
+                asked_in: generation,
+                repeat_at,
+                repeats: 0,
+                replied: Seats::default(),
+                is_flagged: false,
+                is_forgotten: false,
+            }),
+        };
+        inquiry.asked_in = generation;
+        if inquiry.repeat_at <= cx.now {
+            (inquiry.repeat_at, inquiry.repeats) = (repeat_at, inquiry.repeats.saturating_add(1));
+        }
+        let query = QueryId { opening: cx.me.opening, number: inquiry.query };
+        let register = Register { id: self.id.clone(), generation };
+        let read = Message::Read { query, epoch: self.electorate.epoch(), register, asked };
+        cx.outbox.send(self.electorate.voter_links(), &read);
+        cx.emit(Event::ToSelf(read));
+    }
+}

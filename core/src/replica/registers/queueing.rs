@@ -1,0 +1,113 @@
+//! Shows an attempt's requests to the [queue](crate::replica::queue), and sends its announcements.
+
+use std::time::Duration;
+
+use super::attempt::{Attempt, Goal, Pending, Stage};
+use super::swap::Fate;
+use super::table::KeyRecord;
+use crate::replica::peers::Electorate;
+use crate::replica::queue::{KeyState, Place, Queues, Request, Standing, Wish};
+use crate::replica::runtime::{Context, Origin};
+use crate::types::{Entry, KeyVersion};
+use crate::wire::SwapKind;
+
+/// How often an attempt that waits for an entry's end reads the key again, in case it has missed that end. It then
+/// also repeats its announcement.
+pub(super) const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Decides which of an attempt's requests are held. Call this before proposing any, and before answering a swap.
+pub(super) fn review(
+    cx: &mut Context,
+    electorate: &Electorate,
+    queues: &mut Queues,
+    record: &KeyRecord,
+    attempt: &mut Attempt,
+) {
+    let (generation, learned) = (attempt.generation, record.held().learned(attempt.generation));
+    let version = KeyVersion { generation, revision: learned.map_or(0, Entry::revision) };
+    let key = KeyState { id: record.id(), version, learned };
+    if matches!(attempt.stage, Stage::Yielding) {
+        attempt.stage = Stage::Idle;
+    }
+    attempt.line.admit(cx, electorate, queues, key, &mut attempt.pending);
+    if attempt.line.is_active() {
+        attempt.take_oldest_waiter();
+        for news in
+            attempt.line.review(cx, electorate, queues, key, &mut attempt.pending).into_iter().flatten()
+        {
+            cx.outbox.send(electorate.voter_links(), &news.about(record.id()));
+        }
+    }
+}
+
+impl Request for Pending {
+    fn origin(&self) -> Origin {
+        self.origin
+    }
+
+    fn wish(&self, key: KeyState<'_>) -> Wish {
+        let KeyVersion { generation, revision } = key.version;
+        match &self.goal {
+            _ if self.is_in_doubt(generation) => Wish::Read,
+            Goal::Put { entry, turn, .. } if self.candidate(generation).is_some() => {
+                Wish::Put { request: entry.request, turn: *turn }
+            }
+            Goal::End(entry) => Wish::Put { request: entry.request, turn: None },
+            // The renewal of a session must not wait.
+            _ if key.id.is_system() || key.learned.is_some_and(|entry| entry.stamp().is_none()) => Wish::Read,
+            Goal::Keepalive(id) => Wish::Swap {
+                id: *id,
+                kind: SwapKind::Keepalive,
+                expected: key.version,
+                standing: Standing::Replaced,
+            },
+            Goal::Swap(swap) if swap.fate != Fate::Chosen => {
+                let standing = match swap.expected {
+                    expected if expected > key.version => Standing::Ahead,
+                    expected if expected == key.version && key.learned.is_none() => Standing::Ahead,
+                    expected if expected == key.version => Standing::Current,
+                    // Only a read can tell whether it has lost.
+                    _ if swap.fate == Fate::Unknown => return Wish::Read,
+                    expected if expected.generation == generation && expected.revision < revision => {
+                        Standing::Replaced
+                    }
+                    _ if swap.value.is_none() => return Wish::Read,
+                    _ => Standing::Ended,
+                };
+                Wish::Swap { id: swap.request.into(), kind: swap.kind, expected: swap.expected, standing }
+            }
+            Goal::Put { .. } | Goal::Get | Goal::Swap(_) | Goal::Finish(_) => Wish::Read,
+        }
+    }
+
+    fn place(&self) -> &Place {
+        &self.place
+    }
+
+    fn place_mut(&mut self) -> &mut Place {
+        &mut self.place
+    }
+}
+
+impl Attempt {
+    /// Makes sure that the oldest waiting put is pending.
+    fn take_oldest_waiter(&mut self) {
+        let Some(next) = self.queued.last().map(|next| next.place.arrival()) else { return };
+        if self.pending.iter().filter(|pending| pending.waits()).all(|other| next < other.place.arrival()) {
+            if self.pending.is_empty() && !self.has_proposed() {
+                self.stage = Stage::Idle;
+            }
+            self.pending.insert(0, self.queued.remove(self.queued.len() - 1));
+        }
+    }
+
+    /// Sets all pending puts but the oldest aside. All must be waiting for the current entry to end.
+    pub(super) fn queue(&mut self) {
+        debug_assert!(self.pending.iter().all(Pending::waits), "only puts that wait their turn are queued");
+        for pending in std::mem::take(&mut self.pending) {
+            let index = self.queued.partition_point(|other| other.place.arrival() >= pending.place.arrival());
+            self.queued.insert(index, pending);
+        }
+        self.pending.push(self.queued.remove(self.queued.len() - 1));
+    }
+}
