@@ -5,10 +5,13 @@ use std::str::FromStr;
 
 use super::ended::ENDED;
 use super::{Bucket, Error, Key, KeyId, KeyVersion, Lease, NodeId, RequestId, Value};
-use crate::codec::{Hex, Quoted, decode, encode, wire_struct};
+use crate::codec::{Hex, Quoted, Reader, Wire, decode, encode, wire_struct};
 
 /// The highest number in a lane, and the mask of the number in an ID.
 const LAST: u128 = (1 << 48) - 1;
+
+/// The CBOR head of a lane's 10 bytes.
+const LANE_HEAD: u8 = 0x4a;
 
 /// The boot number of the leases that stand for receipts in queries. No node reaches it.
 const RECEIPT_BOOT: u64 = u64::MAX;
@@ -64,7 +67,9 @@ impl SwapId {
 
     /// The key of the row that holds the lane's receipt.
     pub(crate) fn row(self) -> KeyId {
-        KeyId::new(Bucket::system(ENDED), Key::from_canonical(encode(&Box::<[u8]>::from(&self.lane()[..10]))))
+        let mut key = [LANE_HEAD; 11];
+        key[1..].copy_from_slice(&self.lane()[..10]);
+        KeyId::join(ENDED, &key)
     }
 
     /// The key of the lane's row in record format 6, whose value is only the swap's number. Stores keep and copy such
@@ -107,6 +112,12 @@ pub(crate) struct Receipt {
 wire_struct!(Receipt { writer, id, version });
 
 impl Receipt {
+    /// The swap in a stored receipt, without the cost of decoding its key.
+    pub(crate) fn writer_of(value: &Value) -> Option<SwapId> {
+        let mut fields = Reader::new(value.cbor());
+        fields.array_of(3).and_then(|()| RequestId::read(&mut fields)).ok().map(SwapId::from)
+    }
+
     /// The receipt in a lane's [row](SwapId::row), or `None` for any other row.
     pub(crate) fn of_row(row: &KeyId, value: &Value) -> Option<Self> {
         decode(row.is_in(ENDED).then(|| value.cbor())?).ok()

@@ -16,7 +16,8 @@ use crate::types::{Generation, Horizon, KeyId, Receipt, Register, SwapId, Value}
 impl Records {
     /// The swap whose receipt a lane's row holds.
     pub(crate) fn last_winner(&self, row: &KeyId) -> Option<SwapId> {
-        SwapId::of_row(row, &self.learned_once(row)?.value)
+        let value = &self.learned_once(row)?.value;
+        Receipt::writer_of(value).or_else(|| SwapId::of_row(row, value))
     }
 
     pub(super) fn has_receipt(&self, swap: SwapId) -> bool {
