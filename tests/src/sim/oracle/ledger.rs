@@ -1,5 +1,6 @@
 //! The proposals, votes and choices of one cluster.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use paxoskv_core::{
@@ -28,6 +29,8 @@ pub struct Choice {
     pub entry: Entry,
     /// Its position among all choices of the cluster, from 1.
     number: u64,
+    /// Whether any node has stored or reported it as chosen.
+    is_learned: Cell<bool>,
 }
 
 impl Choice {
@@ -97,6 +100,12 @@ impl Ledger {
         self.written.get(&Lease::own_latch(request)).copied()
     }
 
+    /// Whether a version was chosen, but its entry has ended and no node has ever learned it. Then it has had no effect.
+    pub fn is_void(&self, id: &KeyId, version: KeyVersion) -> bool {
+        let mut choices = self.choices_of(id).iter().filter(|choice| choice.version() == version);
+        choices.any(|choice| !choice.is_learned.get() && !self.is_in_force(&choice.entry, self.now()))
+    }
+
     /// Whether the end of a lease is chosen.
     pub fn has_ended(&self, lease: &Lease) -> bool {
         self.ended.contains_key(lease)
@@ -138,7 +147,10 @@ impl Ledger {
     /// If another entry is chosen, or none.
     pub fn check_chosen(&self, register: &Register, entry: &Entry) -> Result<(), String> {
         match self.choice(register, entry.revision()) {
-            Some(choice) if choice.is(entry) => Ok(()),
+            Some(choice) if choice.is(entry) => {
+                choice.is_learned.set(true);
+                Ok(())
+            }
             Some(_) => Err(format!("a node reports another entry than the chosen one in {register:?}")),
             None => Err(format!("a node reports an entry as chosen that has no quorum in {register:?}")),
         }
@@ -270,7 +282,12 @@ impl Ledger {
         self.choices += 1;
         self.rosters.record(&register.id, &entry)?;
         self.ended.extend(Lease::of_end(&register.id).map(|lease| (lease, self.choices)));
-        let choice = Choice { generation: register.generation, entry, number: self.choices };
+        let choice = Choice {
+            generation: register.generation,
+            entry,
+            number: self.choices,
+            is_learned: Cell::new(false),
+        };
         if let Some(stamp) = choice.entry.stamp().filter(|_| !is_session(&register.id)) {
             let earlier = self.written.insert(Lease::own_latch(stamp.writer), choice.version());
             if let Some(earlier) = earlier.filter(|_| stamp.revision > 0) {

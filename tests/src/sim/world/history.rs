@@ -317,7 +317,9 @@ impl Clients {
                 value.map_or(Answer::Ended, |value| Answer::found(value, generation, next.revision));
             let is_right = match operation.returned {
                 Some((_, answer)) if answer == victory => written == Some(next),
-                Some(_) if value.is_some() => written.is_none(),
+                Some(_) if value.is_some() => {
+                    written.is_none_or(|written| ledger.is_void(&id(operation.key), written))
+                }
                 // An erase may lose to the end of a lease although its tombstone is chosen.
                 _ => written.is_none_or(|written| written == next),
             };
