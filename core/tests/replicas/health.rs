@@ -80,7 +80,8 @@ fn a_busy_key_that_differs_is_reported_until_it_is_erased() {
 fn an_entry_that_will_never_be_pulled_again_is_a_difference() {
     let mut world = World::new();
     write(&mut world, 1, put(&key("lost"), "value", vec![]));
-    world.pass(2);
+    // Until the cursors are written, a restart would pull the entry again.
+    world.pass(7);
     world.kill(2);
     world.disks.get_mut(&2).unwrap().retain(|key, _| !key.ends_with(b"lost"));
     world.start(2);

@@ -9,9 +9,6 @@ use crate::transport::{CloseReason, LinkId};
 use crate::types::{Error, Health};
 use crate::wire::{Claim, Message, Op, Outcome, Report};
 
-/// A seat in wasm has no address at which `paxoskv check` could request its report.
-const IS_NATIVE: bool = cfg!(not(target_family = "wasm"));
-
 /// The limit, in bytes, of the rows that wait for a stalled disk. Only a batch frees those of erased keys.
 const MAX_UNWRITTEN: usize = 32 << 20;
 
@@ -76,7 +73,7 @@ impl Replica {
     pub(super) fn handle_comparison(&mut self, link: LinkId, message: Message) {
         match message {
             Message::Compare { pass, after, upto } => {
-                let is_loaded = IS_NATIVE && self.catch_up.is_loaded(self.cx.now);
+                let is_loaded = self.catch_up.is_loaded(self.cx.now);
                 let page = digests::page(&self.cx, &self.registers.table, pass, after, upto, is_loaded);
                 self.cx.outbox.send(&[link], &Message::Digests { page });
             }
@@ -84,9 +81,7 @@ impl Replica {
                 let Some(claim) = self.comparable(link) else { return };
                 self.digests.pass(claim).handle_page(&self.cx, self.registers.records(), page);
                 // Only a pass for `paxoskv check` continues at once.
-                if IS_NATIVE {
-                    self.compare_stores();
-                }
+                self.compare_stores();
             }
             _ => {}
         }
@@ -99,7 +94,7 @@ impl Replica {
             (Op::Put { .. }, _) if self.stall.is_withdrawn() && !self.requests.is_repeated(*origin) => {
                 Outcome::Failed { error: Error::Overloaded { limit: self.cx.settings.max_requests as u64 } }
             }
-            (Op::Report { report: Report::Health { compare } }, Some(seat)) if IS_NATIVE => {
+            (Op::Report { report: Report::Health { compare } }, Some(seat)) => {
                 if *compare {
                     self.compare_stores();
                     self.digests.hurry();

@@ -173,10 +173,7 @@ impl Pass {
 
     fn record(&mut self, id: &KeyId) {
         let Comparison { differing, keys, .. } = &mut self.found;
-        // Only native seats report keys, and the list would enlarge the download.
-        if cfg!(target_family = "wasm") {
-            *differing += 1;
-        } else if !keys.contains(id) {
+        if !keys.contains(id) {
             *differing += 1;
             let bytes: usize = keys.iter().map(|id| id.bytes().len()).sum();
             if keys.len() < MAX_LISTED && bytes < MAX_LISTED_BYTES {

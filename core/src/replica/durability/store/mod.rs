@@ -29,7 +29,7 @@ const STORE_ID: u8 = 0x50;
 
 /// The extra delay of a write of catch-up cursors alone. They then join the next renewal of a lock with a TTL of 10 s.
 /// Durable Objects pay for each write.
-const CURSOR_DELAY: Duration = Duration::from_secs(if cfg!(target_family = "wasm") { 5 } else { 0 });
+const CURSOR_DELAY: Duration = Duration::from_secs(5);
 
 /// The mark of a complete copy of unknown age. A higher one is the time at which the copy was current.
 #[cfg(feature = "rooms")]
