@@ -1,18 +1,25 @@
 //! The core of PaxosKV, a replicated key-value store for locks, leader election and configuration.
 //!
+//! This crate performs no network or disk I/O, and runs on any executor, natively or on wasm32. Most programs use the
+//! `paxoskv` crate, whose `paxoskv::native` starts a node with storage and networking, and whose `TestCluster` tests
+//! failover. Either way, you make calls through a [`Cluster`], whose documentation has a complete example.
+//!
+//! | Task | Start with |
+//! |---|---|
+//! | Write and read | [`Cluster::put`], [`Cluster::get`], [`Cluster::erase`], [`Cluster::keys`] |
+//! | Change a value | [`Cluster::set`], [`Cluster::swap`], [`Cluster::update`] |
+//! | Follow changes | [`Cluster::watch`], [`Cluster::watch_prefix`] |
+//! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`](recipes::LockGuard) |
+//! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
+//! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
+//! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`] |
+//! | Run a node with your own I/O | [`Cluster::builder`], with a [`Storage`], a [`Transport`] and a [`Timer`] |
+//!
 //! Keys are write-once by default: the first put wins, and later puts return the winner's value until that entry ends.
 //! A [mutable](Put::mutable) key changes by [compare-and-swap](Cluster::swap). Each version of a key is a register,
 //! decided by one instance of single-decree Paxos. A cluster makes progress while a majority of its *seats* (voting
 //! members' slots) are up. Crashes, restarts, partitions and duplicated messages can delay a call, but do not affect
 //! safety.
-//!
-//! This crate performs no network or disk I/O, and runs on any executor, natively or on wasm32.
-//!
-//! # Getting started
-//!
-//! Most programs use the `paxoskv` crate, whose `paxoskv::native` starts a node with storage and networking. To supply
-//! your own [`Storage`], [`Transport`] and [`Timer`], use [`Cluster::builder`]. Either way, you make calls through a
-//! [`Cluster`], whose documentation has a complete example. See [`recipes`] for locks and elections.
 //!
 //! # Guarantees
 //!
@@ -60,7 +67,8 @@
 //! | [`codec`] | The CBOR encoding of each type |
 //!
 //! To read the implementation, start with [`paxos`]. Continue with [`replica`], which documents how it is driven, its
-//! invariant and its components. The safety argument is in the repository's `docs/internals/protocol.md`.
+//! invariant and its components. The safety argument is in the repository's `docs/internals/protocol.md`, and its
+//! terms are in `docs/glossary.md`.
 
 mod api;
 pub mod codec;

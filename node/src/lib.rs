@@ -1,26 +1,70 @@
 //! An embeddable, replicated key-value store for leader election, locks and configuration.
 //!
-//! This crate runs a PaxosKV node in a native process, and also builds the `paxoskv` binary. It re-exports the core API
-//! ([`Cluster`] and related types), which performs no I/O, and adds Tokio, durable storage, and WebSocket and libp2p
-//! transports. Start a node with [`native`]:
+//! Each instance of your program runs a node. The nodes in *seats* (voting members' slots) store the data, and the
+//! cluster works while a majority of them is up. Start a node with [`native`], and make calls through its [`Cluster`].
+//!
+//! | Task | Start with |
+//! |---|---|
+//! | Write and read | [`Cluster::put`], [`Cluster::get`], [`Cluster::erase`], [`Cluster::keys`] |
+//! | Change a value | [`Cluster::set`], [`Cluster::swap`], [`Cluster::update`] |
+//! | Follow changes | [`Cluster::watch`], [`Cluster::watch_prefix`] |
+//! | Take a lock | [`Cluster::lock`], which gives a [`LockGuard`](recipes::LockGuard) |
+//! | Elect a leader, or register a unique name | [`Cluster::election`], [`Cluster::register`] |
+//! | Tie keys to a node's lifetime, or to a TTL | [`Cluster::session`], [`Cluster::open_session`] |
+//! | Operate the cluster | [`Cluster::status`], [`Cluster::resize`], [`Cluster::backup`] |
+//! | Test failover | [`testing::TestCluster`] |
+//!
+//! # Write keys and take a lock
 //!
 //! ```
 //! # #[tokio::main(flavor = "current_thread")]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! // A single-seat cluster, in memory, on any free port.
 //! let node = paxoskv::native("demo").cluster_size(1).seat(1).memory().listen("127.0.0.1:0").start().await?;
-//!
 //! let cluster = node.cluster();
-//! let chosen = cluster.put("leader", "me").await?;
-//! assert!(chosen.won());
+//!
 //! // Keys are write-once by default: a later put returns the first value.
+//! assert!(cluster.put("leader", "me").await?.won());
 //! assert_eq!(cluster.put("leader", "you").await?.value::<String>()?, "me");
+//!
+//! // A key that is created by `set` can change.
+//! cluster.set("limit", &10).await?;
+//! let raised = cluster.update("limit", |limit: Option<u32>| limit.unwrap_or(0) + 1).await?;
+//! assert_eq!(raised.value::<u32>()?, 11);
+//!
+//! // A lock passes on when its holder releases it or fails.
+//! let guard = cluster.lock("printer").await?;
+//! println!("locked with fencing token {}", guard.token());
+//! guard.release().await?;
 //!
 //! node.leave().await;
 //! # Ok(()) }
 //! ```
 //!
+//! A paused holder cannot notice that it has lost its lock. See [`recipes`] for how fencing tokens protect a resource,
+//! and [`Cluster`] for timeouts, cancellation and errors.
+//!
+//! # Test failover
+//!
+//! A [`TestCluster`](testing::TestCluster) runs real nodes in one process. With Tokio's clock paused, nothing waits in
+//! real time:
+//!
+//! ```
+//! # #[tokio::main(flavor = "current_thread", start_paused = true)]
+//! # async fn main() -> Result<(), paxoskv::Error> {
+//! let cluster = paxoskv::testing::TestCluster::new(3).await;
+//! let first = cluster.node(1).lock("printer").await?;
+//!
+//! cluster.partition(&[1]);
+//! let second = cluster.node(2).lock("printer").await?;
+//! assert!(!first.is_held() && second.token() > first.token());
+//! # Ok(()) }
+//! ```
+//!
 //! # Features
+//!
+//! This crate re-exports the API of `paxoskv-core`, which performs no I/O. It adds Tokio, durable storage and the
+//! transports, and builds the `paxoskv` binary.
 //!
 //! | Feature | Enables | Default |
 //! |---|---|---|
