@@ -139,6 +139,7 @@ impl Syncs {
                 }
                 None => open().gather(),
             };
+        debug_assert!(self.owed.iter().all(|owed| owed.to.seat != to.seat));
         self.owed.push(Owed { to, query, epoch, votes });
         self.reply(cx, registers);
     }

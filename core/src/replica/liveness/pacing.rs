@@ -39,6 +39,7 @@ impl Window {
             (self.in_flight, self.sent) = (self.in_flight + bytes, millis(cx.now));
             cx.outbox.send(&[link], &message);
         }
+        debug_assert!(self.held.is_empty() || self.in_flight > 0, "no pong would reopen the window");
         self.held.len() < before
     }
 

@@ -194,6 +194,7 @@ impl Pause {
         let next = NextRoster::register(epoch);
         let may_freeze = !registers.records().has_entry(&next) && !registers.has_attempt(&next);
         for request in self.requests.iter_mut().filter(|request| !request.is_acknowledged) {
+            debug_assert_eq!(request.target.is_some(), request.step == Step::Freeze);
             let is_complete = match request.target {
                 Some(target) => catch_up.knows(cx, target),
                 None => request.step == Step::Hold || !is_proposing,

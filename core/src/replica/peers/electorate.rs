@@ -42,6 +42,9 @@ impl Electorate {
         voters: Vec<(Seat, LinkId)>,
         claimants: Vec<(Seat, LinkId)>,
     ) -> Self {
+        debug_assert!(
+            [&voters, &claimants].iter().all(|seats| seats.is_sorted_by(|one, next| one.0 < next.0))
+        );
         let links = |seats: &[(Seat, LinkId)]| seats.iter().map(|(_, link)| *link).gather();
         let may_vote = membership.may_vote(rules, me);
         let up = match me.seat {

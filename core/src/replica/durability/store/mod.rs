@@ -261,6 +261,7 @@ impl Store {
     /// Sets [`current_at`](Self::current_at), unless that is recent. The store must have a copy.
     #[cfg(feature = "rooms")]
     pub(crate) fn record_current(&mut self, now: Duration, unix_ms: u64) {
+        debug_assert!(self.has_copy(), "the date would mark an incomplete copy as complete");
         if unix_ms.abs_diff(self.seen(self.meta.store)) >= DATE_EVERY {
             self.see(now, self.meta.store, unix_ms.max(UNDATED_COPY));
         }

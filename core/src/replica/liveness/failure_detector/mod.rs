@@ -253,6 +253,10 @@ impl FailureDetector {
         };
         self.queries.insert(incarnation, asked);
         self.by_number.insert(query.number, incarnation);
+        debug_assert!(
+            self.by_number.len() == self.queries.len() || !cx.rules.suspicion_is_fresh(),
+            "a reply to a dropped query would count"
+        );
         cx.outbox.send(electorate.voter_links(), &Message::SuspicionQuery { query, incarnation });
         self.tally(cx, electorate, registers, incarnation);
     }

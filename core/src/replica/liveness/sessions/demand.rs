@@ -72,6 +72,7 @@ impl Demand {
 
     fn record_need(&mut self, level: Level, sent: Duration, now: Duration) {
         let Some(need) = self.needs.iter_mut().find(|need| need.level == level) else {
+            debug_assert!(self.needs.last().is_none_or(|last| last.level < level));
             return self.needs.push(Need { level, seen: now, active_until: Duration::ZERO });
         };
         // Heartbeats that were in flight together met the same stall.

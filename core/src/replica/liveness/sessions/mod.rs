@@ -94,6 +94,7 @@ impl Heartbeat {
     fn record(&mut self, new: Grant, quorum: u64) -> Option<Duration> {
         let epoch = new.epoch;
         self.grants.retain(|old| old.seat != new.seat || old.epoch.0 % 2 != epoch.0 % 2);
+        debug_assert!(self.grants.iter().filter(|old| old.seat == new.seat).count() <= 1);
         self.grants.push(new);
         let times = || self.grants.iter().filter(|grant| grant.epoch == epoch).map(|grant| grant.extension);
         times().filter(|time| times().filter(|other| other >= time).count() as u64 >= quorum).max()
