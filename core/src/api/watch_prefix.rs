@@ -195,7 +195,7 @@ impl Following {
             } else {
                 let (bucket, prefix, after) = (self.bucket.clone(), self.prefix.clone(), self.after);
                 match self.call.run(Op::Changes { bucket, prefix, after }).await? {
-                    Outcome::Changes { cursor, items, more } => self.turn_page(cursor, items, more)?,
+                    Outcome::Changes { cursor, items, more } => self.apply_page(cursor, items, more)?,
                     other => return Err(unexpected(&other)),
                 }
             };
@@ -216,7 +216,7 @@ impl Following {
         self.unsure = keys.gather();
     }
 
-    fn turn_page(
+    fn apply_page(
         &mut self,
         cursor: Cursor,
         items: Vec<Change>,

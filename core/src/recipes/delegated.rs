@@ -129,12 +129,16 @@ impl Request {
                 let given = Session::renewed_elsewhere(cluster, session, ttl);
                 (tenure.within, tenure.latch) = (Some(given.view()), Some(call.new_latch(None).await?));
                 let waiter = Waiter { cluster, session, ttl, latch: tenure.latch.clone() };
-                let part = tenure.announced.clone();
-                let holding =
-                    match select(pin!(self.take(&call, tenure)), pin!(waiter.attend(started, &part))).await {
-                        Either::Left((holding, _)) => holding?,
-                        Either::Right((error, _)) => return Err(error),
-                    };
+                let scope = tenure.announced.clone();
+                let holding = match select(
+                    pin!(self.take(&call, tenure)),
+                    pin!(waiter.attend(started, &scope)),
+                )
+                .await
+                {
+                    Either::Left((holding, _)) => holding?,
+                    Either::Right((error, _)) => return Err(error),
+                };
                 (holding, Some(waiter))
             }
         };
@@ -180,15 +184,15 @@ struct Waiter<'a> {
 }
 
 impl Waiter<'_> {
-    /// Watches and renews for a request that lasts. It is polled after the request, so `part` needs no waker.
-    async fn attend(&self, started: Duration, part: &OnceLock<Session>) -> Error {
+    /// Watches and renews for a request that lasts. It is polled after the request, so `scope` needs no waker.
+    async fn attend(&self, started: Duration, scope: &OnceLock<Session>) -> Error {
         if let Err(closed) = self.cluster.sleep_until(started.saturating_add(UNWATCHED)).await {
             return closed;
         }
-        let announced = poll_fn(|_| part.get().map_or(Poll::Pending, Poll::Ready));
+        let announced = poll_fn(|_| scope.get().map_or(Poll::Pending, Poll::Ready));
         match select(announced, pin!(self.keep_alive(started))).await {
-            Either::Left((part, renewing)) => {
-                part.view().watch_ends();
+            Either::Left((scope, renewing)) => {
+                scope.view().watch_ends();
                 renewing.await
             }
             Either::Right((error, _)) => error,

@@ -29,7 +29,7 @@ pub(super) fn is_intent(id: &KeyId) -> bool {
     id.is_in(INTENT_BUCKET) && Reader::new(id.key()).text().is_ok_and(|name| name.starts_with(INTENT_PREFIX))
 }
 
-/// Records that `request`, a part of a TTL session, is for `claim`. The intent ends with that part.
+/// Records that `request`, a scope of a TTL session, is for `claim`. The intent ends with that scope.
 pub(super) async fn announce(call: &Call, request: &Session, claim: &KeyId) -> Result<(), Error> {
     let rules = Rules::of_thread();
     if let Lease::Latch { nonce } = request.own_lease()

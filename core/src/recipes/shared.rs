@@ -72,7 +72,7 @@ impl Shareable<'_> {
     /// client's session lives on, so it would never learn that it had lost the lock.
     async fn is_evicted(&self, held: &Holding) -> Result<bool, Error> {
         if !self.tenure.is_delegated
-            || !held.session().is_part()
+            || !held.session().is_scope()
             || !Rules::of_thread().remote_holders_learn_of_theft()
         {
             return Ok(false);

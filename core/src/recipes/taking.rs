@@ -53,7 +53,7 @@ pub(super) async fn request(
     };
     let error = match attempts.await {
         Ok(Some(won)) => match announced.grant(call).await {
-            Ok(grant) => return Ok(Some(Holding::new(announced.part, grant, won.token()))),
+            Ok(grant) => return Ok(Some(Holding::new(announced.scope, grant, won.token()))),
             Err(error) => Some(error),
         },
         other => other.err(),

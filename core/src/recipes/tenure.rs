@@ -24,7 +24,7 @@ pub(super) struct Tenure {
     pub(super) within: Option<Session>,
     /// The latch of a request within a TTL session, if the caller has chosen it.
     pub(super) latch: Option<Lease>,
-    /// A view of the part that all attempts within a TTL session use, so that one withdrawal ends them all.
+    /// A view of the scope that all attempts within a TTL session use, so that one withdrawal ends them all.
     pub(super) announced: Arc<OnceLock<Session>>,
     /// Whether the request is a remote client's, and so unrelated to the node's other requests.
     pub(super) is_delegated: bool,
@@ -65,24 +65,24 @@ impl Tenure {
         let Some(session) = self.ttl_session()? else {
             return Ok(None);
         };
-        let part = session.open_part(call, self.latch.clone()).await?;
+        let scope = session.open_scope(call, self.latch.clone()).await?;
         let started = call.cluster.now();
-        announce(call, &part, claim).await?;
+        announce(call, &scope, claim).await?;
         // A remote client's request starts to watch only if it has to wait.
         if !self.is_delegated {
-            part.watch_ends();
+            scope.watch_ends();
         }
-        self.announced.get_or_init(|| part.waiting_view());
-        Ok(Some(Announced { part, took: call.cluster.now().saturating_sub(started) }))
+        self.announced.get_or_init(|| scope.waiting_view());
+        Ok(Some(Announced { scope, took: call.cluster.now().saturating_sub(started) }))
     }
 
     /// Opens the session of one attempt. Ending it gives up exactly what that attempt has acquired.
     pub(super) async fn open(&self, call: &Call) -> Result<Session, Error> {
-        if let Some(part) = self.announced.get() {
-            return if part.state().ended { Err(Error::LeaseEnded) } else { Ok(part.waiting_view()) };
+        if let Some(scope) = self.announced.get() {
+            return if scope.state().ended { Err(Error::LeaseEnded) } else { Ok(scope.waiting_view()) };
         }
         match (&self.within, self.ttl, self.label.clone().transpose()?) {
-            (Some(session), ..) => session.open_part(call, None).await,
+            (Some(session), ..) => session.open_scope(call, None).await,
             (None, Some(ttl), label) => Session::open_for_claim(call, ttl, label).await,
             (None, None, Some(_)) => Err(Error::invalid("only a session with a TTL can have a label")),
             (None, None, None) => call.cluster.open_session().due(call.due).await,
@@ -92,7 +92,7 @@ impl Tenure {
 
 /// A request within a TTL session. Dropping it withdraws it in the background.
 pub(super) struct Announced {
-    pub(super) part: Session,
+    pub(super) scope: Session,
     /// The time that the announcement took.
     took: Duration,
 }
@@ -101,8 +101,8 @@ impl Announced {
     /// Starts the grant of a request that has won, as soon as its session is not suspended.
     pub(super) async fn grant(&self, call: &Call) -> Result<Grant, Error> {
         loop {
-            self.part.until_active(call).await?;
-            if let Some(grant) = self.part.grant() {
+            self.scope.until_active(call).await?;
+            if let Some(grant) = self.scope.grant() {
                 return Ok(grant);
             }
         }
@@ -113,7 +113,7 @@ impl Announced {
     pub(super) async fn withdraw(self, call: &Call) -> Effect {
         let limit = Limit::Within(WITHDRAWAL + self.took.min(MAX_WRITE_TIME) * 3);
         let due = Caller { cluster: call.cluster.clone(), limit }.begin().due;
-        self.part.close_until(due).await.map_or(Effect::Unknown, |()| Effect::None)
+        self.scope.close_until(due).await.map_or(Effect::Unknown, |()| Effect::None)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Which other stores may still return. A closed link does not say whether its device has left or is reloading.
 
 use super::{Millis, seats};
-use crate::types::{SeatState, Standing, StoreId};
+use crate::types::{SeatState, StoreId, StoreStatus};
 
 /// How long a store is remembered after it was last linked.
 const REMEMBERED: Millis = 30_000;
@@ -21,7 +21,7 @@ struct Seen {
 }
 
 impl Company {
-    pub(super) fn record(&mut self, own: &Standing, now: Millis) {
+    pub(super) fn record(&mut self, own: &StoreStatus, now: Millis) {
         let has_seat = |store| seats::seat_of(&own.status, store).is_some();
         self.staying.retain(|seen| !own.leaving.contains(&seen.store) && now < seen.at + REMEMBERED);
         let linked = own.status.seats.iter().filter(|of| of.is_up() || of.state == SeatState::Waiting);

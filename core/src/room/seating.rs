@@ -10,7 +10,7 @@ use super::machine::{Action, Decision, Host, Machine, Policy, Summary};
 use crate::api::Cluster;
 use crate::api::call::{BoxFuture, Limit};
 use crate::codec::decode;
-use crate::types::{Error, NextRoster, Standing};
+use crate::types::{Error, NextRoster, StoreStatus};
 use crate::wire::{Op, Outcome};
 
 /// The seating of one device, for as long as its host has the store. Clones share their state.
@@ -41,11 +41,11 @@ impl Seating {
     /// # Errors
     /// The reason, if `node` has ended after all.
     pub async fn step(&self, host: Host, node: Option<&Cluster>) -> Result<Action, Error> {
-        let mut report: Option<Standing> = None;
+        let mut report: Option<StoreStatus> = None;
         let is_observing = self.0.borrow().machine.is_observing();
         if let Some(node) = node.filter(|_| !is_observing) {
             let within = self.0.borrow().machine.leaving_for(host);
-            let op = Op::Standing { within, is_recovering: host.wants_copy };
+            let op = Op::StoreStatus { within, is_recovering: host.wants_copy };
             report = match node.request(op, Limit::None).await? {
                 Outcome::Value { entry, .. } => decode(entry.value.cbor()).ok(),
                 _ => None,

@@ -19,9 +19,9 @@ mod revision;
 mod roster;
 mod saved;
 mod session;
-#[cfg(feature = "rooms")]
-mod standing;
 mod status;
+#[cfg(feature = "rooms")]
+mod store_status;
 mod ttl;
 mod value;
 
@@ -46,11 +46,11 @@ pub use roster::{Bootstrap, NextRoster, Roster, Seated};
 pub(crate) use roster::{RetiringRoster, home_of};
 pub use saved::SavedKey;
 pub use session::{Grant, Loss, SessionState};
-#[cfg(feature = "rooms")]
-pub use standing::Gathered;
-#[cfg(feature = "rooms")]
-pub(crate) use standing::Standing;
 pub use status::{SeatState, SeatStatus, Status, Usage};
+#[cfg(feature = "rooms")]
+pub use store_status::Gathered;
+#[cfg(feature = "rooms")]
+pub(crate) use store_status::StoreStatus;
 pub use ttl::SessionInfo;
 pub(crate) use ttl::{INTENT_BUCKET, INTENT_PREFIX, TTLS};
 pub use value::{Entry, Stamp, Value};

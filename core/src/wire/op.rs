@@ -41,7 +41,7 @@ pub enum Op {
     /// Announces that the sender's device leaves its room for good, and is not just reloading. It needs no response.
     LeaveNotice {},
     /// Requests the place of this node's own store in its room. It is never sent.
-    Standing {
+    StoreStatus {
         /// For how many milliseconds a ping is recent. Any time but 0 means that the device is leaving.
         within: u64,
         /// Whether to merge the linked stores into this one.
@@ -281,7 +281,7 @@ wire_enum!(Op, "an operation" {
     171 => Combine {},
     172 => Set { id, expected, value, request, is_retry, skipped, spare },
     200 => List { bucket, prefix, after, synced, waits },
-    210 => Standing { within, is_recovering },
+    210 => StoreStatus { within, is_recovering },
 } written_as {
     Self::Report { report } => Self::Peek { id: report.key() },
     Self::LeaveNotice {} => Self::Peek { id: report::leave_notice_key() },

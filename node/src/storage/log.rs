@@ -159,7 +159,7 @@ impl Log {
         } else {
             log.rewrite_if_old();
         }
-        log.make_room(length);
+        log.free_space_for(length);
         Ok((log, Loaded { opening, records }))
     }
 
@@ -172,9 +172,9 @@ impl Log {
             return Ok(());
         }
         let body = Body::of(self.next, batch);
-        let room = (2 * SECTOR + frame_len(body.len())).next_multiple_of(BLOCK) as u64;
-        while !self.active.has_room(&body) {
-            self.begin_segment(room)?;
+        let min_length = (2 * SECTOR + frame_len(body.len())).next_multiple_of(BLOCK) as u64;
+        while !self.active.can_hold(&body) {
+            self.begin_segment(min_length)?;
         }
         self.active.append(&body)?;
         self.next += 1;
@@ -203,13 +203,13 @@ impl Log {
         excess > self.plan.most_excess && self.failed_with.is_none_or(|live| self.live.bytes() < live / 4 * 3)
     }
 
-    /// Closes the active segment and switches to the spare. Without a spare, creates a segment of at least `room`
+    /// Closes the active segment and switches to the spare. Without a spare, creates a segment of at least `min_length`
     /// bytes.
-    fn begin_segment(&mut self, room: u64) -> Result<(), StorageError> {
+    fn begin_segment(&mut self, min_length: u64) -> Result<(), StorageError> {
         // Preallocation may have failed on a full disk that has space again by now.
         let spare = self.spare.take().and_then(|spare| spare.wait().ok());
-        let length = self.next_length().max(room);
-        self.make_room(length);
+        let length = self.next_length().max(min_length);
+        self.free_space_for(length);
         let fresh = match spare {
             Some(spare) => spare,
             None => Segment::create(&*self.disk, self.active.place().next(), length, self.next)?,
@@ -228,7 +228,7 @@ impl Log {
     }
 
     /// Rewrites the log now, or waits for that, if a segment of `length` would take the space that a rewrite needs.
-    fn make_room(&mut self, length: u64) {
+    fn free_space_for(&mut self, length: u64) {
         // A rewrite in progress does not cover the segments that were closed since it began.
         for _ in 0..2 {
             let live = self.rewriting.as_ref().map_or(0, |rewriting| rewriting.live).max(self.live.bytes());

@@ -72,7 +72,7 @@ impl Segment {
         self.header.length
     }
 
-    pub(super) fn has_room(&self, body: &Body) -> bool {
+    pub(super) fn can_hold(&self, body: &Body) -> bool {
         frame_start(self.end) + frame_len(body.len()) as u64 <= self.header.length
     }
 

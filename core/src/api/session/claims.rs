@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::{Either, select};
 
-use super::{Part, Session};
+use super::{Scope, Session};
 use crate::api::call::Call;
 use crate::api::renewal::{Purpose, Renewal};
 use crate::driver::Command;
@@ -23,24 +23,24 @@ impl Session {
     ) -> Result<Self, Error> {
         let renewal = Box::pin(Renewal::open(call, ttl, label, Purpose::Claim)).await?;
         let mut session = Self::renewing(&call.cluster, renewal, true);
-        session.parts.extend(session.id.opener_latch().map(Part::new));
+        session.scopes.extend(session.id.opener_latch().map(Scope::new));
         Ok(session)
     }
 
-    /// Returns a part of this session that `latch` can end, as soon as the session is not suspended.
-    pub(crate) async fn open_part(&self, call: &Call, latch: Option<Lease>) -> Result<Self, Error> {
+    /// Returns a scope of this session that `latch` can end, as soon as the session is not suspended.
+    pub(crate) async fn open_scope(&self, call: &Call, latch: Option<Lease>) -> Result<Self, Error> {
         let latch = match latch {
             Some(latch) => latch,
             // No intent has the latch while the request waits.
             None if !self.id.has_ttl() => Lease::Latch { nonce: call.lasting_name() },
-            None => call.new_latch(self.parts.last().map(|outer| &outer.latch)).await?,
+            None => call.new_latch(self.scopes.last().map(|outer| &outer.latch)).await?,
         };
         self.until_active(call).await?;
-        let mut part = self.view();
-        part.use_stand_in()?;
-        part.parts.push(Part::new(latch));
-        (part.owned, part.keeps_state) = (true, true);
-        Ok(part)
+        let mut scope = self.view();
+        scope.use_stand_in()?;
+        scope.scopes.push(Scope::new(latch));
+        (scope.owned, scope.keeps_state) = (true, true);
+        Ok(scope)
     }
 
     /// Waits until the session is not suspended.
@@ -86,7 +86,7 @@ impl Session {
         })))
     }
 
-    /// A view of this part of a TTL session that never counts as suspended, for a request that is still waiting. A
+    /// A view of this scope of a TTL session that never counts as suspended, for a request that is still waiting. A
     /// later renewal proves that the session has lasted throughout. The view does not watch for ends itself.
     pub(crate) fn waiting_view(&self) -> Self {
         let mut view = self.view();
@@ -94,9 +94,9 @@ impl Session {
         view
     }
 
-    /// Whether this is a part of a session that was not opened for it.
-    pub(crate) fn is_part(&self) -> bool {
-        !self.parts.is_empty() && !self.is_opener()
+    /// Whether this is a scope of a session that was not opened for it.
+    pub(crate) fn is_scope(&self) -> bool {
+        !self.scopes.is_empty() && !self.is_opener()
     }
 
     /// Whether this is the claim for which its TTL session was opened.
@@ -106,7 +106,7 @@ impl Session {
 
     /// Whether the session was opened for another claim, and this one is not nested in that.
     pub(crate) fn outlasts_opener(&self) -> bool {
-        self.id.opener_latch().is_some_and(|opener| self.parts.iter().all(|part| part.latch != opener))
+        self.id.opener_latch().is_some_and(|opener| self.scopes.iter().all(|scope| scope.latch != opener))
     }
 
     /// Records that the claim was granted. From now on, others can know the session and use it for further claims.

@@ -78,15 +78,15 @@ pub struct Session {
     /// The session to which entries are attached: `id`, or a stand-in for it.
     anchor: SessionId,
     cluster: Cluster,
-    /// Whether dropping this value ends the session, or its part. False for the node's own session.
+    /// Whether dropping this value ends the session, or its scope. False for the node's own session.
     owned: bool,
     /// The number under which the state is published.
     key: u64,
     ttl: Option<Duration>,
-    /// Whether this value keeps the state of its TTL session or part, which the replica does not track.
+    /// Whether this value keeps the state of its TTL session or scope, which the replica does not track.
     keeps_state: bool,
     /// Narrow this value to one claim within the session, from the outermost to its own.
-    parts: Vec<Arc<Part>>,
+    scopes: Vec<Arc<Scope>>,
     /// Whether the ends that the replica does not report are being watched.
     is_watched: AtomicBool,
     /// Whether claims may be held within this session.
@@ -98,19 +98,19 @@ pub struct Session {
 }
 
 /// A claim's share of a session, which a latch can end earlier.
-struct Part {
+struct Scope {
     latch: Lease,
     has_ended: AtomicBool,
 }
 
-impl Part {
+impl Scope {
     fn new(latch: Lease) -> Arc<Self> {
         Arc::new(Self { latch, has_ended: AtomicBool::new(false) })
     }
 }
 
-fn narrowed(parts: &[Arc<Part>], is_waiting: bool, state: SessionState) -> SessionState {
-    let ended = state.ended || parts.iter().any(|part| part.has_ended.load(SeqCst));
+fn narrowed(scopes: &[Arc<Scope>], is_waiting: bool, state: SessionState) -> SessionState {
+    let ended = state.ended || scopes.iter().any(|scope| scope.has_ended.load(SeqCst));
     SessionState { ended, ..if is_waiting { SessionState::default() } else { state } }
 }
 
@@ -122,7 +122,7 @@ impl fmt::Debug for Session {
 
 impl Session {
     pub(super) fn new(cluster: &Cluster, id: SessionId, owned: bool) -> Self {
-        let (cluster, parts, is_watched) = (cluster.clone(), Vec::new(), AtomicBool::new(false));
+        let (cluster, scopes, is_watched) = (cluster.clone(), Vec::new(), AtomicBool::new(false));
         Self {
             id,
             anchor: id,
@@ -131,7 +131,7 @@ impl Session {
             key: id.n,
             ttl: None,
             keeps_state: false,
-            parts,
+            scopes,
             is_watched,
             has_views: AtomicBool::new(false),
             is_waiting: false,
@@ -165,18 +165,19 @@ impl Session {
     pub(crate) fn view(&self) -> Self {
         self.has_views.store(true, SeqCst);
         let mut view = Self::new(&self.cluster, self.id, false);
-        (view.anchor, view.key, view.ttl, view.parts) = (self.anchor, self.key, self.ttl, self.parts.clone());
+        (view.anchor, view.key, view.ttl, view.scopes) =
+            (self.anchor, self.key, self.ttl, self.scopes.clone());
         view
     }
 
     /// The leases of an entry that is attached to this value.
     pub(super) fn leases(&self) -> impl Iterator<Item = Lease> {
-        self.parts.iter().map(|part| part.latch.clone()).chain([self.anchor.lease()])
+        self.scopes.iter().map(|scope| scope.latch.clone()).chain([self.anchor.lease()])
     }
 
     /// The narrowest lease of this value.
     pub(crate) fn own_lease(&self) -> Lease {
-        self.parts.last().map_or(self.id.lease(), |part| part.latch.clone())
+        self.scopes.last().map_or(self.id.lease(), |scope| scope.latch.clone())
     }
 
     /// Has the driver run `task` until this value has ended or is dropped.
@@ -191,11 +192,11 @@ impl Session {
             return;
         }
         let whole = (self.ttl.is_some() || self.anchor != self.id).then_some(None);
-        for part in self.parts.last().cloned().map(Some).into_iter().chain(whole) {
+        for scope in self.scopes.last().cloned().map(Some).into_iter().chain(whole) {
             let (call, key, session) = (self.cluster.caller().begin(), self.key, self.anchor.lease());
             self.spawn(Box::pin(async move {
                 let (shared, published) = (&call.cluster.shared, &call.cluster.shared.published);
-                while call.ended(part.as_ref().map_or(&session, |part| &part.latch)).await.is_err() {
+                while call.ended(scope.as_ref().map_or(&session, |scope| &scope.latch)).await.is_err() {
                     if shared
                         .sleep_until(published.now().saturating_add(shared.settings.retry_after))
                         .await
@@ -204,8 +205,8 @@ impl Session {
                         return;
                     }
                 }
-                match part {
-                    Some(part) => part.has_ended.store(true, SeqCst),
+                match scope {
+                    Some(scope) => scope.has_ended.store(true, SeqCst),
                     None if key < FIRST_TTL_KEY => call.cluster.abandon_session(key),
                     None => published.forget_session(key),
                 }
@@ -251,7 +252,7 @@ impl Session {
 
     /// Returns the session's state, as far as this node knows.
     pub fn state(&self) -> SessionState {
-        narrowed(&self.parts, self.is_waiting, self.cluster.shared.published.session(self.key))
+        narrowed(&self.scopes, self.is_waiting, self.cluster.shared.published.session(self.key))
     }
 
     /// Streams the session's current state and then each change.
@@ -259,14 +260,14 @@ impl Session {
     /// A slow reader skips intermediate states. The stream finishes after reporting that the session has ended.
     pub fn states(&self) -> impl Stream<Item = SessionState> + Send + Unpin + use<> {
         self.watch_ends();
-        let (mut waiting, parts) = (self.waiting(), self.parts.clone());
+        let (mut waiting, scopes) = (self.waiting(), self.scopes.clone());
         let mut seen: Option<SessionState> = None;
         stream::poll_fn(move |cx| {
             if seen.is_some_and(|seen| seen.ended) {
                 return Poll::Ready(None);
             }
             let next = waiting.poll_session(cx, |state| {
-                Some(narrowed(&parts, false, state)).filter(|now| Some(*now) != seen)
+                Some(narrowed(&scopes, false, state)).filter(|now| Some(*now) != seen)
             });
             next.map(|state| {
                 seen = Some(state);
@@ -293,8 +294,8 @@ impl Session {
         &self,
         wanted: F,
     ) -> impl Future<Output = T> + use<T, F> {
-        let (mut waiting, parts, is_waiting) = (self.waiting(), self.parts.clone(), self.is_waiting);
-        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&parts, is_waiting, state))))
+        let (mut waiting, scopes, is_waiting) = (self.waiting(), self.scopes.clone(), self.is_waiting);
+        poll_fn(move |cx| waiting.poll_session(cx, |state| wanted(narrowed(&scopes, is_waiting, state))))
     }
 
     /// Waits until this node knows that the session has ended.
@@ -330,7 +331,7 @@ impl Session {
             self.owned = false;
             return Ok(());
         }
-        for stand_in in stand_ins.into_iter().filter(|_| self.parts.is_empty()) {
+        for stand_in in stand_ins.into_iter().filter(|_| self.scopes.is_empty()) {
             call.end(stand_in.lease()).await?;
         }
         call.end(self.closing_lease()).await?;
@@ -341,15 +342,15 @@ impl Session {
 
     /// The lease that closing this value ends, unless its session may be shared.
     fn closing_lease(&self) -> Lease {
-        if self.is_part() { self.own_lease() } else { self.id.lease() }
+        if self.is_scope() { self.own_lease() } else { self.id.lease() }
     }
 
     /// Publishes the end before it is proposed, so that no claim within this session counts as held once it is free.
     fn give_up(&self) {
         let shared = &self.cluster.shared;
-        match self.parts.last().filter(|_| self.is_part()) {
-            Some(part) => {
-                part.has_ended.store(true, SeqCst);
+        match self.scopes.last().filter(|_| self.is_scope()) {
+            Some(scope) => {
+                scope.has_ended.store(true, SeqCst);
                 shared.published.notify_session(self.key);
             }
             None if self.keeps_state => shared.published.forget_session(self.key),

@@ -241,7 +241,7 @@ impl Requests {
             Op::Status {}
             | Op::Combine {}
             | Op::LeaveNotice {}
-            | Op::Standing { .. }
+            | Op::StoreStatus { .. }
             | Op::Backup { .. }
             | Op::Send { .. }
             | Op::Receive { .. }

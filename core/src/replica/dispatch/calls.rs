@@ -31,8 +31,8 @@ impl Replica {
     /// A call of this node's own handle.
     pub(super) fn handle_call(&mut self, call: CallId, op: Op, timeout: Option<Duration>) {
         #[cfg(feature = "rooms")]
-        if let Op::Standing { within, is_recovering } = op {
-            return self.report_standing(call, within, is_recovering);
+        if let Op::StoreStatus { within, is_recovering } = op {
+            return self.report_store_status(call, within, is_recovering);
         }
         let is_local = !self.forwards_calls() || self.cx.me.seat.is_some() && is_about_node(&op);
         let request = Request { origin: Origin::Own(call), op, timeout };

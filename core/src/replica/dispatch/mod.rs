@@ -17,7 +17,7 @@
 //! | `progress` | The checks after each input, and what is published |
 //! | `quotas` | The quotas that seats announce |
 //! | `findings` | The report on seats that limit the cluster |
-//! | `standing` | The report on which a room's seating relies |
+//! | `store_status` | The report on which a room's seating relies |
 //! | `freshness` | The age of a room's copy, and the pulls before a recovery |
 //! | `stopping` | Shutdown, and inputs that arrive afterwards |
 //! | `inspect` | Read-only views for the driver, the simulation and the model checker |
@@ -36,9 +36,9 @@ mod maintenance;
 mod progress;
 mod quotas;
 mod seats;
-#[cfg(feature = "rooms")]
-mod standing;
 mod stopping;
+#[cfg(feature = "rooms")]
+mod store_status;
 mod syncs;
 mod timers;
 
@@ -46,7 +46,7 @@ mod timers;
 pub(super) use freshness::Freshness;
 pub(super) use quotas::KnownQuota;
 #[cfg(feature = "rooms")]
-pub(super) use standing::Notices;
+pub(super) use store_status::Notices;
 
 use super::Replica;
 use super::peers::NewLink;

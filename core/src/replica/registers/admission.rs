@@ -61,10 +61,10 @@ pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
 #[derive(Clone, Default)]
 pub(super) struct InFlight {
     bytes: u64,
-    /// The attempts that wait for their turn, oldest first.
+    /// The attempts that wait for capacity, oldest first.
     queue: VecDeque<Slot>,
     /// The attempt that has just left the queue.
-    turn: Option<Slot>,
+    next: Option<Slot>,
     /// Whether the head of the queue needs a proposal to finish first. `bytes` is then above 0.
     is_blocked: bool,
 }
@@ -88,7 +88,7 @@ impl InFlight {
         if share.is_queued {
             return false;
         }
-        if self.turn.take() != Some(slot) && !self.queue.is_empty() {
+        if self.next.take() != Some(slot) && !self.queue.is_empty() {
             self.queue.push_back(slot);
         } else if self.bytes > limit {
             self.queue.push_front(slot);
@@ -115,12 +115,12 @@ impl InFlight {
         }
     }
 
-    pub(super) fn has_turn(&self) -> bool {
+    pub(super) fn has_next(&self) -> bool {
         !self.is_blocked && !self.queue.is_empty()
     }
 
-    pub(super) fn take_turn(&mut self) -> Option<Slot> {
-        self.turn = if self.is_blocked { None } else { self.queue.pop_front() };
-        self.turn
+    pub(super) fn take_next(&mut self) -> Option<Slot> {
+        self.next = if self.is_blocked { None } else { self.queue.pop_front() };
+        self.next
     }
 }

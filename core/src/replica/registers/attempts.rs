@@ -253,12 +253,12 @@ impl Attempts {
     }
 
     pub(crate) fn has_woken(&self) -> bool {
-        !self.woken.is_empty() || self.in_flight.has_turn()
+        !self.woken.is_empty() || self.in_flight.has_next()
     }
 
     pub(crate) fn take_woken(&mut self) -> Option<Slot> {
         self.woken.pop_front().or_else(|| {
-            let slot = self.in_flight.take_turn()?;
+            let slot = self.in_flight.take_next()?;
             self.running_mut(slot)?.share.dequeue();
             Some(slot)
         })

@@ -37,14 +37,14 @@ impl Queue {
     #[inline]
     fn push(&mut self, message: &[u8], max_frame: usize) {
         if self.last.messages < 2 || self.last.bytes.len() + message.len() > max_frame {
-            self.make_room(message.len(), max_frame);
+            self.reserve(message.len(), max_frame);
         }
         self.last.messages += 1;
         self.last.bytes.extend_from_slice(message);
     }
 
     #[cold]
-    fn make_room(&mut self, length: usize, max_frame: usize) {
+    fn reserve(&mut self, length: usize, max_frame: usize) {
         if self.last.messages > 0 && self.last.bytes.len() + length > max_frame {
             self.full.push(std::mem::take(&mut self.last));
         }

@@ -2,7 +2,7 @@
 
 use super::{Action, Decision, Machine, Node};
 use crate::room::{Millis, seats};
-use crate::types::{NextRoster, Standing, Status, StoreId};
+use crate::types::{NextRoster, Status, StoreId, StoreStatus};
 
 /// How long a device waits for one that may not exist, such as a successor among the observers.
 const GRACE: Millis = 3_000;
@@ -25,7 +25,7 @@ fn finish_if(is_done: bool) -> Option<Decision> {
 }
 
 impl Machine {
-    pub(super) fn is_out_of_time(&mut self, own: &Standing) -> bool {
+    pub(super) fn is_out_of_time(&mut self, own: &StoreStatus) -> bool {
         let copied = own.status.seats.iter().filter_map(|of| of.copied).sum();
         if copied > std::mem::replace(&mut self.departure.copied, copied) {
             self.departure.progress_at = self.host.now;
@@ -33,7 +33,7 @@ impl Machine {
         self.has_waited(self.stall_limit(own)) || self.host.now >= self.departure.started_at + LONGEST
     }
 
-    fn stall_limit(&self, own: &Standing) -> Millis {
+    fn stall_limit(&self, own: &StoreStatus) -> Millis {
         let is_needed = self.policy.shrink && own.status.cluster_size == 1 && self.given.is_some();
         if is_needed { STALLED_ALONE } else { STALLED }
     }
@@ -47,7 +47,7 @@ impl Machine {
     }
 
     /// For a store that holds a seat.
-    pub(super) fn hand_over(&mut self, own: &Standing) -> Option<Decision> {
+    pub(super) fn hand_over(&mut self, own: &StoreStatus) -> Option<Decision> {
         let (status, shrink) = (&own.status, self.policy.shrink);
         if !own.is_settled && self.is_within(self.stall_limit(own), self.changed_at) {
             return None;
@@ -114,7 +114,7 @@ impl Machine {
 
     /// For a store without a seat. A room that shrinks may be about to depend on it, so the device stops its node,
     /// which no acceptor counts from then on, and checks through an observer that no roster has seated it.
-    pub(super) fn withdraw(&mut self, own: &Standing, remote: Option<&Status>) -> Option<Decision> {
+    pub(super) fn withdraw(&mut self, own: &StoreStatus, remote: Option<&Status>) -> Option<Decision> {
         if self.node != Node::Observer {
             let is_candidate = self.node == Node::Linked && own.status.up() > 0;
             let checks = self.policy.shrink && is_candidate && !self.host.is_offline;

@@ -15,7 +15,7 @@ mod tests;
 use super::absence::Absence;
 use super::company::Company;
 use super::{Millis, seats};
-use crate::types::{Epoch, Gathered, NextRoster, Seat, Standing, Status, StoreId};
+use crate::types::{Epoch, Gathered, NextRoster, Seat, Status, StoreId, StoreStatus};
 
 /// The time between steps while somebody waits for the outcome, while a seat is absent, and otherwise.
 const BUSY: Millis = 50;
@@ -138,7 +138,7 @@ pub(super) struct Machine {
     host: Host,
     node: Node,
     /// The latest report of a node on the store.
-    own: Option<Standing>,
+    own: Option<StoreStatus>,
     /// A seat's latest status, and whether it has yet to be counted towards an absence.
     remote: Option<Status>,
     is_remote_new: bool,
@@ -162,7 +162,7 @@ pub(super) struct Machine {
     resumed_at: Option<Millis>,
     /// When that node last had a link to another store.
     linked_at: Option<Millis>,
-    /// The latest [`Standing::current_at`] of any node on the store.
+    /// The latest [`StoreStatus::current_at`] of any node on the store.
     current_at: Option<u64>,
     departure: Departure,
 }
@@ -206,7 +206,7 @@ impl Machine {
     }
 
     /// `report` comes from the node on the store, if one runs. Any action but waiting cancels the pending requests.
-    pub(super) fn step(&mut self, host: Host, report: Option<Standing>) -> Decision {
+    pub(super) fn step(&mut self, host: Host, report: Option<StoreStatus>) -> Decision {
         self.record_time(host);
         self.record_report(report);
         let Some(own) = self.own.take() else { return self.switch(Action::Inspect) };
@@ -238,7 +238,7 @@ impl Machine {
         self.host = host;
     }
 
-    fn record_report(&mut self, report: Option<Standing>) {
+    fn record_report(&mut self, report: Option<StoreStatus>) {
         let Some(report) = report else {
             if matches!(self.node, Node::Linked | Node::Unlinked) {
                 // The node has ended by itself, and the store may have been emptied.
@@ -274,7 +274,7 @@ impl Machine {
     }
 
     /// `None` means to wait.
-    fn decide(&mut self, own: &Standing, remote: Option<&Status>) -> Option<Decision> {
+    fn decide(&mut self, own: &StoreStatus, remote: Option<&Status>) -> Option<Decision> {
         let held = seats::seat_of(&own.status, own.store);
         // A removed store runs too, because its successor may still need its votes.
         self.given = held.or(own.is_removed.then_some(own.seat)).or(self.given);
@@ -300,7 +300,7 @@ impl Machine {
         }
     }
 
-    fn wait(&mut self, own: &Standing) -> Decision {
+    fn wait(&mut self, own: &StoreStatus) -> Decision {
         // A node does not announce how far its standbys have caught up.
         let is_growing = self.given.is_some() && seats::can_grow(&own.status);
         let is_alert =

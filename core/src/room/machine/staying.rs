@@ -3,7 +3,7 @@
 use super::{Action, Decision, Machine, Node};
 use crate::room::Millis;
 use crate::room::seats::{self, SEATS};
-use crate::types::{NextRoster, Seat, Standing, Status};
+use crate::types::{NextRoster, Seat, Status, StoreStatus};
 
 /// The number of standbys. Each costs a connection to the relay, and a link to every tab.
 const STANDBYS: usize = 2;
@@ -17,7 +17,7 @@ const HALVED_AT: Millis = 30_000;
 
 impl Machine {
     /// For a store that holds a seat.
-    pub(super) fn resize(&mut self, own: &Standing) -> Option<Decision> {
+    pub(super) fn resize(&mut self, own: &StoreStatus) -> Option<Decision> {
         let status = &own.status;
         self.absence.record(status, self.host.now);
         let shrinks = self.policy.shrink
@@ -30,7 +30,7 @@ impl Machine {
     }
 
     /// For a store without a seat. `status` is a seat's.
-    pub(super) fn seek_seat(&mut self, own: &Standing, status: &Status) -> Option<Decision> {
+    pub(super) fn seek_seat(&mut self, own: &StoreStatus, status: &Status) -> Option<Decision> {
         let running = (self.node == Node::Linked).then_some(own.seat);
         let urged = self.absence.store().filter(|_| self.host.is_urged);
         if std::mem::take(&mut self.is_remote_new) {
@@ -81,7 +81,7 @@ impl Machine {
 }
 
 /// The seat to wait for in a room of one seat. Of two stores that wait for the same, one is listed under the next.
-fn added_seat(own: &Standing, status: &Status, running: Option<Seat>) -> Option<Seat> {
+fn added_seat(own: &StoreStatus, status: &Status, running: Option<Seat>) -> Option<Seat> {
     let listed = seats::standby(status, own.store).map(|of| of.seat).or(running);
     let is_free = |seat: &Seat| status.seats.iter().all(|of| of.seat != *seat);
     let is_added = listed.is_some_and(|seat| (2..=SEATS).contains(&seat.get()));

@@ -8,7 +8,7 @@ fn store(number: u8) -> StoreId {
 }
 
 /// The report of store `own` in a healthy room of three seats. The stores above 3 are standbys.
-fn standing(own: u8, stores: u8) -> Standing {
+fn store_status(own: u8, stores: u8) -> StoreStatus {
     let entry = |seat: Seat| SeatStatus {
         seat,
         state: if seat.get() > 3 { SeatState::Waiting } else { SeatState::Connected },
@@ -17,7 +17,7 @@ fn standing(own: u8, stores: u8) -> Standing {
         copied: Some(100),
     };
     let (cluster, seats) = (String::new(), Seat::all(stores).map(entry).collect());
-    Standing {
+    StoreStatus {
         status: Status { cluster, cluster_size: 3, quorum: true, epoch: Epoch(1), seats, observers: 0 },
         store: store(own),
         seat: Seat::new(own).unwrap(),
@@ -40,7 +40,7 @@ fn leave(
     machine: &mut Machine,
     start: Millis,
     online_at: Millis,
-    own: Option<&Standing>,
+    own: Option<&StoreStatus>,
 ) -> (Millis, Decision) {
     let mut steps = (start..100_000).step_by(1_000).map(|now| {
         let host = Host { now, is_leaving: true, is_offline: now < online_at, ..Host::default() };
@@ -56,7 +56,7 @@ fn proposed((time, decision): (Millis, Decision)) -> (Millis, Vec<u8>) {
 
 #[test]
 fn a_spare_whose_seat_was_taken_stands_by_even_without_a_quorum() {
-    let (mut machine, mut own) = (machine(), Standing { store: store(9), ..standing(3, 3) });
+    let (mut machine, mut own) = (machine(), StoreStatus { store: store(9), ..store_status(3, 3) });
     own.status.quorum = false;
     assert!(matches!(machine.step(Host::default(), Some(own.clone())), Decision::Ask));
     machine.answered(Some(own.status.clone()));
@@ -66,12 +66,12 @@ fn a_spare_whose_seat_was_taken_stands_by_even_without_a_quorum() {
 
 #[test]
 fn without_the_relay_a_room_shrinks_to_the_store_that_need_not_restart() {
-    assert_eq!(proposed(leave(&mut machine(), 0, Millis::MAX, Some(&standing(2, 4)))), (0, vec![1]));
+    assert_eq!(proposed(leave(&mut machine(), 0, Millis::MAX, Some(&store_status(2, 4)))), (0, vec![1]));
 }
 
 #[test]
 fn any_other_hand_over_waits_for_the_relay() {
-    let own = standing(1, 4);
+    let own = store_status(1, 4);
     assert_eq!(proposed(leave(&mut machine(), 0, 8_000, Some(&own))), (8_000, vec![4, 2, 3]));
     let outcome = leave(&mut machine(), 0, Millis::MAX, Some(&own));
     assert!(matches!(outcome, (10_000, Decision::Act(Action::Finish))));
@@ -82,7 +82,7 @@ fn a_standby_that_leaves_waits_to_learn_whether_it_was_seated() {
     let withdrawn = || {
         let mut machine = machine();
         assert!(matches!(
-            leave(&mut machine, 0, 0, Some(&standing(4, 4))),
+            leave(&mut machine, 0, 0, Some(&store_status(4, 4))),
             (0, Decision::Act(Action::Observe))
         ));
         assert!(machine.summary().holds_seat, "a full relay must admit it");
@@ -90,7 +90,7 @@ fn a_standby_that_leaves_waits_to_learn_whether_it_was_seated() {
     };
     assert!(matches!(leave(&mut withdrawn(), 0, 0, None), (10_000, Decision::Act(Action::Finish))));
 
-    let (mut released, mut status) = (withdrawn(), standing(1, 3).status);
+    let (mut released, mut status) = (withdrawn(), store_status(1, 3).status);
     released.answered(Some(status.clone()));
     assert!(matches!(leave(&mut released, 0, 0, None), (0, Decision::Decide { next: None, .. })));
     released.decided(Some(false));

@@ -152,7 +152,7 @@ impl Sessions {
         if first {
             self.start_heartbeats(cx, electorate);
         }
-        self.answer_openers(cx);
+        self.answer_opening_calls(cx);
     }
 
     /// Starts heartbeats for the first open session. An earlier acknowledgement still counts, unless the next heartbeat
@@ -180,7 +180,7 @@ impl Sessions {
     }
 
     /// Answers the pending opening calls, unless the sessions are suspended.
-    fn answer_openers(&mut self, cx: &mut Context) {
+    fn answer_opening_calls(&mut self, cx: &mut Context) {
         if self.suspended {
             return;
         }
@@ -360,7 +360,7 @@ impl Sessions {
         if self.is_answered(cx) {
             self.late_acks = 0;
             self.set_suspended(false);
-            self.answer_openers(cx);
+            self.answer_opening_calls(cx);
         } else {
             self.record_late_ack(cx);
         }

@@ -7,7 +7,7 @@ use crate::replica::client::{self, status};
 use crate::replica::runtime::Origin;
 use crate::settings::millis;
 use crate::transport::LinkId;
-use crate::types::{CallId, Generation, Standing, Status, StoreId};
+use crate::types::{CallId, Generation, Status, StoreId, StoreStatus};
 use crate::wire::{Message, Op, Outcome};
 
 /// How many received notices are kept at most. A missing one only makes a device wait longer when it leaves.
@@ -21,8 +21,8 @@ pub(crate) struct Notices {
 }
 
 impl Replica {
-    /// Answers [`Op::Standing`].
-    pub(super) fn report_standing(&mut self, call: CallId, within: u64, is_recovering: bool) {
+    /// Answers [`Op::StoreStatus`].
+    pub(super) fn report_store_status(&mut self, call: CallId, within: u64, is_recovering: bool) {
         let Some(seat) = self.cx.me.seat else {
             return client::respond(
                 &mut self.cx,
@@ -36,7 +36,7 @@ impl Replica {
         }
         self.check_freshness();
         let gathered = self.gather(is_recovering);
-        let standing = Standing {
+        let store_status = StoreStatus {
             gathered,
             current_at: self.current_at(),
             leaving: self.notices.received.iter().map(|(_, store)| *store).collect(),
@@ -49,7 +49,7 @@ impl Replica {
             has_copy: self.store.has_copy(),
         };
         self.notices.received.retain(|(link, _)| self.peers.has(*link));
-        client::respond(&mut self.cx, Origin::Own(call), Outcome::report(&standing));
+        client::respond(&mut self.cx, Origin::Own(call), Outcome::report(&store_status));
     }
 
     fn send_notices(&mut self) {
@@ -69,7 +69,7 @@ impl Replica {
         }
     }
 
-    /// Returns [`Standing::responsive`], and pings the other stores.
+    /// Returns [`StoreStatus::responsive`], and pings the other stores.
     fn check_responsive(&mut self, status: &Status, within: u64) -> u32 {
         let (cx, mut responsive) = (&mut self.cx, 0);
         for link in self.peers.seat_links().into_iter().filter(|_| within > 0) {

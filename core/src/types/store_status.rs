@@ -5,7 +5,7 @@ use crate::codec::wire_struct;
 
 /// A store's place in its cluster. A [`Status`] does not say which store is the node's own.
 #[derive(Clone, Debug)]
-pub(crate) struct Standing {
+pub(crate) struct StoreStatus {
     pub(crate) status: Status,
     pub(crate) store: StoreId,
     /// The seat for which the node runs.
@@ -25,7 +25,7 @@ pub(crate) struct Standing {
     pub(crate) gathered: Gathered,
 }
 
-wire_struct!(Standing {
+wire_struct!(StoreStatus {
     status,
     store,
     seat,
@@ -51,7 +51,7 @@ pub struct Gathered {
 
 wire_struct!(Gathered { linked, merged, changes });
 
-impl Standing {
+impl StoreStatus {
     pub(crate) fn is_responsive(&self, store: StoreId) -> bool {
         self.status
             .seats
