@@ -69,7 +69,7 @@ fn erase(erase: Erase, attempt: Try<Erase, bool>) -> BoxFuture<bool> {
         let state = call.state(Op::Get { id: id.clone() }).await?;
         match &state.found {
             _ if state.generation > generation => {}
-            Some(found) if found.version() == expected => drop(latch_of(found)?),
+            Some(found) if found.version() == expected => _ = latch_of(found)?,
             Some(found) if found.version() > expected => return Ok(false),
             // The first try could still win, once the key reaches that version.
             _ if attempt.is_retry => return Err(Error::Timeout { effect: Effect::Unknown }),
