@@ -12,7 +12,7 @@ use crate::replica::reconfig::{Head, Part, bootstrap};
 use crate::replica::registers::{Query, Reply, Vote};
 use crate::replica::runtime::{Sender, Slot, Timer};
 use crate::transport::LinkId;
-use crate::types::{Bootstrap, KeyVersion, Register, is_page};
+use crate::types::{Bootstrap, KeyId, KeyVersion, Register, Seat, is_page};
 use crate::wire::{Announcement, EndedLeases, Message};
 
 impl Replica {
@@ -80,9 +80,19 @@ impl Replica {
                 message @ (Message::Compare { .. } | Message::Digests { .. }) => {
                     self.handle_comparison(link, message)
                 }
+                Message::Waiting { id, oldest } => {
+                    self.handle_announcement(from.seat, link, &id, Announcement::Waiting(oldest))
+                }
+                Message::Queued { id, reservation } => {
+                    self.handle_announcement(from.seat, link, &id, Announcement::Swap(reservation))
+                }
                 message => self.handle_other(link, from, message),
             }
         }
+    }
+
+    fn handle_announcement(&mut self, from: Seat, link: LinkId, id: &KeyId, news: Announcement) {
+        self.registers.handle_announcement(&mut self.cx, self.peers.electorate(), (from, link), id, news);
     }
 
     /// Handles the proposals that a pause has deferred.
@@ -305,24 +315,6 @@ impl Replica {
                 if !self.requests.clock.record(cx, seat, query, unix_ms) =>
             {
                 self.detector.handle_clock_reply(cx, electorate, registers, seat, query, unix_ms);
-            }
-            Message::Waiting { id, oldest } => {
-                registers.handle_announcement(
-                    cx,
-                    electorate,
-                    (seat, link),
-                    &id,
-                    Announcement::Waiting(oldest),
-                );
-            }
-            Message::Queued { id, reservation } => {
-                registers.handle_announcement(
-                    cx,
-                    electorate,
-                    (seat, link),
-                    &id,
-                    Announcement::Swap(reservation),
-                );
             }
             Message::AskState {} => self.transfer_handler().handle_request(link, None),
             Message::AskStatePart { number, part } => {
