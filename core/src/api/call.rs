@@ -8,10 +8,9 @@ use futures::channel::oneshot;
 use tracing::{Instrument, Span, debug, debug_span};
 
 use super::Cluster;
-use super::found::{Chosen, Found, State};
-use super::lanes::Lane;
+use super::found::{Found, State};
 use crate::driver::{Command, Deadline};
-use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, KeyVersion, Lease, SwapId, Value};
+use crate::types::{Bucket, CallId, Effect, Error, Key, KeyId, Lease, SwapId};
 use crate::wire::{Op, Outcome, Version};
 
 /// The future of a call. Boxed to avoid duplicating its code in every caller.
@@ -175,48 +174,6 @@ impl Call {
         Box::pin(async move { self.run(op).await })
     }
 
-    /// Replaces one version of a key with a value, or with a tombstone.
-    pub(super) async fn replace(
-        &self,
-        id: KeyId,
-        expected: KeyVersion,
-        value: Option<Value>,
-    ) -> Result<Outcome, Error> {
-        let key = (!id.is_system()).then(|| id.fnv());
-        let mut lane = self.cluster.lane(key);
-        let request = lane.next_request();
-        let outcome = self.run(Op::Swap { id, expected, value, request, is_retry: false }).await;
-        lane.lost_on = key.filter(|_| is_loss(&outcome));
-        outcome
-    }
-
-    /// One try of a set or update. The entry that a loser gets can be stale.
-    pub(super) async fn revise(
-        &self,
-        lane: &mut Lane<'_>,
-        id: &KeyId,
-        base: &Found,
-        value: Value,
-    ) -> Result<Option<Chosen>, Error> {
-        let (expected, request) = (base.version(), lane.next_request());
-        let outcome = self
-            .run(Op::Update { id: id.clone(), expected, value, request, is_retry: false, skipped: 0 })
-            .await;
-        lane.lost_on = is_loss(&outcome).then(|| id.fnv());
-        swapped(id.to_key(), outcome?)
-    }
-
-    /// Returns `None` if the key is vacant.
-    pub(super) async fn swap(
-        &self,
-        id: KeyId,
-        expected: KeyVersion,
-        value: Value,
-    ) -> Result<Option<Chosen>, Error> {
-        check_size("value", value.cbor().len(), self.cluster.shared.settings.max_value)?;
-        swapped(id.to_key(), self.replace(id, expected, Some(value)).await?)
-    }
-
     /// Ends a lease.
     pub(crate) async fn end(&self, lease: Lease) -> Result<(), Error> {
         match self.run(Op::End { lease }).await? {
@@ -283,18 +240,6 @@ fn span_of(op: &Op) -> Span {
     debug_span!("call", op = name, key = format_args!("{:016x}", id.fnv()))
 }
 
-pub(super) fn is_loss(swap: &Result<Outcome, Error>) -> bool {
-    matches!(swap, Ok(Outcome::Value { won: false, .. } | Outcome::Absent { .. } | Outcome::Offer { .. }))
-}
-
-pub(super) fn swapped(key: Key, outcome: Outcome) -> Result<Option<Chosen>, Error> {
-    match outcome {
-        Outcome::Value { entry, generation, won } => Ok(Some(Chosen::new(key, entry, generation, won))),
-        Outcome::Absent { .. } => Ok(None),
-        other => Err(unexpected(&other)),
-    }
-}
-
 pub(super) fn check_size(what: &str, size: usize, limit: usize) -> Result<(), Error> {
     if size <= limit {
         return Ok(());
@@ -314,18 +259,6 @@ pub(super) fn unexpected(outcome: &Outcome) -> Error {
 }
 
 impl Cluster {
-    /// See [`Lanes::take`](super::lanes::Lanes::take).
-    fn lane(&self, key: Option<u64>) -> Lane<'_> {
-        self.shared.lanes.take(key, || self.random())
-    }
-
-    /// The lane for the tries of a set or update.
-    pub(super) fn lane_for_call(&self, id: &KeyId) -> Lane<'_> {
-        let mut lane = self.lane(Some(id.fnv()));
-        lane.begin_call();
-        lane
-    }
-
     /// Reads the node's steady clock.
     pub(crate) fn now(&self) -> Duration {
         self.shared.published.now()

@@ -1,43 +1,31 @@
 //! The [`Cluster`] handle and its calls.
 //!
+//! | Directory | Calls |
+//! |---|---|
+//! | `keys` | Puts, gets, swaps, erases and listings |
+//! | `watch` | Watches of a key or a prefix |
+//! | `session` | Sessions, and the claims within them |
+//! | `admin` | Status, changes of seats and backups |
+//!
 //! `builder` constructs a node. `call` has what all calls share: deadlines, cancellation and requests to the driver.
-//! `argument` converts their arguments, `found` has the results of reads, `known` caches permanent values, and
-//! `ambiguous_keys` warns about keys that another language would encode differently. `admission` lets the host refuse
-//! writes. Each of the other modules implements one kind of call.
+//! `argument` converts their arguments, `found` has the results of reads, and `ambiguous_keys` warns about keys that
+//! another language would encode differently. `admission` lets the host refuse writes.
 
+mod admin;
 #[cfg(feature = "admission")]
 mod admission;
 mod ambiguous_keys;
 mod argument;
-mod attached;
-mod backup;
 mod bucket;
 mod builder;
 pub(crate) mod call;
-mod combine;
-mod erase;
 mod fallback;
-mod findings;
 mod found;
-mod get;
-mod identified;
 mod keys;
-mod known;
-mod lanes;
 mod message;
 mod names;
-mod open_session;
-mod put;
-mod renewal;
-mod roster;
 mod session;
-#[cfg(not(target_family = "wasm"))]
-mod shared_watches;
-mod status;
-mod swap;
-mod ttl;
 mod watch;
-mod watch_prefix;
 mod with_quorum;
 
 use std::fmt;
@@ -53,34 +41,34 @@ use crate::random::Random;
 use crate::settings::Settings;
 use crate::types::{Bucket, Counters, Error, RequestId, SessionId};
 
+pub use admin::backup::Backup;
+pub use admin::roster::ChangeSeats;
+pub use admin::status::{StatusCall, Statuses};
 #[cfg(feature = "admission")]
 pub use admission::PendingWrite;
 use ambiguous_keys::KeyWarnings;
 pub(crate) use argument::sealed::Sealed;
 pub use argument::{IntoKey, IntoValue};
-pub(crate) use attached::{Attached, release_opener};
-pub use backup::Backup;
 pub use bucket::{BucketKind, CreateBucket, DropBucket};
 pub use builder::{Builder, NoTimer};
 use call::{Caller, Target};
-pub use erase::Erase;
 pub use found::{Chosen, Found, State};
-pub use get::{Get, Owner};
-pub use keys::{Keys, Listed};
-use known::Known;
-use lanes::Lanes;
+pub use keys::erase::Erase;
+pub use keys::get::{Get, Owner};
+use keys::known::Known;
+use keys::lanes::Lanes;
+pub use keys::listing::{Keys, Listed};
+pub use keys::put::Put;
+pub use keys::swap::{Swap, Update};
 pub use message::{CallMember, Messages, Received, SendMessage};
-pub use open_session::OpenSession;
-use open_session::OwnSession;
-pub use put::Put;
-pub use roster::ChangeSeats;
+pub(crate) use session::attached::{Attached, release_opener};
+pub use session::open::OpenSession;
+use session::open::OwnSession;
+pub use session::ttl::SessionCall;
 pub use session::{Monitor, Session};
 pub(crate) use session::{Position, Queue};
-pub use status::{StatusCall, Statuses};
-pub use swap::{Swap, Update};
-pub use ttl::SessionCall;
-pub use watch::Watch;
-pub use watch_prefix::{PrefixEvent, WatchPrefix};
+pub use watch::key::Watch;
+pub use watch::prefix::{PrefixEvent, WatchPrefix};
 pub use with_quorum::{Watched, WithQuorum};
 
 /// A handle to a node, through which a program uses the cluster.
@@ -170,12 +158,12 @@ pub(crate) struct Shared {
     has_seat: bool,
     lanes: Lanes,
     #[cfg(not(target_family = "wasm"))]
-    watches: shared_watches::SharedWatches,
-    combiner: combine::Combiner,
+    watches: watch::shared::SharedWatches,
+    combiner: keys::combine::Combiner,
     settings: Settings,
     published: Arc<Published>,
     own_session: OwnSession,
-    opened: renewal::Opened,
+    opened: session::renewal::Opened,
     order: session::Order,
     recent: session::Recent,
     releases: session::Releases,
@@ -211,12 +199,12 @@ impl Cluster {
             has_seat,
             lanes: Lanes::default(),
             #[cfg(not(target_family = "wasm"))]
-            watches: shared_watches::SharedWatches::default(),
-            combiner: combine::Combiner::default(),
+            watches: watch::shared::SharedWatches::default(),
+            combiner: keys::combine::Combiner::default(),
             settings,
             published,
             own_session: OwnSession::default(),
-            opened: renewal::Opened::default(),
+            opened: session::renewal::Opened::default(),
             order: session::Order::default(),
             recent: session::Recent::default(),
             releases: session::Releases::default(),

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use futures::future::{Either, select};
 
+use super::renewal::{Purpose, Renewal};
 use super::{Scope, Session};
 use crate::api::call::Call;
-use crate::api::renewal::{Purpose, Renewal};
 use crate::driver::Command;
 use crate::rules::Rules;
 use crate::types::{Error, Grant, Lease, Value};

@@ -1,9 +1,13 @@
 //! Sessions: leases that end when their node closes them or fails, or when their TTL runs out.
 
+pub(super) mod attached;
 mod claims;
+pub(super) mod open;
 mod order;
 mod recent;
 mod releases;
+pub(super) mod renewal;
+pub(super) mod ttl;
 
 use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
@@ -16,12 +20,13 @@ use std::time::Duration;
 use futures::future::select;
 use futures::{FutureExt, Stream, stream};
 
+use super::Cluster;
 use super::call::{BoxFuture, Call, Caller, timeout_method};
-use super::renewal::Renewal;
-use super::{Cluster, release_opener};
 use crate::driver::{Command, Deadline, Task, Topic, Waiting};
 use crate::timer::Moment;
 use crate::types::{Error, Lease, SessionId, SessionState};
+use attached::release_opener;
+use renewal::Renewal;
 
 pub(super) use order::Order;
 pub(crate) use order::{Position, Queue};

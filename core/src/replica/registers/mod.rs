@@ -21,6 +21,8 @@
 //! | [`LearnerHandler`] | Records chosen entries and ended leases |
 //! | [`ProposerHandler`] | Decides an attempt's next step, and sends its queries |
 //! | [`ReplyHandler`] | Counts the acceptors' replies |
+//!
+//! [`inquiry`] settles the writes whose entries have ended. [`queueing`] is the only link to the policy that orders requests.
 
 mod acceptor;
 mod admission;

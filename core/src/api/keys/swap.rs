@@ -7,8 +7,8 @@ use std::time::{Duration, SystemTime};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::call::{BoxFuture, Caller, Target, Try, bucket_method, check_size, timeout_method};
-use super::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
+use crate::api::call::{BoxFuture, Caller, Target, Try, bucket_method, check_size, timeout_method};
+use crate::api::{Chosen, Cluster, Found, IntoKey, IntoValue, Put, Session};
 use crate::types::{Bucket, Error, KeyVersion, SessionId, Value};
 use crate::wire::Op;
 
@@ -25,7 +25,8 @@ impl Cluster {
     ///
     /// # Errors
     /// * [`Error::WriteOnce`] if the key is not mutable.
-    /// * [`Error::LeaseEnded`] if the entry ended during the swap. The new value may have been visible briefly.
+    /// * [`Error::LeaseEnded`] if the entry ended during the swap, while a seat was down or slow. The new value may have
+    ///   been visible briefly.
     ///
     /// # Examples
     ///
@@ -99,11 +100,11 @@ impl Cluster {
 /// A compare-and-swap and its options. Created by [`Cluster::swap`].
 #[must_use = "a swap does nothing until it is awaited"]
 pub struct Swap {
-    pub(super) caller: Caller,
-    pub(super) target: Target,
-    pub(super) version: KeyVersion,
-    pub(super) value: Result<Value, Error>,
-    pub(super) identified: Option<Try<Self, Option<Chosen>>>,
+    pub(in crate::api) caller: Caller,
+    pub(in crate::api) target: Target,
+    pub(in crate::api) version: KeyVersion,
+    pub(in crate::api) value: Result<Value, Error>,
+    pub(in crate::api) identified: Option<Try<Self, Option<Chosen>>>,
 }
 
 impl Swap {

@@ -22,8 +22,9 @@ use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
 use futures::future::{Either, pending, select};
 
-use super::call::{Call, is_loss, swapped};
-use super::{Chosen, Found};
+use super::replace::{is_loss, swapped};
+use crate::api::call::Call;
+use crate::api::{Chosen, Found};
 use crate::driver::{Command, Deadline};
 use crate::sorted::Table;
 use crate::types::{Effect, Error, KeyId, Register, RequestId, Stamp, Value};
@@ -42,7 +43,7 @@ const MAX_GATHERING: Duration = Duration::from_millis(5);
 type Written = Result<Option<Chosen>, Error>;
 
 #[derive(Default)]
-pub(super) struct Combiner(Mutex<State>);
+pub(in crate::api) struct Combiner(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -87,17 +88,22 @@ enum Source {
 
 impl Call {
     /// The entry that this node is busy writing, if any. It may have changed or ended since.
-    pub(super) fn busy_entry(&self, id: &KeyId) -> Option<Found> {
+    pub(in crate::api) fn busy_entry(&self, id: &KeyId) -> Option<Found> {
         self.cluster.shared.combiner.state().written.get(id).cloned()
     }
 
     /// Replaces `base` or a later revision. Returns `None` if the call has to continue alone.
-    pub(super) async fn combine_set(&self, id: &KeyId, base: &Found, value: Value) -> Option<Written> {
+    pub(in crate::api) async fn combine_set(
+        &self,
+        id: &KeyId,
+        base: &Found,
+        value: Value,
+    ) -> Option<Written> {
         self.join(id, base, Source::Set(value)).await
     }
 
     /// Like [`combine_set`](Self::combine_set). The call also continues alone if `change` returns no value.
-    pub(super) async fn combine_update(
+    pub(in crate::api) async fn combine_update(
         &self,
         id: &KeyId,
         base: &Found,

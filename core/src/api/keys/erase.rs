@@ -2,19 +2,19 @@
 
 use std::future::IntoFuture;
 
-use super::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method, unexpected};
-use super::found::Found;
+use crate::api::call::{BoxFuture, Caller, Target, Try, bucket_method, timeout_method, unexpected};
+use crate::api::found::Found;
 use crate::types::{Error, Generation, KeyVersion, Lease};
 use crate::wire::{Op, Outcome};
 
 /// An erase and its options. Created by [`Cluster::erase`](crate::Cluster::erase).
 #[must_use = "an erase does nothing until it is awaited"]
 pub struct Erase {
-    pub(super) caller: Caller,
-    pub(super) target: Target,
-    pub(super) generation: Option<Generation>,
-    pub(super) revision: Option<u64>,
-    pub(super) identified: Option<Try<Self, bool>>,
+    pub(in crate::api) caller: Caller,
+    pub(in crate::api) target: Target,
+    pub(in crate::api) generation: Option<Generation>,
+    pub(in crate::api) revision: Option<u64>,
+    pub(in crate::api) identified: Option<Try<Self, bool>>,
 }
 
 impl Erase {
@@ -74,7 +74,7 @@ impl IntoFuture for Erase {
 }
 
 /// The latch whose end erases an entry.
-pub(super) fn latch_of(found: &Found) -> Result<Lease, Error> {
+pub(in crate::api) fn latch_of(found: &Found) -> Result<Lease, Error> {
     match found.entry().is_erasable() {
         true => Ok(Lease::own_latch(found.entry().request)),
         false => Err(Error::invalid("this entry is not erasable: it was put without the erasable option")),

@@ -5,8 +5,8 @@ use std::task::{Context, Poll};
 
 use futures::{Stream, StreamExt, stream};
 
-use super::call::{Call, Caller, timeout_method, unexpected};
-use super::watch::Items;
+use crate::api::call::{Call, Caller, timeout_method, unexpected};
+use crate::api::watch::key::Items;
 use crate::types::{Error, KeyId, SavedKey};
 use crate::wire::{Op, Outcome};
 
@@ -18,7 +18,7 @@ pub struct Backup {
 }
 
 impl Backup {
-    pub(super) fn new(caller: Caller) -> Self {
+    pub(in crate::api) fn new(caller: Caller) -> Self {
         Self { caller, items: None }
     }
 

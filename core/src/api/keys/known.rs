@@ -14,7 +14,7 @@ const MOST: usize = 1_024;
 const LONGEST: usize = 4 << 10;
 
 #[derive(Default)]
-pub(super) struct Known(Mutex<Entries>);
+pub(in crate::api) struct Known(Mutex<Entries>);
 
 #[derive(Default)]
 struct Entries {
@@ -35,14 +35,14 @@ impl Entries {
 
 impl Known {
     /// Answers an operation from the cache, if possible.
-    pub(super) fn outcome(&self, op: &Op) -> Option<Outcome> {
+    pub(in crate::api) fn outcome(&self, op: &Op) -> Option<Outcome> {
         let (Op::Put { id, .. } | Op::Get { id } | Op::Peek { id }) = op else { return None };
         let (generation, entry) = self.entry(id.bytes())?;
         Some(Outcome::Value { entry, generation, won: false })
     }
 
     /// Looks up an entry by its encoded key ID.
-    pub(super) fn entry(&self, id: &[u8]) -> Option<(Generation, Entry)> {
+    pub(in crate::api) fn entry(&self, id: &[u8]) -> Option<(Generation, Entry)> {
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = entries.recent.get(id) {
             return Some(known.clone());
@@ -53,7 +53,7 @@ impl Known {
     }
 
     /// Caches the outcome if it is a permanent entry that is small enough.
-    pub(super) fn remember(&self, id: KeyId, outcome: &Outcome) {
+    pub(in crate::api) fn remember(&self, id: KeyId, outcome: &Outcome) {
         if let Outcome::Value { entry, generation, .. } = outcome
             && entry.is_permanent()
             && entry.value.cbor().len() <= LONGEST

@@ -3,9 +3,9 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use super::Cluster;
-use super::call::{Call, check_size, unexpected};
-use super::found::{Found, State};
+use crate::api::Cluster;
+use crate::api::call::{Call, check_size, unexpected};
+use crate::api::found::{Found, State};
 use crate::driver::Deadline;
 use crate::rules::Rules;
 use crate::timer::Moment;
@@ -26,22 +26,22 @@ const MAX_OPENED: usize = 256;
 
 /// What a TTL session is opened for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(in crate::api) enum Purpose {
     Any,
     /// One lock, leadership or name.
     Claim,
 }
 
 /// The latest successful renewal of a TTL session, or its opening.
-pub(super) struct Renewal {
-    pub(super) id: SessionId,
+pub(in crate::api) struct Renewal {
+    pub(in crate::api) id: SessionId,
     state: Found,
     /// When it was sent. Seats count the TTL from a later time, but possibly from before the reply arrived.
     sent: Moment,
 }
 
 impl Renewal {
-    pub(super) async fn open(
+    pub(in crate::api) async fn open(
         call: &Call,
         ttl: Duration,
         label: Option<Value>,
@@ -77,7 +77,11 @@ impl Renewal {
     }
 
     /// Swaps the session's state for the same value. `known` is an earlier state, which saves a read.
-    pub(super) async fn renew(call: &Call, id: SessionId, known: Option<Found>) -> Result<Self, Error> {
+    pub(in crate::api) async fn renew(
+        call: &Call,
+        id: SessionId,
+        known: Option<Found>,
+    ) -> Result<Self, Error> {
         let mut state = match known {
             Some(state) => state,
             None => read_for_swap(call, id, true).await?.ok_or(Error::LeaseEnded)?,
@@ -98,12 +102,12 @@ impl Renewal {
         }
     }
 
-    pub(super) fn ttl(&self) -> Duration {
+    pub(in crate::api) fn ttl(&self) -> Duration {
         SessionInfo::of(self.state.entry()).ttl
     }
 
     /// Until when the session does not expire, even if a seat's clock runs 0.1 % faster than this node's.
-    pub(super) fn deadline(&self) -> Moment {
+    pub(in crate::api) fn deadline(&self) -> Moment {
         self.sent.after(self.ttl() - self.ttl() / 1_000)
     }
 
@@ -112,7 +116,7 @@ impl Renewal {
     }
 
     /// Renews the session until it has ended, and publishes its state under `key`.
-    pub(super) async fn keep_alive(mut self, cluster: Cluster, key: u64) {
+    pub(in crate::api) async fn keep_alive(mut self, cluster: Cluster, key: u64) {
         let (published, mut next) = (&cluster.shared.published, self.next_at());
         while Rules::of_thread().renew_while_waiting() {
             // Every wait ends by the deadline, so that the holder is notified of a suspension in time.
@@ -143,7 +147,7 @@ impl Renewal {
 }
 
 /// Reads the state of a TTL session.
-pub(super) async fn read(call: &Call, id: SessionId) -> Result<Option<Found>, Error> {
+pub(in crate::api) async fn read(call: &Call, id: SessionId) -> Result<Option<Found>, Error> {
     if !id.has_ttl() {
         return Err(Error::invalid("this session has no TTL: it lasts as long as its node's connection"));
     }
@@ -151,7 +155,7 @@ pub(super) async fn read(call: &Call, id: SessionId) -> Result<Option<Found>, Er
 }
 
 /// Like [`read`], but for a first try a seat's own copy will do: if that is outdated, the swap loses.
-pub(super) async fn read_for_swap(
+pub(in crate::api) async fn read_for_swap(
     call: &Call,
     id: SessionId,
     is_first: bool,
@@ -178,11 +182,11 @@ async fn unless_closed(call: &Call, id: SessionId, state: Option<Found>) -> Resu
 
 /// TTL sessions that are known to have been opened in this cluster, so that seats flag their ends.
 #[derive(Default)]
-pub(super) struct Opened(Mutex<Vec<SessionId>>);
+pub(in crate::api) struct Opened(Mutex<Vec<SessionId>>);
 
 impl Opened {
     /// Fails for a TTL session that this cluster does not have, such as one from before a restore.
-    pub(super) async fn check(&self, call: &Call, id: SessionId) -> Result<(), Error> {
+    pub(in crate::api) async fn check(&self, call: &Call, id: SessionId) -> Result<(), Error> {
         let known = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if known().contains(&id) || !Rules::of_thread().unknown_sessions_are_gone() {
             return Ok(());

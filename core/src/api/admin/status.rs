@@ -7,8 +7,8 @@ use std::task::{Context, Poll};
 use futures::Stream;
 use futures::channel::oneshot;
 
-use super::Cluster;
-use super::call::{BoxFuture, Caller, timeout_method, unexpected};
+use crate::api::Cluster;
+use crate::api::call::{BoxFuture, Caller, timeout_method, unexpected};
 use crate::codec::decode;
 use crate::driver::{Command, Waiting};
 use crate::types::{ClusterId, Error, Health, Status, StoreId, Usage};
@@ -17,7 +17,7 @@ use crate::wire::{Op, Outcome, Report};
 /// A request for the cluster's status. Created by [`Cluster::status`](crate::Cluster::status).
 #[must_use = "a status request does nothing until it is awaited"]
 pub struct StatusCall {
-    pub(super) caller: Caller,
+    pub(in crate::api) caller: Caller,
 }
 
 impl StatusCall {
@@ -91,8 +91,8 @@ impl Cluster {
 /// A stream of one node's view of the cluster. Created by [`Cluster::statuses`](crate::Cluster::statuses).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct Statuses {
-    pub(super) waiting: Waiting,
-    pub(super) seen: u64,
+    pub(in crate::api) waiting: Waiting,
+    pub(in crate::api) seen: u64,
 }
 
 impl Stream for Statuses {

@@ -1,8 +1,9 @@
 //! Swaps and erases whose ID the caller chooses, so that it can repeat them at any node.
 
-use super::call::{BoxFuture, Try, check_size, swapped};
 use super::erase::latch_of;
-use super::{Chosen, Erase, Swap};
+use super::replace::swapped;
+use crate::api::call::{BoxFuture, Try, check_size};
+use crate::api::{Chosen, Erase, Swap};
 use crate::types::{Effect, Error, KeyVersion, SwapId};
 use crate::wire::{Op, Outcome};
 

@@ -5,13 +5,13 @@ use std::task::{Context, Poll};
 
 use futures::{Stream, StreamExt, stream};
 
-use super::call::{Call, Caller, Target, bucket_method, library_method};
-use super::found::State;
+use crate::api::call::{Call, Caller, Target, bucket_method, library_method};
+use crate::api::found::State;
 use crate::types::{Error, Generation, KeyId, KeyVersion};
 use crate::wire::{Op, Version};
 
 /// The stream of a call. Boxed to avoid duplicating its code in every caller.
-pub(super) type Items<T> = Pin<Box<dyn Stream<Item = Result<T, Error>> + Send>>;
+pub(in crate::api) type Items<T> = Pin<Box<dyn Stream<Item = Result<T, Error>> + Send>>;
 
 /// A stream of one key's states. Created by [`Cluster::watch`](crate::Cluster::watch).
 #[must_use = "a stream does nothing until it is polled"]
@@ -75,7 +75,7 @@ impl At {
 }
 
 impl Watch {
-    pub(super) fn new(caller: Caller, target: Target) -> Self {
+    pub(in crate::api) fn new(caller: Caller, target: Target) -> Self {
         Self { caller, target, from: Generation(0), states: None }
     }
 

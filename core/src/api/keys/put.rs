@@ -8,14 +8,14 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::{Either, select};
 
-use super::argument::IntoKey;
-use super::call::{
+use crate::api::argument::IntoKey;
+use crate::api::call::{
     BoxFuture, Call, Caller, Target, bucket_method, check_size, due_method, library_method, timeout_method,
     unexpected,
 };
-use super::found::{Chosen, Found};
-use super::renewal;
-use super::session::Session;
+use crate::api::found::{Chosen, Found};
+use crate::api::session::Session;
+use crate::api::session::renewal;
 use crate::settings::millis;
 use crate::types::{Bucket, Entry, Error, KeyId, Lease, RequestId, SessionId, Value, each_once};
 use crate::wire::{Op, Outcome, Turn};
@@ -63,7 +63,7 @@ enum Mode {
 }
 
 impl Put {
-    pub(super) fn new(caller: Caller, target: Target, value: Result<Value, Error>) -> Self {
+    pub(in crate::api) fn new(caller: Caller, target: Target, value: Result<Value, Error>) -> Self {
         Self {
             caller,
             target,
@@ -101,7 +101,7 @@ impl Put {
         self.erasable()
     }
 
-    pub(super) fn overwriting(mut self) -> Self {
+    pub(in crate::api) fn overwriting(mut self) -> Self {
         self.mode = Mode::Overwriting;
         self.erasable()
     }
@@ -115,7 +115,7 @@ impl Put {
         self.with_leases(session.leases())
     }
 
-    pub(super) fn with_leases(mut self, leases: impl Iterator<Item = Lease>) -> Self {
+    pub(in crate::api) fn with_leases(mut self, leases: impl Iterator<Item = Lease>) -> Self {
         self.leases.extend(leases);
         self
     }
@@ -140,7 +140,7 @@ impl Put {
         self.with_parent(Target { bucket: Bucket::new(bucket), key: key.into_key() })
     }
 
-    pub(super) fn with_parent(mut self, parent: Target) -> Self {
+    pub(in crate::api) fn with_parent(mut self, parent: Target) -> Self {
         self.parents.push(parent);
         self
     }

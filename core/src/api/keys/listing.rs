@@ -5,9 +5,9 @@ use std::task::{Context, Poll, ready};
 
 use futures::{Stream, StreamExt, stream};
 
-use super::call::{BoxFuture, Call, Caller, bucket_method, library_method, timeout_method, unexpected};
-use super::found::Found;
-use super::watch::Items;
+use crate::api::call::{BoxFuture, Call, Caller, bucket_method, library_method, timeout_method, unexpected};
+use crate::api::found::Found;
+use crate::api::watch::key::Items;
 use crate::driver::Deadline;
 use crate::types::{Bucket, Error, Incarnation, Key};
 use crate::wire::{self, Op, Outcome};
@@ -53,7 +53,7 @@ struct Page {
 }
 
 impl Keys {
-    pub(super) fn new(caller: Caller, prefix: &str) -> Self {
+    pub(in crate::api) fn new(caller: Caller, prefix: &str) -> Self {
         Self {
             caller,
             bucket: Ok(Bucket::default()),

@@ -3,8 +3,8 @@
 use std::future::IntoFuture;
 use std::time::Duration;
 
-use super::Cluster;
-use super::call::{BoxFuture, Call, Caller, Limit, timeout_method, unexpected};
+use crate::api::Cluster;
+use crate::api::call::{BoxFuture, Call, Caller, Limit, timeout_method, unexpected};
 use crate::types::{
     Effect, Entry, Error, Generation, NextRoster, RequestId, Seat, SeatState, SeatStatus, Status, StoreId,
     quorum,
@@ -104,12 +104,12 @@ impl Cluster {
 /// [timeout](Self::timeout), or for 5 s if it has none. It then fails with [`Error::InvalidArgument`].
 #[must_use = "nothing changes until this is awaited"]
 pub struct ChangeSeats {
-    pub(super) caller: Caller,
-    pub(super) change: Change,
+    pub(in crate::api) caller: Caller,
+    pub(in crate::api) change: Change,
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Change {
+pub(in crate::api) enum Change {
     /// Removes the store in `seat`. The first attempt records that store in `removed`, so that a retry cannot remove
     /// its successor.
     Replace {

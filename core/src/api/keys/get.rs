@@ -2,22 +2,24 @@
 
 use std::future::{IntoFuture, ready};
 
-use super::call::{BoxFuture, Caller, Target, bucket_method, due_method, library_method, timeout_method};
-use super::found::Found;
+use crate::api::call::{
+    BoxFuture, Caller, Target, bucket_method, due_method, library_method, timeout_method,
+};
+use crate::api::found::Found;
 use crate::types::{Error, KeyId, SessionId};
 use crate::wire::{Op, Version};
 
 /// A get and its options. Created by [`Cluster::get`](crate::Cluster::get).
 #[must_use = "a get does nothing until it is awaited"]
 pub struct Get {
-    pub(super) caller: Caller,
-    pub(super) target: Target,
+    pub(in crate::api) caller: Caller,
+    pub(in crate::api) target: Target,
     local: bool,
     wait: bool,
 }
 
 impl Get {
-    pub(super) fn new(caller: Caller, target: Target) -> Self {
+    pub(in crate::api) fn new(caller: Caller, target: Target) -> Self {
         Self { caller, target, local: false, wait: false }
     }
 
@@ -80,8 +82,8 @@ impl IntoFuture for Get {
 /// A lookup of a key's session. Created by [`Cluster::owner`](crate::Cluster::owner).
 #[must_use = "this does nothing until it is awaited"]
 pub struct Owner {
-    pub(super) caller: Caller,
-    pub(super) target: Target,
+    pub(in crate::api) caller: Caller,
+    pub(in crate::api) target: Target,
 }
 
 impl Owner {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::Cluster;
-use super::call::{Caller, Limit};
+use crate::api::Cluster;
+use crate::api::call::{Caller, Limit};
 use crate::codec::decode;
 use crate::driver::Command;
 use crate::types::{Error, Finding, Severity};

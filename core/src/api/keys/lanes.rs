@@ -10,12 +10,12 @@ const MAX_RESERVED: usize = 32;
 /// The next ID of each idle lane, with [`Lane::lost_on`]. A node has about as many lanes as it ever had swaps in flight
 /// at once.
 #[derive(Default)]
-pub(super) struct Lanes(Mutex<Vec<(SwapId, Option<u64>)>>);
+pub(in crate::api) struct Lanes(Mutex<Vec<(SwapId, Option<u64>)>>);
 
 impl Lanes {
     /// Takes an idle lane, or starts one from `entropy`. Seats give turns to lanes, so this prefers the last that has
     /// lost on `key`.
-    pub(super) fn take(&self, key: Option<u64>, entropy: impl FnOnce() -> [u8; 16]) -> Lane<'_> {
+    pub(in crate::api) fn take(&self, key: Option<u64>, entropy: impl FnOnce() -> [u8; 16]) -> Lane<'_> {
         let mut idle = self.idle();
         let find = |key| idle.iter().rposition(|(_, lost_on)| *lost_on == key);
         let index = find(key).or_else(|| find(None)).or((idle.len() >= MAX_RESERVED).then_some(0));
@@ -29,20 +29,20 @@ impl Lanes {
 }
 
 /// A lane in use. It is idle again once nobody waits for its swap, even if that can still win.
-pub(super) struct Lane<'a> {
+pub(in crate::api) struct Lane<'a> {
     lanes: &'a Lanes,
     id: SwapId,
     /// The hash of the key on which its last swap has lost.
-    pub(super) lost_on: Option<u64>,
+    pub(in crate::api) lost_on: Option<u64>,
 }
 
 impl Lane<'_> {
     /// Skips a number, so that seats do not take the time since the last swap for that of an update's function.
-    pub(super) fn begin_call(&mut self) {
+    pub(in crate::api) fn begin_call(&mut self) {
         self.id = self.id.next();
     }
 
-    pub(super) fn next_request(&mut self) -> RequestId {
+    pub(in crate::api) fn next_request(&mut self) -> RequestId {
         let id = self.id;
         self.id = id.next();
         id.into()

@@ -5,9 +5,9 @@
 //! session's state, which it read beforehand, for a closed one. A further claim renews the session after its intent, so
 //! either the scan finds it or the swap loses.
 
-use super::call::{Call, unexpected};
-use super::found::Found;
 use super::renewal;
+use crate::api::call::{Call, unexpected};
+use crate::api::found::Found;
 use crate::rules::Rules;
 use crate::types::{Bucket, CLAIMS, Error, Key, KeyId, SessionId, SessionInfo};
 use crate::wire::{Op, Outcome};

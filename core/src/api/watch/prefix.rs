@@ -6,9 +6,9 @@ use std::task::{Context, Poll, ready};
 
 use futures::{Stream, StreamExt, stream};
 
-use super::call::{Call, Caller, bucket_method, library_method, unexpected};
-use super::found::{Found, State};
-use super::watch::Items;
+use super::key::Items;
+use crate::api::call::{Call, Caller, bucket_method, library_method, unexpected};
+use crate::api::found::{Found, State};
 use crate::sorted::{Gather, Map};
 use crate::types::{Bucket, Error, Key, KeyId};
 use crate::wire::{Change, Cursor, Op, Outcome, Version};
@@ -42,7 +42,7 @@ pub enum PrefixEvent {
 }
 
 impl WatchPrefix {
-    pub(super) fn new(caller: Caller, prefix: &str) -> Self {
+    pub(in crate::api) fn new(caller: Caller, prefix: &str) -> Self {
         let (bucket, prefix) = (Ok(Bucket::default()), prefix.to_owned());
         Self { caller, bucket, prefix, with_vacant: false, events: None }
     }

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, WeakShared};
 
-use super::found::State;
+use crate::api::found::State;
 use crate::types::KeyId;
 use crate::wire::Version;
 
@@ -21,7 +21,7 @@ type Request = BoxFuture<'static, Option<State>>;
 
 /// The requests in progress.
 #[derive(Clone, Default)]
-pub(super) struct SharedWatches(Arc<Mutex<BTreeMap<Position, WeakShared<Request>>>>);
+pub(in crate::api) struct SharedWatches(Arc<Mutex<BTreeMap<Position, WeakShared<Request>>>>);
 
 /// Unlists a request when it ends. In a race it unlists the successor, which is then merely not shared.
 struct Listed(SharedWatches, Position);
@@ -38,7 +38,11 @@ impl SharedWatches {
     }
 
     /// Joins or starts the request for a position. Any watcher can drive it, and dropping the last one cancels it.
-    pub(super) fn join(&self, position: Position, start: impl FnOnce() -> Request) -> Shared<Request> {
+    pub(in crate::api) fn join(
+        &self,
+        position: Position,
+        start: impl FnOnce() -> Request,
+    ) -> Shared<Request> {
         let mut requests = self.requests();
         if let Some(request) = requests.get(&position).and_then(WeakShared::upgrade) {
             return request;

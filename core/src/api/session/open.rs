@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use futures::channel::oneshot;
 
-use super::call::{BoxFuture, Caller, due_method, timeout_method};
+use super::Session;
 use super::renewal::{Purpose, Renewal};
-use super::session::Session;
-use super::{IntoValue, Shared};
+use crate::api::call::{BoxFuture, Caller, due_method, timeout_method};
+use crate::api::{IntoValue, Shared};
 use crate::driver::Command;
 use crate::types::{Effect, Error, SessionId, Value};
 
 /// The node's own session, opened on first use.
 #[derive(Default)]
-pub(super) struct OwnSession(Mutex<Option<SessionId>>);
+pub(in crate::api) struct OwnSession(Mutex<Option<SessionId>>);
 
 impl OwnSession {
     /// Returns the current session, first replacing it with `opened` if it is missing or has ended. This is atomic, so
     /// concurrent callers get the same session.
-    pub(super) fn settle(
+    pub(in crate::api) fn settle(
         &self,
         opened: Option<SessionId>,
         has_ended: impl FnOnce(SessionId) -> bool,
@@ -45,7 +45,7 @@ pub struct OpenSession {
 }
 
 impl OpenSession {
-    pub(super) fn new(caller: Caller, own: bool) -> Self {
+    pub(in crate::api) fn new(caller: Caller, own: bool) -> Self {
         Self { caller, own, ttl: None, label: None }
     }
 

@@ -3,9 +3,9 @@
 use std::future::IntoFuture;
 use std::time::Duration;
 
-use super::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use super::renewal::{Renewal, read};
-use super::{Cluster, Session};
+use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
+use crate::api::{Cluster, Session};
 use crate::types::{Error, SessionId, SessionInfo};
 
 impl Cluster {

@@ -1,0 +1,6 @@
+//! The calls of an operator.
+
+pub(super) mod backup;
+mod findings;
+pub(super) mod roster;
+pub(super) mod status;
