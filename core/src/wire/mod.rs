@@ -2,6 +2,7 @@
 //!
 //! A frame is one CBOR array of messages; a message is an array of its number and its fields.
 
+mod announcement;
 mod failure;
 mod frame;
 mod hello;
@@ -15,6 +16,7 @@ mod reservation;
 mod swap_kind;
 pub(crate) mod versions;
 
+pub(crate) use announcement::Announcement;
 pub(crate) use frame::{Messages, protocol_of};
 pub use frame::{read_frame, write_frame};
 pub use hello::{Claim, Hello, Run};
@@ -22,7 +24,6 @@ pub use items::{Arrival, Decision, Digest, DigestPage, EndedLeases, Quota, Repor
 pub use message::Message;
 pub use op::{Change, Cursor, Listed, Mail, Op, Outcome, Turn, Version};
 pub use report::Report;
-pub(crate) use reservation::Announcement;
 pub use reservation::Reservation;
 pub(crate) use swap_kind::SwapKind;
 

@@ -1,21 +1,12 @@
-//! What seats tell each other about the queue of a busy key or a lock.
+//! The place of a swap in the queue of a busy key.
 
-use super::{Arrival, Message};
 use crate::codec::wire_struct;
-use crate::types::{KeyId, RequestId, Seat};
-
-/// A seat's news about its oldest request for a key.
-#[derive(Clone, Copy)]
-pub(crate) enum Announcement {
-    /// The arrival of a request other than a swap, or `None` if none waits any more.
-    Waiting(Option<Arrival>),
-    Swap(Reservation),
-}
+use crate::types::{RequestId, Seat};
 
 /// The place of a swap in the queue of a busy key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reservation {
-    /// Lower numbers go first. Since version 10, this is the [time](Arrival::time) of its arrival.
+    /// Lower numbers go first. Since version 10, this is the [time](super::Arrival::time) of its arrival.
     pub number: u64,
     /// The client's pending swap. The place ends when this swap wins, or a later one of its lane.
     pub swap: RequestId,
@@ -36,14 +27,5 @@ impl Reservation {
 
     pub(crate) fn is_withdrawal(&self) -> bool {
         self.patience_ms == 0
-    }
-}
-
-impl Announcement {
-    pub(crate) fn about(self, id: &KeyId) -> Message {
-        match self {
-            Self::Waiting(oldest) => Message::Waiting { id: id.clone(), oldest },
-            Self::Swap(reservation) => Message::Queued { id: id.clone(), reservation },
-        }
     }
 }

@@ -7,7 +7,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::admission::{Admission, Share};
-use super::inquiry::Sent;
+use super::sent::Sent;
 use super::swap::{Fate, Swap};
 use super::tally::SharedVotes;
 use crate::paxos::{Proposer, QueryId, Reader};

@@ -16,52 +16,17 @@
 use std::time::Duration;
 
 use super::attempt::{Attempt, Goal, Pending};
+use super::sent::{Inquiry, Question, Sent};
 use super::swap::Fate;
 use super::table::Records;
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Event, Origin};
-use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats, SwapId};
+use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats};
 use crate::wire::{Message, Outcome};
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
 const MAX_REPEATS: u8 = 3;
-
-/// A client's write that has left this seat, and whose outcome is not known.
-#[derive(Clone, Debug, Hash)]
-pub(super) struct Sent {
-    generation: Generation,
-    entry: Entry,
-    /// `None` if a seat was missing.
-    term: Option<u64>,
-    inquiry: Option<Inquiry>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Question {
-    /// Has any seat learned the swap?
-    Receipt,
-    /// Has a quorum accepted no end of the put's leases?
-    Leases,
-    /// Are all seats still in this epoch, now that the put's latch has ended?
-    Epoch,
-}
-
-#[derive(Clone, Debug, Hash)]
-struct Inquiry {
-    question: Question,
-    query: u64,
-    term: u64,
-    /// The generation that the last query named. A seat that is past it does not reply.
-    asked_in: Generation,
-    repeat_at: Duration,
-    repeats: u8,
-    replied: Seats,
-    /// Whether a reply has flagged the receipt, or a lease of the put.
-    is_flagged: bool,
-    /// Whether a reply's horizon covers the swap, so that a missing receipt shows nothing.
-    is_forgotten: bool,
-}
 
 enum Verdict {
     Won(Outcome),
@@ -120,16 +85,6 @@ impl Pending {
             if inquiry.question == Question::Leases {
                 cx.emit(Event::Unused(lease));
             }
-        }
-    }
-}
-
-impl Sent {
-    /// The leases that its queries name.
-    fn asked(&self) -> Vec<Lease> {
-        match self.entry.revision() {
-            0 => self.entry.leases.clone(),
-            _ => vec![SwapId::from(self.entry.writer()).lease()],
         }
     }
 }

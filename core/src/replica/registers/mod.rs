@@ -38,6 +38,7 @@ mod proposer;
 mod queueing;
 mod replies;
 pub(crate) mod rosters;
+mod sent;
 mod shared_votes;
 mod swap;
 mod sweep;

@@ -1,0 +1,51 @@
+//! What a pending write keeps for an [inquiry](super::inquiry).
+
+use std::time::Duration;
+
+use crate::types::{Entry, Generation, Lease, Seats, SwapId};
+
+/// A client's write that has left this seat, and whose outcome is not known.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Sent {
+    pub(super) generation: Generation,
+    pub(super) entry: Entry,
+    /// `None` if a seat was missing.
+    pub(super) term: Option<u64>,
+    pub(super) inquiry: Option<Inquiry>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Question {
+    /// Has any seat learned the swap?
+    Receipt,
+    /// Has a quorum accepted no end of the put's leases?
+    Leases,
+    /// Are all seats still in this epoch, now that the put's latch has ended?
+    Epoch,
+}
+
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Inquiry {
+    pub(super) question: Question,
+    pub(super) query: u64,
+    pub(super) term: u64,
+    /// The generation that the last query named. A seat that is past it does not reply.
+    pub(super) asked_in: Generation,
+    pub(super) repeat_at: Duration,
+    pub(super) repeats: u8,
+    pub(super) replied: Seats,
+    /// Whether a reply has flagged the receipt, or a lease of the put.
+    pub(super) is_flagged: bool,
+    /// Whether a reply's horizon covers the swap, so that a missing receipt shows nothing.
+    pub(super) is_forgotten: bool,
+}
+
+impl Sent {
+    /// The leases that its queries name.
+    pub(super) fn asked(&self) -> Vec<Lease> {
+        match self.entry.revision() {
+            0 => self.entry.leases.clone(),
+            _ => vec![SwapId::from(self.entry.writer()).lease()],
+        }
+    }
+}
