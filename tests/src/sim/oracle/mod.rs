@@ -33,6 +33,8 @@ struct Question {
     /// `None` for a Read, and after a tombstone, where nothing is promised.
     ballot: Option<Ballot>,
     is_accept: bool,
+    /// Whether it is an inquiry that was repeated in a later generation, so that a reply can be about either.
+    spans_generations: bool,
     /// The opening of each disk when the query was first sent.
     openings: Vec<Opening>,
 }
@@ -234,8 +236,17 @@ impl Oracle {
         }
         let question = self.questions.entry((from, query)).or_insert_with(|| {
             let openings = disks.iter().map(|disk| disk.opening).collect();
-            Question { register: register.clone(), revision, epoch, ballot, is_accept: false, openings }
+            Question {
+                register: register.clone(),
+                revision,
+                epoch,
+                ballot,
+                is_accept: false,
+                spans_generations: false,
+                openings,
+            }
         });
+        question.spans_generations |= question.register != *register;
         question.is_accept |= matches!(message, Message::Accept { .. });
         let unmatched = self.unmatched.remove(&(from, query)).unwrap_or_default();
         unmatched.into_iter().try_for_each(|reply| self.record_own_reply(&disks[from], from, reply))
@@ -276,7 +287,7 @@ fn count_reply(
             ledger.vote(&question.register, question.revision, ballot, disk)
         }
         (Message::ReadReply { state: AcceptorState::Accepted { ballot, entry }, .. }, _)
-            if ballot.epoch == question.epoch =>
+            if ballot.epoch == question.epoch && !question.spans_generations =>
         {
             ledger.propose(&question.register, *ballot, entry)?;
             ledger.vote(&question.register, 0, *ballot, disk)

@@ -17,6 +17,7 @@ pub(super) fn as_accepted(message: &Message) -> Option<(Question, Message)> {
         epoch: ballot.epoch,
         ballot: Some(ballot),
         is_accept: true,
+        spans_generations: false,
         openings: Vec::new(),
     };
     Some((question, Message::Accepted { query: QueryId { opening: ballot.opening, number: 0 }, flagged }))
