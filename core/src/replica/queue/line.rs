@@ -128,7 +128,7 @@ impl Line {
         if let Some(turn) = self.turn.take_if(|turn| turn.put.is_some() && turn.put == created_by) {
             queues.losses.forget(turn.place.swap);
         }
-        self.turn.take_if(|turn| turn.end(cx) <= cx.now);
+        self.turn.take_if(|turn| turn.end(cx) <= cx.now || queues.rivals.has_later(key.id, turn.place.swap));
     }
 
     /// Gives the next try of a call the place of its last one.
@@ -147,8 +147,13 @@ impl Line {
                 self.turn.take_if(|turn| turn.place.swap.shares_lane(id));
                 if let Some((arrival, tries)) = queues.losses.resume(cx, key.id, id, kind, expected) {
                     (place.arrival, place.tries) = (Some(arrival), tries);
-                    self.last_time = self.last_time.max(arrival.time);
                 }
+                // An observer that has moved to this seat keeps its place.
+                if let Some(time) = queues.rivals.take_place(cx, key.id, id) {
+                    let time = place.arrival.map_or(time, |own| own.time.min(time));
+                    place.arrival = Some(Arrival { before: key.version.generation.next(), time });
+                }
+                self.last_time = self.last_time.max(place.arrival.map_or(0, |arrival| arrival.time.max(1)));
             }
             // A put names no lane, so any from that node counts.
             Wish::Put { request, turn: None } => {
@@ -236,7 +241,7 @@ impl Line {
             };
             let (tries, is_queued) = (place.tries, wish.is_queued_swap(place.tries));
             let is_next = self.until.is_none() && first.is_some_and(|first| first.arrival == arrival);
-            place.is_held = is_queued && !is_next && standing != Standing::Ahead;
+            place.is_held = is_queued && !is_next && !matches!(standing, Standing::Ahead | Standing::Uncertain);
             if wish.has_lost() && !place.is_held {
                 let (key, told) = (key.id.clone(), key.version);
                 queues.losses.record(Loss {
@@ -249,7 +254,7 @@ impl Line {
                     arrival,
                     tries,
                 });
-                if is_queued {
+                if is_queued && is_next {
                     let place = SwapPlace::new(arrival, id, tries, tries.allowance(kind));
                     self.turn = Some(Box::new(Turn { place, origin, since: cx.now, put: None }));
                     first = Some(place);

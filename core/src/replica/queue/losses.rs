@@ -55,7 +55,8 @@ impl Tries {
         let [last, before] = self.took.map(|took| Duration::from_millis(took.into()));
         let needed = 2 * last.min(before.max(UNCONFIRMED));
         match kind {
-            SwapKind::Plain => needed.min(COMPUTE_WITHIN),
+            // Its client may have given up, and come back with other work.
+            SwapKind::Plain => (2 * last.min(before)).min(COMPUTE_WITHIN),
             SwapKind::Keepalive => needed.max(KEEPALIVE),
             SwapKind::Update | SwapKind::Set { .. } => needed,
         }

@@ -67,6 +67,8 @@ pub(crate) enum Standing {
     Replaced,
     /// The swap has lost to the end of its entry.
     Ended,
+    /// The version was replaced, perhaps by an earlier copy of this swap. A read will tell, so it is not held.
+    Uncertain,
 }
 
 /// The queue's view of a pending request.
@@ -106,7 +108,7 @@ impl Hash for Place {
 
 impl Wish {
     fn has_lost(self) -> bool {
-        matches!(self, Self::Swap { standing: Standing::Replaced | Standing::Ended, .. })
+        matches!(self, Self::Swap { standing: Standing::Replaced | Standing::Ended | Standing::Uncertain, .. })
     }
 
     /// Whether it is a swap that others wait for. A loser counts only if its client is expected to try again.
@@ -115,7 +117,7 @@ impl Wish {
             Self::Swap { kind: SwapKind::Keepalive, .. } => true,
             Self::Swap { standing: Standing::Ahead | Standing::Current, .. } => true,
             Self::Swap { kind, standing, .. } => {
-                tries.has_retried() || kind != SwapKind::Plain && standing == Standing::Replaced
+                tries.has_retried() || kind != SwapKind::Plain && standing != Standing::Ended
             }
             Self::Read | Self::Put { .. } => false,
         }

@@ -14,6 +14,9 @@ use crate::wire::{Announcement, Arrival, Reservation};
 /// An announcement that is not repeated lasts this long beyond its turn.
 const RETENTION: Duration = Duration::from_secs(30);
 
+/// The same in a slow cluster, in replies of a quorum.
+const RETENTION_PACES: u32 = 60;
+
 /// No announced turn counts as longer.
 const MAX_TURN: Duration = Duration::from_secs(2 * 24 * 60 * 60);
 
@@ -108,7 +111,7 @@ impl Rivals {
     fn record_swap(&mut self, cx: &Context, link: Option<LinkId>, id: &KeyId, place: &Reservation) {
         let (seat, swap) = (place.seat, SwapId::from(place.swap));
         if place.is_withdrawal() {
-            return self.remove(cx, id, &|rival| rival.swap.is_some_and(|own| own.shares_lane(swap)));
+            return self.remove(cx, id, &|rival| rival.seat == seat && rival.swap.is_some_and(|own| own.shares_lane(swap)));
         }
         self.remove(cx, id, &|rival| rival.seat == seat);
         let rival = Rival {
@@ -128,7 +131,8 @@ impl Rivals {
     }
 
     fn remove(&mut self, cx: &Context, id: &KeyId, is_over: &dyn Fn(&Rival) -> bool) {
-        let is_recent = |rival: &Rival| cx.now < rival.turn_ends.saturating_add(RETENTION);
+        let retention = RETENTION.max(cx.recent_pace().saturating_mul(RETENTION_PACES));
+        let is_recent = |rival: &Rival| cx.now < rival.turn_ends.saturating_add(retention);
         if self.next_sweep <= cx.now {
             self.next_sweep = cx.after(RETENTION);
             self.by_key.retain(|_, rivals| {
@@ -153,6 +157,20 @@ impl Rivals {
                 || winner.zip(rival.swap).is_some_and(|(winner, swap)| winner.has_reached(swap))
         });
         self.by_key.get(key.id)?.iter().map(|rival| rival.contender.time()).max()
+    }
+
+    /// Removes the place that another seat has for an earlier try of this swap's lane, and returns its time.
+    pub(super) fn take_place(&mut self, cx: &Context, id: &KeyId, swap: SwapId) -> Option<u64> {
+        let is_earlier = |rival: &Rival| rival.swap.is_some_and(|theirs| swap.has_reached(theirs));
+        let time = self.by_key.get(id)?.iter().find(|rival| is_earlier(rival))?.contender.time();
+        self.remove(cx, id, &is_earlier);
+        Some(time)
+    }
+
+    /// Whether another seat has a later swap of this lane, so that its client has moved there.
+    pub(super) fn has_later(&self, id: &KeyId, swap: SwapId) -> bool {
+        let mut swaps = self.by_key.get(id).into_iter().flatten().filter_map(|rival| rival.swap);
+        swaps.any(|theirs| theirs.has_reached(swap.next()))
     }
 
     /// Until when `own` yields to older places, if it still does. `since` is when this seat began to yield, and is set

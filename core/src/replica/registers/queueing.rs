@@ -66,8 +66,8 @@ impl Request for Pending {
                     expected if expected > key.version => Standing::Ahead,
                     expected if expected == key.version && key.learned.is_none() => Standing::Ahead,
                     expected if expected == key.version => Standing::Current,
-                    // Only a read can tell whether it has lost.
-                    _ if swap.fate == Fate::Unknown => return Wish::Read,
+                    _ if swap.value.is_none() && swap.fate == Fate::Unknown => return Wish::Read,
+                    _ if swap.fate == Fate::Unknown => Standing::Uncertain,
                     expected if expected.generation == generation && expected.revision < revision => {
                         Standing::Replaced
                     }
