@@ -104,6 +104,8 @@ fn a_seat_with_a_hung_disk_stays_bounded_and_recovers() {
     let _alone = ALONE.lock();
     let mut world = World::new();
     world.hung_disks = vec![3];
+    // Catching up would tell the seat that a key's generation is over, and free its value.
+    world.arrives = Some(|_, _, message| !matches!(message, Message::Stale { .. }));
     let (before, value) = (ALLOCATOR.current_usage(), "x".repeat(250_000));
     let mut calls = (UNRECORDED..).map(CallId);
     for (is_one_key, count, limit) in [(true, 100, 8 << 20), (false, 240, 42 << 20)] {
@@ -120,7 +122,7 @@ fn a_seat_with_a_hung_disk_stays_bounded_and_recovers() {
         world.link_all(&[1, 2, 3]);
         assert_eq!(world.are_linked(1, 3), is_one_key);
     }
-    world.hung_disks.clear();
+    (world.hung_disks, world.arrives) = (Vec::new(), None);
     world.pass(1);
     world.kill(2);
     world.link(1, 3);
