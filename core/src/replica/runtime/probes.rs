@@ -35,7 +35,8 @@
 //! bootstrap, even if the only alternative is a slow seat. A seat with a hung disk still answers pings, so a seat also
 //! sends Isolated to observers once no quorum has acknowledged an echo for 5 s plus four recent reply times.
 //!
-//! A seat that receives hundreds of messages during a probe gives the quorum at least 64 ms beyond its distance.
+//! A seat that receives hundreds of messages during a probe gives the quorum at least 64 ms beyond its distance, and
+//! likewise a seat whose last ping was late already.
 
 use std::time::Duration;
 
@@ -348,12 +349,17 @@ impl Probes {
             self.due = Some(now + grace.step);
             return None;
         }
-        if !self.has_witnesses() && self.rules.slow_needs_witnesses() {
-            let backlog_until = self.started + self.quorum_distance().map_or(0, micros) + BACKLOG_GRACE;
-            if self.received >= BACKLOG && now < backlog_until {
-                self.due = Some(backlog_until);
-                return None;
-            }
+        let lacks_witnesses = !self.has_witnesses() && self.rules.slow_needs_witnesses();
+        let was_late = |seat: &Probed| seat.is_awaited() && seat.latest > seat.distance.time + PROBE_AFTER;
+        let backlog_until = self.started + self.quorum_distance().map_or(0, micros) + BACKLOG_GRACE;
+        if self.received >= BACKLOG
+            && now < backlog_until
+            && (lacks_witnesses || self.seats.iter().any(was_late))
+        {
+            self.due = Some(backlog_until);
+            return None;
+        }
+        if lacks_witnesses {
             self.lacks_answers = true;
             return self.is_isolated().then_some(ProbeTask::ReportIsolation);
         }
