@@ -10,7 +10,7 @@ use crate::replica::runtime::{Context, Origin};
 use crate::settings::millis;
 use crate::transport::LinkId;
 use crate::types::{Generation, KeyVersion, RequestId, SwapId};
-use crate::wire::{self, Announcement, Arrival, Reservation};
+use crate::wire::{self, Announcement, Arrival, Reservation, SwapKind};
 
 /// Requests that more generations than this have overtaken queue like those for a lock, whatever their key.
 const MAX_MOVES: u8 = 2;
@@ -42,6 +42,8 @@ struct Turn {
     origin: Origin,
     /// When its loss was answered.
     since: Duration,
+    /// The most that round trips add to it. A plain swap's client may not return, and has shown how fast it would.
+    max_wait: Duration,
     /// The put with which its node is trying to create the key, whose entry has ended.
     put: Option<RequestId>,
 }
@@ -99,20 +101,25 @@ impl Line {
         self.follow(cx, queues, key);
         let latest = queues.rivals.latest(cx, electorate, key);
         let mut is_busy = key.id.is_claim() || self.moves > MAX_MOVES || latest.is_some() || self.has_turn();
+        let mut needs_place = false;
         for request in requests.iter_mut().filter(|request| request.origin() != Origin::Cluster) {
             let wish = request.wish(key);
+            if matches!(wish, Wish::Read) {
+                continue;
+            }
             if request.place().arrival.is_none() {
                 self.resume(cx, queues, key, wish, request);
             }
             let place = request.place();
             is_busy |= wish.is_queued_swap(place.tries) && (wish.has_lost() || place.arrival.is_some());
+            needs_place |= wish.needs_place();
+        }
+        if !is_busy && !needs_place {
+            return;
         }
         for request in requests.iter_mut().filter(|request| request.origin() != Origin::Cluster) {
-            if request.place().arrival.is_some() {
-                continue;
-            }
             let wish = request.wish(key);
-            if is_busy || wish.has_lost() || matches!(wish, Wish::Put { turn: Some(_), .. }) {
+            if request.place().arrival.is_none() && (is_busy || wish.needs_place()) {
                 request.place_mut().arrival = Some(self.next_arrival(cx, key, wish, latest.unwrap_or(0)));
             }
         }
@@ -241,7 +248,8 @@ impl Line {
             };
             let (tries, is_queued) = (place.tries, wish.is_queued_swap(place.tries));
             let is_next = self.until.is_none() && first.is_some_and(|first| first.arrival == arrival);
-            place.is_held = is_queued && !is_next && !matches!(standing, Standing::Ahead | Standing::Uncertain);
+            place.is_held =
+                is_queued && !is_next && !matches!(standing, Standing::Ahead | Standing::Uncertain);
             if wish.has_lost() && !place.is_held {
                 let (key, told) = (key.id.clone(), key.version);
                 queues.losses.record(Loss {
@@ -256,7 +264,9 @@ impl Line {
                 });
                 if is_queued && is_next {
                     let place = SwapPlace::new(arrival, id, tries, tries.allowance(kind));
-                    self.turn = Some(Box::new(Turn { place, origin, since: cx.now, put: None }));
+                    let is_plain = (kind, standing) == (SwapKind::Plain, Standing::Replaced);
+                    let max_wait = if is_plain { 2 * tries.last_took() + SLACK } else { Duration::MAX };
+                    self.turn = Some(Box::new(Turn { place, origin, since: cx.now, max_wait, put: None }));
                     first = Some(place);
                 }
             }
@@ -347,7 +357,7 @@ impl Line {
 
 impl Turn {
     fn end(&self, cx: &Context) -> Duration {
-        self.since.saturating_add(self.place.allowance).saturating_add(round_trips(cx))
+        self.since.saturating_add(self.place.allowance).saturating_add(round_trips(cx).min(self.max_wait))
     }
 }
 

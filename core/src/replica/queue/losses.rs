@@ -50,6 +50,10 @@ impl Tries {
         self.lost >= MAX_LOSSES
     }
 
+    pub(super) fn last_took(self) -> Duration {
+        Duration::from_millis(self.took[0].into())
+    }
+
     /// The time that its client gets for its own work, during a turn.
     pub(super) fn allowance(self, kind: SwapKind) -> Duration {
         let [last, before] = self.took.map(|took| Duration::from_millis(took.into()));

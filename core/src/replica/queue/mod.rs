@@ -108,7 +108,15 @@ impl Hash for Place {
 
 impl Wish {
     fn has_lost(self) -> bool {
-        matches!(self, Self::Swap { standing: Standing::Replaced | Standing::Ended | Standing::Uncertain, .. })
+        matches!(
+            self,
+            Self::Swap { standing: Standing::Replaced | Standing::Ended | Standing::Uncertain, .. }
+        )
+    }
+
+    /// Whether it needs a place even without a rival.
+    fn needs_place(self) -> bool {
+        self.has_lost() || matches!(self, Self::Put { turn: Some(_), .. })
     }
 
     /// Whether it is a swap that others wait for. A loser counts only if its client is expected to try again.

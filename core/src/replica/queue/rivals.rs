@@ -111,7 +111,9 @@ impl Rivals {
     fn record_swap(&mut self, cx: &Context, link: Option<LinkId>, id: &KeyId, place: &Reservation) {
         let (seat, swap) = (place.seat, SwapId::from(place.swap));
         if place.is_withdrawal() {
-            return self.remove(cx, id, &|rival| rival.seat == seat && rival.swap.is_some_and(|own| own.shares_lane(swap)));
+            return self.remove(cx, id, &|rival| {
+                rival.seat == seat && rival.swap.is_some_and(|own| own.shares_lane(swap))
+            });
         }
         self.remove(cx, id, &|rival| rival.seat == seat);
         let rival = Rival {

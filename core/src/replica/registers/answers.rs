@@ -36,7 +36,7 @@ pub(super) fn answer_from_store(
             learned: record.held().learned(generation).or_else(covering),
             won: attempt.won_in_force,
         };
-        if let Some(learned) = known.learned {
+        if let Some(learned) = known.learned.filter(|learned| learned.stamp().is_some()) {
             attempt.settle(learned);
             passengers::answer(cx, attempt, learned);
         }
@@ -58,7 +58,7 @@ pub(super) fn answer_from_store(
 /// Gives the learned entry to the updates that have lost, once it is their turn.
 pub(super) fn answer_with_hints(cx: &mut Context, record: &KeyRecord, attempt: &mut Attempt) {
     let generation = attempt.generation;
-    let Some(entry) = record.held().learned(generation) else { return };
+    let Some(entry) = record.held().learned(generation).filter(|entry| entry.is_mutable()) else { return };
     let offer = passengers::offer(cx, attempt, entry);
     retain(&mut attempt.pending, &mut |pending| {
         let is_answered = !pending.place.is_held()

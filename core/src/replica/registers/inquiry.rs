@@ -125,6 +125,9 @@ impl Inquirer<'_> {
 
     /// Starts, repeats and concludes the inquiries of an attempt. Returns whether it had any.
     pub(super) fn review(&mut self, attempt: &mut Attempt) -> bool {
+        if attempt.pending.iter().all(|pending| pending.sent.is_none()) {
+            return false;
+        }
         let (generation, mut has_any) = (attempt.generation, false);
         attempt.pending.retain_mut(|pending| {
             let is_due = pending.is_in_doubt(generation) || pending.may_be_erased(self.records);

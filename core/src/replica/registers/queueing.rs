@@ -45,9 +45,11 @@ impl Request for Pending {
         self.origin
     }
 
+    #[inline]
     fn wish(&self, key: KeyState<'_>) -> Wish {
         let KeyVersion { generation, revision } = key.version;
         match &self.goal {
+            Goal::Get | Goal::Finish(_) => Wish::Read,
             _ if self.is_in_doubt(generation) => Wish::Read,
             Goal::Put { entry, turn, .. } if self.candidate(generation).is_some() => {
                 Wish::Put { request: entry.request, turn: *turn }
@@ -76,7 +78,7 @@ impl Request for Pending {
                 };
                 Wish::Swap { id: swap.request.into(), kind: swap.kind, expected: swap.expected, standing }
             }
-            Goal::Put { .. } | Goal::Get | Goal::Swap(_) | Goal::Finish(_) => Wish::Read,
+            Goal::Put { .. } | Goal::Swap(_) => Wish::Read,
         }
     }
 
