@@ -45,13 +45,10 @@ impl Fleet {
     /// Starts a node, after a crash if it is running.
     pub fn start(&mut self, node: u8) -> Cluster {
         self.crash(node);
-        let builder = Cluster::builder("test")
-            .storage(self.stores.entry(node).or_default().clone())
-            .transport(self.world.network.endpoint(&node.to_string()))
-            .timer(self.world.timer.clone())
-            .entropy(std::array::from_fn(|_| self.below(255)))
-            .settings(self.world.settings.clone())
-            .dial((1..=3).map(|seat: u8| seat.to_string()));
+        let entropy = std::array::from_fn(|_| self.below(255));
+        let builder =
+            self.world.node(&node.to_string()).storage(self.stores.entry(node).or_default().clone());
+        let builder = builder.entropy(entropy).dial((1..=3).map(|seat: u8| seat.to_string()));
         let builder = match node {
             ..SPARE => builder.seat(node),
             SPARE => builder.seat(node).spare(),

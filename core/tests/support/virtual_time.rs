@@ -1,5 +1,6 @@
-//! Whole nodes in one thread, whose time passes only when a test says so. So a test of hours takes no time, is the same
-//! each time it runs, and says to the microsecond when something has to happen.
+//! The clock, network and disk of whole nodes in virtual time, for the core's tests and for the simulation.
+//!
+//! All nodes run in one thread, and time passes only while all of them wait. So a run is repeatable to the microsecond.
 #![allow(clippy::unwrap_used, dead_code, unreachable_pub, unused_imports)] // a test that cannot go on has failed, and none needs all of this
 
 use std::cell::RefCell;
@@ -13,9 +14,10 @@ use std::time::Duration;
 
 use futures::executor::{LocalPool, LocalSpawner};
 use futures::task::LocalSpawnExt;
-use paxoskv_core::memory::{MemoryStorage, Network};
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
-use paxoskv_core::{Cluster, Error, Settings, Storage, Timer, WallClock};
+use paxoskv_core::memory::{MemoryStorage, MemoryTransport, Network};
+use paxoskv_core::storage::{Batch, Loaded, NoStorage, StorageError};
+use paxoskv_core::transport::{Joined, NoTransport};
+use paxoskv_core::{Builder, Cluster, Error, Settings, Storage, Timer, WallClock};
 
 /// The attribute of a test: these run natively, and in wasm under Node.
 #[cfg(not(target_family = "wasm"))]
@@ -49,6 +51,14 @@ impl VirtualTimer {
         drop(time);
         waker.wake();
         true
+    }
+
+    pub fn micros(&self) -> u64 {
+        self.now().as_micros() as u64
+    }
+
+    pub fn sleep_micros(&self, time: u64) -> impl Future<Output = ()> {
+        self.sleep_until(self.now() + Duration::from_micros(time))
     }
 
     /// Moves the clock, and wakes nobody: as a thread does that is busy with something else.
@@ -119,20 +129,42 @@ impl Drop for Sleep {
     }
 }
 
-/// A store on memory each of whose writes takes this long.
-pub struct SlowStorage {
+/// An in-memory store whose writes take time, so that a crash loses the last one.
+pub struct SlowStorage<W = Duration> {
     pub inner: MemoryStorage,
     pub timer: VirtualTimer,
-    pub write: Duration,
+    pub write: W,
 }
 
-impl Storage for SlowStorage {
+/// How long a write takes.
+pub trait WriteTime {
+    async fn wait(&mut self, timer: &VirtualTimer, batch: &Batch);
+}
+
+impl WriteTime for Duration {
+    async fn wait(&mut self, timer: &VirtualTimer, _: &Batch) {
+        timer.sleep_until(timer.now() + *self).await;
+    }
+}
+
+impl<F: FnMut(&Batch) -> Duration> WriteTime for F {
+    async fn wait(&mut self, timer: &VirtualTimer, batch: &Batch) {
+        self(batch).wait(timer, batch).await;
+    }
+}
+
+/// As with the real log, an empty batch needs no sync.
+pub fn needs_sync(batch: &Batch) -> bool {
+    !batch.puts.is_empty() || !batch.removes.is_empty()
+}
+
+impl<W: WriteTime> Storage for SlowStorage<W> {
     async fn open(&mut self) -> Result<Loaded, StorageError> {
         self.inner.open().await
     }
 
     async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
-        self.timer.sleep_until(self.timer.now() + self.write).await;
+        self.write.wait(&self.timer, &batch).await;
         self.inner.apply(batch).await
     }
 }
@@ -157,6 +189,8 @@ pub struct World {
     pub timer: VirtualTimer,
     pub network: Network,
     pub settings: Settings,
+    /// The number of sleeps that have ended.
+    pub steps: u64,
     pool: LocalPool,
 }
 
@@ -167,7 +201,7 @@ impl World {
 
     pub fn with(settings: Settings) -> Self {
         let (timer, network) = (VirtualTimer::default(), Network::new());
-        Self { timer, network, settings, pool: LocalPool::new() }
+        Self { timer, network, settings, steps: 0, pool: LocalPool::new() }
     }
 
     /// A world whose network has this one-way delay.
@@ -183,18 +217,16 @@ impl World {
         self.pool.spawner()
     }
 
+    /// A node with this world's clock and settings, whose address on its network is `name`.
+    pub fn node(&self, name: &str) -> Builder<NoStorage, Joined<NoTransport, MemoryTransport>, VirtualTimer> {
+        let builder = Cluster::builder("test").transport(self.network.endpoint(name));
+        builder.timer(self.timer.clone()).settings(self.settings.clone())
+    }
+
     /// A node in a seat of a cluster of three, whose seats are linked in memory.
     pub fn seat(&mut self, seat: u8) -> Cluster {
-        let built = Cluster::builder("test")
-            .seat(seat)
-            .storage(MemoryStorage::new())
-            .transport(self.network.endpoint(&format!("seat {seat}")))
-            .timer(self.timer.clone())
-            .entropy([seat; 32])
-            .settings(self.settings.clone())
-            .dial((1..=3).map(|seat| format!("seat {seat}")))
-            .build();
-        self.spawn(built)
+        let node = self.node(&format!("seat {seat}")).seat(seat).storage(MemoryStorage::new());
+        self.spawn(node.entropy([seat; 32]).dial((1..=3).map(|seat| format!("seat {seat}"))).build())
     }
 
     /// A node without a seat.
@@ -204,29 +236,15 @@ impl World {
 
     /// One of several observers, which differ in both arguments.
     pub fn named_observer(&mut self, name: &str, entropy: u8) -> Cluster {
-        let built = Cluster::builder("test")
-            .transport(self.network.endpoint(name))
-            .timer(self.timer.clone())
-            .entropy([entropy; 32])
-            .settings(self.settings.clone())
-            .dial((1..=3).map(|seat| format!("seat {seat}")))
-            .build();
-        self.spawn(built)
+        self.spawn(
+            self.node(name).entropy([entropy; 32]).dial((1..=3).map(|seat| format!("seat {seat}"))).build(),
+        )
     }
 
     /// A cluster of one whose writes take this long.
     pub fn slow(&mut self, write: Duration) -> Cluster {
-        let (inner, timer) = (MemoryStorage::new(), self.timer.clone());
-        let built = Cluster::builder("test")
-            .cluster_size(1)
-            .seat(1)
-            .storage(SlowStorage { inner, timer, write })
-            .transport(self.network.endpoint("seat 1"))
-            .timer(self.timer.clone())
-            .entropy([1; 32])
-            .settings(self.settings.clone())
-            .build();
-        self.spawn(built)
+        let disk = SlowStorage { inner: MemoryStorage::new(), timer: self.timer.clone(), write };
+        self.spawn(self.node("seat 1").cluster_size(1).seat(1).storage(disk).entropy([1; 32]).build())
     }
 
     pub fn spawn(
@@ -255,20 +273,23 @@ impl World {
     /// Where that takes longer than a day.
     pub fn run<T: 'static>(&mut self, call: impl IntoFuture<Output = T> + 'static) -> T {
         let begun = self.begin(call);
-        let end = self.timer.now() + Duration::from_secs(24 * 60 * 60);
-        while !begun.is_done() && self.timer.wake_next(end) {
-            self.settle();
-        }
+        self.pass_until(Duration::from_secs(24 * 60 * 60), || begun.is_done());
         begun.take()
     }
 
     /// Lets time pass.
     pub fn pass(&mut self, time: Duration) {
-        let end = self.timer.now() + time;
-        while self.timer.wake_next(end) {
+        self.pass_until(time, || false);
+        self.settle();
+    }
+
+    /// Lets time pass until `is_done` holds, or for `limit`.
+    pub fn pass_until(&mut self, limit: Duration, is_done: impl Fn() -> bool) {
+        let end = self.timer.now() + limit;
+        while !is_done() && self.timer.wake_next(end) {
+            self.steps += 1;
             self.settle();
         }
-        self.settle();
     }
 
     /// Does all that can be done at this moment.

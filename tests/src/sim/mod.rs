@@ -17,11 +17,11 @@
 //! | [`rooms`] | the seating of devices that join, leave, reload and sleep |
 //! | [`stall`] | latency and throughput of whole nodes while a minority of seats is faulty |
 //! | `steady` | memory and stores of whole nodes under a load that never pauses |
+//! | `virtual_time` | the clock, network and disk of those whole nodes, shared with the core's tests |
 //! | [`paths`] | which rare paths were taken |
 //! | [`oracle`] | what must never happen |
 
 pub mod api;
-mod clock;
 pub mod dice;
 pub mod disk;
 pub mod oracle;
@@ -30,6 +30,8 @@ pub mod plan;
 pub mod rooms;
 pub mod stall;
 mod steady;
+#[path = "../../../core/tests/support/virtual_time.rs"]
+mod virtual_time;
 mod world;
 
 use std::panic::catch_unwind;

@@ -93,7 +93,10 @@ fn check_files(name: &str, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<Stri
         of_source("lib.rs") || of_source("main.rs") || file.parent() == Some(&source.join("bin"))
     };
     for file in texts.keys().filter(|file| is_root(file)) {
-        let modules = Modules::read(file, &|file| texts.get(file).cloned())?;
+        // A `#[path]` can lead out of the crate.
+        let read =
+            |file: &Path| texts.get(file).cloned().or_else(|| fs::read_to_string(root().join(file)).ok());
+        let modules = Modules::read(file, &read)?;
         let mut edges = modules.edges();
         edges.retain(|edge| edge.to.first().is_none_or(|module| module != "deprecated"));
         faults.extend(order::circles(&edges));

@@ -65,13 +65,10 @@ impl Site {
     pub(super) fn start(&mut self, host: u8, settings: Settings) {
         self.starts += 1;
         let (inner, timer) = (self.stores.entry(host).or_default().clone(), self.world.timer.clone());
-        let builder = Cluster::builder("test")
-            .storage(SlowStorage { inner, timer: timer.clone(), write: self.sync })
-            .transport(self.network.endpoint(&host.to_string()))
-            .dial(["1", "2", "3"].map(String::from))
-            .timer(timer)
-            .entropy([self.starts; 32])
-            .settings(settings);
+        let builder =
+            self.world.node(&host.to_string()).storage(SlowStorage { inner, timer, write: self.sync });
+        let builder =
+            builder.dial(["1", "2", "3"].map(String::from)).entropy([self.starts; 32]).settings(settings);
         let (node, driver) = if host < OBSERVER { builder.seat(host) } else { builder }.build().unwrap();
         self.nodes.insert(host, (node, self.world.spawner().spawn_local_with_handle(driver).unwrap()));
         self.world.settle();

@@ -122,7 +122,7 @@ impl Run {
             if self.chance(500) {
                 self.at_most(time, guard.lost()).await;
             } else {
-                self.clock.sleep(time).await;
+                self.clock.sleep_micros(time).await;
             }
             if self.oracle().is_deposed(number) {
                 self.bounded("notifying a deposed holder", 30 * SECOND, guard.lost()).await?;

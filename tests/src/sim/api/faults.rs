@@ -2,7 +2,7 @@
 
 use std::future::poll_fn;
 use std::rc::Rc;
-use std::task::Poll;
+use std::task::{Poll, Waker};
 
 use paxoskv_core::wire::Message;
 use paxoskv_core::{KeyId, SeatState};
@@ -94,22 +94,22 @@ impl Run {
                     Step::SessionEnd => is_proposal(message) && is_end(),
                 }
         });
-        self.network.borrow_mut().trap = Some(Trap { matches, lets_pass: self.chance(300), caught: None });
+        self.conditions().trap = Some(Trap { matches, lets_pass: self.chance(300), caught: None });
         let caught = poll_fn(|cx| {
-            let mut network = self.network.borrow_mut();
-            network.waiters.push(cx.waker().clone());
-            network.trap.as_ref().and_then(|trap| trap.caught).map_or(Poll::Pending, Poll::Ready)
+            let mut conditions = self.conditions();
+            conditions.waiters.push(cx.waker().clone());
+            conditions.trap.as_ref().and_then(|trap| trap.caught).map_or(Poll::Pending, Poll::Ready)
         });
         let caught =
             self.at_most(if let Step::SessionEnd = step { 3 * SECOND } else { SECOND }, caught).await;
-        self.network.borrow_mut().trap = None;
+        self.conditions().trap = None;
         caught.or(only).unwrap_or_else(|| self.pick(&self.scenario.nodes().collect::<Vec<_>>()))
     }
 
     /// Its peers notice either at once, or through a timeout.
     fn isolate(&self, node: usize) {
         if self.chance(600) {
-            self.network.borrow_mut().disconnect(node);
+            self.disconnect(node);
         }
         self.inject(&[Fault::CannotSend(node), Fault::CannotReceive(node)]);
     }
@@ -138,19 +138,32 @@ impl Run {
 
     pub(super) fn inject(&self, faults: &[Fault]) {
         self.log(format_args!("faults: {faults:?}"));
-        self.network.borrow_mut().faults.extend(faults);
+        self.conditions().faults.extend(faults);
+        let nodes = 0..=self.scenario.visitor();
+        for (from, to) in nodes.clone().flat_map(|from| nodes.clone().map(move |to| (from, to))) {
+            if self.conditions().is_cut(from, to) {
+                self.network.cut(&from.to_string(), &to.to_string());
+            }
+        }
+    }
+
+    fn clear_faults(&self) {
+        // The network releases what its cuts have stalled. The faults are still in force, so that is lost.
+        self.network.heal();
+        self.conditions().faults.clear();
+        self.conditions().waiters.drain(..).for_each(Waker::wake);
     }
 
     pub(super) fn heal(self: &Rc<Self>) {
         self.log(format_args!("all faults heal"));
-        self.network.borrow_mut().heal();
         self.scenario.nodes().for_each(|node| self.start(node));
+        self.clear_faults();
     }
 
     /// Repairs the working quorum and nothing else, and waits for the bootstrap.
     pub(super) async fn lasting_faults(self: &Rc<Self>, lasting: &Lasting) -> Checked {
         self.keep_only_quorum(lasting);
-        let is_left_out = || lasting.quorum.iter().any(|seat| self.network.borrow().left_out.contains(seat));
+        let is_left_out = || lasting.quorum.iter().any(|seat| self.conditions().left_out.contains(seat));
         let has_formed = self.until(|| is_left_out() || self.at(lasting.quorum[0]).id().is_some());
         self.bounded("the bootstrap", 0, has_formed).await?;
         if is_left_out() {
@@ -169,13 +182,13 @@ impl Run {
             status.quorum
                 && status.seats.iter().all(|seat| matches!(seat.state, SeatState::Own | SeatState::Connected))
         }) {
-            self.clock.sleep(self.scenario.phase() + 50 * MS).await;
+            self.clock.sleep_micros(self.scenario.phase() + 50 * MS).await;
         }
     }
 
     fn keep_only_quorum(self: &Rc<Self>, lasting: &Lasting) {
         let works = |node: usize| node == 0 || lasting.quorum.contains(&node);
-        let mut faults: Vec<Fault> = self.network.borrow().faults.iter().copied().collect();
+        let mut faults: Vec<Fault> = self.conditions().faults.iter().copied().collect();
         faults.retain(|fault| match *fault {
             Fault::Cut(from, to) => !works(from) || !works(to),
             Fault::CannotSend(node)
@@ -199,8 +212,8 @@ impl Run {
             faults.extend(spokes.iter().filter(|to| *to != from).map(|to| Fault::Cut(*from, *to)));
         }
         self.log(format_args!("only the following faults last"));
-        self.network.borrow_mut().heal();
-        self.network.borrow_mut().delays = lasting.delays;
+        self.clear_faults();
+        self.conditions().delays = lasting.delays;
         self.inject(&faults);
     }
 }

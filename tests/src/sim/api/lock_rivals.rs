@@ -48,12 +48,12 @@ impl Run {
         }));
         let checks = async {
             self.check_shares("a lock", &shares).await?;
-            self.network.borrow_mut().faults.insert(Fault::Distant(far));
+            self.conditions().faults.insert(Fault::Distant(far));
             self.bounded("a distant request among endless rivals", 0, self.take_turn(far, own)).await?
         };
         let (Either::Left((result, _)) | Either::Right((result, _))) =
             select(pin!(checks), pin!(async { rivals.await.map(drop) })).await;
-        self.network.borrow_mut().faults.remove(&Fault::Distant(far));
+        self.conditions().faults.remove(&Fault::Distant(far));
         result
     }
 
@@ -61,7 +61,7 @@ impl Run {
         let is_granted = match client {
             Client::Embedded(tenure) => {
                 let guard = self.acquire(&self.at(node), request, tenure).await?;
-                self.clock.sleep(30 * MS).await;
+                self.clock.sleep_micros(30 * MS).await;
                 guard.is_some()
             }
             Client::Remote => self.hold_remotely(node, request, TTL, 30 * MS).await?,

@@ -6,7 +6,7 @@
 //! | Module | Subject |
 //! |---|---|
 //! | `scenario` | The cluster, delays and workload of a seed |
-//! | `network`, `nodes`, `faults` | Links, disks and processes, and how they fail |
+//! | `network`, `nodes`, `faults` | How links, disks and processes fail |
 //! | `embedded`, `remote`, `keys` | Clients with guards, with only a session's ID, and with plain keys |
 //! | `upgrade` | The rolling upgrade with which some schedules start |
 //! | `oracle` | Safety of locks and sessions |
@@ -49,19 +49,21 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::pin;
 use std::rc::Rc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::executor::{LocalPool, LocalSpawner};
+use futures::executor::LocalSpawner;
 use futures::future::{Either, select, try_join, try_join_all};
 use futures::task::LocalSpawnExt;
+use paxoskv_core::memory::Network;
 use paxoskv_core::{Error, Session};
 
 use super::Report;
-use super::clock::Clock;
 use super::dice::Dice;
+use super::virtual_time::{VirtualTimer, World};
 use keys::Keys;
-use network::Network;
+use network::Conditions;
 use nodes::Node;
 use oracle::Oracle;
 use scenario::{MS, Pattern, SECOND, Scenario};
@@ -76,9 +78,10 @@ type Checked<T = ()> = Result<T, String>;
 /// What the tasks of a run share.
 struct Run {
     scenario: Scenario,
-    clock: Clock,
+    clock: VirtualTimer,
     dice: RefCell<Dice>,
-    network: Rc<RefCell<Network>>,
+    network: Network,
+    conditions: Arc<Mutex<Conditions>>,
     spawner: LocalSpawner,
     nodes: RefCell<BTreeMap<usize, Node>>,
     oracle: RefCell<Oracle>,
@@ -87,42 +90,42 @@ struct Run {
     open_sessions: RefCell<Vec<Session>>,
     /// Whether the transient faults are over.
     is_settled: Cell<bool>,
-    verdict: RefCell<Option<Checked>>,
+    violation: RefCell<Option<String>>,
     trace: bool,
 }
 
 /// Runs the schedule of one seed.
 pub(super) fn run(seed: u64, trace: bool) -> Checked<Report> {
-    let (mut pool, clock, scenario) = (LocalPool::new(), Clock::default(), Scenario::new(seed));
+    let mut world = World::with_delay(Duration::ZERO);
+    let (clock, scenario) = (world.timer.clone(), Scenario::new(seed));
+    let conditions = Arc::new(Mutex::new(Conditions::new(&scenario, clock.clone(), Dice::new(!seed), trace)));
+    let hook = conditions.clone();
+    world.network.intercept(move |from, to, event| {
+        let [from, to] = [from, to].map(|node| node.parse().unwrap_or_default());
+        hook.lock().unwrap_or_else(PoisonError::into_inner).transmit(from, to, event)
+    });
     let run = Rc::new(Run {
         dice: RefCell::new(Dice::new(seed)),
-        network: Rc::new(RefCell::new(Network::new(&scenario, clock.clone(), Dice::new(!seed), trace))),
-        spawner: pool.spawner(),
+        network: world.network.clone(),
+        conditions,
+        spawner: world.spawner(),
         nodes: RefCell::default(),
         oracle: RefCell::new(Oracle::new(clock.clone())),
         keys: RefCell::default(),
         open_sessions: RefCell::default(),
         is_settled: Cell::new(false),
-        verdict: RefCell::default(),
+        violation: RefCell::default(),
         scenario,
         clock,
         trace,
     });
-    run.background(run.clone().play());
-    let (mut steps, mut now) = (0, 0);
-    loop {
-        pool.run_until_stalled();
-        if let Some(verdict) = run.verdict.take() {
-            verdict.map_err(|what| format!("{what}, at {now}\nplan: {:?}", run.scenario))?;
-            break;
-        }
-        let mut network = run.network.borrow_mut();
-        now = run.clock.advance(network.next_event().map_or(Duration::MAX, Duration::from_micros)).as_micros()
-            as u64;
-        network.deliver(now);
-        steps += 1;
-    }
-    let (tokens, paths) = (run.oracle().tokens(), run.network.borrow().paths);
+    let main = world.begin(run.clone().play());
+    // Every wait is bounded, so this ends early.
+    world.pass_until(Duration::from_secs(1 << 20), || main.is_done() || run.violation.borrow().is_some());
+    let (steps, now) = (world.steps, run.clock.micros());
+    let result = run.violation.take().map_or_else(|| main.take(), Err);
+    result.map_err(|what| format!("{what}, at {now}\nplan: {:?}", run.scenario))?;
+    let (tokens, paths) = (run.oracle().tokens(), run.conditions().paths);
     Ok(Report {
         digest: BuildHasherDefault::<DefaultHasher>::default().hash_one((&tokens, now, steps)),
         steps,
@@ -170,7 +173,6 @@ impl Run {
         if let Some(keys) = backup {
             self.bounded("the restore", 0, self.check_restore(keys)).await??;
         }
-        self.verdict.borrow_mut().get_or_insert(Ok(()));
         Ok(())
     }
 
@@ -178,7 +180,7 @@ impl Run {
         self.transient_faults().await;
         if self.scenario.is_lossy {
             self.pause(3 * SECOND).await;
-            self.network.borrow_mut().is_lossy = false;
+            self.conditions().is_lossy = false;
         }
         self.is_settled.set(true);
         let Some(lasting) = &self.scenario.lasting else {
@@ -193,11 +195,16 @@ impl Run {
     fn background(self: &Rc<Self>, task: impl Future<Output = Checked> + 'static) {
         let run = self.clone();
         let task = task.map(move |result| {
-            if result.is_err() {
-                run.verdict.replace(Some(result));
+            if let Err(what) = result {
+                run.violation.replace(Some(what));
             }
         });
         self.spawner.spawn_local(task).unwrap_or_else(|_| unreachable!("the pool outlives the run"));
+    }
+
+    /// The network's hook needs them too, so release them before any use of the network.
+    fn conditions(&self) -> MutexGuard<'_, Conditions> {
+        self.conditions.try_lock().unwrap_or_else(|error| panic!("the conditions are in use: {error}"))
     }
 
     fn oracle(&self) -> RefMut<'_, Oracle> {
@@ -226,8 +233,7 @@ impl Run {
     fn any_node(&self) -> usize {
         let mut nodes = self.scenario.served();
         nodes.extend(self.scenario.lasting.as_ref().and_then(|lasting| lasting.doomed));
-        let running: Vec<usize> =
-            nodes.iter().copied().filter(|node| self.network.borrow().hosts[*node].is_up).collect();
+        let running: Vec<usize> = nodes.iter().copied().filter(|node| self.is_up(*node)).collect();
         self.pick(if running.is_empty() { &nodes } else { &running })
     }
 
@@ -239,23 +245,23 @@ impl Run {
 
     /// How long a client waits for one node before it tries another.
     fn timeout(&self) -> Duration {
-        Duration::from_micros(SECOND + BOUND_PHASES * self.network.borrow().delays.phase())
+        Duration::from_micros(SECOND + BOUND_PHASES * self.conditions().delays.phase())
     }
 
     async fn pause(&self, longest: u64) {
-        self.clock.sleep(1 + self.below(longest)).await;
+        self.clock.sleep_micros(1 + self.below(longest)).await;
     }
 
     async fn until(&self, holds: impl Fn() -> bool) {
         while !holds() {
-            let phase = self.network.borrow().delays.phase();
-            self.clock.sleep(phase.max(50 * MS)).await;
+            let phase = self.conditions().delays.phase();
+            self.clock.sleep_micros(phase.max(50 * MS)).await;
         }
     }
 
     /// Cancels `task` after `time`.
     async fn at_most<T>(&self, time: u64, task: impl Future<Output = T>) -> Option<T> {
-        match select(Box::pin(task), pin!(self.clock.sleep(time))).await {
+        match select(Box::pin(task), pin!(self.clock.sleep_micros(time))).await {
             Either::Left((done, _)) => Some(done),
             Either::Right(_) => None,
         }

@@ -1,21 +1,25 @@
-//! Links in virtual time, and the faults that are in force.
+//! The delays and faults that are in force, and what they do to each frame.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::task::Waker;
+use std::time::Duration;
 
-use paxoskv_core::transport::{Event, LinkId};
+use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, read_frame, write_frame};
 use paxoskv_core::{Bootstrap, Seat};
 
 use super::scenario::{Delays, MS, Scenario};
 use crate::previous;
-use crate::sim::clock::Clock;
 use crate::sim::dice::Dice;
 use crate::sim::disk::is_bootstrap;
 use crate::sim::paths::Taken;
+use crate::sim::virtual_time::VirtualTimer;
 
 /// The share of frames that a lossy link drops, in thousandths.
 const LOSS: u64 = 30;
+
+/// The share that it reorders.
+const REORDERING: u64 = 100;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fault {
@@ -40,23 +44,10 @@ pub(super) struct Trap {
 }
 
 /// A predicate on a sender and its message.
-type Matcher = dyn Fn(usize, &Message) -> bool;
+type Matcher = dyn Fn(usize, &Message) -> bool + Send;
 
-#[derive(Default)]
-pub(super) struct Host {
-    pub(super) is_up: bool,
-    pub(super) inbox: VecDeque<Event>,
-    pub(super) waker: Option<Waker>,
-}
-
-struct Link {
-    ends: [usize; 2],
-    /// For each end, the earliest arrival of the next event.
-    not_before: [u64; 2],
-}
-
-pub(super) struct Network {
-    pub(super) clock: Clock,
+pub(super) struct Conditions {
+    clock: VirtualTimer,
     dice: Dice,
     pub(super) delays: Delays,
     regions: Option<usize>,
@@ -72,17 +63,12 @@ pub(super) struct Network {
     is_bootstrapped: bool,
     /// Tasks that wait for a fault to heal or for the trap.
     pub(super) waiters: Vec<Waker>,
-    pub(super) hosts: Vec<Host>,
     seats: usize,
-    links: BTreeMap<LinkId, Link>,
-    under_way: BTreeMap<(u64, u64), (usize, Event)>,
-    redial_at: Option<u64>,
-    serial: u64,
     trace: bool,
 }
 
-impl Network {
-    pub(super) fn new(scenario: &Scenario, clock: Clock, dice: Dice, trace: bool) -> Self {
+impl Conditions {
+    pub(super) fn new(scenario: &Scenario, clock: VirtualTimer, dice: Dice, trace: bool) -> Self {
         Self {
             clock,
             dice,
@@ -97,84 +83,47 @@ impl Network {
             left_out: BTreeSet::new(),
             is_bootstrapped: false,
             waiters: Vec::new(),
-            hosts: (0..=scenario.visitor()).map(|_| Host::default()).collect(),
             seats: scenario.seats,
-            links: BTreeMap::new(),
-            under_way: BTreeMap::new(),
-            redial_at: None,
-            serial: 0,
             trace,
         }
     }
 
-    pub(super) fn heal(&mut self) {
-        self.faults.clear();
-        self.waiters.drain(..).for_each(Waker::wake);
-        self.redial();
-    }
-
-    fn is_cut(&self, from: usize, to: usize) -> bool {
+    pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         let cuts = [Fault::Cut(from, to), Fault::CannotSend(from), Fault::CannotReceive(to)];
         cuts.iter().any(|cut| self.faults.contains(cut))
     }
 
-    /// Soon links all nodes that can reach each other.
-    pub(super) fn redial(&mut self) {
-        self.redial_at.get_or_insert(self.clock.micros() + self.dice.between(MS, 50 * MS));
-    }
-
-    fn connect(&mut self) {
-        for ends @ [a, b] in (0..self.hosts.len()).flat_map(|a| (0..a).map(move |b| [a, b])) {
-            let runs = |node: &usize| self.hosts[*node].is_up && !self.faults.contains(&Fault::Frozen(*node));
-            let has_seat = ends.iter().any(|node| (1..=self.seats).contains(node));
-            let is_possible = has_seat && ends.iter().all(runs) && !self.is_cut(a, b) && !self.is_cut(b, a);
-            if is_possible && self.links.values().all(|link| link.ends != ends) {
-                let (link, at) = (LinkId(self.serial), self.clock.micros() + self.delays.link);
-                self.links.insert(link, Link { ends, not_before: [at; 2] });
-                let dialler = if b == 0 { b } else { a };
-                for end in ends {
-                    self.post(end, at, Event::Up { link, dialed: end == dialler, attested: false });
+    /// The network's hook. It returns an event's delay, or replaces a lost event with an empty frame, which the
+    /// receiver skips. So a peer behind a cut is not notified when a link closes, and has to time out.
+    pub(super) fn transmit(&mut self, from: usize, to: usize, event: &mut Event) -> Duration {
+        let (link, is_lost) = match event {
+            Event::Frame { link, bytes } => {
+                if self.has_upgrade {
+                    *bytes = self.translate([from, to], bytes);
                 }
+                let is_inspected = self.trace || self.trap.is_some() || !self.is_bootstrapped;
+                (
+                    *link,
+                    is_inspected && self.inspect(from, to, bytes) || self.is_lossy && self.dice.chance(LOSS),
+                )
             }
+            Event::Down { link, .. } => (*link, false),
+            _ => return Duration::from_micros(self.delays.link),
+        };
+        if is_lost || self.is_cut(from, to) {
+            *event = Event::Frame { link, bytes: Vec::new() };
+            return Duration::ZERO;
         }
+        Duration::from_micros(self.delay(from, to))
     }
 
-    /// Closes all links of a node.
-    pub(super) fn disconnect(&mut self, node: usize) {
-        let links = self.links.iter().filter(|(_, link)| link.ends.contains(&node));
-        for link in links.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.close(node, link);
-        }
+    /// Whether the next frame of a link overtakes the one that has just arrived.
+    pub(super) fn reorders(&mut self) -> bool {
+        self.is_lossy && self.dice.chance(REORDERING)
     }
 
-    pub(super) fn crash(&mut self, node: usize) {
-        self.disconnect(node);
-        self.under_way.retain(|_, (to, _)| *to != node);
-        self.hosts[node] = Host::default();
-    }
-
-    /// A peer behind a cut is not notified, and has to time out.
-    pub(super) fn close(&mut self, node: usize, link: LinkId) {
-        let down = Event::Down { link, reason: "closed".into(), gone: false };
-        self.transmit(node, link, down.clone());
-        let last =
-            self.links.remove(&link).map_or(0, |link| link.not_before[usize::from(link.ends[1] == node)]);
-        self.post(node, last.max(self.clock.micros()), down);
-        self.redial();
-    }
-
-    pub(super) fn send(&mut self, from: usize, link: LinkId, bytes: Vec<u8>) {
-        let bytes = if self.has_upgrade { self.translate(link, &bytes) } else { bytes };
-        let is_inspected = self.trace || self.trap.is_some() || !self.is_bootstrapped;
-        let is_trapped = is_inspected && self.inspect(from, link, &bytes);
-        if !(is_trapped || self.is_lossy && self.dice.chance(LOSS)) {
-            self.transmit(from, link, Event::Frame { link, bytes });
-        }
-    }
-
-    fn translate(&mut self, link: LinkId, frame: &[u8]) -> Vec<u8> {
-        let is_older =
-            self.links.get(&link).is_some_and(|link| link.ends.iter().any(|end| self.older.contains(end)));
+    fn translate(&mut self, ends: [usize; 2], frame: &[u8]) -> Vec<u8> {
+        let is_older = ends.iter().any(|end| self.older.contains(end));
         let has_older_seat = self.older.iter().any(|node| *node > 0);
         let mut messages = read_frame(frame).unwrap_or_default();
         for message in &mut messages {
@@ -187,12 +136,12 @@ impl Network {
     }
 
     /// Returns whether the trap drops the frame.
-    fn inspect(&mut self, from: usize, link: LinkId, frame: &[u8]) -> bool {
+    fn inspect(&mut self, from: usize, to: usize, frame: &[u8]) -> bool {
         let messages = read_frame(frame).unwrap_or_default();
         for message in &messages {
             self.follow_bootstrap(message);
-            if let Some(Link { ends: [a, b], .. }) = self.links.get(&link).filter(|_| self.trace) {
-                println!("{:>9} {from} -> {} {message:?}", self.clock.micros(), a + b - from);
+            if self.trace {
+                println!("{:>9} {from} -> {to} {message:?}", self.clock.micros());
             }
         }
         let Some(trap) = &mut self.trap else { return false };
@@ -216,52 +165,20 @@ impl Network {
         }
     }
 
-    fn transmit(&mut self, from: usize, link: LinkId, event: Event) {
-        let Some(&Link { ends, mut not_before }) = self.links.get(&link) else { return };
-        let end = usize::from(ends[0] == from);
-        if self.is_cut(from, ends[end]) {
-            return;
-        }
+    fn delay(&mut self, from: usize, to: usize) -> u64 {
         let lag = if self.faults.contains(&Fault::Lagging(from)) { self.dice.below(500 * MS) } else { 0 };
-        let is_distant = ends.iter().any(|node| self.faults.contains(&Fault::Distant(*node)));
+        let is_distant = [from, to].iter().any(|node| self.faults.contains(&Fault::Distant(*node)));
         let lag = lag + if is_distant { 75 * MS } else { 0 };
         let delay = self.jittered(self.delays.link);
-        let delay = match self.regions {
-            Some(regions) if from % regions == ends[end] % regions => delay / 16,
+        lag + match self.regions {
+            Some(regions) if from % regions == to % regions => delay / 16,
             Some(_) => delay.max(self.delays.link * 3 / 4),
             None => delay,
-        };
-        let at = not_before[end].max(self.clock.micros() + delay + lag);
-        if !self.is_lossy {
-            not_before[end] = at;
-            self.links.insert(link, Link { ends, not_before });
         }
-        self.post(ends[end], at, event);
     }
 
     /// Short delays vary widely, which reorders events. Long ones stay long, so that no retry succeeds by luck.
     pub(super) fn jittered(&mut self, longest: u64) -> u64 {
         longest - self.dice.below(longest.min(20 * MS + longest / 10))
-    }
-
-    fn post(&mut self, to: usize, at: u64, event: Event) {
-        self.serial += 1;
-        self.under_way.insert((at, self.serial), (to, event));
-    }
-
-    pub(super) fn next_event(&self) -> Option<u64> {
-        self.under_way.keys().next().map(|(at, _)| *at).into_iter().chain(self.redial_at).min()
-    }
-
-    /// Hands all events that are due to their nodes.
-    pub(super) fn deliver(&mut self, now: u64) {
-        if self.redial_at.take_if(|at| *at <= now).is_some() {
-            self.connect();
-        }
-        while let Some(entry) = self.under_way.first_entry().filter(|entry| entry.key().0 <= now) {
-            let (to, event) = entry.remove();
-            self.hosts[to].inbox.push_back(event);
-            self.hosts[to].waker.iter().for_each(Waker::wake_by_ref);
-        }
     }
 }

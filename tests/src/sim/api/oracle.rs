@@ -13,7 +13,7 @@ use paxoskv_core::recipes::Holding;
 use paxoskv_core::{Generation, SessionId};
 
 use super::Checked;
-use crate::sim::clock::Clock;
+use crate::sim::virtual_time::VirtualTimer;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
@@ -94,14 +94,14 @@ struct Session {
 }
 
 pub(super) struct Oracle {
-    clock: Clock,
+    clock: VirtualTimer,
     claims: Vec<Claim>,
     releases: Vec<Release>,
     sessions: BTreeMap<SessionId, Session>,
 }
 
 impl Oracle {
-    pub(super) fn new(clock: Clock) -> Self {
+    pub(super) fn new(clock: VirtualTimer) -> Self {
         Self { clock, claims: Vec::new(), releases: Vec::new(), sessions: BTreeMap::new() }
     }
 
@@ -122,8 +122,9 @@ impl Oracle {
         self.claims.iter().map(|claim| claim.token).collect()
     }
 
-    pub(super) fn was_requested(&self, target: Target) -> bool {
-        self.claims.iter().any(|claim| claim.target == target)
+    /// The modes in which `target` has been requested.
+    pub(super) fn requests(&self, target: Target) -> impl Iterator<Item = Mode> {
+        self.claims.iter().filter(move |claim| claim.target == target).map(|claim| claim.mode)
     }
 
     /// Records the start of a request, and returns its number.

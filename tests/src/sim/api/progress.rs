@@ -130,7 +130,8 @@ impl Run {
 
     /// Every client has released its claims or died, so all are free, although many sessions are still open.
     pub(super) async fn check_all_free(&self) -> Checked {
-        let used = self.scenario.targets.iter().filter(|target| self.oracle().was_requested(**target));
+        let used =
+            self.scenario.targets.iter().filter(|target| self.oracle().requests(**target).next().is_some());
         let checks = used.map(async |target| {
             let request = Request::waiting(*target);
             let guard = self.must_acquire("an abandoned lock", &self.at(self.served_node()), request).await?;

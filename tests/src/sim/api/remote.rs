@@ -92,7 +92,7 @@ impl Run {
 
     async fn keep_renewing(self: Rc<Self>, id: SessionId, ttl: u64, is_blocked: Rc<Cell<bool>>) -> Checked {
         while !self.oracle().is_gone(id) {
-            self.clock.sleep(ttl / 3).await;
+            self.clock.sleep_micros(ttl / 3).await;
             if !is_blocked.get() {
                 self.at_most(ttl / 3, self.renew(self.any_node(), id)).await.transpose()?;
             }
@@ -215,7 +215,7 @@ impl Run {
         let Some((id, held)) = tolerated(self.delegate(node, request, None, ttl).await?)?.flatten() else {
             return Ok(false);
         };
-        self.clock.sleep(time).await;
+        self.clock.sleep_micros(time).await;
         self.oracle().give_up(held.number);
         self.release_for(held.target, id, Some(held.token)).await
     }

@@ -30,7 +30,7 @@ impl Run {
             self.inject(&[self.any_fault(self.any_node())]);
         }
         self.crash_soon(node).await;
-        self.network.borrow_mut().older.remove(&node);
+        self.conditions().older.remove(&node);
         self.pause(longest).await;
         self.heal();
         Ok(())

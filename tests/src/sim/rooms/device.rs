@@ -13,15 +13,15 @@ use futures::task::LocalSpawnExt;
 use futures::{FutureExt, StreamExt};
 use paxoskv_core::memory::{MemoryStorage, Network};
 use paxoskv_core::room::{Action, Host, Millis, Policy, Seating};
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
-use paxoskv_core::{Cluster, Error, Settings, Statuses, Storage, Transport};
+use paxoskv_core::storage::Batch;
+use paxoskv_core::{Cluster, Error, Settings, Statuses, Transport};
 
-use crate::sim::clock::Clock;
 use crate::sim::dice::Dice;
+use crate::sim::virtual_time::{SlowStorage, VirtualTimer};
 
 /// What all devices share.
 pub(super) struct World {
-    pub(super) clock: Clock,
+    pub(super) clock: VirtualTimer,
     pub(super) network: Network,
     pub(super) spawner: LocalSpawner,
     pub(super) dice: RefCell<Dice>,
@@ -41,7 +41,7 @@ impl World {
     }
 
     pub(super) async fn sleep(&self, time: Millis) {
-        self.clock.sleep(time * 1_000).await;
+        self.clock.sleep_micros(time * 1_000).await;
     }
 
     pub(super) fn log(&self, event: std::fmt::Arguments<'_>) {
@@ -141,9 +141,11 @@ impl Device {
             transport.dial(&peers.collect::<Vec<_>>());
             nodes.push((address.clone(), has_store));
         }
-        let store = if has_store { self.store.borrow().clone() } else { MemoryStorage::new() };
+        let inner = if has_store { self.store.borrow().clone() } else { MemoryStorage::new() };
+        let (timer, shared) = (world.clock.clone(), world.clone());
+        let write = move |_: &Batch| Duration::from_millis(shared.between(1, 10));
         let builder = Cluster::builder("room")
-            .storage(Disk(store, world.clone()))
+            .storage(SlowStorage { inner, timer, write })
             .transport(transport)
             .timer(world.clock.clone())
             .settings(settings())
@@ -206,19 +208,5 @@ fn settings() -> Settings {
         suspend_after: Duration::from_secs(3),
         auto_replace: Some(Duration::from_secs(24 * 60 * 60)),
         ..Settings::default()
-    }
-}
-
-/// A store whose writes take time, so that a closed tab loses the last one.
-struct Disk(MemoryStorage, Rc<World>);
-
-impl Storage for Disk {
-    async fn open(&mut self) -> Result<Loaded, StorageError> {
-        self.0.open().await
-    }
-
-    async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
-        self.1.sleep(self.1.between(1, 10)).await;
-        self.0.apply(batch).await
     }
 }

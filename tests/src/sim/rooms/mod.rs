@@ -14,15 +14,13 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::executor::LocalPool;
 use futures::future::{RemoteHandle, join, join_all, select_all};
 use futures::task::LocalSpawnExt;
-use paxoskv_core::memory::Network;
 use paxoskv_core::room::{Millis, Policy};
 use paxoskv_core::{Cluster, Status};
 
-use super::clock::Clock;
 use super::dice::Dice;
+use super::virtual_time;
 use device::{Device, Tab, World};
 
 const EVENTS: usize = 10;
@@ -83,22 +81,14 @@ const RACES: [Event; 7] = [
 /// # Errors
 /// The broken promise, with the events that led to it.
 pub fn run(seed: u64) -> Result<u64, String> {
-    let (mut pool, clock) = (LocalPool::new(), Clock::default());
-    let (network, delivery) = Network::with_timer(clock.clone());
+    let (mut dice, (nodes, log)) = (Dice::new(seed), Default::default());
+    let mut time = virtual_time::World::with_delay(Duration::from_millis(dice.between(1, 25)));
+    let (clock, network, spawner) = (time.timer.clone(), time.network.clone(), time.spawner());
     let policy = Policy { replace_after: Some(5_000), shrink: seed & 1 == 1, heartbeat: 500 };
-    let (dice, (nodes, log)) = (RefCell::new(Dice::new(seed)), Default::default());
-    let world = Rc::new(World { clock, network, spawner: pool.spawner(), dice, policy, nodes, log });
-    world.network.delay(Duration::from_millis(world.between(1, 25)));
-    let _delivery = spawn(&world, delivery);
-    let mut outcome = spawn(&world, Room::new(&world).play(seed & 2 == 2));
-    let outcome = loop {
-        pool.run_until_stalled();
-        match (&mut outcome).now_or_never() {
-            Some(outcome) => break outcome,
-            None if world.now() > 10 * EVENTUALLY => break Err("the run hangs".into()),
-            None => _ = world.clock.advance(Duration::MAX),
-        }
-    };
+    let world = Rc::new(World { clock, network, spawner, dice: RefCell::new(dice), policy, nodes, log });
+    let play = time.begin(Room::new(&world).play(seed & 2 == 2));
+    time.pass_until(Duration::from_millis(10 * EVENTUALLY), || play.is_done());
+    let outcome = if play.is_done() { play.take() } else { Err("the run hangs".into()) };
     outcome.map_err(|what| format!("room {seed}: {what}\n{}", world.log.borrow().join("\n")))
 }
 

@@ -5,14 +5,12 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use paxoskv_core::memory::MemoryStorage;
-use paxoskv_core::storage::{Batch, Loaded, StorageError};
+use paxoskv_core::Timer;
 use paxoskv_core::transport::Event;
-use paxoskv_core::{Storage, Timer};
 
 use super::scenario::{Fault, Scenario, Scope};
-use crate::sim::clock::Clock;
 use crate::sim::dice::Dice;
+use crate::sim::virtual_time::VirtualTimer;
 
 /// The CPU time of a received frame, in addition to [`NANOS_PER_BYTE`].
 const FRAME_COST: Duration = Duration::from_micros(10);
@@ -29,7 +27,7 @@ const SLOW_SYNC: Duration = Duration::from_millis(200);
 /// Seats are the hosts with their numbers, and observers have higher ones. A host's address is its number.
 pub(super) struct Hardware {
     scenario: Scenario,
-    clock: Clock,
+    clock: VirtualTimer,
     dice: Dice,
     pub(super) fault_time: Range<Duration>,
     /// When each host's CPU will have handled all that was sent to it.
@@ -40,7 +38,7 @@ pub(super) struct Hardware {
 pub(super) struct Shared(Arc<Mutex<Hardware>>);
 
 impl Shared {
-    pub(super) fn new(scenario: Scenario, clock: Clock) -> Self {
+    pub(super) fn new(scenario: Scenario, clock: VirtualTimer) -> Self {
         let (dice, (fault_time, busy_until)) = (Dice::new(scenario.seed), Default::default());
         Self(Arc::new(Mutex::new(Hardware { scenario, clock, dice, fault_time, busy_until })))
     }
@@ -89,32 +87,10 @@ impl Hardware {
         Duration::from_micros(if self.dice.chance(per_mille) { self.dice.below(HICCUP) } else { 0 })
     }
 
-    fn sync_time(&mut self, host: usize) -> Duration {
+    pub(super) fn sync_time(&mut self, host: usize) -> Duration {
         if self.fault_of(host) == Some(Fault::SlowDisk) {
             return SLOW_SYNC;
         }
         self.scenario.sync * self.dice.one_of([4, 5, 6]) / 4 + self.hiccup(5)
-    }
-}
-
-pub(super) struct Disk {
-    pub(super) hardware: Shared,
-    pub(super) host: usize,
-    pub(super) store: MemoryStorage,
-}
-
-impl Storage for Disk {
-    async fn open(&mut self) -> Result<Loaded, StorageError> {
-        self.store.open().await
-    }
-
-    /// As with the real log, an empty batch needs no sync.
-    async fn apply(&mut self, batch: Batch) -> Result<(), StorageError> {
-        if !batch.puts.is_empty() || !batch.removes.is_empty() {
-            let clock = self.hardware.get().clock.clone();
-            let time = self.hardware.get().sync_time(self.host);
-            clock.sleep_until(clock.now() + time).await;
-        }
-        self.store.apply(batch).await
     }
 }

@@ -15,21 +15,21 @@ mod scenario;
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
-use std::pin::pin;
-use std::task::ready;
+use std::task::Poll;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::executor::{LocalPool, LocalSpawner};
+use futures::executor::LocalSpawner;
 use futures::future::try_join_all;
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::{MemoryStorage, Network};
+use paxoskv_core::storage::Batch;
 use paxoskv_core::{Cluster, Timer};
 
-use super::clock::Clock;
 use super::dice::Dice;
+use super::virtual_time::{SlowStorage, VirtualTimer, World, needs_sync};
 use clients::Worker;
-use hardware::{Disk, Shared};
+use hardware::Shared;
 pub use scenario::{Client, Scenario};
 use scenario::{Fault, Links, Workload};
 
@@ -46,7 +46,7 @@ const THINK_TIME: Duration = Duration::from_millis(25);
 
 struct Run {
     scenario: Scenario,
-    clock: Clock,
+    clock: VirtualTimer,
     network: Network,
     hardware: Shared,
     spawner: LocalSpawner,
@@ -60,31 +60,20 @@ struct Run {
 /// # Errors
 /// The bound that was exceeded, or the request that failed.
 pub fn run(scenario: &Scenario) -> Result<String, String> {
-    let (mut pool, clock) = (LocalPool::new(), Clock::default());
-    let (network, delivery) = Network::with_timer(clock.clone());
-    pool.spawner().spawn_local(delivery).map_err(|e| e.to_string())?;
-    let hardware = Shared::new(scenario.clone(), clock.clone());
+    let mut world = World::with_delay(scenario.links.delay());
+    let hardware = Shared::new(scenario.clone(), world.timer.clone());
     let timing = hardware.clone();
-    network.delay(scenario.links.delay());
-    network.intercept(move |from, to, event| timing.get().added_delay(from, to, event));
+    world.network.intercept(move |from, to, event| timing.get().added_delay(from, to, event));
     let run = Run {
         scenario: scenario.clone(),
-        clock: clock.clone(),
-        network,
+        clock: world.timer.clone(),
+        network: world.network.clone(),
         hardware,
-        spawner: pool.spawner(),
+        spawner: world.spawner(),
         hosts: Cell::new(0),
         requests: RefCell::default(),
     };
-    let mut done = pool.spawner().spawn_local_with_handle(run.measure()).map_err(|e| e.to_string())?;
-    // Every call has a timeout, so this ends.
-    loop {
-        pool.run_until_stalled();
-        if let Some(result) = (&mut done).now_or_never() {
-            return result.map_err(|why| format!("{why} in {scenario:?}"));
-        }
-        clock.advance(Duration::MAX);
-    }
+    world.run(run.measure()).map_err(|why| format!("{why} in {scenario:?}"))
 }
 
 impl Run {
@@ -92,8 +81,11 @@ impl Run {
         let host = self.hosts.get() + 1;
         self.hosts.set(host);
         let seats = self.scenario.faulty.iter().copied().chain(self.scenario.healthy_seats());
+        let disk = self.hardware.clone();
+        let write =
+            move |batch: &Batch| if needs_sync(batch) { disk.get().sync_time(host) } else { Duration::ZERO };
         let mut builder = Cluster::builder("simulated")
-            .storage(Disk { hardware: self.hardware.clone(), host, store: MemoryStorage::new() })
+            .storage(SlowStorage { inner: MemoryStorage::new(), timer: self.clock.clone(), write })
             .transport(self.network.endpoint(&host.to_string()))
             .timer(self.clock.clone())
             .entropy(Dice::new((self.scenario.seed << 32) + host as u64).bytes())
@@ -103,19 +95,24 @@ impl Run {
         }
         let (cluster, driver) = builder.build()?;
         let (hardware, clock, mut driver) = (self.hardware.clone(), self.clock.clone(), Box::pin(driver));
-        self.spawner.spawn_local(poll_fn(move |cx| {
-            if hardware.get().fault_of(host) == Some(Fault::Frozen) {
-                ready!(pin!(clock.sleep_until(hardware.get().fault_time.end)).poll(cx));
+        self.spawner.spawn_local(async move {
+            let is_frozen = || hardware.get().fault_of(host) == Some(Fault::Frozen);
+            while poll_fn(
+                |cx| if is_frozen() { Poll::Ready(true) } else { driver.poll_unpin(cx).map(|_| false) },
+            )
+            .await
+            {
+                let end = hardware.get().fault_time.end;
+                clock.sleep_until(end).await;
             }
-            driver.poll_unpin(cx).map(drop)
-        }))?;
+        })?;
         Ok(cluster)
     }
 
     async fn measure(self) -> Checked<String> {
         let Scenario { seats, client, clients, workload, fault, seed, .. } = self.scenario;
         let seats = (1..=seats).map(|seat| self.start_node(Some(seat))).collect::<Checked<Vec<_>>>()?;
-        self.clock.sleep(5_000_000).await;
+        self.clock.sleep_micros(5_000_000).await;
         // Enough keys that each seat is the home of some.
         let keys = 32_usize.div_ceil(clients);
         let mut workers =
@@ -132,7 +129,7 @@ impl Run {
             worker.node = Some(node.clone());
         }
         // The fault can fall anywhere between two heartbeats.
-        self.clock.sleep(Dice::new(seed).between(3_000_000, 3_500_000)).await;
+        self.clock.sleep_micros(Dice::new(seed).between(3_000_000, 3_500_000)).await;
         match fault {
             Some(_) => self.measure_fault(workers).await,
             None => self.measure_hedging(workers, &seats).await,

@@ -6,18 +6,16 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::executor::LocalPool;
 use futures::future::{AbortHandle, abortable};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::codec::Reader;
-use paxoskv_core::memory::Network;
 use paxoskv_core::replica::stored_acceptor;
 use paxoskv_core::storage::{Batch, Loaded, StorageError};
-use paxoskv_core::{Cluster, Opening, Settings, Storage, Timer};
+use paxoskv_core::{Cluster, Opening, Settings, Storage};
 
-use crate::sim::clock::Clock;
 use crate::sim::dice::Dice;
 use crate::sim::disk::ended_page;
+use crate::sim::virtual_time::World;
 
 pub(super) const SPARE: u8 = 4;
 
@@ -25,53 +23,35 @@ pub(super) const SPARE: u8 = 4;
 const RECORD: usize = 150;
 
 pub(super) struct Fleet {
-    pub(super) clock: Clock,
+    pub(super) world: World,
     pub(super) dice: Dice,
-    pub(super) network: Network,
-    pub(super) steps: u64,
-    pool: LocalPool,
-    settings: Settings,
     nodes: BTreeMap<u8, (AbortHandle, Store, Cluster)>,
 }
 
 impl Fleet {
     pub(super) fn new(seed: u64) -> Self {
-        let (clock, mut dice) = (Clock::default(), Dice::new(seed));
-        let (network, delivery) = Network::with_timer(clock.clone());
-        network.delay(Duration::from_millis(dice.one_of([1, 2, 10])));
+        let mut dice = Dice::new(seed);
+        let mut world = World::with_delay(Duration::from_millis(dice.one_of([1, 2, 10])));
         let keep_names_for = Duration::from_secs(dice.between(3, 5));
-        let settings = Settings { keep_names: 10, keep_names_for, ..Settings::default() };
-        let fleet =
-            Self { clock, dice, network, steps: 0, pool: LocalPool::new(), settings, nodes: BTreeMap::new() };
-        fleet.spawn(delivery);
-        fleet
+        world.settings = Settings { keep_names: 10, keep_names_for, ..Settings::default() };
+        Self { world, dice, nodes: BTreeMap::new() }
     }
 
     pub(super) fn spawn(&self, task: impl Future + 'static) {
-        self.pool.spawner().spawn_local(task.map(drop)).unwrap_or_else(|_| unreachable!("the pool exists"));
+        self.world.spawner().spawn_local(task.map(drop)).unwrap_or_else(|_| unreachable!("the pool exists"));
     }
 
     pub(super) fn pass(&mut self, time: Duration) {
-        let end = self.clock.now() + time;
-        self.pool.run_until_stalled();
-        while self.clock.now() < end {
-            self.clock.advance(end);
-            self.pool.run_until_stalled();
-            self.steps += 1;
-        }
+        self.world.settle();
+        self.world.pass(time);
     }
 
     /// Starts a node with an empty store, in place of any other with that number.
     pub(super) fn start(&mut self, node: u8) -> Cluster {
         self.crash(node);
         let store = Store::default();
-        let builder = Cluster::builder("simulated")
-            .storage(store.clone())
-            .transport(self.network.endpoint(&node.to_string()))
-            .timer(self.clock.clone())
-            .entropy(self.dice.bytes())
-            .settings(self.settings.clone())
-            .dial((1..SPARE).map(|seat| seat.to_string()));
+        let builder = self.world.node(&node.to_string()).storage(store.clone()).entropy(self.dice.bytes());
+        let builder = builder.dial((1..SPARE).map(|seat| seat.to_string()));
         let builder = match node {
             ..SPARE => builder.seat(node),
             SPARE => builder.seat(node).spare(),
@@ -86,7 +66,7 @@ impl Fleet {
 
     pub(super) fn crash(&mut self, node: u8) {
         self.nodes.remove(&node).inspect(|(driver, ..)| driver.abort());
-        self.pool.run_until_stalled();
+        self.world.settle();
     }
 
     /// The bytes of each kind of row, in all stores together.

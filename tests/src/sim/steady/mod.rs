@@ -85,7 +85,8 @@ pub(super) fn run(seed: u64, trace: bool) -> Result<Report, String> {
     }
     compare(&periods[(periods.len() - 1) / 2], &periods[periods.len() - 1])
         .map_err(|what| format!("{what}\nplan: {fault:?} at seat {seat}"))?;
-    let (steps, seconds, paths) = (fleet.steps, fleet.clock.now().as_secs(), super::paths::Taken::default());
+    let (steps, seconds, paths) =
+        (fleet.world.steps, fleet.world.timer.now().as_secs(), super::paths::Taken::default());
     Ok(Report {
         digest: steps << 32 | answered as u64,
         steps,
@@ -120,12 +121,12 @@ fn measure(fleet: &mut Fleet, away: Option<u8>) -> Period {
     let mut period = Period { least_heap: isize::MAX, stored };
     for second in 0..PERIOD {
         if let Some(seat) = away.filter(|_| second == 0) {
-            (1..=VISITOR).for_each(|other| fleet.network.cut(&other.to_string(), &seat.to_string()));
+            (1..=VISITOR).for_each(|other| fleet.world.network.cut(&other.to_string(), &seat.to_string()));
         } else if second == PERIOD / 3 {
-            fleet.network.heal();
+            fleet.world.network.heal();
         }
         // Seats issue few names, so their pages would otherwise take many periods to reach their usual number.
-        if fleet.clock.now() < 45 * SECOND {
+        if fleet.world.timer.now() < 45 * SECOND {
             visit(fleet, SKIPS_NAMES);
             fleet.pass(SECOND / 4);
         }
@@ -150,7 +151,7 @@ fn load(fleet: &Fleet, cluster: &Cluster, node: u8, rounds: &Rc<Cell<[u32; KINDS
     fleet.spawn(cluster.watch_prefix("").count());
     fleet.spawn(cluster.with_quorum(cluster.watch("busy")).count());
     for kind in 0..KINDS {
-        let (cluster, clock, rounds) = (cluster.clone(), fleet.clock.clone(), rounds.clone());
+        let (cluster, clock, rounds) = (cluster.clone(), fleet.world.timer.clone(), rounds.clone());
         fleet.spawn(async move {
             for n in 0_u32.. {
                 let result = work(&cluster, kind, &format!("{node}/{kind}/{n:04}")).await;
@@ -164,7 +165,7 @@ fn load(fleet: &Fleet, cluster: &Cluster, node: u8, rounds: &Rc<Cell<[u32; KINDS
 /// The same work by a new observer, which then leaves or is killed by the next.
 fn visit(fleet: &mut Fleet, kind: u32) {
     let (visitor, leaves) = (fleet.start(VISITOR), fleet.dice.chance(500));
-    let name = format!("visitor/{:09}", fleet.clock.micros());
+    let name = format!("visitor/{:09}", fleet.world.timer.micros());
     fleet.spawn(async move {
         if work(&visitor, kind, &name).await.is_ok() && leaves {
             visitor.leave().await;
