@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
 
+use futures::future::join_all;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{KeyId, SeatState};
 
@@ -175,6 +176,12 @@ impl Run {
             self.keep_only_quorum(lasting);
         }
         Ok(())
+    }
+
+    /// Waits until every seat votes and has links to all the others.
+    pub(super) async fn until_linked(&self) -> Checked {
+        let seats = join_all((1..=self.scenario.seats).map(|seat| self.until_seated(seat)));
+        self.bounded("the links between seats", 0, seats).await.map(drop)
     }
 
     async fn until_seated(&self, node: usize) {

@@ -7,6 +7,9 @@ use paxoskv_core::{Error, Generation, KeyVersion};
 
 use super::{Checked, Run, tolerated};
 
+/// Mutable keys that an aged cluster has had since before its first compaction.
+pub(super) const OLD_KEYS: [&str; 5] = ["old/0", "old/1", "old/2", "old/3", "old/4"];
+
 /// What those clients were told.
 #[derive(Default)]
 pub(super) struct Keys {

@@ -8,6 +8,7 @@
 //! | `scenario` | The cluster, delays and workload of a seed |
 //! | `network`, `nodes`, `faults` | How links, disks and processes fail |
 //! | `embedded`, `remote`, `keys` | Clients with guards, with only a session's ID, and with plain keys |
+//! | `aged` | The stores with a long past from which some schedules start |
 //! | `upgrade` | The rolling upgrade with which some schedules start |
 //! | `oracle` | Safety of locks and sessions |
 //! | `progress`, `key_rivals`, `lock_rivals`, `restore` | The checks at the end |
@@ -29,7 +30,10 @@
 //! nodes that reach this quorum, puts, swaps, gets and expiries must finish within 20 s plus 50 phases, where a phase
 //! is a round trip and two syncs. A dead holder's lock gets its TTL and 30 s more. Slow clusters use the default
 //! settings, or longer session times.
+//!
+//! A third of the schedules start from an aged cluster, with compactions, restarts and replaced seats behind it.
 
+mod aged;
 mod embedded;
 mod faults;
 mod key_rivals;
@@ -47,6 +51,7 @@ mod upgrade;
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::panic::UnwindSafe;
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -57,11 +62,12 @@ use futures::executor::LocalSpawner;
 use futures::future::{Either, select, try_join, try_join_all};
 use futures::task::LocalSpawnExt;
 use paxoskv_core::memory::Network;
-use paxoskv_core::{Error, Session};
+use paxoskv_core::{Error, Rules, Session};
 
 use super::Report;
 use super::dice::Dice;
 use super::virtual_time::{VirtualTimer, World};
+use aged::Aged;
 use keys::Keys;
 use network::Conditions;
 use nodes::Node;
@@ -94,10 +100,42 @@ struct Run {
     trace: bool,
 }
 
+/// The results of runs that many schedules share. They are computed once per process, with all rules.
+struct Cache<K, V: 'static>(Mutex<BTreeMap<K, &'static V>>);
+
+impl<K: Ord, V> Cache<K, V> {
+    const fn new() -> Self {
+        Self(Mutex::new(BTreeMap::new()))
+    }
+
+    fn get(&self, key: K, compute: impl FnOnce() -> Checked<V> + UnwindSafe) -> Checked<&'static V> {
+        let mut values = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(value) = values.get(&key) {
+            return Ok(value);
+        }
+        let value = Box::leak(Box::new(Rules::default().on_thread(compute)?));
+        Ok(*values.entry(key).or_insert(value))
+    }
+}
+
 /// Runs the schedule of one seed.
 pub(super) fn run(seed: u64, trace: bool) -> Checked<Report> {
+    let scenario = Scenario::new(seed);
+    let aged = scenario.past.map(|past| Aged::get(scenario.seats, past)).transpose()?;
+    Ok(simulate(scenario, seed, aged, trace, Run::play)?.1)
+}
+
+/// Runs `main` until it returns, or a background task reports a violation.
+fn simulate<T: 'static>(
+    scenario: Scenario,
+    seed: u64,
+    aged: Option<&'static Aged>,
+    trace: bool,
+    main: impl AsyncFnOnce(Rc<Run>) -> Checked<T> + 'static,
+) -> Checked<(T, Report)> {
     let mut world = World::with_delay(Duration::ZERO);
-    let (clock, scenario) = (world.timer.clone(), Scenario::new(seed));
+    let (clock, start) = (world.timer.clone(), aged.map_or(0, |aged| aged.now));
+    clock.jump(Duration::from_micros(start));
     let conditions = Arc::new(Mutex::new(Conditions::new(&scenario, clock.clone(), Dice::new(!seed), trace)));
     let hook = conditions.clone();
     world.network.intercept(move |from, to, event| {
@@ -119,21 +157,28 @@ pub(super) fn run(seed: u64, trace: bool) -> Checked<Report> {
         clock,
         trace,
     });
-    let main = world.begin(run.clone().play());
+    let shared = run.clone();
+    let main = world.begin(async move {
+        if let Some(aged) = aged {
+            shared.start_aged(aged).await?;
+        }
+        main(shared).await
+    });
     // Every wait is bounded, so this ends early.
     world.pass_until(Duration::from_secs(1 << 20), || main.is_done() || run.violation.borrow().is_some());
     let (steps, now) = (world.steps, run.clock.micros());
     let result = run.violation.take().map_or_else(|| main.take(), Err);
-    result.map_err(|what| format!("{what}, at {now}\nplan: {:?}", run.scenario))?;
+    let value = result.map_err(|what| format!("{what}, at {now}\nplan: {:?}", run.scenario))?;
     let (tokens, paths) = (run.oracle().tokens(), run.conditions().paths);
-    Ok(Report {
+    let report = Report {
         digest: BuildHasherDefault::<DefaultHasher>::default().hash_one((&tokens, now, steps)),
         steps,
         answered: tokens.iter().flatten().count(),
         operations: tokens.len(),
-        seconds: now / SECOND,
+        seconds: (now - start) / SECOND,
         paths,
-    })
+    };
+    Ok((value, report))
 }
 
 impl Run {

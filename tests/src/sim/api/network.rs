@@ -81,7 +81,7 @@ impl Conditions {
             faults: BTreeSet::new(),
             trap: None,
             left_out: BTreeSet::new(),
-            is_bootstrapped: false,
+            is_bootstrapped: scenario.past.is_some(),
             waiters: Vec::new(),
             seats: scenario.seats,
             trace,

@@ -30,6 +30,10 @@ impl Run {
         self.nodes.borrow()[&node].cluster.clone()
     }
 
+    pub(super) fn store(&self, node: usize) -> MemoryStorage {
+        self.nodes.borrow()[&node].store.clone()
+    }
+
     pub(super) fn is_up(&self, node: usize) -> bool {
         self.nodes.borrow().get(&node).is_some_and(|node| !node.driver.is_aborted())
     }

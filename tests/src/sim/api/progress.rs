@@ -49,7 +49,11 @@ impl Run {
         try_join_all(chosen).await.map(drop)
     }
 
-    async fn succeeds<T>(&self, what: &str, call: impl IntoFuture<Output = Result<T, Error>>) -> Checked<T> {
+    pub(super) async fn succeeds<T>(
+        &self,
+        what: &str,
+        call: impl IntoFuture<Output = Result<T, Error>>,
+    ) -> Checked<T> {
         self.bounded(what, 0, call.into_future()).await?.map_err(|error| format!("{what} fails: {error}"))
     }
 

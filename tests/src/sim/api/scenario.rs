@@ -12,6 +12,9 @@ use crate::sim::plan::has_lasting_faults;
 pub(super) const MS: u64 = 1_000;
 pub(super) const SECOND: u64 = 1_000 * MS;
 
+/// The number of different aged clusters of each size.
+const PASTS: u64 = 2;
+
 /// The longest one-way delay of a frame, and the longest sync of a disk.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Delays {
@@ -75,6 +78,8 @@ pub(super) struct Scenario {
     pub(super) regions: Option<usize>,
     /// Whether all nodes start with the previous release.
     pub(super) has_upgrade: bool,
+    /// If set, the seats start with the stores of this aged cluster.
+    pub(super) past: Option<u64>,
 }
 
 impl Scenario {
@@ -105,6 +110,7 @@ impl Scenario {
             has_compaction: !is_lasting && dice.chance(100),
             regions: Dice::new(!seed).one_of([None, None, Some(2), Some(3)]).filter(|_| !is_lasting),
             has_upgrade: !is_lasting && seed.is_multiple_of(12),
+            past: (seed % 3 == 1).then_some(seed / 3 % PASTS),
         };
         if is_lasting || dice.chance(920) {
             return scenario;
@@ -117,6 +123,28 @@ impl Scenario {
             targets: vec![Target::Lock("a")],
             pause: SECOND,
             ..scenario
+        }
+    }
+
+    /// A new cluster with an observer, and without faults or clients.
+    pub(super) fn quiet(seats: usize) -> Self {
+        Self {
+            seats,
+            has_observer: true,
+            delays: Delays { link: MS, sync: MS },
+            is_lossy: false,
+            faults: 0,
+            pattern: Pattern::Independent,
+            is_early: false,
+            lasting: None,
+            targets: Vec::new(),
+            modes: Vec::new(),
+            pause: 0,
+            has_restore: false,
+            has_compaction: false,
+            regions: None,
+            has_upgrade: false,
+            past: None,
         }
     }
 
