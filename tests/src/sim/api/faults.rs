@@ -197,7 +197,7 @@ impl Run {
         let works = |node: usize| node == 0 || lasting.quorum.contains(&node);
         let mut faults: Vec<Fault> = self.conditions().faults.iter().copied().collect();
         faults.retain(|fault| match *fault {
-            Fault::Cut(from, to) => !works(from) || !works(to),
+            Fault::Cut(from, to) | Fault::Slower(from, to) => !works(from) || !works(to),
             Fault::CannotSend(node)
             | Fault::CannotReceive(node)
             | Fault::Lagging(node)

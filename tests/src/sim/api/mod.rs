@@ -12,6 +12,7 @@
 //! | `upgrade` | The rolling upgrade with which some schedules start |
 //! | `oracle` | Safety of locks and sessions |
 //! | `progress`, `key_rivals`, `lock_rivals`, `restore` | The checks at the end |
+//! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
 //!
 //! Clients combine exclusive and shared locks, elections, both kinds of session, releases with and without a token,
 //! cancellation, conditional erases and a restore. Some know only a session's ID, like HTTP clients. Faults often
@@ -32,6 +33,11 @@
 //! settings, or longer session times.
 //!
 //! A third of the schedules start from an aged cluster, with compactions, restarts and replaced seats behind it.
+//!
+//! **The past must not slow the present.** In the end all faults heal and all clients stop. Five seconds later, every
+//! kind of operation is timed on the keys and locks that were used, and compared with a new cluster on the same links
+//! and disks. Before that, some schedules have an episode of slow disks or of periodic sets. In others, sets and
+//! updates race erases and expiries, and must all succeed.
 
 mod aged;
 mod embedded;
@@ -43,9 +49,11 @@ mod network;
 mod nodes;
 mod oracle;
 mod progress;
+mod recovery;
 mod remote;
 mod restore;
 mod scenario;
+mod timing;
 mod upgrade;
 
 use std::cell::{Cell, RefCell, RefMut};
@@ -73,6 +81,7 @@ use network::Conditions;
 use nodes::Node;
 use oracle::Oracle;
 use scenario::{MS, Pattern, SECOND, Scenario};
+use timing::Times;
 
 /// A call may take this long, for the timeouts that detect faults, plus [`BOUND_PHASES`].
 const BOUND: u64 = 20 * SECOND;
@@ -96,6 +105,9 @@ struct Run {
     open_sessions: RefCell<Vec<Session>>,
     /// Whether the transient faults are over.
     is_settled: Cell<bool>,
+    /// Whether the clients' work is over, so that their sessions are no longer renewed.
+    is_idle: Cell<bool>,
+    times: RefCell<Times>,
     violation: RefCell<Option<String>>,
     trace: bool,
 }
@@ -122,7 +134,8 @@ impl<K: Ord, V> Cache<K, V> {
 pub(super) fn run(seed: u64, trace: bool) -> Checked<Report> {
     let scenario = Scenario::new(seed);
     let aged = scenario.past.map(|past| Aged::get(scenario.seats, past)).transpose()?;
-    Ok(simulate(scenario, seed, aged, trace, Run::play)?.1)
+    let new = Times::of_new_cluster(&scenario)?;
+    Ok(simulate(scenario, seed, aged, trace, async move |run| run.play(new).await)?.1)
 }
 
 /// Runs `main` until it returns, or a background task reports a violation.
@@ -152,6 +165,8 @@ fn simulate<T: 'static>(
         keys: RefCell::default(),
         open_sessions: RefCell::default(),
         is_settled: Cell::new(false),
+        is_idle: Cell::new(false),
+        times: RefCell::default(),
         violation: RefCell::default(),
         scenario,
         clock,
@@ -182,7 +197,7 @@ fn simulate<T: 'static>(
 }
 
 impl Run {
-    async fn play(self: Rc<Self>) -> Checked {
+    async fn play(self: Rc<Self>, new: &Times) -> Checked {
         self.heal();
         if !self.scenario.is_early {
             let has_formed = self.until(|| self.scenario.nodes().all(|node| self.at(node).id().is_some()));
@@ -215,6 +230,7 @@ impl Run {
                 self.check_set_rivals().await?;
             }
         }
+        self.check_recovery(new).await?;
         if let Some(keys) = backup {
             self.bounded("the restore", 0, self.check_restore(keys)).await??;
         }

@@ -31,6 +31,8 @@ pub(super) enum Fault {
     Lagging(usize),
     /// Round trips to the node take 150 ms longer.
     Distant(usize),
+    /// Frames from the first node to the second take 20 ms longer.
+    Slower(usize, usize),
     Frozen(usize),
     HungDisk(usize),
 }
@@ -56,6 +58,7 @@ pub(super) struct Conditions {
     has_upgrade: bool,
     pub(super) paths: Taken,
     pub(super) is_lossy: bool,
+    pub(super) has_jitter: bool,
     pub(super) faults: BTreeSet<Fault>,
     pub(super) trap: Option<Trap>,
     /// The seats that some proposal for the bootstrap has left empty.
@@ -78,6 +81,7 @@ impl Conditions {
             has_upgrade: scenario.has_upgrade,
             paths: Taken::default(),
             is_lossy: scenario.is_lossy,
+            has_jitter: true,
             faults: BTreeSet::new(),
             trap: None,
             left_out: BTreeSet::new(),
@@ -169,6 +173,7 @@ impl Conditions {
         let lag = if self.faults.contains(&Fault::Lagging(from)) { self.dice.below(500 * MS) } else { 0 };
         let is_distant = [from, to].iter().any(|node| self.faults.contains(&Fault::Distant(*node)));
         let lag = lag + if is_distant { 75 * MS } else { 0 };
+        let lag = lag + if self.faults.contains(&Fault::Slower(from, to)) { 20 * MS } else { 0 };
         let delay = self.jittered(self.delays.link);
         lag + match self.regions {
             Some(regions) if from % regions == to % regions => delay / 16,
@@ -179,6 +184,6 @@ impl Conditions {
 
     /// Short delays vary widely, which reorders events. Long ones stay long, so that no retry succeeds by luck.
     pub(super) fn jittered(&mut self, longest: u64) -> u64 {
-        longest - self.dice.below(longest.min(20 * MS + longest / 10))
+        longest - if self.has_jitter { self.dice.below(longest.min(20 * MS + longest / 10)) } else { 0 }
     }
 }

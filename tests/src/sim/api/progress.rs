@@ -151,7 +151,7 @@ impl Run {
 }
 
 /// A lease may run out before its put is chosen.
-fn unless_expired<T>(result: Result<T, Error>) -> Result<(), Error> {
+pub(super) fn unless_expired<T>(result: Result<T, Error>) -> Result<(), Error> {
     match result {
         Ok(_) | Err(Error::LeaseEnded) => Ok(()),
         Err(error) => Err(error),

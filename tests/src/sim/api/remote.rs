@@ -91,9 +91,9 @@ impl Run {
     }
 
     async fn keep_renewing(self: Rc<Self>, id: SessionId, ttl: u64, is_blocked: Rc<Cell<bool>>) -> Checked {
-        while !self.oracle().is_gone(id) {
+        while !self.oracle().is_gone(id) && !self.is_idle.get() {
             self.clock.sleep_micros(ttl / 3).await;
-            if !is_blocked.get() {
+            if !is_blocked.get() && !self.is_idle.get() {
                 self.at_most(ttl / 3, self.renew(self.any_node(), id)).await.transpose()?;
             }
         }

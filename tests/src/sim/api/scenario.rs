@@ -16,7 +16,7 @@ pub(super) const SECOND: u64 = 1_000 * MS;
 const PASTS: u64 = 2;
 
 /// The longest one-way delay of a frame, and the longest sync of a disk.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Delays {
     pub(super) link: u64,
     pub(super) sync: u64,
