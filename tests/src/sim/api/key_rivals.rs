@@ -45,7 +45,7 @@ impl Run {
             equal.retain(|node| node % 2 == region);
             if equal.contains(&0) {
                 // The observer uses the other region's seats while it still avoids one that has just recovered.
-                self.clock.sleep(SECOND).await;
+                self.clock.sleep_micros(SECOND).await;
             }
         }
         let rivals = try_join_all(shares.iter().map(async |share| -> Checked {
