@@ -1,9 +1,8 @@
 //! Lock requests among rivals that never stop.
 
 use std::cell::Cell;
-use std::pin::pin;
 
-use futures::future::{Either, select, try_join_all};
+use futures::future::{try_join, try_join_all};
 
 use super::embedded::{Request, Tenure};
 use super::network::Fault;
@@ -39,22 +38,25 @@ impl Run {
         let theirs = client(&[Mode::Wait, Mode::Wait, Mode::WaitShared]);
         let own = client(&[Mode::Wait, Mode::WaitShared, Mode::Try, Mode::TryShared]);
         let shares: [Cell<u64>; 3] = Default::default();
+        // A rival that is cancelled during its release would keep the lock for its TTL.
+        let is_over = Cell::new(false);
         let rivals = try_join_all(shares.iter().map(async |share| -> Checked {
             let node = self.pick(&near);
-            loop {
+            while !is_over.get() {
                 self.take_turn(node, theirs).await?;
                 share.set(share.get() + 1);
             }
+            Ok(())
         }));
         let checks = async {
             self.check_shares("a lock", &shares).await?;
             self.conditions().faults.insert(Fault::Distant(far));
-            self.bounded("a distant request among endless rivals", 0, self.take_turn(far, own)).await?
+            self.bounded("a distant request among endless rivals", 0, self.take_turn(far, own)).await??;
+            self.conditions().faults.remove(&Fault::Distant(far));
+            is_over.set(true);
+            Ok(())
         };
-        let (Either::Left((result, _)) | Either::Right((result, _))) =
-            select(pin!(checks), pin!(async { rivals.await.map(drop) })).await;
-        self.conditions().faults.remove(&Fault::Distant(far));
-        result
+        try_join(checks, rivals).await.map(drop)
     }
 
     async fn take_turn(&self, node: usize, (client, request): (Client, Request)) -> Checked {
