@@ -43,6 +43,7 @@ const BY_STEPS: &[&str] = &[
     "no_votes_after_an_end",
     "inquiries_ask_all_seats",
     "inquiries_end_with_term",
+    "retired_latches_show_no_win",
     "only_first_tries_carry",
     "vacancy_follows_the_get",
     "shared_renewals_keep_a_margin",

@@ -81,6 +81,8 @@ super::group::group! { $ swaps:
     inquiries_ask_all_seats: InquiriesAskAllSeats,
     /// Those seats must have stayed linked since it was sent, because a restart can lose a receipt.
     inquiries_end_with_term: InquiriesEndWithTerm,
+    /// A put whose latch a compaction has ended may never have been chosen, so it is not reported as erased.
+    retired_latches_show_no_win: RetiredLatchesShowNoWin,
     /// Only the first try of a set gets an offer. Otherwise two seats give out the same spare revisions.
     only_first_tries_carry: OnlyFirstTriesCarry,
     /// An observer reports no loss of a put if an earlier request for it named no generation.

@@ -3,14 +3,21 @@
 use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
-use paxoskv_core::{Cluster, Timer};
+use paxoskv_core::transport::Event;
+use paxoskv_core::wire::write_frame;
+use paxoskv_core::{Cluster, Settings, Timer};
 
 use crate::virtual_time::{World, test};
 
 const MS: Duration = Duration::from_millis(1);
 
 fn cluster() -> (World, [Cluster; 4]) {
+    cluster_with(Settings::default())
+}
+
+fn cluster_with(settings: Settings) -> (World, [Cluster; 4]) {
     let mut world = World::with_delay(MS);
+    world.settings = settings;
     let nodes = [world.seat(1), world.seat(2), world.seat(3), world.observer()];
     world.pass(5_000 * MS);
     (world, nodes)
@@ -55,7 +62,19 @@ fn calls_that_timed_out_in_a_slow_cluster_leave_no_turns() {
 
 #[test]
 fn sets_and_updates_succeed_beside_erases_over_uneven_links() {
-    let (mut world, nodes) = cluster();
+    race_with_erases(Settings::default(), 60);
+}
+
+#[test]
+fn sets_and_updates_succeed_beside_erases_during_compactions() {
+    let epoch =
+        race_with_erases(Settings { keep_names: 0, keep_names_for: 1_000 * MS, ..Settings::default() }, 300);
+    assert!(epoch >= 10, "only {epoch} compactions");
+}
+
+/// Returns the epoch at the end.
+fn race_with_erases(settings: Settings, rounds: u32) -> u64 {
+    let (mut world, nodes) = cluster_with(settings);
     world.network.intercept(|from, to, _| match (from, to) {
         ("seat 1", "seat 3") | ("seat 2", "seat 1") => 7 * MS,
         _ => Duration::ZERO,
@@ -67,10 +86,33 @@ fn sets_and_updates_succeed_beside_erases_over_uneven_links() {
             timer.sleep_until(timer.now() + pause * MS).await;
         }
     });
-    world.run(join_all(nodes.map(|node| async move {
-        for _ in 0..60 {
+    world.run(join_all(nodes.clone().map(|node| async move {
+        for _ in 0..rounds {
             node.set("key", &0).await.unwrap();
             node.update("key", |count: Option<u32>| count.unwrap_or(0) + 1).await.unwrap();
         }
     })));
+    world.run(nodes[0].status()).unwrap().epoch.0
+}
+
+#[test]
+fn a_waiter_whose_withdrawal_was_lost_delays_nobody() {
+    let (mut world, nodes) = cluster();
+    let holder = world.run(nodes[0].lock("job")).unwrap();
+    let waiter = world.begin(nodes[2].lock("job").timeout(200 * MS));
+    world.pass(150 * MS);
+    world.network.intercept(|from, to, event| {
+        if let ("seat 3", "seat 1", Event::Frame { bytes, .. }) = (from, to, event) {
+            *bytes = write_frame(&[]);
+        }
+        Duration::ZERO
+    });
+    world.pass(100 * MS);
+    world.network.intercept(|_, _, _| Duration::ZERO);
+    assert!(waiter.take().is_err());
+    world.run(holder.release()).unwrap();
+    world.pass(3_000 * MS);
+    let began = world.timer.now();
+    let _next = world.run(nodes[0].lock("job")).unwrap();
+    assert!(world.timer.now() - began <= 10 * MS);
 }

@@ -132,6 +132,9 @@ impl Replica {
             self.detector.start_epoch();
             self.round_zero.start_epoch(cx);
         }
+        if !self.membership.keeps_its_quorums() {
+            self.registers.attempts.end_term(&self.registers.table.records);
+        }
         self.backups.abandon(&mut self.registers.table.records);
         self.compaction.start_epoch(cx);
         // The deferred proposals are of the previous epoch.

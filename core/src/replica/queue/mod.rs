@@ -10,7 +10,8 @@
 //!    older request does. Reads, and entries that other seats forward, are never held.
 //! 3. A swap that has lost is held too, so that its client computes one value per try. When it is the oldest it gets its
 //!    answer and the **turn**: its place lasts until the client's next try, or until the turn expires.
-//! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place.
+//! 4. A seat yields to another for a few round trips beyond the announced turn, and then forgets that place. It
+//!    does so too if it has no request of its own.
 
 mod line;
 mod losses;
@@ -25,7 +26,7 @@ use crate::wire::{Arrival, SwapKind, Turn};
 
 pub(crate) use line::Line;
 use losses::{Losses, Tries};
-pub(crate) use rivals::Rivals;
+pub(crate) use rivals::{Occupancy, Rivals};
 
 /// The part of a turn that covers jitter.
 const SLACK: Duration = Duration::from_millis(20);

@@ -8,7 +8,7 @@ use crate::replica::peers::Electorate;
 use crate::replica::runtime::Context;
 use crate::sorted::Map;
 use crate::transport::LinkId;
-use crate::types::{KeyId, Seat, SwapId};
+use crate::types::{KeyId, KeyVersion, Seat, SwapId};
 use crate::wire::{Announcement, Arrival, Reservation};
 
 /// An announcement that is not repeated lasts this long beyond its turn.
@@ -32,6 +32,13 @@ pub(super) enum Contender {
     Swap(u64),
 }
 
+/// Whether a key has an entry in force, as far as this seat knows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Occupancy {
+    Vacant,
+    Taken,
+}
+
 #[derive(Clone)]
 struct Rival {
     seat: Seat,
@@ -41,6 +48,8 @@ struct Rival {
     swap: Option<SwapId>,
     /// When its client's turn expires, or else when it was announced.
     turn_ends: Duration,
+    /// The version at which this seat has found that the request could go ahead, and when.
+    idle: Option<(KeyVersion, Duration)>,
 }
 
 /// See the [module](self).
@@ -102,8 +111,8 @@ impl Rivals {
     ) {
         self.remove(cx, id, &|rival| rival.seat == seat);
         if let Some(contender) = oldest.map(Contender::Put) {
-            let turn_ends = cx.now;
-            self.add(cx, id, Rival { seat, link: Some(link), contender, swap: None, turn_ends });
+            let (link, turn_ends) = (Some(link), cx.now);
+            self.add(cx, id, Rival { seat, link, contender, swap: None, turn_ends, idle: None });
         }
     }
 
@@ -122,6 +131,7 @@ impl Rivals {
             contender: Contender::Swap(place.number),
             swap: Some(swap),
             turn_ends: cx.after(Duration::from_millis(place.patience_ms).min(MAX_TURN)),
+            idle: None,
         };
         self.add(cx, id, rival);
     }
@@ -193,6 +203,30 @@ impl Rivals {
         let end = |rival: &Rival| start.saturating_add(time_to_win(cx, electorate.voter(rival.seat)));
         self.remove(cx, id, &|rival| is_older(rival) && end(rival) <= cx.now);
         self.by_key.get(id)?.iter().filter(|rival| is_older(rival)).map(end).max()
+    }
+
+    /// Forgets the places that have had their time to win, because a withdrawal can be lost. `state` returns `None` for
+    /// a key with requests at this seat, whose places expire in [`yield_until`](Self::yield_until).
+    pub(crate) fn expire(
+        &mut self,
+        cx: &Context,
+        electorate: &Electorate,
+        state: &dyn Fn(&KeyId) -> Option<(KeyVersion, Occupancy)>,
+    ) {
+        self.by_key.retain(|id, rivals| {
+            let (state, turn_ends) = (state(id), rivals.iter().map(|rival| rival.turn_ends).max());
+            rivals.retain_mut(|rival| {
+                let can_win = |(_, key): &_| *key == Occupancy::Vacant || rival.swap.is_some();
+                rival.idle = state.filter(can_win).map(|(version, _)| {
+                    rival.idle.filter(|(seen, _)| *seen == version).unwrap_or((version, cx.now))
+                });
+                rival.idle.is_none_or(|(_, since)| {
+                    let start = since.max(turn_ends.unwrap_or(since));
+                    cx.now < start.saturating_add(time_to_win(cx, electorate.voter(rival.seat)))
+                })
+            });
+            !rivals.is_empty()
+        });
     }
 
     /// For the model checker.

@@ -33,7 +33,7 @@ pub(crate) struct Attempts {
     /// One item for each attempt whose `due` is set.
     timers: Set<(Duration, Slot)>,
     end_waiters: EndWaiters,
-    /// The term of [inquiries](super::inquiry). It rises with the epoch, and whenever a link to a seat starts or ends.
+    /// The term of [inquiries](super::inquiry). It rises when the seats change, or a link to one starts or ends.
     term: u64,
     in_flight: InFlight,
     may_skip_phase_1: bool,

@@ -1,15 +1,15 @@
 //! The outcome of a write whose generation has ended before its seat learned it (`docs/internals/protocol.md#inquiries`).
 //!
 //! Acceptors drop their votes with a generation, so a quorum cannot always tell. The seat then asks *all* seats. Their
-//! replies count only in the **term** in which the write was sent: while the epoch and the links to all seats last, so
-//! that no seat has lost what it knew.
+//! replies count only in the **term** in which the write was sent: while the seats and the links to all of them last,
+//! so that no seat has lost what it knew.
 //!
 //! * **A swap** has won if any seat has its receipt. No acceptor votes for a revision of an entry whose end it has
 //!   accepted, so the swap precedes that end. If none has the receipt, no seat has learned the swap, and none can any
 //!   more. Nobody has seen it, so it has lost.
 //! * **A put** of a mutable entry has lost if a quorum flags none of its leases, and only then goes on to a later
 //!   generation. It has won if its own latch has ended, because only a client that has read the entry erases it. A
-//!   compaction can end a latch too, so all seats must still be in the same epoch afterwards.
+//!   compaction can end a latch too. So all seats must reply afterwards, in an epoch that this seat knows.
 //!
 //! Otherwise the write fails with `LeaseEnded`.
 
@@ -22,7 +22,7 @@ use super::table::Records;
 use crate::paxos::QueryId;
 use crate::replica::peers::Electorate;
 use crate::replica::runtime::{Context, Event, Origin};
-use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats};
+use crate::types::{Entry, Generation, Horizon, KeyId, Lease, Register, Seat, Seats, Span, page_of};
 use crate::wire::{Message, Outcome};
 
 /// How often a question for all seats is repeated before a silent one counts as failed.
@@ -175,29 +175,40 @@ impl Inquirer<'_> {
                 Verdict::Unknown
             }
             Goal::Swap(_) if is_complete => Verdict::Lost,
+            _ if is_complete && self.is_retired(&sent.entry) => Verdict::Unknown,
             _ if is_complete => Verdict::Won(Outcome::Erased { generation }),
             _ if inquiry.is_some_and(|inquiry| inquiry.repeats > MAX_REPEATS) => Verdict::Unknown,
             _ => Verdict::Open(question),
         }
     }
 
-    /// Sends a query to all seats, unless a recent one is under way.
+    /// Whether a compaction has ended the entry's latch.
+    fn is_retired(&self, entry: &Entry) -> bool {
+        let page = Span::of(&page_of(&Lease::own_latch(entry.request)).0);
+        page.is_some_and(|page| self.records.is_retired(&page)) && self.cx.rules.retired_latches_show_no_win()
+    }
+
+    /// Sends a query to all seats, unless a recent one is under way. A sealed seat may not know all compactions yet.
     fn ask(&mut self, generation: Generation, sent: &mut Sent, question: Question) {
         debug_assert!(
             question != Question::Receipt || generation > sent.generation,
             "a reply must close the register"
         );
+        if !self.electorate.may_vote() {
+            return;
+        }
         let (cx, asked, term) = (&mut *self.cx, sent.asked(), self.term);
+        let asked_in = (self.electorate.epoch(), generation);
         let repeat_at = cx.after(cx.paced(cx.settings.retry_after, 3));
         sent.inquiry.take_if(|inquiry| (inquiry.question, inquiry.term) != (question, term));
         let inquiry = match &mut sent.inquiry {
-            Some(inquiry) if cx.now < inquiry.repeat_at && inquiry.asked_in == generation => return,
+            Some(inquiry) if cx.now < inquiry.repeat_at && inquiry.asked_in == asked_in => return,
             Some(inquiry) => inquiry,
             none => none.insert(Inquiry {
                 question,
                 query: cx.next_query().number,
                 term,
-                asked_in: generation,
+                asked_in,
                 repeat_at,
                 repeats: 0,
                 replied: Seats::default(),
@@ -205,7 +216,7 @@ impl Inquirer<'_> {
                 is_forgotten: false,
             }),
         };
-        inquiry.asked_in = generation;
+        inquiry.asked_in = asked_in;
         if inquiry.repeat_at <= cx.now {
             (inquiry.repeat_at, inquiry.repeats) = (repeat_at, inquiry.repeats.saturating_add(1));
         }

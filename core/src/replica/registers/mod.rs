@@ -265,6 +265,12 @@ impl Registers {
         }
     }
 
+    /// Forgets the other seats' places that no longer have a request. Call this periodically.
+    pub(crate) fn expire_places(&mut self, cx: &Context, electorate: &Electorate) {
+        let state = |id: &KeyId| queueing::idle_state(&self.table.records, &self.attempts, id);
+        self.queues.rivals.expire(cx, electorate, &state);
+    }
+
     /// Schedules all attempts to advance.
     pub(crate) fn wake_all(&mut self) {
         self.attempts.wake_all(&self.table.records);
@@ -305,10 +311,9 @@ impl Registers {
         self.attempts.is_waiting() || self.undecided.iter(self.records(), &self.attempts).next().is_some()
     }
 
-    /// Queries, fences and inquiries are valid for one epoch, so a new epoch discards them.
+    /// Queries and fences are valid for one epoch, so a new epoch discards them.
     pub(crate) fn start_epoch(&mut self) {
         self.attempts.restart_all(&self.table.records);
-        self.attempts.end_term(&self.table.records);
         self.fences.clear();
     }
 

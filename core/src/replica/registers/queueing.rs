@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use super::attempt::{Attempt, Goal, Pending, Stage};
+use super::attempts::Attempts;
 use super::swap::Fate;
-use super::table::KeyRecord;
+use super::table::{KeyRecord, Records};
 use crate::replica::peers::Electorate;
-use crate::replica::queue::{KeyState, Place, Queues, Request, Standing, Wish};
+use crate::replica::queue::{KeyState, Occupancy, Place, Queues, Request, Standing, Wish};
 use crate::replica::runtime::{Context, Origin};
-use crate::types::{Entry, KeyVersion};
+use crate::types::{Entry, KeyId, KeyVersion};
 use crate::wire::SwapKind;
 
 /// How often an attempt that waits for an entry's end reads the key again, in case it has missed that end. It then
@@ -38,6 +39,21 @@ pub(super) fn review(
             cx.outbox.send(electorate.voter_links(), &news.about(record.id()));
         }
     }
+}
+
+/// The state of a key that has no attempt.
+pub(super) fn idle_state(
+    records: &Records,
+    attempts: &Attempts,
+    id: &KeyId,
+) -> Option<(KeyVersion, Occupancy)> {
+    let Some(slot) = records.find(id) else {
+        return Some((KeyVersion { generation: records.floor_of(id), revision: 0 }, Occupancy::Vacant));
+    };
+    let (version, entry) = records.state(slot);
+    let version = KeyVersion { generation: version.generation, revision: entry.map_or(0, Entry::revision) };
+    let occupancy = if entry.is_some() { Occupancy::Taken } else { Occupancy::Vacant };
+    attempts.get(slot).is_none().then_some((version, occupancy))
 }
 
 impl Request for Pending {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::types::{Entry, Generation, Lease, Seats, SwapId};
+use crate::types::{Entry, Epoch, Generation, Lease, Seats, SwapId};
 
 /// A client's write that has left this seat, and whose outcome is not known.
 #[derive(Clone, Debug, Hash)]
@@ -20,7 +20,7 @@ pub(super) enum Question {
     Receipt,
     /// Has a quorum accepted no end of the put's leases?
     Leases,
-    /// Are all seats still in this epoch, now that the put's latch has ended?
+    /// Does this seat know every compaction that may have ended the put's latch?
     Epoch,
 }
 
@@ -29,8 +29,8 @@ pub(super) struct Inquiry {
     pub(super) question: Question,
     pub(super) query: u64,
     pub(super) term: u64,
-    /// The generation that the last query named. A seat that is past it does not reply.
-    pub(super) asked_in: Generation,
+    /// What the last query named. A seat that is past either does not reply.
+    pub(super) asked_in: (Epoch, Generation),
     pub(super) repeat_at: Duration,
     pub(super) repeats: u8,
     pub(super) replied: Seats,

@@ -153,3 +153,27 @@ fn the_horizon_of_compacted_keys_does_not_hide_a_loss() {
     assert_eq!(world.outcome(late), Some(&Outcome::Forgotten {}));
     assert_unlearned_swap_loses(world);
 }
+
+#[test]
+fn a_put_whose_latch_a_compaction_has_ended_has_not_won() {
+    needs!(RetiredLatchesShowNoWin, |mut world| {
+        (world.settings.keep_names, world.settings.keep_names_for) = (10, Duration::from_secs(2));
+        let mut world = world.begin();
+        world.arrives = Some(|_, _, message| match message {
+            Message::Forward { register, .. } | Message::Prepare { register, .. } => register.id != key_at(1),
+            _ => true,
+        });
+        let name = |n: u32| RequestId([&b"pkv-issuer-1"[..], &n.to_be_bytes()].concat().try_into().unwrap());
+        let entry = Entry { request: name(2), leases: vec![Lease::own_latch(name(2))], ..erasable() };
+        let call = world.call(
+            3,
+            Op::Put { id: key_at(1), entry: entry.into_mutable(), within: None, turn: None },
+            None,
+        );
+        for n in [1, 2_000] {
+            assert!(world.wins(1, Op::End { lease: Lease::own_latch(name(n)) }));
+        }
+        world.pass(200);
+        world.outcome(call) == Some(&Outcome::Failed { error: Error::LeaseEnded })
+    });
+}
