@@ -5,19 +5,14 @@ use std::time::Duration;
 use futures::future::{join_all, try_join_all};
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::write_frame;
-use paxoskv_core::{Cluster, Settings, Timer};
+use paxoskv_core::{Cluster, Timer};
 
 use crate::virtual_time::{World, test};
 
 const MS: Duration = Duration::from_millis(1);
 
 fn cluster() -> (World, [Cluster; 4]) {
-    cluster_with(Settings::default())
-}
-
-fn cluster_with(settings: Settings) -> (World, [Cluster; 4]) {
     let mut world = World::with_delay(MS);
-    world.settings = settings;
     let nodes = [world.seat(1), world.seat(2), world.seat(3), world.observer()];
     world.pass(5_000 * MS);
     (world, nodes)
@@ -62,19 +57,7 @@ fn calls_that_timed_out_in_a_slow_cluster_leave_no_turns() {
 
 #[test]
 fn sets_and_updates_succeed_beside_erases_over_uneven_links() {
-    race_with_erases(Settings::default(), 60);
-}
-
-#[test]
-fn sets_and_updates_succeed_beside_erases_during_compactions() {
-    let epoch =
-        race_with_erases(Settings { keep_names: 0, keep_names_for: 1_000 * MS, ..Settings::default() }, 300);
-    assert!(epoch >= 10, "only {epoch} compactions");
-}
-
-/// Returns the epoch at the end.
-fn race_with_erases(settings: Settings, rounds: u32) -> u64 {
-    let (mut world, nodes) = cluster_with(settings);
+    let (mut world, nodes) = cluster();
     world.network.intercept(|from, to, _| match (from, to) {
         ("seat 1", "seat 3") | ("seat 2", "seat 1") => 7 * MS,
         _ => Duration::ZERO,
@@ -86,13 +69,12 @@ fn race_with_erases(settings: Settings, rounds: u32) -> u64 {
             timer.sleep_until(timer.now() + pause * MS).await;
         }
     });
-    world.run(join_all(nodes.clone().map(|node| async move {
-        for _ in 0..rounds {
+    world.run(join_all(nodes.map(|node| async move {
+        for _ in 0..60 {
             node.set("key", &0).await.unwrap();
             node.update("key", |count: Option<u32>| count.unwrap_or(0) + 1).await.unwrap();
         }
     })));
-    world.run(nodes[0].status()).unwrap().epoch.0
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use paxoskv_core::wire::{Message, Op, Outcome, write_frame};
-use paxoskv_core::{CallId, Entry, Error, Generation, Lease, Register, RequestId};
+use paxoskv_core::{CallId, Entry, Error, Generation, Lease, NextRoster, Register, RequestId};
 
 use super::{erasable, is_decision, retry, swap, version, with_key};
 use crate::rules::{needs, sent_by};
@@ -50,6 +50,23 @@ fn assert_unlearned_swap_loses(mut world: World) {
     world.arrives = Some(|_, _, message| !matches!(message, Message::Accepted { .. }));
     let call = world.call(1, swap(0, 1), None);
     world.arrives = None;
+    assert!(world.wins(2, end()));
+    assert!(is_told_of_loss(&world, call));
+}
+
+#[test]
+fn a_compaction_does_not_hide_a_loss() {
+    let mut world = with_key(World::default());
+    world.arrives = Some(|_, _, message| match message {
+        Message::Accept { register, .. } | Message::PrepareRevision { register, .. } => {
+            register.id != key_at(1)
+        }
+        _ => true,
+    });
+    let call = world.call(1, swap(0, 1), None);
+    let same_seats = NextRoster::resized(&world.status(2), 3);
+    assert!(world.change_roster(2, &same_seats));
+    assert_eq!(world.outcome(call), None);
     assert!(world.wins(2, end()));
     assert!(is_told_of_loss(&world, call));
 }
