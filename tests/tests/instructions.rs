@@ -21,8 +21,8 @@ const WORK: &str = "PAXOSKV_TEST_WORK";
 
 /// What is done, and how many instructions one of it may take in all three seats together. Where a change needs more with
 /// good reason, its commit raises the limit; where it needs far fewer, it lowers it.
-const LIMITS: [(&str, u64); 3] =
-    [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 25_000)];
+const LIMITS: [(&str, u64); 4] =
+    [("put", 84_000), ("put with a lease", 136_000), ("get of a leased key", 25_000), ("swap", 135_000)];
 
 /// So many at a time.
 const AT_A_TIME: u64 = 64;
@@ -55,6 +55,23 @@ fn hand_over(waiting: usize, times: u64) {
     }
 }
 
+/// An observer swaps each of its keys this many times.
+fn swap(times: u64) {
+    let (mut world, _seats) = three();
+    let (observer, value) = (world.observer(), [7_u8; 64].as_slice());
+    world.pass(Duration::from_secs(1));
+    let clients = (0..AT_A_TIME).map(|key| {
+        let observer = observer.clone();
+        async move {
+            let mut version = observer.set(&key, value).await.unwrap().version();
+            for _ in 0..times {
+                version = observer.swap(&key, version, value).await.unwrap().unwrap().version();
+            }
+        }
+    });
+    world.run(join_all(clients));
+}
+
 #[test]
 #[ignore = "it is run by the other tests, under valgrind"]
 fn work() {
@@ -63,6 +80,9 @@ fn work() {
     let times: u64 = times.parse().unwrap();
     if let Some(waiting) = what.strip_suffix(" waiting for a lock") {
         return hand_over(waiting.parse().unwrap(), times);
+    }
+    if what == "swap" {
+        return swap(times);
     }
     let (mut world, seats) = three();
     let session = world.run(seats[0].open_session().into_future()).unwrap();

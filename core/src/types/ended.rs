@@ -11,7 +11,7 @@ use super::{KeyId, Lease, SessionId, Value};
 use crate::codec::{Reader, decode, encode};
 
 /// The bucket that holds the pages, and the receipts of swaps.
-pub(super) const ENDED: &str = "$ended";
+pub(crate) const ENDED: &str = "$ended";
 
 /// The bits of a lease's number that give its index in a page.
 const BITS: u32 = 10;
@@ -39,8 +39,13 @@ pub(crate) fn page_of(lease: &Lease) -> (KeyId, usize) {
 
 /// The same on any level. The key is the page's first lease, with the level added to its number.
 pub(crate) fn page_on(level: u32, lease: &Lease) -> (KeyId, usize) {
-    let key = encode(&at(lease, BITS * (level + 1), level.into()));
-    (KeyId::join(ENDED, &key), (number(lease) >> (BITS * level)) as usize & LAST)
+    let (key, place) = page_key(level, lease);
+    (KeyId::join(ENDED, &key), place)
+}
+
+/// Like [`page_on`], but returns the key without its bucket.
+pub(crate) fn page_key(level: u32, lease: &Lease) -> (Vec<u8>, usize) {
+    (encode(&at(lease, BITS * (level + 1), level.into())), (number(lease) >> (BITS * level)) as usize & LAST)
 }
 
 /// Whether a key is in the bucket of pages. Its rows are never proposed: each store maintains its own.

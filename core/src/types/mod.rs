@@ -28,7 +28,9 @@ mod value;
 pub use ballot::{Ballot, Epoch, Generation, Opening, Round, Seat, Seats, quorum};
 pub use call::CallId;
 pub use counters::Counters;
-pub(crate) use ended::{Ended, NAMES_LAST, Span, first_perishable, is_page, page_of, page_on};
+pub(crate) use ended::{
+    ENDED, Ended, NAMES_LAST, Span, first_perishable, is_page, page_key, page_of, page_on,
+};
 pub use error::{Effect, Error};
 pub use health::{Comparison, Health};
 pub(crate) use horizon::Horizon;

@@ -18,6 +18,8 @@ const FRAME: usize = 64 << 10;
 const PIECE: usize = 1 << 20;
 /// How long a rewrite works between pauses.
 const STEP: Duration = Duration::from_millis(1);
+/// The number of bytes of changes after which a rewrite reads the clock.
+const CLOCK_EVERY: usize = 8 << 10;
 /// The longest pause of a rewrite.
 const MAX_REST: Duration = Duration::from_millis(50);
 
@@ -50,9 +52,28 @@ struct Pacer<'a> {
     progress: &'a Progress,
     /// The end of the last pause.
     since: Instant,
+    /// The bytes of changes since the clock was last read.
+    unclocked: usize,
 }
 
-impl Pacer<'_> {
+impl<'a> Pacer<'a> {
+    fn new(progress: &'a Progress) -> Self {
+        Self { progress, since: Instant::now(), unclocked: 0 }
+    }
+
+    /// Follows the work on one change, which usually takes less time than reading the clock.
+    fn count(&mut self, change: &Change<'_>) {
+        self.unclocked += match change {
+            Change::Put(key, value) => key.len() + value.len(),
+            Change::Remove(key) => key.len(),
+            Change::End { .. } => 0,
+        };
+        if self.unclocked >= CLOCK_EVERY {
+            self.unclocked = 0;
+            self.rest_if_due();
+        }
+    }
+
     fn rest_if_due(&mut self) {
         let worked = self.since.elapsed();
         if worked >= STEP && self.progress.may_rest() {
@@ -140,7 +161,7 @@ pub(super) fn replace(
 ) -> Result<u64, StorageError> {
     let length = write(disk, last_place(files)?, |snapshot| snapshot.add_all(records).map(|()| next))?;
     let progress = Progress { is_urgent: true.into(), ..Progress::default() };
-    remove_replaced(disk, files, &mut Pacer { progress: &progress, since: Instant::now() });
+    remove_replaced(disk, files, &mut Pacer::new(&progress));
     Ok(length)
 }
 
@@ -174,13 +195,13 @@ pub(super) fn rewrite(
     batches: Range<u64>,
     progress: &Progress,
 ) -> Result<u64, StorageError> {
-    let (mut changes, mut pacer) = (Tally::new(), Pacer { progress, since: Instant::now() });
+    let (mut changes, mut pacer) = (Tally::new(), Pacer::new(progress));
     let start = Extent { next: batches.start, ..Extent::default() };
     let indexed = read_log(disk, files, start, &mut |change| {
         if let Change::Put(key, _) | Change::Remove(key) = change {
             changes.add(key)?;
         }
-        pacer.rest_if_due();
+        pacer.count(&change);
         progress.check()
     })?;
     let length = write(disk, last_place(files)?, |snapshot| {
@@ -191,7 +212,7 @@ pub(super) fn rewrite(
                 _ => {}
             }
             progress.written.store(snapshot.written, Ordering::Relaxed);
-            pacer.rest_if_due();
+            pacer.count(&change);
             progress.check()
         };
         let base = read_base(disk, files, &mut |change| copy(change, &mut |key| !changes.contains(key)))?;

@@ -86,7 +86,9 @@ impl AcceptorHandler<'_> {
         }
         // So each chosen revision precedes the end of its entry. This seat has checked its own proposals in round 0, and
         // has to record that the round is used.
+        let flagged = !self.table.records.flagged(rules, &entry.leases).is_empty();
         if revision > 0
+            && flagged
             && (query.from.link.is_some() || ballot.round > Round(0))
             && (ballot.round == Round(0) || rules.no_votes_after_an_end())
             && record.held().generation() == generation
@@ -105,7 +107,6 @@ impl AcceptorHandler<'_> {
                 if revision == 0 || rules.revision_votes_are_undecided() {
                     self.undecided.add_new(self.cx, slot, revision, length);
                 }
-                let flagged = !self.table.records.flagged(rules, &leases).is_empty();
                 query.from.reply(self.cx, Message::Accepted { query: query.id, flagged });
                 if !leases.is_empty() {
                     self.cx.emit(Event::Accepted(leases));

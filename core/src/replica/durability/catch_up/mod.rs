@@ -5,8 +5,8 @@
 //! it in one case: a restarted home seat must catch up before it uses round 0 (`round_zero`). In all other cases a seat
 //! asks a quorum for what it has not learned.
 //!
-//! Numbers are announced once durable, and never reused. A busy seat also pulls after every 128 changes of its own, so
-//! that no long list delays its requests.
+//! Numbers are announced once durable, and never reused. A busy seat also pulls after every 1,024 changes of its own,
+//! so that no long list delays its requests.
 //!
 //! A key that changes moves to a later page, so a seat has caught up only at the end of the list. Pages wait for
 //! durability, or a crash could move a key back to a page already sent. They name keys in full, since a client could
@@ -23,11 +23,11 @@ use crate::types::{Register, StoreId};
 use crate::wire::{Claim, Decision, Message};
 
 /// A seat also pulls after this many changes of its own. The list of a whole ping interval would delay requests, and
-/// its keys would have left the CPU's cache.
-const PULL_EVERY: u64 = 128;
+/// its keys would have left the CPU's cache. A shorter one would name a busy key and its receipt for each swap.
+const PULL_EVERY: u64 = 1_024;
 
 /// How long a seat counts as under load after such a pull.
-const LOADED_FOR: Duration = Duration::from_millis(250);
+const LOADED_FOR: Duration = Duration::from_secs(2);
 
 /// See the [module](self).
 #[derive(Clone, Default)]

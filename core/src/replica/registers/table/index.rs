@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, Hasher};
 use hashbrown::{DefaultHashBuilder, HashTable};
 
 use crate::replica::runtime::Slot;
-use crate::types::KeyId;
+use crate::types::fnv_of;
 
 /// A hash table moves all its items when it grows, and the seat answers nothing meanwhile. So an index of this many
 /// keys is split into [`SHARDS`] tables, which grow one at a time.
@@ -34,15 +34,16 @@ impl Index {
         Self { shards: vec![HashTable::new()], hasher: IS_NATIVE.then(DefaultHashBuilder::default) }
     }
 
-    pub(super) fn hash(&self, id: &KeyId) -> u32 {
+    /// `id` has the [bytes](crate::types::KeyId::bytes) of a key.
+    pub(super) fn hash(&self, id: &[u8]) -> u32 {
         match &self.hasher {
             Some(builder) if IS_NATIVE => {
                 // `hash_one` would spend another round on a length prefix.
                 let mut hasher = builder.build_hasher();
-                hasher.write(id.bytes());
+                hasher.write(id);
                 hasher.finish() as u32
             }
-            _ => id.fnv() as u32,
+            _ => fnv_of(id) as u32,
         }
     }
 

@@ -26,10 +26,8 @@ impl Records {
 
     /// Whether a row is a plain receipt for the same swap as its lane's full receipt.
     pub(super) fn is_derived(&self, row: &KeyId, value: &Value) -> bool {
-        SwapId::of_row(row, value).is_some_and(|swap| {
-            let full = swap.row();
-            full != *row && self.last_winner(&full) == Some(swap)
-        })
+        Receipt::writer_of(value).is_none()
+            && SwapId::of_row(row, value).is_some_and(|swap| self.last_winner(&swap.row()) == Some(swap))
     }
 
     fn horizon_in(&self, row: &KeyId) -> Option<Horizon> {
@@ -75,6 +73,10 @@ impl Table {
 
     /// Merges another store's row, if it is a receipt or a horizon.
     pub(crate) fn merge_receipt(&mut self, cx: &Context, row: &KeyId, value: &Value) {
+        // Most receipts are known already, and need no decoding.
+        if Receipt::writer_of(value).is_some_and(|swap| self.records.last_winner(row) == Some(swap)) {
+            return;
+        }
         if let Some(receipt) = Receipt::of_row(row, value) {
             self.record_receipt(cx, &receipt);
         } else if let Some(swap) = SwapId::of_row(row, value) {

@@ -9,6 +9,7 @@ use super::marks::Marks;
 use super::order::Order;
 use super::size::Size;
 use super::slab::Slab;
+use crate::codec::encode;
 use crate::paxos::Acceptor;
 use crate::replica::runtime::{Slot, take_list};
 use crate::rules::Rules;
@@ -205,17 +206,22 @@ impl Records {
     }
 
     pub(crate) fn find(&self, id: &KeyId) -> Option<Slot> {
-        self.find_hashed(self.index.hash(id), id)
+        self.find_hashed(self.index.hash(id.bytes()), id.bytes())
     }
 
-    fn find_hashed(&self, hash: u32, id: &KeyId) -> Option<Slot> {
-        self.index.find(hash, |slot| self.id(slot) == Some(id))
+    /// Like [`by_id`](Self::by_id), without allocating an ID.
+    pub(super) fn by_parts(&self, bucket: &str, key: &[u8]) -> Option<&KeyRecord> {
+        self.get(KeyId::with_bytes(bucket, key, |id| self.find_hashed(self.index.hash(id), id))?)
+    }
+
+    fn find_hashed(&self, hash: u32, id: &[u8]) -> Option<Slot> {
+        self.index.find(hash, |slot| self.id(slot).is_some_and(|own| own.bytes() == id))
     }
 
     /// Returns a key's slot, and creates its record if there is none. The caller must [close](Self::close) it.
     pub(crate) fn open(&mut self, id: &KeyId) -> Slot {
-        let hash = self.index.hash(id);
-        self.find_hashed(hash, id)
+        let hash = self.index.hash(id.bytes());
+        self.find_hashed(hash, id.bytes())
             .inspect(|slot| self.move_to_floor(*slot))
             .unwrap_or_else(|| self.add(id, hash))
     }
@@ -256,7 +262,7 @@ impl Records {
             false => record.change == 0 && record.held.is_vacant_at(self.floor_of(&record.id)),
         };
         if is_implicit && let Some(record) = self.slots.remove(slot) {
-            self.index.remove(self.index.hash(&record.id), slot);
+            self.index.remove(self.index.hash(record.id.bytes()), slot);
             self.order.remove(&record.id, slot);
             self.size.replace(&record.id, record.size, 0);
             self.changes.remove(record.change, slot);
@@ -425,8 +431,9 @@ impl Records {
         rules: Rules,
         leases: impl IntoIterator<Item = &'a Lease>,
     ) -> Vec<Lease> {
-        let is_accepted =
-            |lease: &Lease| self.by_id(&lease.end()).is_some_and(|record| record.held.is_unlearned());
+        let is_accepted = |lease: &Lease| {
+            self.by_parts(ENDS, &encode(lease)).is_some_and(|record| record.held.is_unlearned())
+        };
         let is_receipt = |lease| SwapId::of_lease(lease).is_some_and(|swap| self.has_receipt(swap));
         let is_flagged = |lease: &&'a Lease| {
             self.has_ended(lease) || is_receipt(*lease) || rules.flag_when_accepted() && is_accepted(lease)

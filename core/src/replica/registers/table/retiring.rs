@@ -32,8 +32,8 @@ use super::records::{KeyRecord, Records};
 use crate::replica::runtime::{Context, Page};
 use crate::sorted::Gather;
 use crate::types::{
-    Bootstrap, Ended, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Retired, RetiringRoster, Roster,
-    Span, Value, page_of, page_on,
+    Bootstrap, ENDED, Ended, Entry, Epoch, Generation, KeyId, Lease, NextRoster, Retired, RetiringRoster,
+    Roster, Span, Value, page_key, page_of,
 };
 
 impl Records {
@@ -49,8 +49,9 @@ impl Records {
 
     fn has_bit_from(&self, level: u32, lease: &Lease) -> bool {
         (level..self.levels).any(|level| {
-            let (page, bit) = page_on(level, lease);
-            self.learned_once(&page).is_some_and(|entry| Ended::has(&entry.value, bit))
+            let (page, bit) = page_key(level, lease);
+            let page = self.by_parts(ENDED, &page).and_then(|record| record.held.learned(Generation(0)));
+            page.is_some_and(|entry| Ended::has(&entry.value, bit))
         })
     }
 
