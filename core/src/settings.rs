@@ -176,6 +176,12 @@ impl Settings {
         self.max_links.saturating_add(UNAUTHENTICATED)
     }
 
+    /// How long a seat still acknowledges heartbeats for an epoch that it has left. No voter of the next suspects an owner
+    /// before those have run out.
+    pub(crate) fn overlap(&self) -> Duration {
+        self.session_grace.saturating_sub(self.suspend_after)
+    }
+
     /// How often a seat checks for expired leases.
     pub(crate) fn look_every(&self) -> Duration {
         (self.session_grace / 4).clamp(Duration::from_millis(20), Duration::from_millis(250))

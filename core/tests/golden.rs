@@ -349,10 +349,13 @@ fn listing_messages() -> Vec<(&'static str, Message)> {
     let synced = Incarnation { node: NodeId([1; 16]), boot: 2 };
     let (bucket, after) = (Bucket::default(), Some(register().id.to_key()));
     let op = Op::List { bucket, prefix: "l".into(), after, synced: Some(synced), waits: true };
+    let (first, last) = (Key::new(&1).unwrap(), Key::new(&2).unwrap());
+    let range = Op::Range { bucket: Bucket::default(), first, last, syncs: true };
     let outcome = Outcome::List { items: Vec::new(), more: false, synced };
     let items = vec![paxoskv_core::wire::Reported { register: register(), revision: 5 }];
     vec![
         ("request list", Message::Request { number: 1, op, patience: None }),
+        ("request range", Message::Request { number: 1, op: range, patience: None }),
         ("response list", Message::Response { number: 1, outcome }),
         ("ask report", Message::AskReport { query, after: 7 }),
         ("report", Message::Report { query, epoch: Epoch(2), items, ended: Vec::new() }),

@@ -58,8 +58,16 @@ super::group::group! { $ epochs:
     backups_omit_later_changes: BackupsOmitLaterChanges,
     /// TTL sessions are renewed during a pause.
     renewals_pass_pauses: RenewalsPassPauses,
-    /// Seats keep acknowledging heartbeats while the epoch changes, if the stores stay the same.
+    /// Seats keep acknowledging heartbeats while the epoch changes.
     heartbeats_bridge_epochs: HeartbeatsBridgeEpochs,
+    /// If the stores change, a seat acknowledges heartbeats for its old epoch only briefly.
+    ///
+    /// Counterexample: it and the removed store keep an owner's lock alive, while the other two seats end its session.
+    overlaps_are_brief: OverlapsAreBrief,
+    /// Sealed seats that acknowledge a heartbeat for the next epoch must meet every quorum of the old one too.
+    ///
+    /// Counterexample: five seats shrink to three. Two are sealed, and the three others end the session.
+    sealed_seats_need_both_quorums: SealedSeatsNeedBothQuorums,
     /// A floor needs a frozen quorum, or other seats could choose an entry that it voids.
     compaction_needs_quorum: CompactionNeedsQuorum,
     /// A frozen seat does not adopt a roster that too few stores are left for.

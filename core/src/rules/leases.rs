@@ -135,6 +135,8 @@ super::group::group! { $ leases:
     shared_renewals_keep_a_margin: SharedRenewalsKeepAMargin,
     /// A node renews a waiting client's session only while that holds nothing. The client may be frozen.
     holders_renew_themselves: HoldersRenewThemselves,
+    /// A named request is granted only with a renewal, because its client relies on it for a TTL from when it was sent.
+    named_requests_renew: NamedRequestsRenew,
     /// A TTL session that the cluster does not have, as after a restore, gets no keys and no state that can be renewed.
     unknown_sessions_are_gone: UnknownSessionsAreGone,
     /// No claim is attached to a session that has been suspended. An old proposal to end it could win at any time.

@@ -20,7 +20,7 @@ const BITS: u32 = 10;
 const LAST: usize = (1 << BITS) - 1;
 
 /// The start of every *perishable* name: one whose lease a compaction may end if no entry has it.
-const PERISHABLE: [u8; 3] = *b"pkv";
+pub(super) const PERISHABLE: [u8; 3] = *b"pkv";
 
 /// The shortest time for which a perishable name can wait for its first entry.
 pub(crate) const NAMES_LAST: Duration = Duration::from_secs(60);

@@ -1,6 +1,7 @@
 //! The basic data types: keys, entries, leases, ballots and rosters. They depend on no higher layer.
 
 mod ballot;
+mod barrier;
 mod call;
 mod counters;
 mod ended;
@@ -13,6 +14,7 @@ mod key;
 mod key_bytes;
 mod lease;
 mod limits;
+mod numbered;
 mod receipt;
 mod retired;
 mod revision;
@@ -26,6 +28,7 @@ mod ttl;
 mod value;
 
 pub use ballot::{Ballot, Epoch, Generation, Opening, Round, Seat, Seats, quorum};
+pub(crate) use barrier::{BARRIER_OPEN, BARRIERS};
 pub use call::CallId;
 pub use counters::Counters;
 pub(crate) use ended::{
@@ -40,6 +43,7 @@ pub(crate) use key::{CLAIMS, SESSIONS, fnv_of};
 pub(crate) use lease::{ENDS, each_once};
 pub use lease::{Lease, SessionId};
 pub use limits::{Capacity, Finding, Limits, Severity};
+pub use numbered::RequestNumber;
 pub(crate) use receipt::Receipt;
 pub use receipt::SwapId;
 pub(crate) use retired::Retired;

@@ -186,6 +186,18 @@ pub enum Op {
         /// Whether a seat without a quorum waits for one. Otherwise it soon fails, as if it had timed out.
         waits: bool,
     },
+    /// Lists the keys from `first` to `last`, with the outcome of [`Keys`](Self::Keys) or [`List`](Self::List). Since
+    /// version 10.
+    Range {
+        /// The bucket.
+        bucket: Bucket,
+        /// The lowest key.
+        first: Key,
+        /// The highest key.
+        last: Key,
+        /// Whether the seat first syncs with a quorum.
+        syncs: bool,
+    },
 }
 
 /// Where a waiting put joins the queue.
@@ -281,6 +293,7 @@ wire_enum!(Op, "an operation" {
     171 => Combine {},
     172 => Set { id, expected, value, request, is_retry, skipped, spare },
     200 => List { bucket, prefix, after, synced, waits },
+    201 => Range { bucket, first, last, syncs },
     210 => StoreStatus { within, is_recovering },
 } written_as {
     Self::Report { report } => Self::Peek { id: report.key() },

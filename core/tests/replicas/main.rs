@@ -32,6 +32,7 @@ mod late_events;
 mod learning;
 mod listings;
 mod node;
+mod overlaps;
 mod progress;
 mod quota;
 mod replacing;

@@ -14,6 +14,13 @@ pub(super) fn messages() -> impl Strategy<Value = Message> {
     let reported = (register(), number()).prop_map(|(register, revision)| Reported { register, revision });
     let list = (bucket(), text(), option::of(key()), option::of(incarnation()), any::<bool>())
         .prop_map(|(bucket, prefix, after, synced, waits)| Op::List { bucket, prefix, after, synced, waits });
+    let range = (bucket(), key(), key(), any::<bool>()).prop_map(|(bucket, first, last, syncs)| Op::Range {
+        bucket,
+        first,
+        last,
+        syncs,
+    });
+    let list = prop_oneof![list, range];
     let page = (vec(listed(), 0..4), any::<bool>(), incarnation())
         .prop_map(|(items, more, synced)| Outcome::List { items, more, synced });
     prop_oneof![

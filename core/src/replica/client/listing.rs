@@ -1,5 +1,6 @@
 //! Reads that one seat answers from what it has learned, without a quorum.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::codec::Reader;
@@ -22,6 +23,8 @@ const SEEK_AFTER: usize = 512;
 pub(super) struct Listing {
     /// The last key that was visited.
     pub(super) after: Option<Key>,
+    /// The only keys to visit, if not the whole bucket.
+    pub(super) range: Option<Box<RangeInclusive<Key>>>,
     pub(super) items: Vec<Listed>,
     pub(super) freshness: Freshness,
 }
@@ -64,12 +67,16 @@ pub(super) fn list(
     records: &Records,
     bucket: &Bucket,
     prefix: &str,
-    Listing { after, items, .. }: &mut Listing,
+    Listing { after, range, items, .. }: &mut Listing,
     visits: &mut usize,
 ) -> Option<bool> {
     let first = after.take();
     let first = first.as_ref().map_or(&[][..], Key::cbor);
-    for (id, slot) in candidates(records, bucket, prefix, first) {
+    let start = range.as_ref().map_or(first, |range| first.max(range.start().cbor()));
+    for (id, slot) in candidates(records, bucket, prefix, start) {
+        if range.as_ref().is_some_and(|range| id.key() > range.end().cbor()) {
+            break;
+        }
         *visits += 1;
         if id.key() != first
             && has_prefix(id.key(), prefix)

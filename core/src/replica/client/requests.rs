@@ -233,6 +233,9 @@ impl Requests {
             Op::List { bucket, prefix, after, synced, waits } => {
                 Ok(Action::Walk(bucket, prefix, Start::List { after, synced, waits }))
             }
+            Op::Range { bucket, first, last, syncs } => {
+                Ok(Action::Walk(bucket, String::new(), Start::Range { keys: first..=last, syncs }))
+            }
             Op::Attached { session, after } => Ok(Action::Scan(session, after)),
             Op::Names { count } => Err(Box::new(self.issue_names(cx, count))),
             Op::Clock {} => Ok(Action::Clock),

@@ -54,7 +54,7 @@ pub(super) fn waits_by_design(op: &Op) -> bool {
 
 /// Whether the release of the seat on `link` has the operation.
 pub(super) fn can_execute(cx: &Context, link: LinkId, op: &Op) -> bool {
-    !matches!(op, Op::List { .. }) || !cx.of_version_9.contains(&link)
+    !matches!(op, Op::List { .. } | Op::Range { .. }) || !cx.of_version_9.contains(&link)
 }
 
 /// Whether an operation writes a mutable key, or a tombstone.
@@ -181,7 +181,7 @@ pub(super) fn is_hedgeable(cx: &Context, op: &Op, since: Duration) -> bool {
     match op {
         op if value_length(op) > FRAME => is_recent(),
         Op::Put { turn: Some(_), .. } => is_recent() || !cx.rules.waiters_keep_their_place(),
-        Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } => true,
+        Op::Attached { .. } | Op::Names { .. } | Op::Combine {} | Op::List { .. } | Op::Range { .. } => true,
         op => matches!(
             op,
             Op::Put { .. }

@@ -6,6 +6,7 @@
 //! page, so the observer lists again elsewhere only if the seat is cut off or slow.
 
 use std::mem::take;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::listing::{self, Freshness, Listing, MAX_PAGE_KEYS, MAX_VISITS, has_prefix};
@@ -44,6 +45,10 @@ pub(super) enum Start {
         after: Option<Key>,
         synced: Option<Incarnation>,
         waits: bool,
+    },
+    Range {
+        keys: RangeInclusive<Key>,
+        syncs: bool,
     },
     Changes(Option<Cursor>),
 }
@@ -102,8 +107,11 @@ impl Walks {
         start: Start,
     ) {
         let first = first_cursor(cx, registers, false);
+        let range = if let Start::Range { keys, .. } = &start { Some(Box::new(keys.clone())) } else { None };
         let listing =
-            |after, freshness| (Stage::Keys(Listing { after, items: Vec::new(), freshness }), first);
+            |after, freshness| (Stage::Keys(Listing { after, range, items: Vec::new(), freshness }), first);
+        let mut syncing =
+            |waits| Freshness::Syncing { request: self.syncs.request(cx), waits, since: cx.now };
         let (stage, cursor) = match start {
             Start::Keys(after) => listing(after, Freshness::Local),
             Start::List { after, synced: Some(process), .. }
@@ -111,9 +119,8 @@ impl Walks {
             {
                 listing(after, Freshness::Synced)
             }
-            Start::List { after, waits, .. } => {
-                listing(after, Freshness::Syncing { request: self.syncs.request(cx), waits, since: cx.now })
-            }
+            Start::List { after, waits, .. } => listing(after, syncing(waits)),
+            Start::Range { syncs, .. } => listing(None, if syncs { syncing(true) } else { Freshness::Local }),
             Start::Changes(None) => (Stage::Replying, first),
             // Compaction may have deleted the rest of a listing since its last page.
             Start::Changes(Some(cursor)) if cursor.number < registers.sweep.deleted_upto() => {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::replica::Replica;
 use crate::replica::liveness::extension;
+use crate::replica::peers::Overlap;
 use crate::replica::reconfig::bootstrap;
 use crate::replica::registers::Goal;
 use crate::replica::runtime::{Event, FIRST_ECHO, Origin, Output, Sender, Slot};
@@ -57,6 +58,7 @@ impl Replica {
                 self.update_probed_seats();
                 self.review_quotas();
                 self.propose_seats();
+                self.registers.repeat_places(&mut self.cx, self.peers.electorate());
                 self.remote.ask_seats(&mut self.cx, self.peers.electorate());
             }
             Event::Refused(error) => self.handle_refused(&error),
@@ -108,6 +110,12 @@ impl Replica {
         let (cx, membership, table) = (&mut self.cx, &mut self.membership, &mut self.registers.table);
         let before = membership.epoch();
         if bootstrap::apply_decision(cx, membership, &self.peers, table, &register, &entry) {
+            let electorate = self.peers.electorate();
+            if membership.epoch() != before && electorate.may_vote() && !membership.bridges_epochs() {
+                let (until, last_change) = (cx.after(cx.settings.overlap()), table.journal.last_change());
+                membership.overlap =
+                    Some(Overlap { epoch: before, quorum: electorate.quorum(), until, last_change });
+            }
             table.records.resize(membership.seats());
             self.peers.review(cx, membership);
             self.registers.wake_all();
@@ -149,7 +157,8 @@ impl Replica {
     pub(super) fn start_voting(&mut self) {
         let (cx, membership) = (&mut self.cx, &mut self.membership);
         self.transfer.adopt_revisions(cx, &mut self.registers);
-        if !membership.keeps_its_quorums() {
+        let has_other_stores = !membership.keeps_its_quorums();
+        if has_other_stores {
             self.detector.inherit_extensions(cx, self.registers.records());
         }
         membership.start_voting();
@@ -157,6 +166,9 @@ impl Replica {
         self.registers.table.raise_floor(cx.rules, membership.roster().floor);
         if cx.rules.grace_from_take_over() {
             self.detector.restart_grace(cx);
+            if has_other_stores {
+                self.detector.outwait_overlap(cx);
+            }
         }
         self.peers.review(cx, membership);
         self.registers.wake_all();
@@ -202,6 +214,7 @@ impl Replica {
         self.requests.drop_observer(cx, &mut self.registers, &mut self.watches, link);
         self.remote.ask_elsewhere(cx, electorate, link);
         self.mailboxes.link_lost(cx, link);
+        self.sessions.link_lost(link);
         self.catch_up.link_lost(link, hello.and_then(|hello| hello.claim).map(|claim| claim.store));
         self.transfer.link_lost(link);
         self.snapshots.forget(link);

@@ -108,6 +108,7 @@ impl Replica {
         self.detector.prune(cx, &self.registers);
         self.expiry.prune(&self.registers);
         self.registers.expire_places(cx, self.peers.electorate());
+        self.registers.relay_ends(cx, self.peers.electorate());
         self.remote.leave_stranded(cx, self.peers.electorate());
         self.requests.scans.tick(cx, self.peers.electorate());
         self.watches.walks.tick(cx);

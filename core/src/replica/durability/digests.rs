@@ -11,7 +11,7 @@
 //!
 //! A busy key moves beyond the changes that were pulled. But if it stays different, one seat's row stands still, and
 //! both directions are compared. Ended entries are skipped, and so are the records that each store drops in its own
-//! time: ended leases, receipts, intents and the states of TTL sessions.
+//! time: ended leases, receipts, intents, barriers' slots and the states of TTL sessions.
 //!
 //! Entries are read from disk only at a start. So a pass begins when either seat starts, and then follows the changes.
 //! It repeats every minute while keys differ. `paxoskv check` restarts the passes, and reads their results, through
@@ -185,7 +185,7 @@ impl Pass {
 
 /// Other rows are local to a store, or are dropped by each store in its own time.
 fn is_compared(id: &KeyId) -> bool {
-    !id.is_system() || id.is_library() && id.own_lease().is_none() || Bootstrap::decides_seats(id)
+    !id.is_system() || id.is_library() && !id.can_be_obsolete() || Bootstrap::decides_seats(id)
 }
 
 fn digest(register: Register, entry: &Entry) -> Digest {

@@ -24,7 +24,7 @@ use crate::codec::{decode, encode};
 use crate::replica::peers::Electorate;
 use crate::replica::registers::{Goal, Records, Registers};
 use crate::replica::runtime::{Context, Origin};
-use crate::settings::{Settings, millis};
+use crate::settings::Settings;
 use crate::types::{Bucket, Entry, Incarnation, Key, KeyId, Lease, SessionId};
 use crate::wire::Terms;
 
@@ -109,8 +109,9 @@ impl Episode {
     }
 
     /// Whether this store has learned the episode's entry. That of an earlier episode may end at any time.
-    fn is_decided(self, cx: &Context, records: &Records, incarnation: Incarnation) -> bool {
-        let held = records.by_id(&self.key(incarnation)).map(|record| record.held());
+    fn is_decided(self, cx: &Context, records: &Records, incarnation: Incarnation, by_change: u64) -> bool {
+        let record = records.by_id(&self.key(incarnation)).filter(|record| record.last_change() <= by_change);
+        let held = record.map(|record| record.held());
         held.and_then(|held| held.learned(held.generation())).is_some_and(|entry| {
             entry.leases == self.lease(incarnation).as_slice() || !cx.rules.grants_match_the_episode()
         })
@@ -139,9 +140,7 @@ pub(crate) struct Granted {
 impl Granted {
     /// The terms of each acknowledgement to send.
     pub(crate) fn terms(self, cx: &Context, electorate: &Electorate) -> impl Iterator<Item = Terms> + use<> {
-        let suspend_after = millis(cx.settings.suspend_after.saturating_add(self.extension));
-        let quorum = electorate.quorum() as u64;
-        electorate.session_epochs().map(move |epoch| Terms { epoch, quorum, suspend_after })
+        electorate.session_terms(cx, self.extension)
     }
 }
 
@@ -154,9 +153,11 @@ pub(crate) fn grant(
     number: u64,
 ) -> Granted {
     let (asked, mut level) = (Episode::of_heartbeat(number), Level::NONE);
-    if asked.level > Level::NONE && is_enabled(cx) && electorate.hears_sessions() {
+    if asked.level > Level::NONE && is_enabled(cx) && electorate.hears_sessions(cx) {
         let permanent = Level::MAX.and_lower().rev().map(|level| Episode { level, number: 0 });
-        let is_decided = |episode: &Episode| episode.is_decided(cx, registers.records(), incarnation);
+        let by_change = electorate.overlap(cx).map_or(u64::MAX, |overlap| overlap.last_change);
+        let is_decided =
+            |episode: &Episode| episode.is_decided(cx, registers.records(), incarnation, by_change);
         if let Some(decided) = std::iter::once(asked).chain(permanent).find(is_decided) {
             // The acknowledgement waits for this write.
             registers.table.write_now(&decided.key(incarnation));

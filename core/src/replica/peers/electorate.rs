@@ -3,6 +3,8 @@
 //! The electorate is derived from the links and the roster, and is rebuilt whenever either changes. A component that
 //! needs to know whom to query, or how many replies are enough, borrows only this.
 
+use std::time::Duration;
+
 use crate::rules::Rules;
 use crate::settings::millis;
 use crate::sorted::Gather;
@@ -10,7 +12,7 @@ use crate::transport::LinkId;
 use crate::types::{Bootstrap, Epoch, Error, KeyId, Seat, home_of};
 use crate::wire::Terms;
 
-use super::membership::Membership;
+use super::membership::{Membership, Overlap};
 use crate::replica::runtime::{Context, Identity};
 
 #[derive(Clone, Debug, Default)]
@@ -21,8 +23,9 @@ pub(crate) struct Electorate {
     may_bootstrap: bool,
     is_cluster_id_durable: bool,
     epoch: Epoch,
-    /// The previous epoch, while this seat acknowledges heartbeats for that too.
-    bridged: Option<Epoch>,
+    /// How many acknowledgements of heartbeats in this epoch an owner needs, if this seat gives any.
+    session_quorum: Option<usize>,
+    overlap: Option<Overlap>,
     seats: u8,
     quorum: usize,
     up: usize,
@@ -53,8 +56,18 @@ impl Electorate {
             Some(_) => voters.len() + usize::from(may_vote || membership.is_member(me)),
         };
         let quorum = if rules.quorum_of_size() { membership.roster().quorum() } else { up / 2 + 1 };
-        let bridges =
-            membership.bridges_epochs() && membership.is_member(me) && rules.heartbeats_bridge_epochs();
+        let (session_quorum, overlap) = if membership.bridges_epochs() && membership.is_member(me) {
+            // The quorums stay the same, so there is no limit.
+            let (epoch, until) = (membership.epoch().before(), Duration::MAX);
+            (Some(quorum), Some(Overlap { epoch, quorum, until, last_change: u64::MAX }))
+        } else {
+            let joint = membership.joint_quorum(me);
+            (
+                joint.map(|joint| if rules.sealed_seats_need_both_quorums() { joint } else { quorum }),
+                membership.overlap,
+            )
+        };
+        let bridges = rules.heartbeats_bridge_epochs();
         Self {
             own: me.seat,
             may_vote,
@@ -62,7 +75,8 @@ impl Electorate {
             may_bootstrap: membership.may_bootstrap(),
             is_cluster_id_durable: membership.durable_cluster_id().is_some(),
             epoch: membership.epoch(),
-            bridged: bridges.then(|| membership.epoch().before()),
+            session_quorum: if may_vote { Some(quorum) } else { session_quorum.filter(|_| bridges) },
+            overlap: overlap.filter(|_| bridges),
             seats: membership.seats(),
             quorum,
             up,
@@ -108,14 +122,27 @@ impl Electorate {
         Terms { epoch: self.epoch, quorum: self.quorum as u64, suspend_after }
     }
 
-    /// Whether this seat acknowledges heartbeats. It does even while it is sealed, if the stores stay the same.
-    pub(crate) fn hears_sessions(&self) -> bool {
-        self.may_vote || self.bridged.is_some()
+    /// Whether this seat acknowledges heartbeats. A sealed one can too
+    /// (`docs/internals/protocol.md#heartbeats-between-epochs`).
+    pub(crate) fn hears_sessions(&self, cx: &Context) -> bool {
+        self.session_quorum.is_some() || self.overlap(cx).is_some()
     }
 
-    /// The epochs for which it acknowledges them, in order.
-    pub(crate) fn session_epochs(&self) -> impl Iterator<Item = Epoch> + use<> {
-        self.bridged.into_iter().chain(self.hears_sessions().then_some(self.epoch))
+    /// The previous epoch, while this seat acknowledges heartbeats for that too.
+    pub(crate) fn overlap(&self, cx: &Context) -> Option<Overlap> {
+        self.overlap.filter(|overlap| cx.now < overlap.until || !cx.rules.overlaps_are_brief())
+    }
+
+    /// The terms of each acknowledgement of one heartbeat, in the order of their epochs.
+    pub(crate) fn session_terms(
+        &self,
+        cx: &Context,
+        extension: Duration,
+    ) -> impl Iterator<Item = Terms> + use<> {
+        let suspend_after = millis(cx.settings.suspend_after.saturating_add(extension));
+        let earlier = self.overlap(cx).map(|overlap| (overlap.epoch, overlap.quorum));
+        let epochs = earlier.into_iter().chain(self.session_quorum.map(|quorum| (self.epoch, quorum)));
+        epochs.map(move |(epoch, quorum)| Terms { epoch, quorum: quorum as u64, suspend_after })
     }
 
     /// All seats of the cluster.
@@ -207,7 +234,8 @@ impl Electorate {
             may_bootstrap: false,
             is_cluster_id_durable: true,
             epoch: Epoch(0),
-            bridged: None,
+            session_quorum: Some(2),
+            overlap: None,
             seats: 3,
             quorum: 2,
             up: 3,

@@ -2,6 +2,8 @@
 //!
 //! `reconfig::bootstrap` decides the first roster. `reconfig::transfer` prepares a store to vote under a new one.
 
+use std::time::Duration;
+
 use crate::rules::Rules;
 use crate::types::{
     Bootstrap, ClusterId, Entry, Epoch, Error, Generation, NextRoster, Register, RetiringRoster, Roster,
@@ -22,6 +24,16 @@ enum Durability {
     Durable,
 }
 
+/// The short time after its seal in which a store still acknowledges heartbeats for the epoch in which it has voted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Overlap {
+    pub(crate) epoch: Epoch,
+    pub(crate) quorum: usize,
+    pub(crate) until: Duration,
+    /// The store's last change before its seal. Later voters may not inherit an extension that it learns afterwards.
+    pub(crate) last_change: u64,
+}
+
 #[derive(Clone)]
 pub(crate) struct Membership {
     /// The cluster's name. An observer may not know it yet.
@@ -39,6 +51,7 @@ pub(crate) struct Membership {
     /// The last epoch in which this store could vote.
     voted_in: Epoch,
     durability: Durability,
+    pub(crate) overlap: Option<Overlap>,
 }
 
 impl Membership {
@@ -52,6 +65,7 @@ impl Membership {
             previous: None,
             voted_in: Epoch(0),
             durability: Durability::Durable,
+            overlap: None,
         }
     }
 
@@ -106,6 +120,14 @@ impl Membership {
             let is_full = Seat::all(self.seats()).all(|seat| previous.holder(seat).is_some());
             previous.epoch <= self.voted_in && (is_full || self.roster.floor > previous.floor)
         })
+    }
+
+    /// For a sealed store that is in both rosters: how many such stores meet every quorum of either.
+    pub(crate) fn joint_quorum(&self, me: &Identity) -> Option<usize> {
+        let previous = self.previous.as_ref().filter(|previous| {
+            self.is_member(me) && me.seat.is_some_and(|seat| previous.holder(seat) == Some(me.store))
+        })?;
+        Some(self.roster.quorum().max(usize::from(previous.cluster_size) + 1 - previous.quorum()))
     }
 
     /// Unseals this store, so that it votes under the latest roster.

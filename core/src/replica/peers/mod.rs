@@ -22,7 +22,7 @@ use crate::sorted::{Gather, Map};
 use crate::transport::{CloseReason, LinkId};
 use crate::types::{Bootstrap, Incarnation, KeyId, Seat};
 use crate::wire::{Claim, Hello, Message, OLDEST_PROTOCOL, PROTOCOL};
-pub(crate) use membership::Membership;
+pub(crate) use membership::{Membership, Overlap};
 
 use addresses::Addresses;
 pub(crate) use addresses::SeatAddresses;

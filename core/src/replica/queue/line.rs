@@ -79,6 +79,14 @@ impl Line {
         self.turn.is_some()
     }
 
+    /// The place that the other seats were last told of.
+    pub(crate) fn announcement(&self, cx: &Context) -> Option<Announcement> {
+        match *self.announced.as_deref()? {
+            Announced::Waiting(arrival, _) => Some(Announcement::Waiting(Some(arrival))),
+            Announced::Swap(place) => place.reservation(cx).map(Announcement::Swap),
+        }
+    }
+
     /// Ends the turn of a request that was cancelled before its answer.
     pub(crate) fn cancel(&mut self, origin: Origin) {
         self.turn.take_if(|turn| turn.origin == origin);
@@ -346,11 +354,8 @@ impl Line {
             (Some(Announced::Swap(before)), _) => before.reservation(cx).map(Reservation::withdrawn),
             _ => None,
         };
-        let news = match oldest {
-            Some(Announced::Waiting(arrival, _)) => Some(Announcement::Waiting(Some(arrival))),
-            Some(Announced::Swap(place)) => place.reservation(cx).map(Announcement::Swap),
-            None => withdrawal.is_none().then_some(Announcement::Waiting(None)),
-        };
+        let is_last = oldest.is_none() && withdrawal.is_none();
+        let news = if is_last { Some(Announcement::Waiting(None)) } else { self.announcement(cx) };
         [withdrawal.map(Announcement::Swap), news]
     }
 }

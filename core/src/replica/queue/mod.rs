@@ -21,6 +21,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::runtime::{Context, Origin};
+use crate::transport::LinkId;
 use crate::types::{Entry, KeyId, KeyVersion, RequestId, SwapId};
 use crate::wire::{Arrival, SwapKind, Turn};
 
@@ -36,6 +37,8 @@ const SLACK: Duration = Duration::from_millis(20);
 pub(crate) struct Queues {
     pub(crate) rivals: Rivals,
     losses: Losses,
+    /// The seats that have been told of this seat's places.
+    pub(crate) told: Vec<LinkId>,
 }
 
 /// What this seat knows of a key.

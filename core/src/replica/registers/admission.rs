@@ -45,7 +45,10 @@ pub(super) fn judge(size: &Size, record: &KeyRecord, entry: &Entry) -> Verdict {
     let (id, after, eighth) = (record.id(), row_size(record.id(), Some(entry)), size.quota / 8);
     // Lease ends, rosters and renewals always pass, and locks work in a store that keys have filled.
     let is_exempt = match is_recipe(id) {
-        true => id.is_in(SESSIONS) && entry.revision() > 0 || after <= SMALL && size.recipes < eighth,
+        true => {
+            id.is_in(SESSIONS) && entry.revision() > 0
+                || after <= SMALL && size.recipes_like(id, entry) < eighth
+        }
         false => id.is_system(),
     };
     match u64::from(after.saturating_sub(record.size())) {

@@ -66,7 +66,7 @@ impl Attempts {
     }
 
     /// The same in listing order, so that behaviour does not depend on which slots the keys happen to have.
-    fn sorted_slots(&self, records: &Records) -> Vec<Slot> {
+    pub(super) fn sorted_slots(&self, records: &Records) -> Vec<Slot> {
         let mut all = self.slots.clone();
         sort_by(&mut all, |one, other| records.id(*one).cmp(&records.id(*other)));
         all

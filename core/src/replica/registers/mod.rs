@@ -56,7 +56,7 @@ use super::queue::Queues;
 use super::runtime::{Context, Origin, Slot};
 use crate::paxos::Acceptor;
 use crate::rules::Rules;
-use crate::sorted::sort_by;
+use crate::sorted::{Gather, sort_by};
 use crate::transport::LinkId;
 use crate::types::{Entry, Error, Generation, KeyId, KeyVersion, Lease, Register, Seat, Value};
 use crate::wire::{Announcement, Message};
@@ -78,7 +78,7 @@ pub(crate) use table::{Cut, Journal, Records, Row, Table, Writes, last_change_ke
 pub(crate) use tally::Vote;
 use undecided::UndecidedVotes;
 
-/// The most deadlines whose ends a seat proposes at a time.
+/// The most deadlines whose ends a seat proposes at a time, and the most ends that it relays.
 const MAX_ENDING: usize = 512;
 
 /// See the [module](self).
@@ -262,6 +262,37 @@ impl Registers {
         }
         if let Some(slot) = self.records().find(id) {
             self.attempts.wake_if_yielding(slot);
+        }
+    }
+
+    /// Tells the seats that have just been linked of this seat's places, so that their requests do not overtake those.
+    pub(crate) fn repeat_places(&mut self, cx: &mut Context, electorate: &Electorate) {
+        let told = std::mem::replace(&mut self.queues.told, electorate.voter_links().to_vec());
+        let links = self.queues.told.iter().copied().filter(|link| !told.contains(link)).gather();
+        if links.is_empty() {
+            return;
+        }
+        for slot in self.attempts.sorted_slots(self.records()) {
+            let news = self.attempts.get(slot).and_then(|attempt| attempt.line.announcement(cx));
+            if let Some((news, id)) = news.zip(self.records().id(slot)) {
+                cx.outbox.send(&links, &news.about(id));
+            }
+        }
+    }
+
+    /// Without a quorum, forwards the ends of leases to the linked seats. Those relay this node's heartbeats, and so
+    /// would keep its released locks alive. Call this periodically.
+    pub(crate) fn relay_ends(&self, cx: &mut Context, electorate: &Electorate) {
+        if electorate.has_quorum() || electorate.voters().is_empty() {
+            return;
+        }
+        let is_ending =
+            |attempt: &Attempt| attempt.pending.iter().any(|own| matches!(own.goal, Goal::End(_)));
+        let slots = self.attempts.sorted_slots(self.records()).into_iter();
+        let ends = slots.filter(|slot| self.attempts.get(*slot).is_some_and(is_ending));
+        for id in ends.filter_map(|slot| self.records().id(slot)).take(MAX_ENDING) {
+            let register = Register { id: id.clone(), generation: Generation(0) };
+            cx.outbox.send(electorate.voter_links(), &Message::Forward { register, entry: Entry::of_end() });
         }
     }
 

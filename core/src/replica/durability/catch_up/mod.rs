@@ -292,7 +292,7 @@ pub(crate) fn handle_fetch(cx: &mut Context, records: &Records, link: LinkId, wa
         } else if let Some(entry) = slot.and_then(|slot| records.learned(slot, register.generation)).cloned()
         {
             cx.outbox.send(&[link], &Message::Chosen { register, entry });
-        } else if register.id.own_lease().is_some_and(|lease| records.has_ended(&lease)) {
+        } else if records.is_obsolete(&register.id) {
             // The row has expired since it was listed.
             cx.outbox.send(&[link], &Message::Stale { generation: register.generation.next(), register });
         }

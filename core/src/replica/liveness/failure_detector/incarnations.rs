@@ -51,6 +51,10 @@ impl Incarnations {
         }
     }
 
+    pub(super) fn delay_grace(&mut self, delay: Duration) {
+        self.counting_since = self.counting_since.saturating_add(delay);
+    }
+
     pub(super) fn record_resumed(&mut self, cx: &Context) {
         if cx.rules.grace_from_quorum() {
             self.resumed.copy_within(1.., 0);

@@ -89,10 +89,18 @@ impl FailureDetector {
         self.incarnations.restart_grace(cx);
     }
 
-    /// Assumes that every recorded extension has just been granted.
+    /// Counts no silence while stores of the previous roster may still acknowledge heartbeats. Safety does not need
+    /// this, but it keeps the time that a holder has to stop its work.
+    pub(crate) fn outwait_overlap(&mut self, cx: &Context) {
+        self.incarnations.delay_grace(cx.settings.overlap());
+    }
+
+    /// Assumes that every recorded extension is granted until the end of the overlap.
     pub(crate) fn inherit_extensions(&mut self, cx: &Context, records: &Records) {
         if cx.rules.extensions_are_inherited() {
-            extension::recorded(records).for_each(|(of, time)| self.incarnations.extend(cx, of, time));
+            for (of, time) in extension::recorded(records) {
+                self.incarnations.extend(cx, of, time.saturating_add(cx.settings.overlap()));
+            }
         }
     }
 
@@ -233,14 +241,19 @@ impl FailureDetector {
         if self.overlooked.contains(&incarnation) || self.queries.get(&incarnation).is_some_and(recent) {
             return;
         }
+        // The end of a session stays on record, so one whose entries have all ended does not get one.
+        let mut leases = registers.table.leases.sessions_of(&incarnation);
+        leases.retain(|lease| registers.table.leases.has_live_entry(registers.records(), lease));
+        leases.extend(watches.monitored_sessions(&incarnation));
+        if leases.is_empty() {
+            return;
+        }
         let (old, query) = (self.drop_query(cx, &incarnation), cx.next_query());
         // The seats that can confirm may be slower than the quorum that sets the pace.
         let (first, extension) = old.as_ref().map_or((query.number, Duration::ZERO), |old| {
             (old.first, old.extension.saturating_add(retry_interval * u32::from(old.has_late_reply)))
         });
         let replies = old.filter(|_| !cx.rules.suspicion_is_fresh()).map_or_else(Vec::new, |old| old.replies);
-        let mut leases = registers.table.leases.sessions_of(&incarnation);
-        leases.extend(watches.monitored_sessions(&incarnation));
         let asked = SuspicionQuery {
             number: query.number,
             at: cx.now,
@@ -384,7 +397,7 @@ impl FailureDetector {
         granted @ Granted { incarnation, number, extension }: Granted,
         relay: &[Seat],
     ) {
-        let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions()) else { return };
+        let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions(cx)) else { return };
         if self.incarnations.has_left(cx, &incarnation) {
             return;
         }
@@ -407,7 +420,7 @@ impl FailureDetector {
         granted @ Granted { incarnation, number, extension }: Granted,
     ) {
         let own = incarnation == cx.me.incarnation();
-        if !electorate.hears_sessions() || self.incarnations.has_left(cx, &incarnation) || own {
+        if !electorate.hears_sessions(cx) || self.incarnations.has_left(cx, &incarnation) || own {
             return;
         }
         self.incarnations.heard(cx, incarnation);

@@ -10,6 +10,7 @@
 
 mod demand;
 mod episodes;
+mod schedule;
 
 use std::time::Duration;
 
@@ -25,13 +26,7 @@ use crate::wire::{Message, Terms};
 
 use demand::Demand;
 use episodes::Episodes;
-
-/// The number of heartbeats per `suspend_after`.
-const HEARTBEATS_PER_TIMEOUT: u32 = 3;
-
-/// Caps the heartbeat interval. If `suspend_after` is long, as among tabs, an owner can then be busy for almost all of
-/// it without being suspended.
-const MAX_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
+use schedule::Schedule;
 
 /// After this many late acknowledgements without a timely quorum, the node logs a warning.
 const WARN_AFTER: u32 = 20;
@@ -56,6 +51,7 @@ pub(crate) struct Sessions {
     count: u64,
     demand: Demand,
     episodes: Episodes,
+    schedule: Schedule,
     heartbeats: Vec<(u64, Heartbeat)>,
     /// The send time of the latest heartbeat that a quorum has acknowledged, plus its extension.
     acknowledged: Option<Moment>,
@@ -113,6 +109,7 @@ impl Sessions {
             count: 0,
             demand: Demand::default(),
             episodes: Episodes::default(),
+            schedule: Schedule::default(),
             heartbeats: Vec::new(),
             acknowledged: None,
             suspend_after,
@@ -152,16 +149,13 @@ impl Sessions {
         if first {
             self.start_heartbeats(cx, electorate);
         }
+        self.schedule.record_use(cx);
         self.answer_opening_calls(cx);
     }
 
-    /// Starts heartbeats for the first open session. An earlier acknowledgement still counts, unless the next heartbeat
-    /// is overdue: the session could then be suspended before that heartbeat is acknowledged.
+    /// Starts heartbeats for the first open session, unless they are still running.
     fn start_heartbeats(&mut self, cx: &mut Context, electorate: &Electorate) {
-        let due = self.acknowledged.map(|sent| sent.after(self.heartbeat_interval()));
-        let is_prompt = self.demand.level(cx.now) == Level::NONE;
-        if let Some(due) = due.filter(|due| is_prompt && moment(cx).is_before(*due)) {
-            cx.timers.set(due.steady, Timer::Heartbeat);
+        if self.continues_idle(cx) && self.is_answered(cx) {
             return self.schedule_suspension(cx);
         }
         (self.acknowledged, self.suspended) = (None, true);
@@ -169,8 +163,9 @@ impl Sessions {
         self.send_heartbeat(cx, electorate);
     }
 
-    fn heartbeat_interval(&self) -> Duration {
-        (self.suspend_after / HEARTBEATS_PER_TIMEOUT).min(MAX_HEARTBEAT_INTERVAL)
+    /// Whether heartbeats go on without a session. Extended ones would cause writes.
+    fn continues_idle(&self, cx: &Context) -> bool {
+        self.schedule.is_in_use(cx) && self.demand.level(cx.now) == Level::NONE
     }
 
     fn schedule_suspension(&self, cx: &mut Context) {
@@ -229,7 +224,6 @@ impl Sessions {
             cx.emit(Event::SessionClosed(SessionId { incarnation: cx.me.incarnation(), n }));
         }
         if self.open.is_empty() {
-            cx.timers.cancel(Timer::Heartbeat);
             cx.timers.cancel(Timer::Suspend);
         }
     }
@@ -277,31 +271,31 @@ impl Sessions {
         };
         let relay =
             electorate.seats().filter(|seat| electorate.own() != Some(*seat) && silent(seat)).gather();
-        cx.outbox.send(electorate.claimant_links(), &Message::Heartbeat { number, relay });
-        if let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions()) {
+        let links = self.schedule.recipients(cx, electorate, self.suspend_after);
+        cx.outbox.send(&links, &Message::Heartbeat { number, relay });
+        if let Some(seat) = electorate.own().filter(|_| electorate.hears_sessions(cx)) {
             match Level::of_heartbeat(number) {
                 Level::NONE => {
-                    for epoch in electorate.session_epochs() {
-                        let terms = Terms { epoch, ..electorate.terms(cx) };
+                    for terms in electorate.session_terms(cx, Duration::ZERO) {
                         cx.send_to_self(Message::HeartbeatAck { number, seat, terms });
                     }
                 }
                 _ => cx.emit(Event::ToSelf(Message::Heartbeat { number, relay: Vec::new() })),
             }
         }
+        let interval = self.schedule.interval(cx, self.suspend_after);
         // Retry sooner while suspended, because there may have been no seat that could reply.
-        let interval = if self.suspended {
-            self.heartbeat_interval().min(cx.settings.heartbeat)
-        } else {
-            self.heartbeat_interval()
-        };
+        let interval = if self.suspended { interval.min(cx.settings.heartbeat) } else { interval };
         cx.timers.set(cx.after(interval), Timer::Heartbeat);
     }
 
     pub(crate) fn heartbeat_due(&mut self, cx: &mut Context, electorate: &Electorate) {
         if !self.open.is_empty() {
-            self.send_heartbeat(cx, electorate);
+            self.schedule.record_use(cx);
+        } else if !self.continues_idle(cx) {
+            return self.schedule.stop();
         }
+        self.send_heartbeat(cx, electorate);
     }
 
     /// Ends the episodes that are over. Call this periodically, even while no session is open.
@@ -316,6 +310,10 @@ impl Sessions {
         }
     }
 
+    pub(crate) fn link_lost(&mut self, link: LinkId) {
+        self.schedule.link_lost(link);
+    }
+
     /// Records on which link a seat's acknowledgement arrived. A relayed one does not show that the seat's link works.
     pub(crate) fn record_route(
         &mut self,
@@ -325,6 +323,7 @@ impl Sessions {
         number: u64,
         seat: Seat,
     ) {
+        self.schedule.record_reply(cx, link);
         if let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number)
             && (electorate.claimant(seat) == Some(link) || !cx.rules.relay_until_direct())
         {
@@ -341,6 +340,7 @@ impl Sessions {
             // The next heartbeat was scheduled for the longer timeout.
             cx.timers.set(cx.now, Timer::Heartbeat);
         }
+        self.schedule.record_epoch(cx, epoch);
         self.demand.record_ack(cx.now, number, seat, quorum);
         let Some((_, heartbeat)) = self.heartbeats.iter_mut().find(|(of, _)| *of == number) else {
             return self.record_late_ack(cx);

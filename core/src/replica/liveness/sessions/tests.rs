@@ -72,24 +72,26 @@ fn quorum_size_comes_from_the_acks() {
 }
 
 #[test]
-fn session_opens_at_once_after_a_recent_ack() {
+fn a_session_opens_at_once_for_a_minute_after_the_last() {
     let (mut cx, electorate) = (Context::for_tests(), Electorate::of_three());
     let registers = Registers::new("test".into(), 3);
     let mut sessions = Sessions::new(cx.settings.suspend_after);
-    let open = |sessions: &mut Sessions, cx: &mut Context, call| {
-        sessions.check_suspension(cx);
-        states(cx);
-        sessions.open(cx, &electorate, registers.records(), CallId(call), None);
-        let is_open = states(cx).len() == 1;
-        [2, 3].into_iter().for_each(|n| sessions.handle_ack(cx, sessions.count, seat(n), of_three(0)));
-        sessions.close(cx, sessions.next - 1);
-        (is_open, sessions.count)
+    let mut opens_at_once_after = |seconds: u64| {
+        for _ in 0..seconds * 10 {
+            cx.now += Duration::from_millis(100);
+            sessions.check_suspension(&mut cx);
+            sessions.heartbeat_due(&mut cx, &electorate);
+            [2, 3]
+                .into_iter()
+                .for_each(|n| sessions.handle_ack(&mut cx, sessions.count, seat(n), of_three(0)));
+        }
+        states(&mut cx);
+        sessions.open(&mut cx, &electorate, registers.records(), CallId(seconds), None);
+        let is_open = states(&mut cx).len() == 1;
+        sessions.close(&mut cx, sessions.next - 1);
+        is_open
     };
-    assert_eq!(open(&mut sessions, &mut cx, 1), (false, 1));
-    cx.now += Duration::from_millis(166);
-    assert_eq!(open(&mut sessions, &mut cx, 2), (true, 1));
-    cx.now += Duration::from_millis(1);
-    assert_eq!(open(&mut sessions, &mut cx, 3), (false, 2), "that was too long ago");
+    assert_eq!([0, 59, 61].map(&mut opens_at_once_after), [false, true, false]);
 }
 
 /// A tab sends no heartbeats while its page computes or shows a dialog.
@@ -118,6 +120,9 @@ fn a_closed_session_leaves_no_timer_behind() {
     sessions.open(&mut cx, &electorate, registers.records(), CallId(1), Some(Duration::MAX));
     assert!(cx.timers.next().is_some());
     sessions.cancel(&mut cx, CallId(1));
+    cx.now += Duration::from_secs(60);
+    assert_eq!(cx.timers.take_due(cx.now), Some(Timer::Heartbeat));
+    sessions.heartbeat_due(&mut cx, &electorate);
     assert_eq!(cx.timers.next(), None);
     assert!(cx.events.iter().any(|event| matches!(event, Event::SessionClosed(_))));
 }

@@ -12,6 +12,17 @@ impl Records {
         self.count(slot, held_size);
     }
 
+    /// Call this when a record's entry has just been learned.
+    pub(super) fn count_learned(&mut self, slot: Slot) {
+        if let Some(record) = self.slots.get(slot).filter(|record| record.id.is_system()) {
+            record
+                .held
+                .newest_learned()
+                .into_iter()
+                .for_each(|entry| self.size.record_learned(&record.id, entry));
+        }
+    }
+
     /// Stops counting an entry that has ended, so that its space is free before the next batch drops it.
     pub(super) fn count_as_vacant(&mut self, slot: Slot) {
         self.count(slot, |id, _| row_size(id, None));

@@ -125,6 +125,12 @@ impl Leases {
         self.attached.get(lease).into_iter().flatten().copied().gather()
     }
 
+    /// Whether any entry that names the lease is not known to have ended.
+    pub(crate) fn has_live_entry(&self, records: &Records, lease: &Lease) -> bool {
+        let attached = self.attached.get(lease).into_iter().flatten();
+        attached.filter_map(|slot| records.get(*slot)?.held().entry()).any(|entry| !records.is_expired(entry))
+    }
+
     /// Defers the keys of a lease that has ended, if there are more than `limit`. Returns whether they are deferred.
     pub(super) fn defer_if_above(&mut self, lease: &Lease, limit: usize) -> bool {
         if self.attached.get(lease).is_some_and(|keys| keys.len() > limit) {

@@ -214,6 +214,7 @@ impl Table {
         if !record.held.change(|acceptor| acceptor.learn(cx.rules, generation, entry)) {
             return false;
         }
+        self.records.count_learned(slot);
         match self.records.lease_of_end(slot) {
             Some(lease) => self.record_end(slot, &lease),
             None => self.journal.record_change(&mut self.records, slot),
@@ -388,7 +389,7 @@ impl Table {
             record.dirty = Dirty::Clean;
             let is_discarded = record.last_change() == 0
                 && record.held.is_vacant_at(floor)
-                && (is_page(&record.id) || record.is_roster() || record.id.own_lease().is_some());
+                && (is_page(&record.id) || record.is_roster() || record.id.can_be_obsolete());
             has_discarded |= is_discarded;
             if is_discarded || record.is_end_learned() {
                 writes.removes.push(encode(&record.id));

@@ -5,7 +5,7 @@
 //! The key of a TTL session's state, or of an intent, names a lease that all its entries have. A store that has learned
 //! of that lease's end drops the vacant row without a floor. Its forgotten votes can let another entry be chosen there,
 //! but never in force, because the store flags the lease in every later reply. Seats end an intent's latch with its
-//! session.
+//! session. The slots of a barrier are dropped in the same way once it is open, because any party then passes.
 
 use super::Table;
 use super::held::Held;
@@ -93,8 +93,9 @@ impl Table {
         let Some(record) = self.records.by_id(row).filter(|record| record.is_unused()) else { return };
         let Some(value) = record.held.entry().map(|entry| &entry.value) else {
             // This store flags any later entry of the key, so its forgotten votes cannot put one in force.
-            let has_ended = |lease| self.records.has_ended(&lease) || !cx.rules.rows_outlast_their_lease();
-            if row.own_lease().is_some_and(has_ended) {
+            if self.records.is_obsolete(row)
+                || row.own_lease().is_some() && !cx.rules.rows_outlast_their_lease()
+            {
                 self.discard(cx, row);
             }
             return;

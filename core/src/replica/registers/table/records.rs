@@ -150,6 +150,7 @@ impl Records {
 
     /// Adds a row from disk. Its change is not listed until [`sort_changes`](Self::sort_changes).
     pub(super) fn load(&mut self, id: &KeyId, held: Held, change: u64) {
+        held.newest_learned().into_iter().for_each(|entry| self.size.record_learned(id, entry));
         let slot = self.open(id);
         if let Some(record) = self.opened_mut(slot) {
             (record.held, record.change) = (held, change);
@@ -417,6 +418,13 @@ impl Records {
     pub(crate) fn acceptor(&self, id: &KeyId) -> Option<Acceptor> {
         let record = self.by_id(id).filter(|record| !record.held.is_vacant_at(Generation(0)))?;
         Some(record.held.to_acceptor())
+    }
+
+    /// Whether nothing that is ever chosen for a key can matter: all its entries have a lease that has ended, or it is a
+    /// slot of an open barrier. Its vacant row then needs no floor.
+    pub(crate) fn is_obsolete(&self, id: &KeyId) -> bool {
+        id.own_lease().is_some_and(|lease| self.has_ended(&lease))
+            || id.barrier().is_some_and(|opened| self.learned_once(&opened).is_some())
     }
 
     /// Whether one of an entry's leases is known to have ended.

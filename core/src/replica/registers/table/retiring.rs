@@ -47,6 +47,11 @@ impl Records {
         self.has_bit_from(span.level + 1, &span.first)
     }
 
+    /// Whether a page has the latches of an ended session's numbered requests. No entry has one without that session.
+    pub(crate) fn is_orphaned(&self, span: &Span) -> bool {
+        span.session().is_some_and(|session| self.has_ended(&session.lease()))
+    }
+
     fn has_bit_from(&self, level: u32, lease: &Lease) -> bool {
         (level..self.levels).any(|level| {
             let (page, bit) = page_key(level, lease);
@@ -87,7 +92,7 @@ impl Table {
             return;
         }
         let Some(span) = Span::of(row).filter(|span| span.level < Span::TOP) else { return };
-        if self.records.is_retired(&span) {
+        if self.records.is_retired(&span) || self.records.is_orphaned(&span) {
             return self.discard(cx, row);
         }
         let is_spent = (span.is_perishable() || self.ended_on(row).is_full())

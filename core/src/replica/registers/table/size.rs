@@ -28,7 +28,9 @@ pub(crate) struct Size {
     /// The sum of all rows.
     total: u64,
     /// The share of locks, sessions and the other recipes.
-    pub(crate) recipes: u64,
+    recipes: u64,
+    /// The part of that which no compaction frees: the rows of shareable locks, barriers and buckets.
+    lasting: u64,
     /// The share of the cluster's own rows, such as rosters and ended leases.
     internal: u64,
     /// The size of another store, while this one is far behind it. Otherwise 0.
@@ -38,15 +40,33 @@ pub(crate) struct Size {
 }
 
 impl Size {
-    pub(super) const EMPTY: Self = Self { total: 0, recipes: 0, internal: 0, expected: 0, quota: u64::MAX };
+    pub(super) const EMPTY: Self =
+        Self { total: 0, recipes: 0, lasting: 0, internal: 0, expected: 0, quota: u64::MAX };
 
     pub(super) fn replace(&mut self, id: &KeyId, before: u32, after: u32) {
         self.total = self.total + u64::from(after) - u64::from(before);
         if is_recipe(id) {
             self.recipes = self.recipes + u64::from(after) - u64::from(before);
+            if !id.is_forgettable() {
+                self.lasting = self.lasting + u64::from(after) - u64::from(before);
+            }
         } else if id.is_system() {
             self.internal = self.internal + u64::from(after) - u64::from(before);
         }
+    }
+
+    /// Call this once for each entry that is learned or loaded. The marker of a shareable lock never goes away.
+    pub(super) fn record_learned(&mut self, id: &KeyId, entry: &Entry) {
+        if entry.is_permanent() && id.is_claim() && id.is_forgettable() {
+            self.lasting += u64::from(row_size(id, Some(entry)));
+        }
+    }
+
+    /// The bytes of the recipes' rows that are like this one in whether they last. Each kind has its own allowance in
+    /// a full store, so that lasting rows cannot crowd out locks and sessions.
+    pub(crate) fn recipes_like(&self, id: &KeyId, entry: &Entry) -> u64 {
+        let lasts = !id.is_forgettable() || id.is_claim() && entry.is_permanent();
+        if lasts { self.lasting } else { self.recipes.saturating_sub(self.lasting) }
     }
 
     /// Whether this many bytes of vacant keys are worth freeing before their retention time is over.
