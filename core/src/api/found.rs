@@ -96,14 +96,12 @@ impl Found {
     /// Returns when the entry was put, as time since the Unix epoch by the writer's clock.
     ///
     /// Returns `None` unless the entry's only lease is a session, as is the case for locks and leaderships, or it is
-    /// such a claim within a TTL session.
+    /// such a claim within a session.
     pub fn held_since(&self) -> Option<Duration> {
         // If a lease is named after the request, the request ID holds a counter instead of a timestamp.
         let is_alone = match *self.entry.leases {
             [Lease::Session { .. }] => true,
-            [Lease::Session { boot: SessionId::TTL_BOOT, .. }, Lease::Latch { .. }, ..] => {
-                !self.entry.is_erasable()
-            }
+            [Lease::Session { .. }, Lease::Latch { .. }, ..] => !self.entry.is_erasable(),
             _ => false,
         };
         is_alone.then(|| Duration::from_millis(self.entry.request.unix_ms()))

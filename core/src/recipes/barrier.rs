@@ -9,12 +9,10 @@ use futures::future::{Either, select};
 use crate::api::call::{BoxFuture, Call, Caller, timeout_method};
 use crate::api::{Cluster, Get, Put, Session};
 use crate::driver::Deadline;
-use crate::types::{Effect, Error, Generation, Key, SessionId};
+use crate::types::{BARRIER_OPEN, BARRIERS as BUCKET, Effect, Error, Generation, Key, SessionId};
 
 /// The maximum number of parties.
 const PARTIES: u32 = 4_096;
-
-const BUCKET: &str = "$barrier";
 
 /// A handle to a named, single-use barrier. Created by [`Cluster::barrier`].
 #[derive(Clone, Debug)]
@@ -61,7 +59,8 @@ impl Barrier {
     /// Waits until all parties have arrived.
     ///
     /// A party whose session is suspended or ends gives up its slot, and arrives again once it reconnects. Resolves to
-    /// the fencing token of the slot that this party took, or to 0 if all slots were taken.
+    /// the fencing token of the slot that this party took, or to 0 if all slots were taken. Once the barrier is open,
+    /// a late party can get the same number as an earlier one.
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] if the number of parties is not from 1 to 4,096.
@@ -128,7 +127,7 @@ impl Party {
     /// Returns the place's fencing token once the barrier opens, or `None` to retry because a place may have become
     /// free.
     async fn wait_with(&self, session: &Session) -> Result<Option<Generation>, Error> {
-        let open = self.key("open");
+        let open = self.key(BARRIER_OPEN);
         let mut taken = Vec::new();
         for place in 0..self.parties {
             let place = self.key(place);

@@ -1,7 +1,7 @@
 //! Reads a lock's holders from its keys. The module `shared` explains gates and places.
 
 use crate::api::call::Call;
-use crate::api::{Found, Listed, State};
+use crate::api::{Consistency, Found, Listed, State};
 use crate::codec::{Reader, Writer};
 use crate::types::{Bucket, Error, Generation, Key, KeyId, Value};
 use crate::wire::{Op, Version};
@@ -13,28 +13,69 @@ pub(super) fn gate(name: &str) -> Result<KeyId, Error> {
     Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(name,))?))
 }
 
-/// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has
-/// its fencing token as generation, except for a shared request at the gate.
-pub(super) async fn holders(call: &Call, name: &str, mut state: State) -> Result<Vec<Found>, Error> {
-    let (mut holders, mut key) = (Vec::new(), Key::new(&(name,))?);
-    for place in 0_usize.. {
+/// A place of a shareable lock, and its holder's entry.
+pub(super) struct Place {
+    pub(super) number: u64,
+    pub(super) found: Found,
+}
+
+pub(super) fn place(name: &str, number: u64) -> Result<KeyId, Error> {
+    Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(name, number))?))
+}
+
+/// Reads the places that are taken, in order.
+pub(super) async fn places(call: &Call, name: &str, consistency: Consistency) -> Result<Vec<Place>, Error> {
+    let mut places: Vec<Place> = Vec::new();
+    loop {
+        let next = places.last().map_or(0, |last| last.number.saturating_add(1));
+        let range = (place(name, next)?.to_key(), place(name, u64::MAX)?.to_key());
+        let (page, more) = match call.range(Bucket::system(BUCKET), range, consistency).await {
+            Err(Error::Unsupported { .. }) => return read_each_place(call, name).await,
+            page => page?,
+        };
+        for Listed { key, found } in page {
+            let mut key = Reader::new(key.cbor());
+            let number = key.array_of(2).and_then(|()| key.text()).and_then(|_| key.uint());
+            places.extend(number.ok().map(|number| Place { number, found }));
+        }
+        if !more {
+            return Ok(places);
+        }
+    }
+}
+
+/// Seats of version 9 list no ranges. Places are taken in order, so the first that was never used ends the search.
+async fn read_each_place(call: &Call, name: &str) -> Result<Vec<Place>, Error> {
+    let mut places = Vec::new();
+    for number in 0.. {
+        let state = call.state(Op::Get { id: place(name, number)? }).await?;
         if state.version() == Version::default() {
             break;
         }
-        let with_token =
-            |found: Found| holder(Listed { key, found: found.clone() }).map_or(found, |held| held.found);
-        holders.extend(state.found.map(with_token));
-        key = Key::new(&(name, place))?;
-        state = call.state(Op::Get { id: KeyId::new(Bucket::system(BUCKET), key.clone()) }).await?;
+        places.extend(state.found.map(|found| Place { number, found }));
     }
-    Ok(holders)
+    Ok(places)
+}
+
+/// Returns the entry in a lock's gate, whose `state` is given, and reads those in its places from a quorum. Each has
+/// its fencing token as generation, except for a shared request at the gate.
+pub(super) async fn holders(call: &Call, name: &str, state: State) -> Result<Vec<Found>, Error> {
+    if state.version() == Version::default() {
+        return Ok(Vec::new());
+    }
+    let at_gate = gate(name)?.to_key();
+    let at_gate = state.found.map(|found| with_token(at_gate, found));
+    Ok(at_gate.into_iter().chain(sharers(call, name).await?).collect())
 }
 
 /// Reads the entries in a lock's places.
 pub(super) async fn sharers(call: &Call, name: &str) -> Result<Vec<Found>, Error> {
-    let gate = call.state(Op::Get { id: gate(name)? }).await?;
-    let at_gate = usize::from(gate.found.is_some());
-    Ok(holders(call, name, gate).await?.split_off(at_gate))
+    let places = places(call, name, Consistency::Quorum).await?.into_iter();
+    places.map(|Place { number, found }| Ok(with_token(place(name, number)?.to_key(), found))).collect()
+}
+
+fn with_token(key: Key, found: Found) -> Found {
+    holder(Listed { key, found: found.clone() }).map_or(found, |held| held.found)
 }
 
 /// Whether a key is the gate of a lock that nobody holds exclusively, so that its entry is only a request.

@@ -39,7 +39,7 @@ impl Holding {
 
     /// Marks it as handed to the caller.
     pub(super) fn granted(mut self) -> Self {
-        self.session.mark_granted();
+        self.session.mark_known();
         self
     }
 
@@ -240,7 +240,7 @@ pub(super) async fn put_unless_lost(
     let lost = std::pin::pin!(session.until(move |state| grant.loss(state)));
     match select(put.into_future(), lost).await {
         // Another attempt would use the same session.
-        Either::Left((Err(Error::LeaseEnded), _)) if session.is_scope() => Err(Error::LeaseEnded),
+        Either::Left((Err(Error::LeaseEnded), _)) if session.serves_all_attempts() => Err(Error::LeaseEnded),
         Either::Left((Err(Error::LeaseEnded), _)) | Either::Right(_) => Ok(None),
         // The put has no lasting effect, because the session is dropped with the call.
         Either::Left((Err(error), _)) => Err(error.with_effect(Effect::None)),

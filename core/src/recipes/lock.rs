@@ -8,7 +8,7 @@ use super::holding::{Holding, Try, holding};
 use super::release::release;
 use super::shared::Shareable;
 use super::taking::{Otherwise, request, take};
-use super::tenure::{Tenure, tenure_methods};
+use super::tenure::{Latch, Tenure, tenure_methods};
 use crate::api::call::{BoxFuture, Call, Caller, due_method, timeout_method};
 use crate::api::{Cluster, IntoValue, Keys, Put};
 use crate::types::{Bucket, Error, Generation, Key, KeyId, SessionId, Value};
@@ -126,6 +126,14 @@ impl Lock {
     /// Once a lock has been requested in shared mode, every later acquisition of it takes extra round trips.
     pub fn shared(mut self) -> Self {
         self.shared = true;
+        self
+    }
+
+    /// Not part of the API: for a node that leaves after this lock. A release then leaves the session to end with the
+    /// node, and the cluster keeps no record of it. The request can fail with [`Error::LeaseEnded`].
+    #[doc(hidden)]
+    pub fn before_leaving(mut self) -> Self {
+        self.tenure.latch = Latch::InsteadOfSession;
         self
     }
 

@@ -4,23 +4,23 @@
 //! exclusive holder takes the gate, waits for all places to become vacant, and keeps the gate. A shared holder keeps
 //! the gate only while it takes a place.
 //!
-//! The lock's own key has a permanent marker. A shared holder takes the first vacant place, with the gate's session, so
-//! an exclusive one checks them only up to the first that was never used. The token derives from the gate's generation
-//! and exceeds all tokens of the original key.
+//! The lock's own key has a permanent marker. A shared holder takes the first vacant place, with the gate's session. An
+//! exclusive one lists the places that are taken. The token derives from the gate's generation and exceeds all tokens of
+//! the original key.
 
 use std::pin::pin;
 
 use futures::future::{Either, select};
 
-use super::holders::{BUCKET, gate, with_number};
+use super::holders::{BUCKET, Place, gate, place, places, with_number};
 use super::holding::{Holding, Try, put_unless_lost};
 use super::stealing::Thief;
 use super::taking::{Otherwise, steal, take};
 use super::tenure::Tenure;
 use crate::api::call::Call;
-use crate::api::{Put, Session, State};
+use crate::api::{Consistency, Put, Session};
 use crate::rules::Rules;
-use crate::types::{Bucket, Error, Generation, Grant, Key, KeyId, Lease, NAMES_LAST, Value};
+use crate::types::{Error, Generation, Grant, Key, Lease, NAMES_LAST, Value};
 use crate::wire::{Op, Turn, Version};
 
 /// A lock that has been requested in shared mode at least once.
@@ -146,41 +146,36 @@ impl Shareable<'_> {
         Generation(self.first_token.saturating_add(gate.0))
     }
 
-    /// Takes the first vacant place. The caller holds the gate, so there is no contention.
+    /// Takes the first vacant place. The caller holds the gate, so only a seat's outdated listing makes a put lose.
     async fn take_place(&self, session: &Session, grant: Grant, token: Generation) -> Result<bool, Error> {
-        let places = self.places().await?;
-        let vacant = places.iter().position(|place| place.found.is_none()).unwrap_or(places.len());
-        let holder = with_number(token.0, &self.holder)?;
-        let put = self.call.cluster.put(&(self.name, vacant), holder).library(BUCKET);
-        let put = put_unless_lost(session, grant, put.bound_to(session).due(self.call.due)).await?;
-        Ok(put.is_some_and(|put| put.won()))
+        let taken = places(self.call, self.name, Consistency::Local).await?;
+        let (holder, mut taken) = (with_number(token.0, &self.holder)?, taken.iter().peekable());
+        for vacant in (0..).filter(|number| taken.next_if(|place| place.number == *number).is_none()) {
+            let put =
+                self.call.cluster.put(place(self.name, vacant)?.to_key(), holder.clone()).library(BUCKET);
+            match put_unless_lost(session, grant, put.bound_to(session).due(self.call.due)).await? {
+                Some(chosen) if !chosen.won() => {}
+                chosen => return Ok(chosen.is_some()),
+            }
+        }
+        Ok(false)
     }
 
     /// Returns whether all places are vacant, after waiting for or evicting their holders as `otherwise` requires.
     async fn leave_places(&self, otherwise: Otherwise, thief: Option<&Thief<'_>>) -> Result<bool, Error> {
-        for (place, mut state) in self.places().await?.into_iter().enumerate() {
-            while let Some(found) = &state.found {
+        for Place { number, found } in places(self.call, self.name, Consistency::Quorum).await? {
+            let mut held = Some(found);
+            while let Some(found) = held {
                 match thief {
-                    Some(thief) => thief.evict_holder(self.call, found).await?,
+                    Some(thief) => thief.evict_holder(self.call, &found).await?,
                     None if otherwise == Otherwise::GiveUp => return Ok(false),
                     None => {}
                 }
-                state = self.call.state(Op::Watch { id: self.place(place)?, after: state.version() }).await?;
+                let after = Version { generation: found.generation(), valued: true };
+                held = self.call.state(Op::Watch { id: place(self.name, number)?, after }).await?.found;
             }
         }
         Ok(true)
-    }
-
-    /// Reads every place that has ever been taken. Places are taken in order, so the first unused one ends the scan.
-    async fn places(&self) -> Result<Vec<State>, Error> {
-        let mut places = Vec::new();
-        loop {
-            let place = self.call.state(Op::Get { id: self.place(places.len())? }).await?;
-            if place.version() == Version::default() {
-                return Ok(places);
-            }
-            places.push(place);
-        }
     }
 
     fn gate(&self) -> Result<Key, Error> {
@@ -190,9 +185,5 @@ impl Shareable<'_> {
     fn put_gate(&self) -> Result<Put, Error> {
         let holder = with_number(self.first_token, &self.holder)?;
         Ok(self.call.cluster.put(self.gate()?, holder).library(BUCKET))
-    }
-
-    fn place(&self, place: usize) -> Result<KeyId, Error> {
-        Ok(KeyId::new(Bucket::system(BUCKET), Key::new(&(self.name, place))?))
     }
 }

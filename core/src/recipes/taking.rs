@@ -42,7 +42,8 @@ pub(super) async fn request(
     };
     let harmless = |error| failed(error, Effect::None);
     // A client that polls should not leave an intent's row with each try.
-    if tenure.ttl_session()?.is_some_and(|session| otherwise == Otherwise::GiveUp && !session.state().ended) {
+    let polls = otherwise == Otherwise::GiveUp && tenure.needs_intent();
+    if tenure.ttl_session()?.is_some_and(|session| polls && !session.state().ended) {
         let held = call.state(Op::Get { id: claim.clone() }).await?.found;
         if held.is_some_and(|held| held.owner().is_some()) {
             return Ok(None);

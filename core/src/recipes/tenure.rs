@@ -16,19 +16,33 @@ const WITHDRAWAL: Duration = Duration::from_secs(1);
 /// A write that took longer than this has waited for a quorum, which says nothing about the next one.
 const MAX_WRITE_TIME: Duration = Duration::from_secs(20);
 
+/// The latch that ends a request, and how other nodes find it.
+#[derive(Clone, Default)]
+pub(super) enum Latch {
+    /// A new one, if the request is within a session. In a TTL session, an intent names it.
+    #[default]
+    Any,
+    /// This one, which an intent names.
+    Announced(Lease),
+    /// This one, which any node can derive from what the client tells it.
+    Derived(Lease),
+    /// A new one, although the request opens its session. That is left to end with the node, which leaves no record.
+    InsteadOfSession,
+}
+
 /// A request's choice of session. By default it opens one that is tied to the node's connection.
 #[derive(Default)]
 pub(super) struct Tenure {
     pub(super) ttl: Option<Duration>,
     pub(super) label: Option<Result<Value, Error>>,
     pub(super) within: Option<Session>,
-    /// The latch of a request within a TTL session, if the caller has chosen it.
-    pub(super) latch: Option<Lease>,
+    pub(super) latch: Latch,
     /// A view of the scope that all attempts within a TTL session use, so that one withdrawal ends them all.
     pub(super) announced: Arc<OnceLock<Session>>,
     /// Whether the request is a remote client's, and so unrelated to the node's other requests.
     pub(super) is_delegated: bool,
     position: Option<Position>,
+    claim: Option<KeyId>,
     is_at_gate: AtomicBool,
 }
 
@@ -36,6 +50,7 @@ impl Tenure {
     /// Puts the request behind the node's earlier ones for `claim`.
     pub(super) fn line_up(&mut self, call: &Call, claim: &KeyId) {
         self.position = (!self.is_delegated).then(|| Position::last(&call.cluster, claim));
+        self.claim = Some(claim.clone());
     }
 
     /// Records that the lock is shareable, so that the next puts are for its gate.
@@ -60,14 +75,24 @@ impl Tenure {
         Ok(self.within.as_ref().filter(|session| session.ttl().is_some()))
     }
 
+    pub(super) fn needs_intent(&self) -> bool {
+        !matches!(self.latch, Latch::Derived(_))
+    }
+
     /// Precedes the first attempt. Returns the request if it is within a TTL session.
     pub(super) async fn announce(&self, call: &Call, claim: &KeyId) -> Result<Option<Announced>, Error> {
         let Some(session) = self.ttl_session()? else {
             return Ok(None);
         };
-        let scope = session.open_scope(call, self.latch.clone()).await?;
-        let started = call.cluster.now();
-        announce(call, &scope, claim).await?;
+        let latch = match &self.latch {
+            Latch::Announced(latch) | Latch::Derived(latch) => Some(latch.clone()),
+            Latch::Any | Latch::InsteadOfSession => None,
+        };
+        let (mut scope, started) = (session.open_scope(call, latch).await?, call.cluster.now());
+        scope.mark_known();
+        if self.needs_intent() {
+            announce(call, &scope, claim).await?;
+        }
         // A remote client's request starts to watch only if it has to wait.
         if !self.is_delegated {
             scope.watch_ends();
@@ -85,9 +110,25 @@ impl Tenure {
             (Some(session), ..) => session.open_scope(call, None).await,
             (None, Some(ttl), label) => Session::open_for_claim(call, ttl, label).await,
             (None, None, Some(_)) => Err(Error::invalid("only a session with a TTL can have a label")),
-            (None, None, None) => call.cluster.open_session().due(call.due).await,
+            (None, None, None) => {
+                let session = call.cluster.open_session().due(call.due).await?;
+                match (&self.latch, &self.claim) {
+                    (Latch::InsteadOfSession, Some(claim)) => {
+                        Box::pin(only_scope(call, session, claim)).await
+                    }
+                    _ => Ok(session),
+                }
+            }
         }
     }
+}
+
+/// Detaches a session, and returns a scope of it. The intent keeps the latch from perishing while the request waits.
+async fn only_scope(call: &Call, session: Session, claim: &KeyId) -> Result<Session, Error> {
+    let scope = session.open_scope(call, Some(call.new_latch(None).await?)).await?;
+    session.detach();
+    announce(call, &scope, claim).await?;
+    Ok(scope)
 }
 
 /// A request within a TTL session. Dropping it withdraws it in the background.
@@ -113,7 +154,7 @@ impl Announced {
     pub(super) async fn withdraw(self, call: &Call) -> Effect {
         let limit = Limit::Within(WITHDRAWAL + self.took.min(MAX_WRITE_TIME) * 3);
         let due = Caller { cluster: call.cluster.clone(), limit }.begin().due;
-        self.scope.close_until(due).await.map_or(Effect::Unknown, |()| Effect::None)
+        self.scope.withdraw_until(due).await.map_or(Effect::Unknown, |()| Effect::None)
     }
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct Http {
     /// The lane of this client's swap IDs, and how many it has used.
     lane: u64,
     swaps: Arc<AtomicU64>,
+    /// How many locks this client has requested.
+    locks: Arc<AtomicU64>,
 }
 
 struct Connection {
@@ -44,11 +46,16 @@ impl Http {
             connection: Arc::default(),
             lane: fastrand::u64(..),
             swaps: Arc::default(),
+            locks: Arc::default(),
         }
     }
 
     pub(super) fn next_swap_id(&self) -> String {
         format!("{:020x}.{}", self.lane, self.swaps.fetch_add(1, Ordering::Relaxed) + 1)
+    }
+
+    pub(super) fn next_lock_request(&self) -> u64 {
+        self.locks.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Reads a counter from `/metrics`.

@@ -48,8 +48,6 @@ struct Entry {
 #[derive(Deserialize)]
 struct Grant {
     session: String,
-    #[serde(default)]
-    token: u64,
 }
 
 impl Coordinator for Http {
@@ -83,12 +81,11 @@ impl Coordinator for Http {
         name: &str,
         work: impl Future<Output = ()> + Send,
     ) -> Result<()> {
-        let lock = format!("/v1/locks/{name}?session={session}");
-        let Grant { token, .. } = self.json(&format!("POST {lock}&wait=1m"), "", "").await?;
+        let request = self.next_lock_request();
+        let lock = format!("/v1/locks/{name}?session={session}&request={request}");
+        self.json::<Grant>(&format!("POST {lock}&wait=1m"), "", "").await?;
         work.await;
-        self.request(&format!("DELETE {lock}&token={token}"), "", "", |_| Ok(()))
-            .await?
-            .context("the lock was lost")
+        self.request(&format!("DELETE {lock}"), "", "", |_| Ok(())).await?.context("the lock was lost")
     }
 
     async fn watch(&self, key: &str, count: usize) -> Result<Vec<Values>> {

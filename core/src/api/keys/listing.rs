@@ -21,6 +21,12 @@ pub struct Listed {
     pub found: Found,
 }
 
+impl Listed {
+    fn from_wire(wire::Listed { key, generation, entry }: wire::Listed) -> Self {
+        Self { found: Found::new(key.clone(), entry, generation), key }
+    }
+}
+
 /// A stream of the keys in a bucket. Created by [`Cluster::keys`](crate::Cluster::keys).
 #[must_use = "a stream does nothing until it is polled"]
 pub struct Keys {
@@ -134,9 +140,8 @@ impl Stream for Keys {
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         loop {
-            while let Some(wire::Listed { key, generation, entry }) = self.page.items.next() {
-                let found = Found::new(key.clone(), entry, generation);
-                if let Some(listed) = (self.meaning)(Listed { key, found }) {
+            while let Some(item) = self.page.items.next() {
+                if let Some(listed) = (self.meaning)(Listed::from_wire(item)) {
                     return Poll::Ready(Some(Ok(listed)));
                 }
             }
@@ -192,6 +197,33 @@ impl Listing {
             Mode::Local | Mode::Stale => Op::Keys { bucket, prefix, after },
             mode => Op::List { bucket, prefix, after, synced: self.synced, waits: mode == Mode::Consistent },
         })
+    }
+}
+
+/// Whether a range of keys is read from one seat, or includes all that was chosen before the call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Consistency {
+    Local,
+    Quorum,
+}
+
+impl Call {
+    /// The first page of the keys in a range, and whether more follow.
+    ///
+    /// # Errors
+    /// [`Error::Unsupported`] if this node reaches only seats of version 9.
+    pub(crate) async fn range(
+        &self,
+        bucket: Bucket,
+        (first, last): (Key, Key),
+        consistency: Consistency,
+    ) -> Result<(Vec<Listed>, bool), Error> {
+        match self.run(Op::Range { bucket, first, last, syncs: consistency == Consistency::Quorum }).await? {
+            Outcome::List { items, more, .. } | Outcome::Keys { items, more } => {
+                Ok((items.into_iter().map(Listed::from_wire).collect(), more))
+            }
+            other => Err(unexpected(&other)),
+        }
     }
 }
 

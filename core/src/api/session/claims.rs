@@ -10,7 +10,7 @@ use futures::future::{Either, select};
 use super::renewal::{Purpose, Renewal};
 use super::{Scope, Session};
 use crate::api::call::Call;
-use crate::driver::Command;
+use crate::driver::{Command, Deadline};
 use crate::rules::Rules;
 use crate::types::{Error, Grant, Lease, Value};
 
@@ -94,6 +94,11 @@ impl Session {
         view
     }
 
+    /// Whether all attempts of a request use this value's leases, so that their end is final.
+    pub(crate) fn serves_all_attempts(&self) -> bool {
+        self.is_scope() || self.is_waiting
+    }
+
     /// Whether this is a scope of a session that was not opened for it.
     pub(crate) fn is_scope(&self) -> bool {
         !self.scopes.is_empty() && !self.is_opener()
@@ -109,8 +114,16 @@ impl Session {
         self.id.opener_latch().is_some_and(|opener| self.scopes.iter().all(|scope| scope.latch != opener))
     }
 
-    /// Records that the claim was granted. From now on, others can know the session and use it for further claims.
-    pub(crate) fn mark_granted(&mut self) {
+    /// Records that others can know the session from now on, and use it for further claims.
+    pub(crate) fn mark_known(&mut self) {
         self.may_be_shared = self.is_opener();
+    }
+
+    /// Ends a request. If its session was opened for it, that is closed in the background, which takes several rounds.
+    pub(crate) async fn withdraw_until(self, due: Deadline) -> Result<(), Error> {
+        if !self.may_be_shared {
+            return self.close_until(due).await;
+        }
+        Call { cluster: self.cluster.clone(), due }.end(self.own_lease()).await
     }
 }

@@ -341,7 +341,7 @@ impl Session {
         }
         call.end(self.closing_lease()).await?;
         // Nothing is left to release in the background.
-        self.owned &= !self.id.has_ttl();
+        self.owned &= !self.id.has_ttl() && !self.keeps_state;
         Ok(())
     }
 
@@ -372,15 +372,10 @@ impl Drop for Session {
             self.give_up();
         }
         // If the driver has stopped, the session ends anyway, at the latest after its TTL.
-        if self.owned && self.id.has_ttl() {
+        if self.owned && (self.id.has_ttl() || self.keeps_state) {
             self.release_in_background();
         } else if self.owned {
-            let end = if self.keeps_state {
-                Command::End(self.closing_lease())
-            } else {
-                Command::CloseSession { n: self.id.n }
-            };
-            self.cluster.shared.send(end).ok();
+            self.cluster.shared.send(Command::CloseSession { n: self.id.n }).ok();
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The release of dropped TTL sessions and their claims, which would otherwise outlast a node that leaves.
+//! The release of dropped TTL sessions and of claims within sessions, for which a node waits before it leaves.
 
 use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
@@ -12,7 +12,7 @@ use super::Session;
 use crate::api::call::Call;
 use crate::api::{Cluster, release_opener};
 use crate::driver::{Command, Deadline};
-use crate::types::{Error, Lease};
+use crate::types::{Error, Lease, SessionId};
 
 /// How long a release is tracked. If a claim has not closed its session by then, only the claim ends.
 const CLOSING_TIMEOUT: Duration = Duration::from_secs(60);
@@ -44,6 +44,16 @@ impl Session {
             drop(done);
         };
         shared.send(Command::Spawn(Box::pin(release))).ok();
+    }
+}
+
+impl Call {
+    /// Closes, in the background, a TTL session whose opening claim has ended. If that fails, the session expires.
+    pub(crate) fn close_after_opener(&self, session: SessionId) {
+        let call =
+            Call { cluster: self.cluster.clone(), due: Deadline::after(self.cluster.now(), CLOSING_TIMEOUT) };
+        let close = async move { drop(release_opener(&call, session).await) };
+        self.cluster.shared.send(Command::Spawn(Box::pin(close))).ok();
     }
 }
 

@@ -172,6 +172,11 @@ pub(in crate::api) async fn read_for_swap(
     read(call, id).await
 }
 
+/// The TTL and label of a session, which never change. It may have ended without this seat's knowledge.
+pub(crate) async fn recent_info(call: &Call, id: SessionId) -> Result<Option<SessionInfo>, Error> {
+    Ok(read_for_swap(call, id, id.has_ttl()).await?.map(|state| SessionInfo::of(state.entry())))
+}
+
 /// Ends a session whose state is closed, so that it holds nothing by the time it is reported as gone.
 async fn unless_closed(call: &Call, id: SessionId, state: Option<Found>) -> Result<Option<Found>, Error> {
     if state.as_ref().is_some_and(|state| state.cbor() == SessionInfo::closed().cbor()) {

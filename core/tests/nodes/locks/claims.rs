@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Request, Through};
+use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Renewer, Request, Through};
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Error, Rule, Rules, Session, SessionId, Settings, Value};
 
@@ -31,9 +31,16 @@ impl Site {
     /// Requests a lock for a remote client.
     fn request(&mut self, host: u8, name: &str, session: SessionId) -> Begun<Result<SessionId, Error>> {
         let (node, name, value) = (self.at(host), name.into(), Value::new(&1).unwrap());
-        let through = Through::Given { session, ttl: None };
-        let request =
-            Request { kind: Kind::Lock, name, value, through, otherwise: Otherwise::Wait, timeout: LONG };
+        let through = Through::Given { session, ttl: None, name: None };
+        let request = Request {
+            kind: Kind::Lock,
+            name,
+            value,
+            through,
+            otherwise: Otherwise::Wait,
+            renewer: Renewer::Node,
+            timeout: LONG,
+        };
         self.begin(async move {
             match request.acquire(&node).await? {
                 Answer::Granted(holding) => Ok(holding.detach()),
@@ -112,12 +119,13 @@ fn a_custom_recipe_cannot_hold_a_recovered_session() {
 
 #[test]
 fn releasing_a_shared_request_at_the_gate_admits_no_writer_beside_it() {
-    for delay in (0..80).step_by(4) {
+    for delay in (0..240).step_by(12) {
         let mut site = Site::new();
         let node = site.at(OBSERVER);
         let session = site.run(node.open_session().ttl(LONG)).unwrap();
-        // An observer takes longer than a seat to read these places.
-        drop([(); 16].map(|()| site.run(node.lock("a").shared()).unwrap()));
+        drop(site.run(node.lock("a").shared()).unwrap());
+        // The reader takes long from the gate to its place.
+        site.network.intercept(|from, _, _| Duration::from_millis(if from == "4" { 40 } else { 0 }));
         let reader = site.begin(node.lock("a").shared().bound_to(&session));
         site.pass(delay);
         site.release(2, "a", session.id());

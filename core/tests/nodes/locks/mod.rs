@@ -3,6 +3,10 @@
 mod call_order;
 mod claims;
 mod distant;
+mod leftovers;
+mod remote;
+mod rosters;
+mod round_trips;
 mod shared_renewals;
 mod short_lived;
 mod site;
@@ -12,10 +16,12 @@ mod uncontended;
 
 use std::time::Duration;
 
+use paxoskv_core::memory::MemoryStorage;
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Rule, Rules, Settings};
 
+use crate::virtual_time::World;
 use site::{OBSERVER, OTHER_OBSERVER, Site, Stop};
 
 /// Offsets in milliseconds, which spread a fault over the periods of heartbeats, pings and checks.
@@ -88,6 +94,25 @@ fn one_working_link_keeps_a_lock_even_if_a_heartbeat_is_lost() {
         site.pass(4_000);
         assert!(contest.is_unchanged(), "phase {phase}");
     }
+}
+
+#[test]
+fn a_seat_with_one_link_passes_its_lock_on() {
+    let mut world = World::with_delay(Duration::from_millis(2));
+    let seats = [1, 2, 3, 4, 5].map(|seat: u8| {
+        let node = world.node(&seat.to_string()).storage(MemoryStorage::new()).entropy([seat; 32]);
+        world.spawn(node.seat(seat).cluster_size(5).dial((1..=5).map(|seat| seat.to_string())).build())
+    });
+    let held = world.run(seats[4].lock("a")).unwrap();
+    for other in ["2", "3", "4"] {
+        world.network.cut("5", other);
+        world.network.cut(other, "5");
+    }
+    world.pass(Duration::from_secs(10));
+    assert!(held.is_held());
+    let (released, next) = (world.begin(held.release()), world.begin(seats[1].lock("a")));
+    world.pass(Duration::from_secs(3));
+    assert!(released.is_done() && next.is_done());
 }
 
 /// The slowest failover, over all phases, various home seats, and observers and seats in both roles.

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Request, Through};
+use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Renewer, Request, Through};
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, read_frame};
 use paxoskv_core::{Error, Rule, Rules, SessionId, Value};
@@ -13,8 +13,17 @@ use super::site::Site;
 const TTL: Duration = Duration::from_secs(8);
 
 fn acquire(site: &mut Site, name: &str, session: SessionId, otherwise: Otherwise) -> Result<bool, Error> {
-    let (node, value, through) = (site.at(1), Value::new(&1)?, Through::Given { session, ttl: None });
-    let request = Request { kind: Kind::Lock, name: name.into(), value, through, otherwise, timeout: TTL };
+    let (node, value, through) =
+        (site.at(1), Value::new(&1)?, Through::Given { session, ttl: None, name: None });
+    let request = Request {
+        kind: Kind::Lock,
+        name: name.into(),
+        value,
+        through,
+        otherwise,
+        renewer: Renewer::Node,
+        timeout: TTL,
+    };
     let answer = site.run(async move { request.acquire(&node).await })?;
     Ok(if let Answer::Granted(held) = answer { held.detach() == session } else { false })
 }

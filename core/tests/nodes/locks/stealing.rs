@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Request, Through};
+use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Renewer, Request, Through};
 use paxoskv_core::wire::Message;
 use paxoskv_core::{Cluster, Error, Rule, Rules, Session, SessionId, Value};
 
@@ -30,8 +30,16 @@ async fn steal(node: Cluster, kind: Kind) -> Holding {
 /// Returns whether a remote client was granted the lock.
 async fn request(node: Cluster, kind: Kind, session: SessionId) -> bool {
     let (name, value, through) =
-        ("report".into(), Value::new(&1).unwrap(), Through::Given { session, ttl: None });
-    let request = Request { kind, name, value, through, otherwise: Otherwise::Wait, timeout: LONG };
+        ("report".into(), Value::new(&1).unwrap(), Through::Given { session, ttl: None, name: None });
+    let request = Request {
+        kind,
+        name,
+        value,
+        through,
+        otherwise: Otherwise::Wait,
+        renewer: Renewer::Node,
+        timeout: LONG,
+    };
     let Ok(Answer::Granted(holding)) = request.acquire(&node).await else { return false };
     holding.detach();
     true

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::FutureExt;
-use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Request, Through};
+use paxoskv_core::recipes::delegated::{Answer, Kind, Otherwise, Renewer, Request, Through};
 use paxoskv_core::transport::Event;
 use paxoskv_core::wire::{Message, read_frame};
 use paxoskv_core::{Cluster, Rule, Rules, SessionId, Settings, Value};
@@ -45,9 +45,18 @@ async fn cycle(node: Cluster, way: Way, session: SessionId) {
             return;
         }
         Way::Http => {
-            let (value, through) = (Value::new(&1).unwrap(), Through::Given { session, ttl: None });
+            let (value, through) =
+                (Value::new(&1).unwrap(), Through::Given { session, ttl: None, name: None });
             let (kind, otherwise) = (Kind::Lock, Otherwise::Wait);
-            let request = Request { kind, name: "a".into(), value, through, otherwise, timeout: TTL };
+            let request = Request {
+                kind,
+                name: "a".into(),
+                value,
+                through,
+                otherwise,
+                renewer: Renewer::Node,
+                timeout: TTL,
+            };
             let Ok(Answer::Granted(held)) = request.acquire(&node).await else { panic!("not granted") };
             let token = held.token();
             return assert!(lock.release_for(held.detach(), Some(token)).await.unwrap());

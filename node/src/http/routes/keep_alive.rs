@@ -6,8 +6,10 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use futures::{StreamExt, stream};
-use tokio::time::timeout;
+use paxoskv_core::Cluster;
+use tokio::time::{sleep, timeout};
 
+use super::cut_off::has_quorum;
 use crate::http::problem::Problem;
 use crate::json::ordered::Json;
 use crate::pass::BadPass;
@@ -16,9 +18,15 @@ pub(super) const EVENTS: &str = "text/event-stream";
 
 const COMMENT: &str = ":\n\n";
 
+/// How often a silent response checks whether the quorum is back.
+const RECHECK: Duration = Duration::from_secs(1);
+
 /// Responds as usual if `answer` is ready within `interval`. Otherwise it streams a comment per interval, and then one
 /// event with the result or the problem. Dropping the response drops the request.
+///
+/// A node without a quorum sends no comments, so that the client's limit on silence moves it to another.
 pub(super) async fn respond(
+    cluster: Cluster,
     interval: Duration,
     pass_expiry: impl Future<Output = ()> + Send + 'static,
     answer: impl Future<Output = Result<Json, Problem>> + Send + 'static,
@@ -33,11 +41,24 @@ pub(super) async fn respond(
     if let Ok(answer) = timeout(interval, &mut answer).await {
         return Ok(axum::Json(answer?).into_response());
     }
-    let rest = stream::unfold(Some(answer), move |answer| async move {
-        let mut answer = answer?;
-        Some(match timeout(interval, &mut answer).await {
-            Ok(result) => (format!("data: {}\n\n", result.unwrap_or_else(|problem| problem.to_json())), None),
-            Err(_) => (COMMENT.to_owned(), Some(answer)),
+    let rest = stream::unfold(Some((answer, cluster)), move |waiting| async move {
+        let (mut answer, cluster) = waiting?;
+        let comment_is_due = async {
+            sleep(interval).await;
+            while !has_quorum(&cluster).await {
+                sleep(RECHECK).await;
+            }
+        };
+        let result = tokio::select! {
+            biased;
+            result = &mut answer => Some(result),
+            () = comment_is_due => None,
+        };
+        Some(match result {
+            Some(result) => {
+                (format!("data: {}\n\n", result.unwrap_or_else(|problem| problem.to_json())), None)
+            }
+            None => (COMMENT.to_owned(), Some((answer, cluster))),
         })
     });
     // Proxies hold events back while they compress or buffer a response.

@@ -1,5 +1,6 @@
 //! The label of a session that was opened over HTTP, from which any node can tell who may use the session.
 
+use paxoskv_core::recipes::delegated::session_info;
 use paxoskv_core::{Cluster, SessionId};
 use serde::{Deserialize, Serialize};
 
@@ -39,7 +40,7 @@ pub(super) async fn authorise(
     if rights.require(Need::SessionOf(&Pass::full())).is_ok() {
         return Ok(());
     }
-    let info = cluster.session_info(id).timeout(deadline.left()).await?.ok_or_else(ended)?;
+    let info = session_info(cluster, id, deadline.left()).await?.ok_or_else(ended)?;
     let owner = match info.label.and_then(|label| label.decode().ok()) {
         Some(Label { bucket, prefixes, .. }) => Pass { bucket, prefixes, ..Pass::full() },
         None => Pass::full(),

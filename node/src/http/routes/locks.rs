@@ -6,10 +6,11 @@ use axum::extract::{Path, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use paxoskv_core::recipes::Holding;
-use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Through};
+use paxoskv_core::recipes::delegated::{self, Answer, Otherwise, Renewer, Through};
 use paxoskv_core::{Error, Generation, SessionId, Value};
 use tokio::time::Instant;
 
+use super::cut_off::until_cut_off;
 use super::keep_alive;
 use super::label::{Label, authorise};
 use super::sessions::{HoldQuery, NO_WAIT, gone, millis};
@@ -108,12 +109,13 @@ impl Claim {
     /// `reserved` accounts for the value's memory for as long as the request waits.
     async fn respond(self, only_if_free: bool, reserved: impl Send + 'static) -> Result<Response, Problem> {
         let (interval, expiry) = (self.query.keep_alive, self.rights.expiry());
+        let cluster = self.served.cluster.clone();
         let answer = Box::pin(async move {
             let _reserved = reserved;
             self.run_if(only_if_free).await
         });
         match interval {
-            Some(interval) => keep_alive::respond(interval, expiry, answer).await,
+            Some(interval) => keep_alive::respond(cluster, interval, expiry, answer).await,
             None => Ok(axum::Json(answer.await?).into_response()),
         }
     }
@@ -160,7 +162,15 @@ impl Claim {
 
     async fn request(&self) -> Result<Json, Problem> {
         match self.query.session()? {
+            // This client can move to another node. Others may rely on a wait that outlasts an outage.
+            Some(id) if self.query.is_renewed_by_client() && self.queues() => tokio::select! {
+                granted = self.with_session(id) => granted,
+                problem = until_cut_off(&self.served.cluster) => Err(problem),
+            },
             Some(id) => self.with_session(id).await,
+            None if self.query.needs_session() => Err(Problem::invalid(
+                "request and renew=false need a session: open one, and pass it as session",
+            )),
             None => self.with_new_session().await,
         }
     }
@@ -188,7 +198,11 @@ impl Claim {
             return Err(Problem::new(StatusCode::CONFLICT, "Unsupported", why));
         }
         authorise(&self.served.cluster, id, &self.rights, self.deadline(), ended).await?;
-        let through = Through::Given { session: id, ttl: self.query.ttl.map(|_| self.query.ttl()) };
+        let through = Through::Given {
+            session: id,
+            ttl: self.query.ttl.map(|_| self.query.ttl()),
+            name: self.query.request()?,
+        };
         let holding = match self.acquire(through).await {
             Err(Error::LeaseEnded) => return Err(ended()),
             answer => self.holding(answer.map_err(Problem::of_change)?)?,
@@ -209,7 +223,8 @@ impl Claim {
             (false, false) => Otherwise::GiveUp,
         };
         let (name, value, timeout) = (self.name.clone(), self.value.clone(), self.deadline().left());
-        delegated::Request { kind, name, value, through, otherwise, timeout }
+        let renewer = if self.query.is_renewed_by_client() { Renewer::Client } else { Renewer::Node };
+        delegated::Request { kind, name, value, through, otherwise, renewer, timeout }
             .acquire(&self.served.cluster)
             .await
     }
@@ -297,6 +312,13 @@ async fn release(
     }
     let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, rights, deadline, gone).await?;
+    if let Some(request) = query.request()? {
+        if token.is_some() {
+            warn("token", "this parameter has no effect with request");
+        }
+        let released = delegated::release(&served.cluster, id, request, deadline.left()).await;
+        return released.map_err(Problem::of_change)?.then_some(StatusCode::NO_CONTENT).ok_or_else(gone);
+    }
     let released = match kind {
         Kind::Lock => served.cluster.lock(&name).timeout(deadline.left()).release_for(id, token).await,
         Kind::Election => served.cluster.election(&name).resign_for(id, token).timeout(deadline.left()).await,

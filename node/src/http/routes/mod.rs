@@ -1,5 +1,6 @@
 //! The request handlers, and the code that only they share.
 
+mod cut_off;
 mod holders;
 mod keep_alive;
 mod kv;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use axum::extract::{Path, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Json, Response};
-use paxoskv_core::recipes::delegated::close_session;
-use paxoskv_core::{Error, SessionId};
+use paxoskv_core::recipes::delegated::{RequestName, RequestNumber, close_session, open_for_claim};
+use paxoskv_core::{Error, SessionId, Value};
 use serde::Deserialize;
 
 use super::keep_alive::EVENTS;
@@ -46,6 +46,12 @@ pub(super) struct HoldQuery {
     /// The fencing token of the acquisition to release.
     pub(super) token: Option<u64>,
     pub(super) timeout: Option<Time>,
+    /// The name of a request within `session`: a number, or `own`.
+    request: Option<String>,
+    /// Whether the node renews `session` while the request waits.
+    pub(super) renew: Option<Flag>,
+    /// Whether the session to open is for one lock or leadership.
+    claim: Flag,
     /// The interval at which a waiting claim sends comments.
     #[serde(skip)]
     pub(super) keep_alive: Option<Duration>,
@@ -83,6 +89,24 @@ impl HoldQuery {
     pub(super) fn session(&self) -> Result<Option<SessionId>, Problem> {
         Ok(self.session.as_deref().map(str::parse).transpose()?)
     }
+
+    pub(super) fn request(&self) -> Result<Option<RequestName>, Problem> {
+        let Some(name) = self.request.as_deref() else { return Ok(None) };
+        if name == "own" {
+            return Ok(Some(RequestName::Own));
+        }
+        let number = name.parse().map_err(|_| Problem::invalid("request must be a whole number, or own"))?;
+        Ok(Some(RequestName::Number(RequestNumber::new(number)?)))
+    }
+
+    pub(super) fn is_renewed_by_client(&self) -> bool {
+        self.renew == Some(Flag(false))
+    }
+
+    /// Whether it has a parameter that makes sense only with `session`.
+    pub(super) fn needs_session(&self) -> bool {
+        self.request.is_some() || self.is_renewed_by_client()
+    }
 }
 
 /// Other parameters only get a warning, because existing clients may send them.
@@ -105,9 +129,14 @@ pub(super) async fn open(
     let (ttl, deadline) = (query.ttl(), Deadline::after(wait));
     served.quota.check(&served.cluster, deadline).await?;
     let label = Label::new("session", &rights);
-    let session = served.cluster.open_session().timeout(deadline.left()).ttl(ttl).label(&label).await?;
-    served.quota.add(session.id());
-    Ok((StatusCode::CREATED, described(session.detach(), ttl)).into_response())
+    let session = match query.claim.0 {
+        true => open_for_claim(&served.cluster, ttl, Value::new(&label)?, deadline.left()).await?,
+        false => {
+            served.cluster.open_session().timeout(deadline.left()).ttl(ttl).label(&label).await?.detach()
+        }
+    };
+    served.quota.add(session);
+    Ok((StatusCode::CREATED, described(session, ttl)).into_response())
 }
 
 /// Renews a session, and with it everything that it holds.

@@ -7,4 +7,5 @@ mod input;
 mod keep_alive;
 mod model;
 mod mutable;
+mod named_requests;
 pub(crate) mod sessions;

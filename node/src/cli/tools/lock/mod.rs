@@ -117,13 +117,14 @@ async fn acquire(
     deadline: Deadline,
     session: &mut Option<Session>,
 ) -> Result<Option<LockGuard>, Error> {
-    let Some(ttl) = args.ttl else { return request(cluster, args, deadline, None).await };
     loop {
-        let session = session.insert(timed!(cluster.open_session().ttl(ttl), deadline).await?);
-        match request(cluster, args, deadline, Some(session)).await {
-            // The session expired during the wait, or leaves no time to run the command.
+        if let Some(ttl) = args.ttl {
+            *session = Some(timed!(cluster.open_session().ttl(ttl), deadline).await?);
+        }
+        match request(cluster, args, deadline, session.as_ref()).await {
+            // The session ended during the wait, or leaves no time to run the command.
             Err(Error::LeaseEnded) => {}
-            Ok(Some(_)) if ttl::is_expiring(session) => {}
+            Ok(Some(_)) if session.as_ref().is_some_and(ttl::is_expiring) => {}
             result => return result,
         }
     }
@@ -139,9 +140,10 @@ async fn request(
     if args.shared {
         lock = lock.shared();
     }
-    if let Some(session) = session {
-        lock = lock.bound_to(session);
-    }
+    lock = match session {
+        Some(session) => lock.bound_to(session),
+        None => lock.before_leaving(),
+    };
     match (args.steal, tries_once(args)) {
         (true, _) => lock.steal().await.map(Some),
         (_, true) => lock.try_now().await,

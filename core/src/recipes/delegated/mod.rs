@@ -1,0 +1,322 @@
+//! Claims that a node acquires for a remote client, which then renews and releases them at any node.
+//!
+//! These are the rules of the HTTP API. The module is not a stable interface.
+//!
+//! A claim is a session and a latch. If the client [names](RequestName) its request, any node can derive that latch, so
+//! acquiring and releasing take one round each. Otherwise the latch is found through an intent or the claim's entry.
+//! `renewals` is only for clients that leave the renewals to the node while they wait.
+
+mod renewals;
+
+use std::future::{pending, poll_fn};
+use std::pin::pin;
+use std::sync::OnceLock;
+use std::task::Poll;
+use std::time::Duration;
+
+use futures::future::{Either, select, try_join};
+
+use super::holding::Holding;
+pub use super::taking::Otherwise;
+use super::tenure::{Latch, Tenure};
+use crate::api::call::{Call, Caller, Limit};
+use crate::api::{Cluster, Session, recent_info};
+use crate::rules::Rules;
+pub use crate::types::RequestNumber;
+use crate::types::{Effect, Error, Lease, SessionId, SessionInfo, Value};
+use renewals::Waiter;
+
+/// How long a request runs before it watches for its withdrawal and its session's end. Those only cut a wait short: a
+/// put whose lease has ended cannot win.
+const UNWATCHED: Duration = Duration::from_millis(100);
+
+/// What a client requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// An exclusive lock.
+    Lock,
+    /// A lock in shared mode.
+    SharedLock,
+    /// The leadership of an election.
+    Leadership,
+}
+
+/// The session through which a claim is held.
+#[derive(Clone, Debug)]
+pub enum Through {
+    /// A new TTL session, which ends with the claim unless it has further claims then.
+    New {
+        /// The session's TTL.
+        ttl: Duration,
+        /// The session's label.
+        label: Option<Value>,
+    },
+    /// The client's TTL session, which outlasts the claim.
+    Given {
+        /// The session.
+        session: SessionId,
+        /// The TTL that the client expects it to have.
+        ttl: Option<Duration>,
+        /// The name by which the client releases or withdraws the request.
+        name: Option<RequestName>,
+    },
+    /// A new session that is tied to this node.
+    Node,
+}
+
+/// Identifies a request among those of its session. A name is used once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestName {
+    /// The request for which the session was [opened](open_for_claim). The session ends with it, like a new one.
+    Own,
+    /// A request in any other session.
+    Number(RequestNumber),
+}
+
+impl RequestName {
+    fn latch(self, session: SessionId) -> Result<Lease, Error> {
+        match self {
+            Self::Own => session.opener_latch().ok_or_else(|| {
+                Error::invalid("this session was not opened for a claim: give the request a number")
+            }),
+            Self::Number(number) => number.latch(session).ok_or_else(|| {
+                Error::invalid(
+                    "this session takes no numbered requests: open a new one, which is not for a claim",
+                )
+            }),
+        }
+    }
+}
+
+/// Who keeps a given session alive while its request waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Renewer {
+    /// The node, while the session holds nothing. It cannot tell whether the client has frozen.
+    Node,
+    /// Only the client, so that its request expires if it freezes.
+    Client,
+}
+
+/// A client's request.
+#[derive(Clone, Debug)]
+pub struct Request {
+    /// The kind of claim.
+    pub kind: Kind,
+    /// The name of the lock or election.
+    pub name: String,
+    /// The holder's description, or the leader's value.
+    pub value: Value,
+    /// The session.
+    pub through: Through,
+    /// What to do if the claim is held.
+    pub otherwise: Otherwise,
+    /// Who renews the session during the wait.
+    pub renewer: Renewer,
+    /// The time until the claim must be granted.
+    pub timeout: Duration,
+}
+
+/// The result of a [`Request`].
+#[derive(Debug)]
+pub enum Answer {
+    /// The claim, to [`detach`](Holding::detach) when the client is notified. The client relies on it for a TTL from
+    /// when it sent the request, or its latest successful renewal.
+    Granted(Holding),
+    /// Someone else still holds the claim.
+    Taken,
+    /// The given session has this TTL, and not the expected one.
+    OtherTtl(Duration),
+}
+
+impl Request {
+    /// Acquires the claim. Dropping the future releases it, so a repeated request never adopts an earlier one's claim.
+    ///
+    /// The request counts as a renewal.
+    ///
+    /// # Errors
+    /// [`Error::LeaseEnded`] if the session has ended, or a release or a thief has ended the request. After an error
+    /// with an unknown [effect](Effect), the session may hold the claim.
+    pub async fn acquire(self, cluster: &Cluster) -> Result<Answer, Error> {
+        let (call, started, renewer) = (within(cluster, self.timeout), cluster.now(), self.renewer);
+        let (holding, waiter) = match self.through.clone() {
+            Through::Node => (self.take(&call, Tenure::default()).await?, None),
+            Through::New { ttl, label } => {
+                let mut tenure = Tenure::default();
+                (tenure.ttl, tenure.label) = (Some(ttl), label.map(Ok));
+                let holding = self.take(&call, tenure).await?;
+                let session = holding.as_ref().map(|holding| holding.session().id());
+                (holding, session.map(|session| Waiter { cluster, session, ttl, latch: None }))
+            }
+            Through::Given { session, ttl: expected, name } => {
+                let derived = name.map(|name| name.latch(session)).transpose()?;
+                let ttl = match derived {
+                    Some(_) => recent_info(&call, session).await?.ok_or(Error::LeaseEnded)?.ttl,
+                    None => self.renew_first(&call, session, expected).await?,
+                };
+                if expected.is_some_and(|expected| expected != ttl) {
+                    return Ok(Answer::OtherTtl(ttl));
+                }
+                let (latch, kind): (_, fn(_) -> _) = match derived {
+                    Some(latch) => (latch, Latch::Derived),
+                    None => (call.new_latch(None).await?, Latch::Announced),
+                };
+                let waiter = Waiter { cluster, session, ttl, latch: Some(latch.clone()) };
+                (self.take_within(&call, &waiter, kind(latch), started).await?, Some(waiter))
+            }
+        };
+        let Some(holding) = holding else { return Ok(Answer::Taken) };
+        if let Some(waiter) = waiter.filter(|_| renewer == Renewer::Node) {
+            waiter.renew_at_grant(started).await?;
+        }
+        Ok(Answer::Granted(holding))
+    }
+
+    /// Precedes an intent. Returns the session's TTL.
+    async fn renew_first(
+        &self,
+        call: &Call,
+        session: SessionId,
+        expected: Option<Duration>,
+    ) -> Result<Duration, Error> {
+        // A request that can return before its intent needs the renewal to notice a closed session.
+        let announces = |ttl: &Duration| {
+            self.otherwise != Otherwise::GiveUp && expected.is_none_or(|expected| expected == *ttl)
+        };
+        match call.just_renewed(session).filter(announces) {
+            Some(ttl) => Ok(ttl),
+            None => call.renew_for_requests(session).await.map_err(|error| error.with_effect(Effect::None)),
+        }
+    }
+
+    /// Requests the claim in the client's session.
+    async fn take_within(
+        self,
+        call: &Call,
+        waiter: &Waiter<'_>,
+        latch: Latch,
+        started: Duration,
+    ) -> Result<Option<Holding>, Error> {
+        let given = Session::renewed_elsewhere(waiter.cluster, waiter.session, waiter.ttl);
+        let (mut tenure, renewer) = (Tenure::default(), self.renewer);
+        (tenure.within, tenure.latch) = (Some(given.view()), latch);
+        let (scope, is_named) = (tenure.announced.clone(), !tenure.needs_intent());
+        // A failed renewal drops the request, which ends its latch.
+        let renewal = async {
+            if is_named
+                && Rules::of_thread().named_requests_renew()
+                && call.just_renewed(waiter.session).is_none()
+            {
+                call.renew_for_requests(waiter.session)
+                    .await
+                    .map_err(|error| error.with_effect(Effect::Unknown))?;
+            }
+            Ok(())
+        };
+        let renewals = async {
+            if renewer == Renewer::Node { waiter.keep_alive(started).await } else { pending().await }
+        };
+        let attend = pin!(async {
+            let watch = pin!(watch_withdrawal(call, started, &scope));
+            select(watch, pin!(renewals)).await.factor_first().0
+        });
+        match select(pin!(try_join(self.take(call, tenure), renewal)), attend).await {
+            // The latch is about to end, so the client must not send the same request to another node.
+            Either::Left((Err(Error::Overloaded { .. }), _)) if is_named => {
+                Err(Error::Timeout { effect: Effect::Unknown })
+            }
+            Either::Left((taken, _)) => Ok(taken?.0),
+            Either::Right((error, _)) => Err(error),
+        }
+    }
+
+    async fn take(self, call: &Call, mut tenure: Tenure) -> Result<Option<Holding>, Error> {
+        tenure.is_delegated = true;
+        let Self { kind, name, value, otherwise, .. } = self;
+        let taken = if kind == Kind::Leadership {
+            let mut campaign = call.cluster.election(name).campaign(value).due(call.due);
+            campaign.tenure = tenure;
+            campaign.run(otherwise).await
+        } else {
+            let mut lock = call.cluster.lock(name).held_by(value).due(call.due);
+            lock.tenure = tenure;
+            if kind == Kind::SharedLock { lock.shared() } else { lock }.run(otherwise).await
+        };
+        match taken {
+            Err(Error::Timeout { effect: Effect::None }) if otherwise == Otherwise::Wait => Ok(None),
+            taken => taken,
+        }
+    }
+}
+
+/// Runs until the node stops. It is polled after its request, so `scope` needs no waker.
+async fn watch_withdrawal(call: &Call, started: Duration, scope: &OnceLock<Session>) -> Error {
+    if let Err(closed) = call.cluster.sleep_until(started.saturating_add(UNWATCHED)).await {
+        return closed;
+    }
+    poll_fn(|_| scope.get().map_or(Poll::Pending, Poll::Ready)).await.view().watch_ends();
+    pending().await
+}
+
+/// Opens a TTL session for one claim, which the client then requests as [`RequestName::Own`].
+///
+/// # Errors
+/// The errors of [`Cluster::open_session`].
+pub async fn open_for_claim(
+    cluster: &Cluster,
+    ttl: Duration,
+    label: Value,
+    timeout: Duration,
+) -> Result<SessionId, Error> {
+    Ok(Session::open_for_claim(&within(cluster, timeout), ttl, Some(label)).await?.detach())
+}
+
+/// Releases or withdraws a named request. Returns `false` if the session has ended.
+///
+/// # Errors
+/// [`Error::InvalidArgument`] if the session has no such names, or a timeout.
+pub async fn release(
+    cluster: &Cluster,
+    session: SessionId,
+    name: RequestName,
+    timeout: Duration,
+) -> Result<bool, Error> {
+    let (call, latch) = (within(cluster, timeout), name.latch(session)?);
+    // The latch of a session that was never opened would stay on record.
+    if recent_info(&call, session).await?.is_none() {
+        return Ok(false);
+    }
+    call.end(latch).await?;
+    if name == RequestName::Own {
+        call.close_after_opener(session);
+    }
+    Ok(true)
+}
+
+/// Like [`Cluster::session_info`], but a seat needs no round trip. The session may have ended.
+///
+/// # Errors
+/// The errors of [`Cluster::session_info`].
+pub async fn session_info(
+    cluster: &Cluster,
+    session: SessionId,
+    timeout: Duration,
+) -> Result<Option<SessionInfo>, Error> {
+    recent_info(&within(cluster, timeout), session).await
+}
+
+/// Closes a client's TTL session. Returns `false` if there is none.
+///
+/// # Errors
+/// The errors of [`Cluster::session_info`] and [`Cluster::end_session`], or a timeout.
+pub async fn close_session(cluster: &Cluster, session: SessionId, timeout: Duration) -> Result<bool, Error> {
+    let call = within(cluster, timeout);
+    // Ending an ID that was never issued would store an end for it.
+    if cluster.session_info(session).due(call.due).await?.is_none() {
+        return Ok(false);
+    }
+    call.end(session.lease()).await.map(|()| true)
+}
+
+fn within(cluster: &Cluster, timeout: Duration) -> Call {
+    Caller { cluster: cluster.clone(), limit: Limit::Within(timeout) }.begin()
+}

@@ -1,0 +1,90 @@
+//! What stays in the stores after the retention time.
+
+use std::time::Duration;
+
+use futures::future::try_join_all;
+use paxoskv_core::recipes::delegated::RequestName;
+use paxoskv_core::{Cluster, Error, Settings};
+
+use super::remote::{TTL, acquire, number, open_for_claim, release};
+use crate::virtual_time::World;
+
+const REPEATS: u64 = 100;
+
+/// The bytes by which a store grows for each repetition of `work`, once it has been warmed up in the same way.
+fn growth<F: Future<Output = ()> + 'static>(work: impl Fn(&mut World, &Cluster, u64) -> F) -> u64 {
+    let keep_names_for = Duration::from_secs(1);
+    let mut world = World::with(Settings { keep_names: 0, keep_names_for, ..Settings::default() });
+    let seats = [1, 2, 3].map(|seat| world.seat(seat));
+    let [before, after] = [0, REPEATS].map(|first| {
+        for n in first..first + REPEATS {
+            let work = work(&mut world, &seats[n as usize % 3], n);
+            world.run(work);
+        }
+        world.pass(Duration::from_secs(300));
+        seats[0].counters().store_bytes
+    });
+    after.saturating_sub(before) / REPEATS
+}
+
+#[test]
+fn named_requests_leave_nothing() {
+    let numbered = |_: &mut World, seat: &Cluster, n: u64| {
+        let seat = seat.clone();
+        async move {
+            let session = seat.open_session().ttl(TTL).await.unwrap().detach();
+            acquire(seat.clone(), n.to_string(), session, number(n)).await.unwrap();
+            release(seat, session, number(n)).await.unwrap();
+        }
+    };
+    let own = |_: &mut World, seat: &Cluster, n: u64| {
+        let seat = seat.clone();
+        async move {
+            let session = open_for_claim(seat.clone()).await;
+            acquire(seat.clone(), n.to_string(), session, RequestName::Own).await.unwrap();
+            release(seat, session, RequestName::Own).await.unwrap();
+        }
+    };
+    assert_eq!([growth(numbered), growth(own)], [0, 0]);
+}
+
+#[test]
+fn a_process_that_locks_once_leaves_nothing() {
+    let cron_job = |world: &mut World, _: &Cluster, n: u64| {
+        let process = world.node(&format!("process {n}")).entropy([4 + n as u8; 32]);
+        let (node, driver) = process.dial((1..=3).map(|seat| format!("seat {seat}"))).build().unwrap();
+        world.begin(driver);
+        async move {
+            node.lock(n.to_string()).before_leaving().await.unwrap().release().await.unwrap();
+            node.leave().await;
+        }
+    };
+    assert_eq!(growth(cron_job), 0);
+}
+
+#[test]
+fn an_open_barrier_keeps_only_one_key() {
+    let [few, many] =
+        [1, 8].map(|parties| {
+            growth(|_, seat, n| {
+                let barrier = seat.barrier(format!("{n:03}"), parties);
+                async move {
+                    drop(try_join_all((0..parties).map(|_| barrier.wait().into_future())).await.unwrap())
+                }
+            })
+        });
+    assert!(many <= few + 1, "{few} bytes for one party, and {many} for eight");
+}
+
+#[test]
+fn old_shared_locks_leave_room_for_locks_and_elections() {
+    let mut world = World::new();
+    let small =
+        world.node("seat 3").seat(3).quota(40_000).storage(paxoskv_core::memory::MemoryStorage::new());
+    let [_small, node, _other] = [world.spawn(small.entropy([3; 32]).build()), world.seat(1), world.seat(2)];
+    let refusal = (0..10_000).find_map(|n| world.run(node.lock(n.to_string()).shared()).err());
+    assert!(matches!(refusal, Some(Error::StoreFull { .. })), "{refusal:?}");
+    world.pass(Duration::from_secs(15));
+    assert!(world.run(node.lock("job").ttl(TTL)).unwrap().is_held());
+    assert!(world.run(node.election("leader").campaign("me")).unwrap().is_held());
+}
