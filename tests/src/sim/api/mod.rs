@@ -12,6 +12,7 @@
 //! | `upgrade` | The rolling upgrade with which some schedules start |
 //! | `oracle` | Safety of locks and sessions |
 //! | `progress`, `key_rivals`, `lock_rivals`, `restore` | The checks at the end |
+//! | `bystanders` | Holders and waiters, while another seat is replaced or restarts |
 //! | `recovery`, `timing` | The comparison with a new cluster, once faults and load have ended |
 //!
 //! Clients combine exclusive and shared locks, elections, both kinds of session, releases with and without a token,
@@ -40,6 +41,7 @@
 //! updates race erases and expiries, and must all succeed.
 
 mod aged;
+mod bystanders;
 mod embedded;
 mod faults;
 mod key_rivals;
@@ -232,9 +234,13 @@ impl Run {
         }
         self.check_recovery(new).await?;
         if let Some(keys) = backup {
-            self.bounded("the restore", 0, self.check_restore(keys)).await??;
+            return self.bounded("the restore", 0, self.check_restore(keys)).await?;
         }
-        Ok(())
+        match self.below(1_000) {
+            0..30 => self.check_replacement().await,
+            30..60 => self.check_order_of_waiters().await,
+            _ => Ok(()),
+        }
     }
 
     async fn faults_and_progress(self: &Rc<Self>) -> Checked {

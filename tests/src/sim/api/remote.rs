@@ -5,7 +5,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::try_join;
-use paxoskv_core::recipes::delegated::{self, Answer, Kind, Otherwise, Through};
+use paxoskv_core::recipes::delegated::{
+    self, Answer, Kind, Otherwise, Renewer, RequestName, RequestNumber, Through,
+};
 use paxoskv_core::{Cluster, Effect, Error, Generation, SessionId, Value};
 
 use super::embedded::{ELECTION, Limit, Request};
@@ -21,13 +23,24 @@ struct Client {
     is_blocked: Rc<Cell<bool>>,
     /// Whether the session was opened by itself and has no key.
     is_bare: bool,
+    /// The number of its next request. `None` if the session was opened for a claim, and so takes no numbers.
+    next_request: Option<u64>,
     held: Vec<Held>,
+}
+
+/// The session of a request.
+#[derive(Clone, Copy, Debug)]
+enum Within {
+    /// The node opens one.
+    New,
+    Given(SessionId, Option<RequestName>, Renewer),
 }
 
 struct Held {
     number: usize,
     target: Target,
     token: Generation,
+    name: Option<RequestName>,
 }
 
 impl Run {
@@ -78,14 +91,15 @@ impl Run {
             self.oracle().opened(session.id());
             (session.detach(), Vec::new())
         } else {
-            match self.delegate(self.any_node(), self.any_request(false), None, ttl).await? {
+            match self.delegate_anew(self.any_node(), self.any_request(false), ttl).await? {
                 Ok(Some((id, held))) => (id, vec![held]),
                 Err(Error::LeaseEnded) if !self.scenario.is_calm() => return Ok(None),
                 failed => return tolerated(failed).map(|_| None),
             }
         };
         self.oracle().renewed(id, sent, ttl)?;
-        let client = Client { id, ttl, is_blocked: Rc::default(), is_bare: held.is_empty(), held };
+        let (is_bare, next_request) = (held.is_empty(), held.is_empty().then_some(0));
+        let client = Client { id, ttl, is_blocked: Rc::default(), is_bare, next_request, held };
         self.background(self.clone().keep_renewing(id, ttl, client.is_blocked.clone()));
         Ok(Some(client))
     }
@@ -128,14 +142,21 @@ impl Run {
         client.is_blocked.set(true);
         let (run, id, ttl) = (self.clone(), client.id, client.ttl);
         let request = Request::waiting(self.pick(&self.scenario.targets));
-        self.background(async move { run.delegate(run.any_node(), request, Some(id), ttl).await.map(drop) });
+        let within = Within::Given(id, None, Renewer::Node);
+        self.background(async move { run.delegate(run.any_node(), request, within, ttl).await.map(drop) });
     }
 
     async fn request_in_session(&self, client: &mut Client, holds_any: bool) -> Checked {
         let request = self.any_request(holds_any);
         let is_patient = client.is_bare && !holds_any && matches!(request.limit, Limit::Never);
         client.is_blocked.set(is_patient && self.chance(500));
-        let result = self.delegate(self.any_node(), request, Some(client.id), client.ttl).await?;
+        let number = client.next_request.filter(|_| self.chance(600));
+        client.next_request = client.next_request.map(|number| number + 1);
+        let name = number.and_then(|number| RequestNumber::new(number).ok()).map(RequestName::Number);
+        let renewer =
+            if client.is_blocked.get() || self.chance(500) { Renewer::Node } else { Renewer::Client };
+        let within = Within::Given(client.id, name, renewer);
+        let result = self.delegate(self.any_node(), request, within, client.ttl).await?;
         client.is_blocked.set(false);
         match result {
             Ok(granted) => client.held.extend(granted.map(|(_, held)| held)),
@@ -146,6 +167,9 @@ impl Run {
             Err(Error::Timeout { effect: Effect::None } | Error::NoQuorum { effect: Effect::None, .. }) => {}
             unknown => {
                 tolerated(unknown)?;
+                if let Some(name) = name {
+                    return self.release_named(request.target, client.id, None, name).await.map(drop);
+                }
                 self.give_up_all(client, request.target);
                 while self.release_for(request.target, client.id, None).await? {}
             }
@@ -155,11 +179,11 @@ impl Run {
 
     /// Releases one claim while it requests another.
     async fn hand_over(&self, client: &mut Client) -> Checked {
-        let (id, Held { number, target, token }) = (client.id, client.held.remove(0));
-        self.oracle().give_up(number);
+        let (id, held) = (client.id, client.held.remove(0));
+        self.oracle().give_up(held.number);
         let release = async {
             self.pause(3 * self.scenario.delays.phase()).await;
-            self.release_for(target, id, Some(token)).await
+            self.release_held(id, &held).await
         };
         try_join(release, self.request_in_session(client, true)).await.map(drop)
     }
@@ -173,16 +197,49 @@ impl Run {
 
     async fn release_any(&self, client: &mut Client) -> Checked {
         let held = client.held.remove(self.dice.borrow_mut().index(client.held.len()));
-        let token = self.chance(600).then_some(held.token);
         let was_certain = self.oracle().is_certain(held.number);
         self.oracle().give_up(held.number);
-        if token.is_none() {
+        let was_found = if self.chance(600) {
+            self.release_held(client.id, &held).await?
+        } else {
             self.give_up_all(client, held.target);
-        }
-        if !self.release_for(held.target, client.id, token).await? && was_certain && self.scenario.is_calm() {
+            self.release_for(held.target, client.id, None).await?
+        };
+        if !was_found && was_certain && self.scenario.is_calm() {
             return Err(format!("a release does not find its claim: request {}", held.number));
         }
         Ok(())
+    }
+
+    /// Releases one claim, by its name or its token.
+    async fn release_held(&self, id: SessionId, held: &Held) -> Checked<bool> {
+        match held.name.filter(|_| self.chance(800)) {
+            Some(name) => self.release_named(held.target, id, Some(held.token), name).await,
+            None => self.release_for(held.target, id, Some(held.token)).await,
+        }
+    }
+
+    /// Tries nodes until one answers. `token` is only for the oracle.
+    async fn release_named(
+        &self,
+        target: Target,
+        id: SessionId,
+        token: Option<Generation>,
+        name: RequestName,
+    ) -> Checked<bool> {
+        let mut is_retry = false;
+        loop {
+            let (node, number) = (self.any_node(), self.oracle().release(target, id, token));
+            self.log(format_args!("release {number} at node {node}: {name:?} of {id}"));
+            let result = delegated::release(&self.at(node), id, name, self.timeout()).await;
+            self.log(format_args!("release {number}: {result:?}"));
+            if let Some(was_open) = tolerated(result)? {
+                self.oracle().released(number);
+                return Ok(was_open || is_retry);
+            }
+            is_retry = true;
+            self.pause(100 * MS).await;
+        }
     }
 
     pub(super) async fn attach_key(&self, node: usize, id: SessionId) -> Checked {
@@ -212,29 +269,54 @@ impl Run {
         ttl: u64,
         time: u64,
     ) -> Checked<bool> {
-        let Some((id, held)) = tolerated(self.delegate(node, request, None, ttl).await?)?.flatten() else {
+        let Some((id, held)) = tolerated(self.delegate_anew(node, request, ttl).await?)?.flatten() else {
             return Ok(false);
         };
         self.clock.sleep_micros(time).await;
         self.oracle().give_up(held.number);
-        self.release_for(held.target, id, Some(held.token)).await
+        self.release_held(id, &held).await
     }
 
-    /// Has a node acquire a claim, in `session` or in a new one.
+    /// Requests a claim in a new session, which the node opens with the request or before it.
+    async fn delegate_anew(
+        &self,
+        node: usize,
+        request: Request,
+        ttl: u64,
+    ) -> Checked<Result<Option<(SessionId, Held)>, Error>> {
+        if self.chance(500) {
+            return self.delegate(node, request, Within::New, ttl).await;
+        }
+        let (label, lasts) =
+            (Value::new("me").map_err(|error| error.to_string())?, Duration::from_micros(ttl));
+        match delegated::open_for_claim(&self.at(node), lasts, label, self.timeout()).await {
+            Ok(id) => {
+                self.delegate(node, request, Within::Given(id, Some(RequestName::Own), Renewer::Node), ttl)
+                    .await
+            }
+            Err(error) => Ok(Err(error)),
+        }
+    }
+
+    /// Has a node acquire a claim.
     async fn delegate(
         &self,
         node: usize,
         request: Request,
-        session: Option<SessionId>,
+        within: Within,
         ttl: u64,
     ) -> Checked<Result<Option<(SessionId, Held)>, Error>> {
+        let (session, name) = match within {
+            Within::New => (None, None),
+            Within::Given(session, name, _) => (Some(session), name),
+        };
         let number = self.oracle().request(request.target, request.mode, session);
         self.log(format_args!(
-            "request {number}, remote at node {node}: {request:?}, {:?}",
+            "request {number}, remote at node {node}: {request:?}, {:?}, {name:?}",
             session.map(|id| id.to_string())
         ));
         let sent = self.clock.micros();
-        let call = call(self.at(node), request, session, Duration::from_micros(ttl));
+        let call = call(self.at(node), request, within, Duration::from_micros(ttl));
         let result = match request.limit {
             Limit::Cancel(time) => self.at_most(time, call).await.unwrap_or(Err(Error::Closed)),
             _ => call.await,
@@ -244,14 +326,14 @@ impl Run {
         let Ok(Some((id, token))) = result else { return Ok(result.map(|_| None)) };
         self.oracle().granted(number, id, token, Belief::Ttl)?;
         self.oracle().renewed(id, sent, ttl)?;
-        Ok(Ok(Some((id, Held { number, target: request.target, token }))))
+        Ok(Ok(Some((id, Held { number, target: request.target, token, name }))))
     }
 }
 
 async fn call(
     cluster: Cluster,
     request: Request,
-    session: Option<SessionId>,
+    within: Within,
     ttl: Duration,
 ) -> Result<Option<(SessionId, Generation)>, Error> {
     let (kind, name) = match request.target {
@@ -259,12 +341,16 @@ async fn call(
         Target::Lock(name) => (Kind::Lock, name),
         Target::Election => (Kind::Leadership, ELECTION),
     };
+    let (through, renewer) = match within {
+        Within::New => (Through::New { ttl, label: None }, Renewer::Node),
+        Within::Given(session, name, renewer) => (Through::Given { session, ttl: None, name }, renewer),
+    };
     let request = delegated::Request {
         kind,
         name: name.into(),
         value: Value::new("me")?,
-        through: session
-            .map_or(Through::New { ttl, label: None }, |session| Through::Given { session, ttl: None }),
+        through,
+        renewer,
         otherwise: match request.mode {
             Mode::Wait | Mode::WaitShared => Otherwise::Wait,
             Mode::Try | Mode::TryShared => Otherwise::GiveUp,

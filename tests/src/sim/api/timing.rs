@@ -59,14 +59,11 @@ impl Run {
     }
 
     /// The locks and elections that the schedule has used.
-    ///
-    /// Known exception: a lock that has ever been requested as shared gets slower with its past, so it is left out.
     pub(super) fn used_targets(&self) -> Vec<Target> {
         let mut targets =
             [&self.scenario.targets[..], &[Target::Lock("busy"), Target::Lock("orphan")]].concat();
         let oracle = self.oracle();
         targets.retain(|target| oracle.requests(*target).next().is_some());
-        targets.retain(|target| !oracle.requests(*target).any(Mode::is_shared));
         targets
     }
 
