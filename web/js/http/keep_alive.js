@@ -3,7 +3,7 @@
 
 import { after } from "../common/sleep.js";
 import { LONGEST } from "./call.js";
-import { HttpError, either } from "./request.js";
+import { HttpError, either, isUnknownParameter } from "./request.js";
 
 /** The longest wait, in milliseconds: 24 days, which is about the range of a timer. */
 export const LONGEST_KEPT_ALIVE = 24 * 86_400_000;
@@ -62,6 +62,8 @@ export async function sendKeptAlive(nodes, request) {
       unwrap: (response) => unwrap(response, onData),
     });
   } catch (error) {
+    // That message lists `timeout` among the known fields.
+    if (isUnknownParameter(error)) throw error;
     if (error instanceof HttpError && error.status === 400 && error.message.includes("timeout")) return fallBack();
     throw error;
   } finally {

@@ -6,10 +6,11 @@ import { warnAllIgnored } from "../common/ignored.js";
 import { sleep } from "../common/sleep.js";
 import { warn } from "../common/warn.js";
 import { ATTEMPT, GRACE, LONGEST, PATIENCE, backoff, call, hasTimeToRetry, needsCheck } from "./call.js";
+import { age, inClaimSession, inRenewedSession, releaseOwn } from "./claim_session.js";
 import { LONGEST_KEPT_ALIVE, sendKeptAlive } from "./keep_alive.js";
 import { RETRY } from "./nodes.js";
 import { ignore, lacking, read } from "./options.js";
-import { HttpError, either, ignoreAbsent, invalid, query, time } from "./request.js";
+import { HttpError, either, ignoreAbsent, invalid, query, time, warnOfCallersInput } from "./request.js";
 import { Renewals, Session, claimsOf, idOf, insist, renew } from "./session.js";
 import { POLL_PAUSE, Place, waitOrPoll } from "./waiting.js";
 import { afterWithdrawal, finish } from "./withdrawals.js";
@@ -18,6 +19,7 @@ import { afterWithdrawal, finish } from "./withdrawals.js";
  * @typedef {import("./nodes.js").Nodes} Nodes
  * @typedef {import("./options.js").Options} LockOptions
  * @typedef {import("../http.js").Holding} Holding
+ * @typedef {import("./claim_session.js").Grant} Grant
  * @typedef {ReturnType<typeof claimOf> & { body?: string, isUnanswered?: boolean }} Claim
  */
 
@@ -27,6 +29,9 @@ const QUEUES = 1000;
 
 /** The first wait for a claim that the same session may already hold, in milliseconds. */
 const DOUBTFUL_WAIT = 10_000;
+
+/** The longest that a waiting call gives one node to open its session, in milliseconds. */
+const OPENING = 30_000;
 
 /** The ID of a session that the cluster holds. No other can acquire a lock over HTTP. */
 const TTL_SESSION = /^[\da-f]{32}\.0\.\d+$/i;
@@ -78,6 +83,38 @@ async function tokenOfHolder(nodes, { kind, name }, signal) {
 }
 
 /**
+ * Makes one attempt, which may wait at the node for `allowed` milliseconds.
+ *
+ * @param {Nodes} nodes
+ * @param {Claim} claim
+ * @param {LockOptions & { isRenewed: boolean }} options `isRenewed`: whether this client renews `session`.
+ * @param {number} deadline
+ * @param {number} allowed
+ * @returns {Promise<Grant>}
+ */
+function attempt(nodes, claim, { ttl, session, by, mode, steal, timeout, signal, isRenewed }, deadline, allowed) {
+  const parameters = { ...claim.parameters, ttl: time(ttl), session, by, shared: mode === "shared", steal };
+  const started = performance.now();
+  /** @type {(more?: Record<string, string>, longest?: number) => Promise<Grant>} */
+  const send = (more, longest = allowed) => {
+    const wait = longest && Math.max(QUEUES, Math.min(longest, allowed - Math.floor(performance.now() - started)));
+    const path = claim.path + query({ ...parameters, ...more, wait: time(wait) });
+    const limit = Math.min(deadline - performance.now(), wait + PATIENCE) + GRACE;
+    const post = { method: "POST", path, body: claim.body, signal, limit, onWarning: warnOfCallersInput };
+    if (wait > LONGEST) return sendKeptAlive(nodes, post).then((granted) => granted ?? send(more, LONGEST));
+    const long = Math.min(deadline - performance.now(), LONGEST);
+    if (wait > 0 || timeout === undefined || long <= ATTEMPT) return nodes.send(post);
+    // A request that does not queue would get only the node's default time. Older nodes refuse this parameter.
+    const extended = { ...post, path: `${path}&timeout=${time(long)}`, limit: long + GRACE };
+    return nodes.send(extended).catch((error) => (error?.status === 400 ? nodes.send(post) : Promise.reject(error)));
+  };
+  if (session !== undefined) return isRenewed && allowed > 0 ? inRenewedSession(nodes, send) : send();
+  const opening = allowed > 0 ? Math.min(allowed, OPENING) : timeout === undefined ? ATTEMPT : LONGEST;
+  const limit = Math.max(0, Math.min(opening, deadline - started));
+  return inClaimSession(nodes, { ttl, timeout: limit, queues: allowed > 0, signal }, send);
+}
+
+/**
  * Waits for a claim, and moves to another node if the current one fails.
  *
  * An unanswered attempt may have been granted. With a session of its own, that grant expires. With the caller's, it
@@ -86,28 +123,20 @@ async function tokenOfHolder(nodes, { kind, name }, signal) {
  * @param {Nodes} nodes
  * @param {Claim} claim
  * @param {Place} place
- * @param {LockOptions} options
- * @returns {Promise<{ token: number, session: string, ttl_ms: number }>}
+ * @param {LockOptions & { isRenewed: boolean }} options
+ * @returns {Promise<Grant>}
  */
-async function request(nodes, claim, place, { ttl, session, by, mode, steal, ifAvailable, wait, timeout, signal }) {
+async function request(nodes, claim, place, options) {
+  const { session, ifAvailable, wait, timeout, signal } = options;
   const started = performance.now();
   const deadline = started + (timeout ?? Infinity);
   const end = started + (ifAvailable ? 0 : (wait ?? (timeout === undefined ? WAIT : Infinity)));
   const left = (now = performance.now()) => Math.min(end, deadline) - now;
-  const parameters = { ...claim.parameters, ttl: time(ttl), session, by, shared: mode === "shared", steal };
   let [pause, failures, mayHaveActed] = [RETRY, 0, false];
-  /** @type {(allowed: number) => Promise<any>} */
+  /** @type {(allowed: number) => Promise<Grant>} */
   const send = (allowed) => {
     pause = allowed === 0 && left() >= QUEUES ? POLL_PAUSE : RETRY;
-    const path = claim.path + query({ ...parameters, wait: time(allowed) });
-    const limit = Math.min(deadline - performance.now(), allowed + PATIENCE) + GRACE;
-    const post = { method: "POST", path, body: claim.body, signal, limit };
-    if (allowed > LONGEST) return sendKeptAlive(nodes, post).then((granted) => granted ?? send(LONGEST));
-    const long = Math.min(deadline - performance.now(), LONGEST);
-    if (allowed > 0 || timeout === undefined || long <= ATTEMPT) return nodes.send(post);
-    // A request that does not queue would get only the node's default time. Older nodes refuse this parameter.
-    const extended = { ...post, path: `${path}&timeout=${time(long)}`, limit: long + GRACE };
-    return nodes.send(extended).catch((error) => (error?.status === 400 ? nodes.send(post) : Promise.reject(error)));
+    return attempt(nodes, claim, options, deadline, allowed);
   };
   await afterWithdrawal(claim, String(session), timeout ?? left() + PATIENCE, signal);
   for (let [isDoubtful, longest, now] = [false, Infinity, started]; ; now = performance.now()) {
@@ -123,7 +152,9 @@ async function request(nodes, claim, place, { ttl, session, by, mode, steal, ifA
       if (isDoubtful) longest = outcomeUnknown ? DOUBTFUL_WAIT : Math.max(longest, 2 * (performance.now() - now));
       const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
       const recovers = () => needsCheck(error, timeout) && nodes.canRecover(error, left(), signal);
-      const canContinue = left() > 0 && (code === "Taken" ? isClear : await recovers());
+      // A wait outlasts an outage of any length.
+      const outlasts = () => code === "NoQuorum" && !nodes.hasLeft && left() >= QUEUES;
+      const canContinue = left() > 0 && (code === "Taken" ? isClear : (await recovers()) || outlasts());
       mayHaveActed ||= outcomeUnknown && !canContinue;
       if (!canContinue && !((left() > 0 || !outcomeUnknown) && hasTimeToRetry(nodes, error, timeout, deadline))) {
         const detail = isDoubtful ? `${message}; the session may hold ${claim.what}: close it to be sure` : message;
@@ -148,13 +179,16 @@ async function acquire(nodes, claim, options) {
   claimsOf.get(idOf(through))?.add(claim);
   const id = options.session === undefined ? undefined : idOf(through);
   const place = new Place(() => tokenOfHolder(nodes, claim, options.signal));
-  const granted = request(nodes, claim, place, { ...options, session: id, signal: either(options.signal, signal) });
+  const limits = { session: id, signal: either(options.signal, signal), isRenewed: signal !== undefined };
+  const granted = request(nodes, claim, place, { ...options, ...limits });
   granted.catch(() => finish(nodes, claim, String(id)));
-  const { token, session, ttl_ms: ttl } = await granted.finally(() => place.leave());
+  const { token, session, ttl_ms: ttl, sent } = await granted.finally(() => place.leave());
   const isOwn = session !== id?.toLowerCase();
   /** @type {Renewals | undefined} */
   let renewals;
   const over = new AbortController();
+  // Keys may be attached to a session that the task has seen, and must be vacant once the release has returned.
+  let isSeen = false;
   const detach = () => {
     over.abort();
     renewals?.stop();
@@ -165,16 +199,20 @@ async function acquire(nodes, claim, options) {
     warnAllIgnored(unused, "release takes no options");
     finish(nodes, claim, String(id));
     // A session that a node holds acquires only once, so it needs no token, which older nodes would refuse.
-    const named = TTL_SESSION.test(session) ? token : undefined;
-    const path = claim.path + query({ ...claim.parameters, session: detach(), token: named });
+    const byToken = { token: TTL_SESSION.test(session) ? token : undefined };
     const timeout = isOwn ? Math.min(ttl, 5000) : undefined;
-    await insist(nodes, session, "DELETE", path, { ttl, timeout }).catch(ignoreAbsent);
+    const send = (/** @type {object} */ named) => {
+      const path = claim.path + query({ ...claim.parameters, session: detach(), ...named });
+      return insist(nodes, session, "DELETE", path, { ttl, timeout });
+    };
+    await (sent && !isSeen ? releaseOwn(send, byToken) : send(byToken)).catch(ignoreAbsent);
   };
   try {
     if (isOwn && id) throw new HttpError({ code: "Unsupported", detail: "the node ignores `session`: upgrade it" });
     if (!signal) {
-      // The response may have been delayed for any time, so only a renewal shows how long the claim lasts.
-      const first = await renew(nodes, session, { ttl, signal: options.signal });
+      // The response may have been delayed for any time, so the claim lasts from when a renewal was sent.
+      const isFresh = sent !== undefined && age(sent) < ttl / 3;
+      const first = isFresh ? { ttl, sent } : await renew(nodes, session, { ttl, signal: options.signal });
       renewals = new Renewals(nodes, session, first, `${claim.what} was lost`);
       signal = renewals.expiry.signal;
     }
@@ -189,6 +227,7 @@ async function acquire(nodes, claim, options) {
   const isOver = () => over.signal.aborted;
   const dispose = async () => (isOver() ? undefined : release());
   const held = { fencingToken: token, session, signal, release, detach, [DISPOSE]: dispose };
+  Object.defineProperty(held, "session", { get: () => ((isSeen = true), session), enumerable: true });
   return { held: /** @type {any} */ (lacking(held, { iterations: ["messages"] })), isOver };
 }
 

@@ -66,6 +66,13 @@ export const isTransient = (error) =>
   !["Unsupported", "StoreFull"].includes(error.code) &&
   (["Closed", "Timeout", "NoQuorum"].includes(error.code) || error.status === 429 || (error.status ?? 0) >= 500);
 
+/** @type {(text: string) => void} Drops an older node's warnings of parameters that this client can do without. */
+export const warnOfCallersInput = (text) => void (/^(renew|request):/.test(text) || warn(text));
+
+/** @type {(error: unknown) => boolean} Whether the previous release has refused one of them. */
+export const isUnknownParameter = (error) =>
+  error instanceof HttpError && error.status === 400 && /unknown field `(claim|renew|request)`/.test(error.message);
+
 /** @param {unknown} error */
 export const isAbsent = (error) => error instanceof HttpError && error.code === "Absent";
 
