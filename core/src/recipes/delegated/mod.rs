@@ -74,17 +74,25 @@ pub enum RequestName {
 }
 
 impl RequestName {
+    /// Checks that a session has such a name.
+    ///
+    /// # Errors
+    /// [`Error::Unsupported`] if it was opened in another way.
+    pub fn check(self, session: SessionId) -> Result<Self, Error> {
+        self.latch(session).map(|_| self)
+    }
+
     fn latch(self, session: SessionId) -> Result<Lease, Error> {
-        match self {
-            Self::Own => session.opener_latch().ok_or_else(|| {
-                Error::invalid("this session was not opened for a claim: give the request a number")
-            }),
-            Self::Number(number) => number.latch(session).ok_or_else(|| {
-                Error::invalid(
-                    "this session takes no numbered requests: open a new one, which is not for a claim",
-                )
-            }),
-        }
+        let (latch, why) = match self {
+            Self::Own => {
+                (session.opener_latch(), "this session was not opened for a claim: give the request a number")
+            }
+            Self::Number(number) => (
+                number.latch(session),
+                "this session takes no numbered requests: open a new one, which is not for a claim",
+            ),
+        };
+        latch.ok_or_else(|| Error::Unsupported { why: why.into() })
     }
 }
 
@@ -273,7 +281,7 @@ pub async fn open_for_claim(
 /// Releases or withdraws a named request. Returns `false` if the session has ended.
 ///
 /// # Errors
-/// [`Error::InvalidArgument`] if the session has no such names, or a timeout.
+/// [`Error::Unsupported`] if the session has no such names, or a timeout.
 pub async fn release(
     cluster: &Cluster,
     session: SessionId,

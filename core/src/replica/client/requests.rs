@@ -168,6 +168,17 @@ impl Requests {
         }
     }
 
+    fn check_capacity(&self, cx: &Context, electorate: &Electorate, op: &Op) -> Result<(), Error> {
+        if electorate.own().is_none() {
+            let why = "this node has no seat, so it cannot answer requests: connect to a seat".into();
+            return Err(Error::Refused { why });
+        }
+        if self.waiting.len() >= request_limit(cx, op) {
+            return Err(Error::Overloaded { limit: cx.settings.max_requests as u64 });
+        }
+        Ok(())
+    }
+
     /// Validates an operation. `Err` is an outcome that is known at once, which need not be a failure.
     fn validate(
         &mut self,
@@ -177,13 +188,7 @@ impl Requests {
         op: Op,
     ) -> Result<Action, Box<Outcome>> {
         let failed = |error| Box::new(Outcome::Failed { error });
-        if electorate.own().is_none() {
-            let why = "this node has no seat, so it cannot answer requests: connect to a seat".into();
-            return Err(failed(Error::Refused { why }));
-        }
-        if self.waiting.len() >= request_limit(cx, &op) {
-            return Err(failed(Error::Overloaded { limit: cx.settings.max_requests as u64 }));
-        }
+        self.check_capacity(cx, electorate, &op).map_err(failed)?;
         let kind = kind_of_update(cx, &op);
         match op {
             Op::Put { id, entry, within, turn } => {

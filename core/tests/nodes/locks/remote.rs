@@ -133,6 +133,6 @@ fn a_name_must_fit_its_session() {
     let (plain, for_claim) = (open(&mut site), site.run(open_for_claim(site.at(1))));
     for (session, name) in [(plain, RequestName::Own), (for_claim, number(0))] {
         let refused = site.run(acquire(site.at(1), "a".into(), session, name));
-        assert!(matches!(refused, Err(Error::InvalidArgument { .. })), "{refused:?}");
+        assert!(matches!(refused, Err(Error::Unsupported { .. })), "{refused:?}");
     }
 }

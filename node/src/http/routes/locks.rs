@@ -168,7 +168,9 @@ impl Claim {
                 problem = until_cut_off(&self.served.cluster) => Err(problem),
             },
             Some(id) => self.with_session(id).await,
-            None if self.query.needs_session() => Err(Problem::invalid(
+            None if self.query.needs_session() => Err(Problem::new(
+                StatusCode::CONFLICT,
+                "Unsupported",
                 "request and renew=false need a session: open one, and pass it as session",
             )),
             None => self.with_new_session().await,
@@ -201,7 +203,7 @@ impl Claim {
         let through = Through::Given {
             session: id,
             ttl: self.query.ttl.map(|_| self.query.ttl()),
-            name: self.query.request()?,
+            name: self.query.request(id)?,
         };
         let holding = match self.acquire(through).await {
             Err(Error::LeaseEnded) => return Err(ended()),
@@ -312,7 +314,7 @@ async fn release(
     }
     let _permit = served.permits.for_holder()?;
     authorise(&served.cluster, id, rights, deadline, gone).await?;
-    if let Some(request) = query.request()? {
+    if let Some(request) = query.request(id)? {
         if token.is_some() {
             warn("token", "this parameter has no effect with request");
         }

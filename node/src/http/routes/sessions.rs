@@ -90,13 +90,18 @@ impl HoldQuery {
         Ok(self.session.as_deref().map(str::parse).transpose()?)
     }
 
-    pub(super) fn request(&self) -> Result<Option<RequestName>, Problem> {
-        let Some(name) = self.request.as_deref() else { return Ok(None) };
-        if name == "own" {
-            return Ok(Some(RequestName::Own));
-        }
-        let number = name.parse().map_err(|_| Problem::invalid("request must be a whole number, or own"))?;
-        Ok(Some(RequestName::Number(RequestNumber::new(number)?)))
+    pub(super) fn request(&self, session: SessionId) -> Result<Option<RequestName>, Problem> {
+        let name = match self.request.as_deref() {
+            None => return Ok(None),
+            Some("own") => RequestName::Own,
+            Some(number) => {
+                let number =
+                    number.parse().map_err(|_| Problem::invalid("request must be a whole number, or own"))?;
+                RequestName::Number(RequestNumber::new(number)?)
+            }
+        };
+        let conflict = |error: Error| Problem::new(StatusCode::CONFLICT, error.code(), error.to_string());
+        name.check(session).map(Some).map_err(conflict)
     }
 
     pub(super) fn is_renewed_by_client(&self) -> bool {

@@ -36,11 +36,14 @@ fn a_session_for_a_claim_ends_with_it() {
 fn bad_names_are_refused() {
     let cluster = Cluster::up(&[]);
     let session = session_of(&at(&cluster, 1, "POST /v1/sessions?ttl=10m"));
-    for name in ["own", "-1", "16777216", "first", ""] {
+    for name in ["-1", "16777216", "first", ""] {
         at(&cluster, 1, &format!("POST /v1/locks/a?session={session}&request={name}")).is(400);
     }
-    for query in ["request=0", "renew=false"] {
-        at(&cluster, 1, &format!("POST /v1/locks/a?{query}")).is(400);
+    for query in ["request=0", "renew=false", &format!("session={session}&request=own")] {
+        assert_eq!(
+            at(&cluster, 1, &format!("POST /v1/locks/a?{query}")).is(409).json()["code"],
+            "Unsupported"
+        );
     }
 }
 
