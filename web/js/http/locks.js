@@ -152,8 +152,9 @@ async function request(nodes, claim, place, options) {
       if (isDoubtful) longest = outcomeUnknown ? DOUBTFUL_WAIT : Math.max(longest, 2 * (performance.now() - now));
       const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
       const recovers = () => needsCheck(error, timeout) && nodes.canRecover(error, left(), signal);
-      // A wait outlasts an outage of any length.
-      const outlasts = () => code === "NoQuorum" && !nodes.hasLeft && left() >= QUEUES;
+      // A wait that a node has held outlasts an outage of any length.
+      const hasWaited = performance.now() - now >= QUEUES;
+      const outlasts = () => code === "NoQuorum" && hasWaited && !nodes.hasLeft && left() >= QUEUES;
       const canContinue = left() > 0 && (code === "Taken" ? isClear : (await recovers()) || outlasts());
       mayHaveActed ||= outcomeUnknown && !canContinue;
       if (!canContinue && !((left() > 0 || !outcomeUnknown) && hasTimeToRetry(nodes, error, timeout, deadline))) {

@@ -63,7 +63,8 @@ describe("paxoskv/http", { concurrency: true, timeout: 120_000 }, () => {
 
   test("passes the timeout of a lock that does not queue, unless the node refuses it", async (t) => {
     const [sent, answers] = [[], [{ status: 400, code: "InvalidArgument" }, { status: 409, code: "Taken" }]];
-    const client = await clientOf(t, (url) => (sent.push(url.includes("timeout=")), answers.shift()));
+    const lock = (url) => (sent.push(url.includes("timeout=")), answers.shift());
+    const client = await clientOf(t, (url) => (url.startsWith("/v1/locks/") ? lock(url) : { status: 404 }));
     assert.equal(await client.lock("l", { ifAvailable: true, timeout: 600_000 }, (held) => held), null);
     assert.deepEqual(sent, [true, false]);
   });

@@ -205,8 +205,11 @@ export async function lostGrants() {
   assert.deepEqual(releases.slice(0, 2), Array(2).fill(`/v1/locks/d?session=${session.id}`));
   await session.close();
 
-  // The grant arrives only after another client has held the lock.
-  const slow = connect(await proxy("POST", () => other.lock("b", tokenOf)));
+  // The grant arrives only after another client has held the lock. Until then, renewals do not reach the cluster.
+  let isLate = true;
+  const delay = (_, { url }) => url.startsWith("/v1/locks/") && other.lock("b", tokenOf).then(() => (isLate = false));
+  const misroute = (path) => urls[0] + (isLate && path.startsWith("/v1/sessions/") ? "/absent" : path);
+  const slow = connect(await proxy("POST", delay, misroute));
   await assert.rejects(slow.lock("b", { ttl: 2000 }, () => assert.fail("the task ran")), { code: "LeaseEnded" });
 
   // Renewals reach the cluster, but the holder gets no response. It gives up before the next holder starts.

@@ -23,7 +23,8 @@ export async function keptAlive() {
     assert.rejects(client.lock("l", { session }, tokenOf), { code: "LeaseEnded", status: 409 }),
   ];
   await until(() => streamed.length === 4);
-  assert(streamed.some((url) => url.includes(`wait=${WEEK}ms`)));
+  // The time for opening the session counts towards the wait.
+  assert(streamed.some((url) => parseInt(new URL(url).searchParams.get("wait")) > WEEK - 60_000));
   const second = client.lock("l", tokenOf);
   stop.abort();
   await Promise.all([client.endSession(session), ...failures]);
