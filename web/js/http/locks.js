@@ -153,7 +153,7 @@ async function request(nodes, claim, place, options) {
       const isClear = !isDoubtful || (await releaseUnanswered(nodes, claim, String(session)));
       const recovers = () => needsCheck(error, timeout) && nodes.canRecover(error, left(), signal);
       // A wait that a node has held outlasts an outage of any length.
-      const hasWaited = performance.now() - now >= QUEUES;
+      const hasWaited = status === 504 || performance.now() - now >= OPENING;
       const outlasts = () => code === "NoQuorum" && hasWaited && !nodes.hasLeft && left() >= QUEUES;
       const canContinue = left() > 0 && (code === "Taken" ? isClear : (await recovers()) || outlasts());
       mayHaveActed ||= outcomeUnknown && !canContinue;
